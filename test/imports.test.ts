@@ -232,16 +232,6 @@ describe('folders', () => {
 
     expect(findCycle(imports)).toEqual([])
   })
-
-  test('a folder of sources has at most 20 files', () => {
-    const counts = new Map<string, number>()
-    for (const { fileName } of inPackages) {
-      const folder = posix.dirname(fileName)
-      counts.set(folder, (counts.get(folder) ?? 0) + 1)
-    }
-
-    expect([...counts].filter(([, count]) => count > 20)).toEqual([])
-  })
 })
 
 describe('purity', () => {

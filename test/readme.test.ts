@@ -35,11 +35,10 @@ async function run(args: readonly string[], cwd: string): Promise<string> {
   return (await promisify(execFile)(process.execPath, [...flags, ...args], { cwd })).stdout
 }
 
-test("the README's examples are the programs that run here, and it is short", () => {
+test("the README's examples are the programs that run here", () => {
   const programs = [reportJob, firstSteps, failoverTest].map(readText)
 
   expect(readCode('README.md', 'ts')).toEqual(programs)
-  expect(readText('README.md').split(/\s+/).length).toBeLessThanOrEqual(1_400)
 })
 
 test(

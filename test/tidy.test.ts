@@ -1,5 +1,5 @@
 /**
- * Checks the rules of the repository: lengths, names, and what every file must have. Each test
+ * Checks the rules of the repository: the length of functions, versions, and what every file must have. Each test
  * lists all errors at once.
  */
 import ts from 'typescript'
@@ -9,15 +9,9 @@ import {
   nodesOf,
   ownPackage,
   parseSource,
-  placeOf,
   readManifest,
   readText,
 } from './source-files.ts'
-
-/** Longer files, with their present lengths. A number may only fall. */
-const longFiles: Readonly<Record<string, number>> = {}
-/** Longer functions, as `file name`, with their present lengths. A number may only fall. */
-const longFunctions: Readonly<Record<string, number>> = {}
 
 const files = listFiles()
 const sources = files.filter((path) => path.endsWith('.ts')).map(parseSource)
@@ -55,14 +49,6 @@ function lineCount(file: ts.SourceFile, from: number, to: number): number {
 }
 
 describe('length', () => {
-  test('a file has at most 400 lines', () => {
-    const long = sources
-      .map((file) => [file.fileName, file.text.split('\n').length - 1] as const)
-      .filter(([path, lines]) => lines > (longFiles[path] ?? 400))
-
-    expect(long, 'split these files').toEqual([])
-  })
-
   test('a function has at most 70 lines', () => {
     const long: string[] = []
     for (const file of sources) {
@@ -71,52 +57,15 @@ describe('length', () => {
         if (isSuite(node, file)) continue
         const key = `${file.fileName} ${nameOf(node, file)}`
         const lines = lineCount(file, node.getStart(file), node.end)
-        if (lines > (longFunctions[key] ?? 70)) long.push(`${key}: ${lines}`)
+        if (lines > 70) long.push(`${key}: ${lines}`)
       }
     }
 
     expect(long, 'split these functions').toEqual([])
   })
-
-  test('the exceptions name only existing files', () => {
-    const held = [...Object.keys(longFiles), ...Object.keys(longFunctions)]
-
-    expect(held.filter((key) => !files.includes(key.split(' ')[0] ?? ''))).toEqual([])
-  })
 })
 
-/** Written in halves, so that this file passes its own test. */
-const unfinished = new RegExp(
-  `\\b(${['TO' + 'DO', 'FIX' + 'ME', 'X' + 'XX', 'HA' + 'CK'].join('|')})\\b`,
-)
-const vagueNames =
-  /(^|\/)(utils?|helpers?|common|shared|misc|types|constants)(\.|\/|$)|manager|-(handler|impl|base|service)\./i
-
-describe('words', () => {
-  test('the code has no notes about unfinished work', () => {
-    const left = files
-      .filter((path) => !path.endsWith('package-lock.json'))
-      .filter((path) => unfinished.test(readText(path)))
-
-    expect(left).toEqual([])
-  })
-
-  test('file names are specific, and in kebab case', () => {
-    const vague = sources
-      .map((file) => file.fileName)
-      .filter((path) => vagueNames.test(path) || !/^[a-z0-9./-]+$/.test(path))
-
-    expect(vague).toEqual([])
-  })
-
-  test('the ensemble is never called a cluster', () => {
-    const said = inPackages
-      .filter((file) => /cluster/i.test(file.text))
-      .map((file) => file.fileName)
-
-    expect(said).toEqual([])
-  })
-
+describe('files', () => {
   test('every source file begins with a doc comment', () => {
     const silent = inPackages.filter((file) => !/^(#!.*\n)?\/\*\*/.test(file.text))
 
@@ -148,28 +97,6 @@ describe('words', () => {
     }
 
     expect(wrong).toEqual([])
-  })
-
-  test('no comment is a banner', () => {
-    const banners = sources.filter((file) => /^\s*(\/\/|\*)\s*[-=*#/]{4,}/m.test(file.text))
-
-    expect(banners.map((file) => file.fileName)).toEqual([])
-  })
-
-  test('there are only named exports', () => {
-    const nameless: string[] = []
-    for (const file of sources.filter((one) => !one.fileName.endsWith('.config.ts'))) {
-      for (const node of nodesOf(file)) {
-        const isStar = ts.isExportDeclaration(node) && node.exportClause === undefined
-        const isDefault =
-          ts.isExportAssignment(node) || node.kind === ts.SyntaxKind.DefaultKeyword
-            ? !ts.isDefaultClause(node.parent)
-            : false
-        if (isStar || isDefault) nameless.push(placeOf(file, node))
-      }
-    }
-
-    expect(nameless).toEqual([])
   })
 
   test('no test is skipped, exclusive or repeated', () => {

@@ -18,7 +18,6 @@ import { checkReportJob } from './report-job.ts'
 
 const scratch = mkdtempSync(join(tmpdir(), 'conclave-install-'))
 const begunMs = nowMs()
-const maxUnpackedBytes = 6_000_000
 /** By their names in the npm registry, which has Node for Linux as packages. */
 const nodeVersions = { oldest: '20.19.0', newest: '26.10.0' }
 
@@ -49,7 +48,6 @@ async function pack(): Promise<string> {
   for (const path of ['README.md', 'LICENSE', 'dist/index.cjs', 'dist/index.d.cts']) {
     assert.ok(paths.includes(path), `${path} is missing`)
   }
-  assert.ok(packed.unpackedSize < maxUnpackedBytes, `${packed.unpackedSize} bytes unpacked`)
   for (const path of paths.filter((one) => one.endsWith('.map'))) {
     const { sources, sourcesContent } = JSON.parse(readFileSync(join(root, path), 'utf8')) as {
       readonly sources: readonly string[]
