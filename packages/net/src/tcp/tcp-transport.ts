@@ -326,9 +326,10 @@ class TcpTransport implements Transport {
       data.connection.destroy()
       return
     }
-    const neighbour = this.#neighbourOf(hello.from)
-    const former = neighbour.link
+    const former = this.#neighbours.get(hello.from)?.link ?? null
     former?.break(`peer ${hello.from} has made a newer link`)
+    // Only after the break, which removes a guest from the neighbours.
+    const neighbour = this.#neighbourOf(hello.from)
     const link = new Link({
       peer: hello.from,
       incarnation: hello.incarnation,

@@ -242,20 +242,26 @@ describe('half a link', () => {
 })
 
 describe('two processes with one id', () => {
-  test('the newer one keeps the link, the older one learns why it has none', async () => {
-    const one = await openPeer()
-    await rawLink(one.transport.port, rawSelf(2, secret, 'first'), 1, 1)
-    await rawLink(one.transport.port, rawSelf(2, secret, 'second'), 1, 1)
-    await one.heard.until(() => one.heard.upCount(2) === 2)
+  test.each([
+    ['a listed peer', {}],
+    ['a peer that is not listed', { peers: [] }],
+  ])(
+    'as %s, the newer one keeps the link, the older one learns why it has none',
+    async (_, options) => {
+      const one = await openPeer(options)
+      await rawLink(one.transport.port, rawSelf(2, secret, 'first'), 1, 1)
+      await rawLink(one.transport.port, rawSelf(2, secret, 'second'), 1, 1)
+      await one.heard.until(() => one.heard.upCount(2) === 2)
 
-    const again = new RawPeer(one.transport.port).greet(rawSelf(2, secret, 'first'), 1, 'data', 2)
+      const again = new RawPeer(one.transport.port).greet(rawSelf(2, secret, 'first'), 1, 'data', 2)
 
-    await expect(again).rejects.toThrow('DUPLICATE')
-    await one.heard.until(() => refusalsOf(one).length > 0)
-    expect(refusalsOf(one)[0]?.reason).toMatch(/if two processes run as peer 2, stop one/)
-    expect(one.heard.upCount(2)).toBe(2)
-    expect(one.heard.linked(2)).toBe(true)
-  })
+      await expect(again).rejects.toThrow('DUPLICATE')
+      await one.heard.until(() => refusalsOf(one).length > 0)
+      expect(refusalsOf(one)[0]?.reason).toMatch(/if two processes run as peer 2, stop one/)
+      expect(one.heard.upCount(2)).toBe(2)
+      expect(one.heard.linked(2)).toBe(true)
+    },
+  )
 })
 
 describe('a peer that sends invalid data loses its link, and learns why', () => {
