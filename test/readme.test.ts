@@ -51,7 +51,9 @@ test(
     const folder = await projectWith('job.mjs', program.replace('*/5 * * * * *', '* * * * * *'))
     const reports = new Reports()
     const processes = ['1', '2', '3'].map((id) => {
-      const one = execFile(process.execPath, [...flags, 'job.mjs', id], { cwd: folder })
+      // On a busy machine, the first process can wait so long for the others that it says so.
+      const args = [...flags, '--disable-warning=CONCLAVE_WAITING', 'job.mjs', id]
+      const one = execFile(process.execPath, args, { cwd: folder })
       onTestFinished(() => void one.kill('SIGKILL'))
       reports.follow(one)
       return one

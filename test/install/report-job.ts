@@ -14,6 +14,8 @@ import type { Project } from './project.ts'
 
 /** What the program prints for each planned time. */
 const report = /^process ([123]) writes the report of (.+)$/
+/** On a busy machine, the first process can wait so long for the others that it says so. */
+const waitWarning = /\[CONCLAVE_WAITING\]|--trace-warnings/
 
 export async function checkReportJob(project: Project, node: string): Promise<void> {
   const program = readCode('README.md', 'ts').find((block) => block.includes('app.schedule('))
@@ -26,7 +28,10 @@ export async function checkReportJob(project: Project, node: string): Promise<vo
   const start = (id: string): ChildProcess => {
     const started = project.start(node, 'job.mjs', { cwd, args: [id] })
     started.stdout?.on('data', (text: Buffer) => lines.push(...text.toString().trim().split('\n')))
-    started.stderr?.on('data', (text: Buffer) => errors.push(text.toString()))
+    started.stderr?.on('data', (text: Buffer) => {
+      const all = text.toString().trim().split('\n')
+      errors.push(...all.filter((line) => !waitWarning.test(line)))
+    })
     return started
   }
   const processes = new Map(['1', '2', '3'].map((id) => [id, start(id)]))

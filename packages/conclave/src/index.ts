@@ -34,6 +34,7 @@ export type {
   Status,
 } from './peer/peer.ts'
 export type { SessionOptions } from './options/session-options.ts'
+export type { WaitOptions } from './options/wait-options.ts'
 export type { MemberChange, Reconfigured, ReconfigureOptions } from './peer/reconfiguration.ts'
 export type { Limits, Timing } from '@conclave/core/internal'
 export {

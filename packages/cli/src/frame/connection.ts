@@ -90,7 +90,8 @@ export class Connection implements Ensemble {
     const auth = proof === undefined ? [] : [{ scheme: 'digest', proof: proof.trim() }]
     const options = { ...this.#limits, auth, tls: await this.tls() }
     const { connect } = await import('conclave')
-    return connect(servers, options)
+    // The command says why it has no answer when `--timeout` is over.
+    return connect(servers, { ...options, onWait: () => undefined })
   }
 }
 

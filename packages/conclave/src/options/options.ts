@@ -13,6 +13,7 @@ import {
 } from '@conclave/core/internal'
 import type { Bytes, Call } from '@conclave/core'
 import type { PeerTls } from '@conclave/net'
+import { warnOfWait, type WaitHandler } from '../platform/wait-reports.ts'
 import {
   badOption,
   checkCall,
@@ -35,6 +36,7 @@ import {
 import { maxSessionTimeoutMs, minSessionTimeoutMs } from './session-options.ts'
 import { sendableLimitsOf } from './raised-limits.ts'
 import { linkTlsOption, type LinkTlsOptions } from './tls-options.ts'
+import { onWaitOption } from './wait-options.ts'
 import { zooKeeperOption, type ZooKeeperOptions, type ZooKeeperPort } from './zookeeper-options.ts'
 
 /** Options of `open`. */
@@ -79,6 +81,11 @@ export interface OpenOptions extends Call {
    * timeout. `keep`: they live as long as the peer; not for an inline peer. Default: `expire`.
    */
   readonly onAppStall?: 'expire' | 'keep' | undefined
+  /**
+   * Receives a sentence that says why a call of this peer waits, such as `ready()` or `session()`: after 5 s, and then
+   * once for each new reason. Default: a warning of the process, with the code `CONCLAVE_WAITING`.
+   */
+  readonly onWait?: ((message: string) => void) | undefined
   /** Opens a port for ZooKeeper clients. Default: no port. */
   readonly zookeeper?: ZooKeeperOptions | undefined
   /** Timeouts between peers. Keep the defaults unless you have measured a need. */
@@ -99,6 +106,8 @@ export interface PeerOptions {
   readonly limits: Limits
   /** `null` without a port for ZooKeeper clients. */
   readonly zookeeper: ZooKeeperPort | null
+  /** `null` if only calls with their own handler report why they wait. */
+  readonly onWait: WaitHandler | null
   readonly call: Call
 }
 
@@ -130,6 +139,7 @@ const openKeys = [
   'listen',
   'thread',
   'onAppStall',
+  'onWait',
   'zookeeper',
   'timing',
   'limits',
@@ -149,7 +159,8 @@ export function resolveOptions(given: unknown): PeerOptions {
   const timing = timingOption(options.timing, thread === 'inline' ? inlineTiming : defaultTiming)
   const limits = limitsOption(options.limits)
   const zookeeper = zooKeeperOption(options.zookeeper, timing)
-  const rest = { thread, timing, limits, zookeeper, call: given as Call }
+  const onWait = onWaitOption(options.onWait) ?? warnOfWait
+  const rest = { thread, timing, limits, zookeeper, onWait, call: given as Call }
   if (options.ensemble === 'standalone') {
     refuseNetworkOptions(bag)
     return { id, dir, members: [{ id, role: 'voter' }], network: null, ...rest }

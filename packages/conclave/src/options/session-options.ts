@@ -1,10 +1,10 @@
 /** Checks the options of `peer.session`, and fills in the defaults. */
 import type { Timing } from '@conclave/core/internal'
-import type { Call } from '@conclave/core'
 import { checkCall, integerOption, refuseUnknownKeys, requireBag } from './option-checks.ts'
+import { onWaitOption, type WaitOptions } from './wait-options.ts'
 
 /** Options of `peer.session`. */
-export interface SessionOptions extends Call {
+export interface SessionOptions extends WaitOptions {
   /**
    * Time without a proof of life until the session expires, in ms. From three times `timing.silentPeerMs`,
    * so by default from 3,000 (9,000 for an inline peer), to 60,000. Default: 10,000.
@@ -19,6 +19,8 @@ export interface SessionOptions extends Call {
   /** Ignores all ACLs. For tools and repairs. Default: false. */
   readonly superuser?: boolean | undefined
 }
+
+const sessionKeys = ['sessionTimeoutMs', 'readOnly', 'superuser', 'signal', 'timeoutMs', 'onWait']
 
 export const maxSessionTimeoutMs = 60_000
 const defaultSessionTimeoutMs = 10_000
@@ -38,8 +40,9 @@ export function resolveSessionTimeout(given: unknown, timing: Timing): number {
 export function resolveSessionOptions(given: unknown, timing: Timing): number {
   if (given === undefined) return resolveSessionTimeout(undefined, timing)
   const bag = requireBag(given, 'the argument of session()')
-  refuseUnknownKeys(bag, ['sessionTimeoutMs', 'readOnly', 'superuser', 'signal', 'timeoutMs'])
+  refuseUnknownKeys(bag, sessionKeys)
   checkCall(bag)
+  onWaitOption(bag['onWait'])
   return resolveSessionTimeout(bag['sessionTimeoutMs'], timing)
 }
 

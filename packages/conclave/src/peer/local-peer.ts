@@ -43,6 +43,9 @@ import {
   type Reconfigured,
   type ReconfigureOptions,
 } from './reconfiguration.ts'
+import { splitWait, type WaitOptions } from '../options/wait-options.ts'
+import { WaitReports, type WaitHandler } from '../platform/wait-reports.ts'
+import { waitReasonsOf } from './wait-reasons.ts'
 import { RefusedLinks } from './refused-links.ts'
 import { renewCertificates, type RenewedCertificates } from '../options/tls-options.ts'
 
@@ -64,6 +67,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   readonly #entropy: Entropy
   readonly #events = createEmitter<PeerEvents>()
   readonly #readyWaits: ReadyWaits
+  readonly #waitReports: WaitReports
   readonly #others: OtherPeers
   readonly #refusedLinks: RefusedLinks
   readonly #backups: Backups
@@ -91,6 +95,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     this.#addresses = new MemberAddresses(options)
     this.#others = new OtherPeers(clock)
     this.#readyWaits = new ReadyWaits(clock, () => this.status())
+    this.#waitReports = new WaitReports(clock, () => waitReasonsOf(this.status()))
     this.#backups = new Backups(clock)
     this.closed = new Promise((resolve) => {
       this.#settleClosed = resolve
@@ -117,10 +122,11 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     return this.#lastView?.lastApplied ?? this.#started().core.replica.lastApplied
   }
 
-  async ready(call?: Call): Promise<void> {
+  async ready(options?: WaitOptions): Promise<void> {
+    const { call, onWait } = splitWait(options)
     const checked = this.#begin('ready()', call)
     if (this.#standing?.ready === true) return
-    await this.#readyWaits.add('ready()', checked)
+    await this.#reported('ready()', this.#readyWaits.add('ready()', checked), onWait)
   }
 
   status(): Status {
@@ -170,12 +176,13 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
 
   /** Opens a session without its `ApplicationSession`: for `reconfigure()` and `conclave/testing`. */
   openSession(options?: SessionOptions): Promise<LocalSession> {
-    return openSession(options, {
+    const opening = openSession(options, {
       timing: this.#options.timing,
       entropy: this.#entropy,
       tooLate: this.#tooLate(),
       opener: () => this.#started().driver,
     })
+    return this.#reported('session()', opening, options?.onWait)
   }
 
   async handOver(options?: HandOverOptions): Promise<void> {
@@ -187,7 +194,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     checkSuccessor(to, status, core.syncedLearners)
     this.#handsOverEpoch = status.epoch
     driver.request({ type: 'hand-over-requested', to })
-    await this.#readyWaits.add('handOver()', checked)
+    await this.#reported('handOver()', this.#readyWaits.add('handOver()', checked))
   }
 
   async reconfigure(given: ReconfigureOptions): Promise<Reconfigured> {
@@ -353,6 +360,12 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     freed.push(await settled(closeStore()))
     const failed = freed.find((one) => one.status === 'rejected')
     if (failed !== undefined) throw failed.reason
+  }
+
+  /** Settles like `waiting`, and reports why if that takes long. */
+  #reported<T>(name: string, waiting: Promise<T>, onWait?: WaitHandler): Promise<T> {
+    const what = `${name} of peer ${String(this.id)}`
+    return this.#waitReports.during(what, waiting, onWait ?? this.#options.onWait)
   }
 
   /** Checks the options of a call. Throws if the peer is closed or the signal is already aborted. */

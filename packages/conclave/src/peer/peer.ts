@@ -2,6 +2,7 @@
 import type { Call, CoordinationError, Session, Zxid } from '@conclave/core'
 import type { SessionOptions } from '../options/session-options.ts'
 import type { RenewedCertificates } from '../options/tls-options.ts'
+import type { WaitOptions } from '../options/wait-options.ts'
 import type { HandOverOptions } from './hand-over.ts'
 import type { Reconfigured, ReconfigureOptions } from './reconfiguration.ts'
 import type { ZooKeeperPorts } from '../options/zookeeper-options.ts'
@@ -176,7 +177,7 @@ export interface PeerEvents {
 
 /**
  * A peer of an ensemble in this process. It keeps the process running until it is closed. It never exits the
- * process, prints, or throws outside of a call.
+ * process, or throws outside of a call. It prints nothing but the warning of a long wait: see `onWait`.
  */
 export interface Peer extends AsyncDisposable {
   /** The id of the peer. */
@@ -193,9 +194,9 @@ export interface Peer extends AsyncDisposable {
 
   /**
    * Waits until there is a leader and this peer is synced with it. The `TIMEOUT` error names the voters that
-   * do not answer and the links that were refused.
+   * do not answer and the links that were refused. So does `onWait`, after 5 s.
    */
-  ready(call?: Call): Promise<void>
+  ready(call?: WaitOptions): Promise<void>
   /** Returns what the peer knows now. Also works after `close()`. */
   status(): Status
   /**

@@ -1,6 +1,6 @@
 /** Checks the options of `connect`, and fills in the defaults. */
 import { CoordinationError, defaultLimits } from '@conclave/core/internal'
-import type { Bytes, Call } from '@conclave/core'
+import type { Bytes } from '@conclave/core'
 import { defaultClientLimits, type Proof } from '@conclave/zookeeper'
 import type { ConnectionOptions } from 'node:tls'
 import {
@@ -12,11 +12,13 @@ import {
   show,
 } from '../options/option-checks.ts'
 import { requireUsable } from '../options/tls-options.ts'
+import { onWaitOption, type WaitOptions } from '../options/wait-options.ts'
+import { warnOfWait, type WaitHandler } from '../platform/wait-reports.ts'
 import { digestOf, proofBytes } from '../session/session-proofs.ts'
 import { parseConnectString, type Ensemble } from './connect-string.ts'
 
 /** Options of `connect`. */
-export interface ConnectOptions extends Call {
+export interface ConnectOptions extends WaitOptions {
   /**
    * Time without a proof of life until the session expires, in ms; from 1 to 2,147,483,647. The servers can
    * grant another time: see `session.timeoutMs`. Default: 10,000.
@@ -48,6 +50,7 @@ export interface ResolvedConnect extends Ensemble {
   readonly maxFrameBytes: number
   /** Maximum pause between two attempts to connect. */
   readonly maxPauseMs: number
+  readonly onWait: WaitHandler
 }
 
 /** An attempt without a network costs little, and the peer can be back at any moment. */
@@ -60,7 +63,15 @@ const mostFrameBytes = 2 ** 30
 /** Checks the arguments of `connect`. Throws `BAD_OPTION`, or `BAD_ARGUMENT` for an invalid proof. */
 export function resolveConnect(servers: unknown, options: unknown): ResolvedConnect {
   const bag = options === undefined ? {} : requireBag(options, 'the second argument of connect()')
-  const known = ['sessionTimeoutMs', 'auth', 'tls', 'maxFrameBytes', 'signal', 'timeoutMs']
+  const known = [
+    'sessionTimeoutMs',
+    'auth',
+    'tls',
+    'maxFrameBytes',
+    'signal',
+    'timeoutMs',
+    'onWait',
+  ]
   refuseUnknownKeys(bag, known)
   checkCall(bag)
   const { sessionTimeoutMs, maxFrameBytes } = bag
@@ -80,6 +91,7 @@ export function resolveConnect(servers: unknown, options: unknown): ResolvedConn
             max: maxSessionTimeoutMs,
             what: 'ms',
           }),
+    onWait: onWaitOption(bag['onWait']) ?? warnOfWait,
     proofs: proofsOption(bag['auth']),
     tls: tlsOption(bag['tls']),
     maxFrameBytes:

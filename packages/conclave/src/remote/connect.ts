@@ -5,6 +5,7 @@ import { Client, defaultClientLimits, socketDial, type SessionEnding } from '@co
 import { systemClock } from '../platform/clock.ts'
 import { systemEntropy } from '../platform/entropy.ts'
 import { givenUpBefore, givenUpError, onCancelled } from '../platform/cancellation.ts'
+import { WaitReports, type WaitReason } from '../platform/wait-reports.ts'
 import { resolveConnect, type ConnectOptions } from './connect-options.ts'
 import { ApplicationSession } from '../session/application-session.ts'
 import { RemoteSession } from './remote-session.ts'
@@ -21,7 +22,7 @@ import { RemoteSession } from './remote-session.ts'
  * the peer again.
  *
  * Tries the servers until one answers, or until `timeoutMs` or `signal` end the call; the error then says what
- * went wrong last. Rejects with `BAD_OPTION`, or with `AUTH_FAILED` if a server rejects `auth`. The process
+ * went wrong last, and so does `onWait` after 5 s. Rejects with `BAD_OPTION`, or with `AUTH_FAILED` if a server rejects `auth`. The process
  * keeps running until the session is closed.
  */
 export async function connect(servers: string, options?: ConnectOptions): Promise<Session> {
@@ -34,7 +35,8 @@ export async function connect(servers: string, options?: ConnectOptions): Promis
   const { chroot, maxFrameBytes, maxPauseMs, proofs, sessionTimeoutMs, tls } = resolved
   const limits = { ...defaultClientLimits, maxFrameBytes, maxPauseMs }
   const clock = systemClock
-  return new Promise((resolve, reject: (error: Error) => void) => {
+  let troubleOf: () => string
+  const opening = new Promise<Session>((resolve, reject: (error: Error) => void) => {
     let session: RemoteSession | undefined
     const client = new Client(
       { servers: resolved.servers, sessionTimeoutMs, proofs, limits },
@@ -58,13 +60,26 @@ export async function connect(servers: string, options?: ConnectOptions): Promis
         },
       },
     )
+    troubleOf = () => client.trouble ?? 'no server has answered yet'
     const release = onCancelled(options, clock, (givingUp) => {
-      const trouble = client.trouble ?? 'no server has answered yet'
-      reject(givenUpError(givingUp, `connect ${servers}`, { outcome: 'not-applied', so: trouble }))
+      reject(
+        givenUpError(givingUp, `connect ${servers}`, { outcome: 'not-applied', so: troubleOf() }),
+      )
       client.end({ reason: 'closed' })
     })
     client.start()
   })
+  const reports = new WaitReports(clock, () => reasonsOf(troubleOf()))
+  return reports.during(`connect ${servers}`, opening, resolved.onWait)
+}
+
+/** `trouble` is the name of a server, and after a colon what went wrong there. */
+function reasonsOf(trouble: string): readonly WaitReason[] {
+  const advice = 'check the address, and with `conclave status` that a quorum of the servers runs'
+  return [
+    { key: trouble.replace(/: .*/s, (why) => why.replace(/\d+/g, '')), text: trouble },
+    { key: advice, text: advice },
+  ]
 }
 
 /** All seeds are smaller. */

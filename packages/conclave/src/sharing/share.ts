@@ -2,16 +2,21 @@
 import { CoordinationError } from '@conclave/core/internal'
 import type { Bytes, Call, Session } from '@conclave/core'
 import { assertOwner } from '@conclave/storage'
-import { resolveOptions, type OpenOptions } from '../options/options.ts'
+import { resolveOptions, type OpenOptions, type PeerOptions } from '../options/options.ts'
+import { checkCall } from '../options/option-checks.ts'
 import { clientLimitsOf } from '../options/raised-limits.ts'
+import { onWaitOption, type WaitOptions } from '../options/wait-options.ts'
 import type { Status } from '../peer/peer.ts'
+import { waitReasonsOf } from '../peer/wait-reasons.ts'
+import { onAbort } from '../platform/abort-signals.ts'
 import { givenUpBefore, givenUpError, onCancelled } from '../platform/cancellation.ts'
 import { systemClock } from '../platform/clock.ts'
+import { WaitReports, type WaitHandler, type WaitReason } from '../platform/wait-reports.ts'
 import { connect } from '../remote/connect.ts'
 import { PeerKeeper, type PeerPlace } from './peer-keeper.ts'
 
 /** Options of a session on a shared peer. */
-export interface SharedSessionOptions extends Call {
+export interface SharedSessionOptions extends WaitOptions {
   /** Time without a proof of life until the session expires, in ms. Default: 10,000. */
   readonly sessionTimeoutMs?: number | undefined
   /** Identities of the session, for ACLs that name them. Default: none. */
@@ -45,7 +50,7 @@ export interface SharedPeer extends AsyncDisposable {
   /** Returns where the peer runs. */
   status(): SharedStatus
   /** Waits until the peer serves sessions. */
-  ready(call?: Call): Promise<void>
+  ready(call?: WaitOptions): Promise<void>
   /**
    * Opens a session. It lives on when another process takes over the peer, and ends with `close()`. It has no `peek()`,
    * in any process.
@@ -62,10 +67,11 @@ export interface SharedPeer extends AsyncDisposable {
  * `open` does. If its process ends, another one opens the peer, and the sessions of the others go on.
  *
  * Give the same options in each process. Resolves when the peer runs in any of them. Waits for that without a limit,
- * unless `timeoutMs` or `signal` is given. Rejects like `open`, but not because another process uses the directory.
+ * unless `timeoutMs` or `signal` is given; after 5 s, `onWait` says why. Rejects like `open`, but not because another process uses the directory.
  */
 export async function share(options: OpenOptions): Promise<SharedPeer> {
-  const { call, dir, id, limits } = resolveOptions(options)
+  const resolved = resolveOptions(options)
+  const { call, dir, id, onWait } = resolved
   const what = `share ${dir}`
   const early = givenUpBefore(call)
   if (early !== undefined) {
@@ -75,11 +81,12 @@ export async function share(options: OpenOptions): Promise<SharedPeer> {
     // Other errors concern the directory itself: `open` says more about them.
     if (error instanceof CoordinationError) throw error
   })
-  return new Promise((resolve, reject: (error: Error) => void) => {
-    const keeper = new PeerKeeper({ ...options, dir }, dir, systemClock, {
+  let keeper: PeerKeeper
+  const finding = new Promise<SharedPeer>((resolve, reject: (error: Error) => void) => {
+    keeper = new PeerKeeper({ ...options, dir }, dir, systemClock, {
       onFound: () => {
         release?.()
-        resolve(new KeptPeer(id, dir, keeper, clientLimitsOf(limits).maxFrameBytes))
+        resolve(new KeptPeer(resolved, keeper))
       },
       onRefused: (error) => {
         release?.()
@@ -92,6 +99,17 @@ export async function share(options: OpenOptions): Promise<SharedPeer> {
       void keeper.close()
     })
   })
+  return new WaitReports(systemClock, () => reasonsOf(keeper, dir)).during(what, finding, onWait)
+}
+
+/** Returns why the peer serves no session, as far as this process knows. */
+function reasonsOf({ place, peer, failure }: PeerKeeper, dir: string): readonly WaitReason[] {
+  if (peer !== undefined) return waitReasonsOf(peer.status())
+  const text =
+    place === 'elsewhere'
+      ? `the peer runs in another process, and serves no session; \`conclave status --dir ${dir}\` says why`
+      : `no process has opened the peer yet${failure === undefined ? '' : `: ${failure}`}`
+  return [{ key: text.replace(/\d+/g, ''), text }]
 }
 
 class KeptPeer implements SharedPeer {
@@ -99,15 +117,21 @@ class KeptPeer implements SharedPeer {
   readonly #dir: string
   readonly #keeper: PeerKeeper
   readonly #maxFrameBytes: number
+  readonly #onWait: WaitHandler | null
+  readonly #waitReports: WaitReports
+  /** Aborts when `close()` is called. Sessions that are being opened then stop waiting. */
+  readonly #closed = new AbortController()
   /** Its open sessions. The application decides how many it opens. */
   readonly #sessions = new Set<Session>()
   #closing: Promise<void> | undefined
 
-  constructor(id: number, dir: string, keeper: PeerKeeper, maxFrameBytes: number) {
+  constructor({ id, dir, limits, onWait }: PeerOptions, keeper: PeerKeeper) {
     this.id = id
     this.#dir = dir
     this.#keeper = keeper
-    this.#maxFrameBytes = maxFrameBytes
+    this.#maxFrameBytes = clientLimitsOf(limits).maxFrameBytes
+    this.#onWait = onWait
+    this.#waitReports = new WaitReports(systemClock, () => reasonsOf(keeper, dir))
   }
 
   status(): SharedStatus {
@@ -115,18 +139,20 @@ class KeptPeer implements SharedPeer {
     return { place, peer: peer?.status(), failure }
   }
 
-  async ready(call?: Call): Promise<void> {
-    const session = await this.session(call)
-    await session.close(call)
+  async ready(options?: WaitOptions): Promise<void> {
+    const session = await this.#open('ready()', options)
+    await session.close({ signal: options?.signal, timeoutMs: options?.timeoutMs })
   }
 
-  async session(options?: SharedSessionOptions): Promise<Session> {
+  session(options?: SharedSessionOptions): Promise<Session> {
+    return this.#open('session()', options)
+  }
+
+  async #open(name: string, options: SharedSessionOptions | undefined): Promise<Session> {
     this.#refuseClosed()
-    // The same in the process of the peer: then its sessions, too, live on when another process takes over.
-    const session = await connect(`unix:${this.#dir}:/`, {
-      ...options,
-      maxFrameBytes: this.#maxFrameBytes,
-    })
+    const onWait = onWaitOption(options?.onWait) ?? this.#onWait
+    const what = `${name} of the shared peer ${String(this.id)}`
+    const session = await this.#waitReports.during(what, this.#connect(options), onWait)
     if (this.#closing !== undefined) {
       await session.close()
       this.#refuseClosed()
@@ -136,8 +162,32 @@ class KeptPeer implements SharedPeer {
     return session
   }
 
+  async #connect(options: SharedSessionOptions | undefined): Promise<Session> {
+    checkCall({ ...options })
+    const either = new AbortController()
+    const signals = [this.#closed.signal, options?.signal].filter((one) => one !== undefined)
+    const forgets = signals.map((signal) => onAbort(signal, () => either.abort(signal.reason)))
+    if (options?.signal?.aborted === true) either.abort(options.signal.reason)
+    try {
+      // The same in the process of the peer: then its sessions, too, live on when another process takes over.
+      return await connect(`unix:${this.#dir}:/`, {
+        ...options,
+        signal: either.signal,
+        maxFrameBytes: this.#maxFrameBytes,
+        // The reasons of the peer say more than those of its socket.
+        onWait: () => undefined,
+      })
+    } catch (error) {
+      this.#refuseClosed()
+      throw error
+    } finally {
+      for (const forget of forgets) forget()
+    }
+  }
+
   close(call?: Call): Promise<void> {
     this.#closing ??= this.#close(call)
+    this.#closed.abort()
     return this.#closing
   }
 

@@ -42,6 +42,11 @@ export function resolveEnsembleOptions(given: EnsembleOptions = {}): EnsembleSet
   const options = { dir: 'memory', ensemble, insecure: true, timing, limits }
   return {
     seed,
-    peers: ids.map((id) => ({ ...resolveOptions({ id, ...options }), thread: 'inline' })),
+    // A test causes its waits on purpose. `TestEnsemble` warns of those that never end.
+    peers: ids.map((id) => ({
+      ...resolveOptions({ id, ...options }),
+      thread: 'inline',
+      onWait: null,
+    })),
   }
 }

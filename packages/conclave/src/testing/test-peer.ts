@@ -2,6 +2,7 @@
 import type { Call, CoordinationError, Session, Zxid } from '@conclave/core'
 import type { LocalPeer } from '../peer/local-peer.ts'
 import type { SessionOptions } from '../options/session-options.ts'
+import type { WaitOptions } from '../options/wait-options.ts'
 import type { Findings, InspectedPeer, Inquiry } from '../peer/inspection.ts'
 import type { HandOverOptions } from '../peer/hand-over.ts'
 import type { Peer, PeerEvents, Role, Status } from '../peer/peer.ts'
@@ -34,7 +35,7 @@ export class TestPeer implements Peer, InspectedPeer {
     return this.#peer.lastApplied
   }
 
-  ready(call?: Call): Promise<void> {
+  ready(call?: WaitOptions): Promise<void> {
     return this.#awaited('ready()', this.#peer.ready(call), call)
   }
 

@@ -4,6 +4,7 @@
  */
 import { CoordinationError } from '@conclave/core/internal'
 import type { Clock } from '../platform/clock.ts'
+import type { WaitReason } from '../platform/wait-reports.ts'
 
 /** The first pause between two attempts. Each one starts a thread, so the pauses double up to the maximum. */
 const firstPauseMs = 50
@@ -32,6 +33,11 @@ export class BusyDirectory {
         if (this.#isGivenUp) throw error
       }
     }
+  }
+
+  /** Why `retry` waits. */
+  get reasons(): readonly WaitReason[] {
+    return this.#refusal === null ? [] : [{ key: 'in use', text: this.#refusal.message }]
   }
 
   /** Ends `retry` after the present attempt. */

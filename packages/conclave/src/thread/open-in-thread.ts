@@ -32,8 +32,8 @@ export async function openInThread(
     port: port2,
     urgentPort: urgent.port2,
     memory: board.memory,
-    // `open()` handles the timeout in this thread.
-    options: { ...plainOptions(given), dir: options.dir, timeoutMs: undefined },
+    // `open()` handles the timeout in this thread, and `ThreadPeer` reports the waits.
+    options: { ...plainOptions(given), dir: options.dir, timeoutMs: undefined, onWait: undefined },
     channels: wantedChannels(),
   }
   worker.postMessage(data, [data.port, data.urgentPort])

@@ -8,6 +8,7 @@ import {
   onCancelled,
   type GivingUp,
 } from '../platform/cancellation.ts'
+import { WaitReports } from '../platform/wait-reports.ts'
 import { adminHandler } from '../http/routing.ts'
 import { openHere } from '../peer/open-here.ts'
 import { resolveOptions, type OpenOptions } from '../options/options.ts'
@@ -58,7 +59,11 @@ export async function openWith(options: OpenOptions, readyThread?: Worker): Prom
       const busy = isLate ? directory.timeoutError(timeoutMs) : null
       reject(busy ?? openingGivenUp(givingUp, dir))
     })
-    const opening = timeoutMs === undefined ? openOnce() : directory.retry(openOnce)
+    const reports = new WaitReports(systemClock, () => directory.reasons)
+    const opening =
+      timeoutMs === undefined
+        ? openOnce()
+        : reports.during(`open ${dir}`, directory.retry(openOnce), resolved.onWait)
     opening.then(
       (peer) => {
         release?.()

@@ -195,7 +195,8 @@ async function serve({ port, urgentPort, memory, options, channels }: ProgramDat
   const guests = new ApplicationSessions(board, outbox, { keepsStalled })
   let started: StartedPeer
   try {
-    started = await openHere(resolveOptions(options), adminHandler, async () => threadData, guests)
+    const resolved = { ...resolveOptions(options), onWait: null }
+    started = await openHere(resolved, adminHandler, async () => threadData, guests)
   } catch (error) {
     tell({ type: 'refused', error: packError(error) })
     // Keep the thread running until the application ends it. Otherwise `exit` could arrive before the error.

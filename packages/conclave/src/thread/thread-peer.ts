@@ -25,6 +25,9 @@ import {
 import { openSession } from '../local/session-opening.ts'
 import type { SessionOptions } from '../options/session-options.ts'
 import type { RenewedCertificates } from '../options/tls-options.ts'
+import { splitWait, type WaitOptions } from '../options/wait-options.ts'
+import { WaitReports, type WaitHandler } from '../platform/wait-reports.ts'
+import { waitReasonsOf } from '../peer/wait-reasons.ts'
 import { ApplicationSession } from '../session/application-session.ts'
 import { publishRelayed, wantedChannels } from './diagnostics-relay.ts'
 import { isPackedError, unpackError, unpackOwnError } from './packed-errors.ts'
@@ -38,6 +41,7 @@ export class ThreadPeer implements Peer, InspectedPeer {
   readonly #options: PeerOptions
   readonly #thread: PeerThread
   readonly #host: ThreadHost
+  readonly #waitReports: WaitReports
   #backupCount = 0
   readonly #clock: Clock
   readonly #entropy: Entropy
@@ -64,6 +68,9 @@ export class ThreadPeer implements Peer, InspectedPeer {
     this.#clock = surroundings.clock
     this.#entropy = surroundings.entropy
     this.#status = surroundings.status
+    this.#waitReports = new WaitReports(this.#clock, async () =>
+      waitReasonsOf(await this.inspect({ about: 'status' })),
+    )
     this.closed = new Promise((resolve) => {
       this.#settleClosed = resolve
     })
@@ -82,9 +89,10 @@ export class ThreadPeer implements Peer, InspectedPeer {
     return this.#thread.see()
   }
 
-  async ready(call?: Call): Promise<void> {
+  async ready(options?: WaitOptions): Promise<void> {
+    const { call, onWait } = splitWait(options)
     const { timeoutMs, signal } = this.#begin('ready()', call)
-    await this.#thread.ask({ type: 'ready', timeoutMs }, signal)
+    await this.#reported('ready()', this.#thread.ask({ type: 'ready', timeoutMs }, signal), onWait)
   }
 
   status(): Status {
@@ -107,13 +115,13 @@ export class ThreadPeer implements Peer, InspectedPeer {
   }
 
   async session(options?: SessionOptions): Promise<Session> {
-    const session = await openSession(options, {
+    const opening = openSession(options, {
       timing: this.#options.timing,
       entropy: this.#entropy,
       tooLate: this.#tooLate(),
       opener: () => this.#host,
     })
-    return new ApplicationSession(session)
+    return new ApplicationSession(await this.#reported('session()', opening, options?.onWait))
   }
 
   async reconfigure(given: ReconfigureOptions): Promise<Reconfigured> {
@@ -121,17 +129,24 @@ export class ThreadPeer implements Peer, InspectedPeer {
     this.#refuseWhenOver()
     refuseAborted(given, `reconfigure() of peer ${String(this.id)}`)
     const options = plainOptions(given)
-    return (await this.#thread.ask({ type: 'reconfigure', options }, given.signal)) as Reconfigured
+    const changing = this.#thread.ask({ type: 'reconfigure', options }, given.signal)
+    return (await this.#reported('reconfigure()', changing)) as Reconfigured
   }
 
   async handOver(options?: HandOverOptions): Promise<void> {
     const { to, call } = splitHandOver(options)
     const { timeoutMs, signal } = this.#begin('handOver()', call)
-    await this.#thread.ask({ type: 'handOver', to, timeoutMs }, signal)
+    await this.#reported(
+      'handOver()',
+      this.#thread.ask({ type: 'handOver', to, timeoutMs }, signal),
+    )
   }
 
   async *backup(call?: Call): AsyncGenerator<Uint8Array, void, undefined> {
-    yield* relayedBackup(this.#thread, (this.#backupCount += 1), this.#begin('backup()', call))
+    const checked = this.#begin('backup()', call)
+    yield* relayedBackup(this.#thread, (this.#backupCount += 1), checked, (asked) =>
+      this.#reported('backup()', asked),
+    )
   }
 
   renewCertificates(renewed: RenewedCertificates): void {
@@ -262,6 +277,12 @@ export class ThreadPeer implements Peer, InspectedPeer {
     this.#thread.send({ type: 'listen', channels })
   }
 
+  /** Settles like `waiting`, and reports why if that takes long. */
+  #reported<T>(name: string, waiting: Promise<T>, onWait?: WaitHandler): Promise<T> {
+    const what = `${name} of peer ${String(this.id)}`
+    return this.#waitReports.during(what, waiting, onWait ?? this.#options.onWait)
+  }
+
   /** Checks the options of a call. Throws if the peer is closed or the signal is already aborted. */
   #begin(name: string, call: Call | undefined): Call {
     const checked = resolveCall(call)
@@ -290,10 +311,11 @@ async function* relayedBackup(
   thread: PeerThread,
   backup: number,
   { signal, timeoutMs }: Call,
+  reported: (asked: Promise<unknown>) => Promise<unknown>,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   try {
     for (;;) {
-      const bytes = await thread.ask({ type: 'backup', backup, timeoutMs }, signal)
+      const bytes = await reported(thread.ask({ type: 'backup', backup, timeoutMs }, signal))
       if (bytes === undefined) return
       assertWanted({ signal }, 'backup()')
       yield bytes as Uint8Array

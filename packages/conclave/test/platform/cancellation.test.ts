@@ -82,7 +82,9 @@ describe('a cancelled call', () => {
     const host = new ScriptedHost()
     const controller = new AbortController()
     const warnings: Error[] = []
-    const onWarning = (warning: Error): void => void warnings.push(warning)
+    const onWarning = (warning: Error): void => {
+      if (warning.name === 'MaxListenersExceededWarning') warnings.push(warning)
+    }
     process.on('warning', onWarning)
 
     const deleted = Array.from({ length: 64 }, () =>

@@ -14,6 +14,14 @@ function majorityOf(group: TestEnsemble): number[] {
   return group.peers.filter((peer) => peer !== group.leader).map((peer) => peer.id)
 }
 
+/** Waits for a warning of a test ensemble. Other warnings can come from earlier tests of this process. */
+async function nextTestWarning(): Promise<Error> {
+  for (;;) {
+    const [warning] = (await once(process, 'warning')) as [Error]
+    if (warning.name === 'ConclaveTestWarning') return warning
+  }
+}
+
 describe('virtual time', { timeout: 30_000 }, () => {
   test('advances only while a call is awaited', async () => {
     await using group = await ensemble()
@@ -109,11 +117,10 @@ describe('virtual time', { timeout: 30_000 }, () => {
     const session = await former.session()
     const others = majorityOf(group)
     for (const id of others) group.crash(id)
-    const warned = once(process, 'warning')
+    const warned = nextTestWarning()
     const waiting = session.create('/a')
 
-    const [warning] = (await warned) as [Error]
-    expect(warning.name).toBe('ConclaveTestWarning')
+    const warning = await warned
     expect(warning.message).toContain(`create /a of session ${session.id}`)
     expect(warning.message).toContain('restart()')
     await Promise.all(others.map((id) => group.restart(id)))

@@ -3,11 +3,12 @@ import type { Call } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
-import { callKeys, checkCall, checkOptions } from '../option-checks.ts'
+import { badOption, callKeys, checkCall, checkOptions } from '../option-checks.ts'
 import { encodeMember, type MemberDetails } from '../group/member.ts'
 import { App } from './app.ts'
 import { KeptSession } from './kept-session.ts'
 import { defaultMemberId, warn } from './process.ts'
+import { reportingOpener } from './reporting-opener.ts'
 import { openerOf, type SessionSource } from './session-source.ts'
 
 /** Options of `join`. `signal` and `timeoutMs` limit the wait for the first session. */
@@ -27,6 +28,11 @@ export interface JoinOptions extends Call {
    */
   readonly onError?: ((error: unknown, work: string) => void) | undefined
   /**
+   * Receives a sentence that says why there is no session, the first one or a later one: after 5 s, and then once for
+   * each new reason. Default: the `onWait` of the peer, or a warning of the process with the code `CONCLAVE_WAITING`.
+   */
+  readonly onWait?: ((message: string) => void) | undefined
+  /**
    * Whether `join` waits for the first session. If not, it resolves at once, and the methods of the `App` wait; then
    * `health()` says why no session can be opened. Default: true.
    */
@@ -38,7 +44,16 @@ export interface JoinOptions extends Call {
 }
 
 const joinKeys = [
-  ...['id', 'member', 'sessionTimeoutMs', 'onError', 'waitForSession', 'clock', 'entropy'],
+  ...[
+    'id',
+    'member',
+    'sessionTimeoutMs',
+    'onError',
+    'onWait',
+    'waitForSession',
+    'clock',
+    'entropy',
+  ],
   ...callKeys,
 ]
 
@@ -52,12 +67,17 @@ export async function join(
   path: string,
   options: JoinOptions = {},
 ): Promise<App> {
-  const open = openerOf(source)
+  const opener = openerOf(source)
   validatePath(path)
   checkOptions(options, joinKeys, 'join()')
   checkCall(options)
   const { signal, timeoutMs, sessionTimeoutMs, waitForSession = true } = options
   const { clock = systemClock, entropy = systemEntropy, onError = warn } = options
+  const { onWait } = options
+  if (onWait !== undefined && typeof onWait !== 'function') {
+    throw badOption('onWait', onWait, 'give a function that takes a message, or leave it out')
+  }
+  const open = reportingOpener(opener, path, { clock, onWait })
   const id = options.id ?? defaultMemberId(entropy)
   const { member = {} } = options
   encodeMember(member)

@@ -6,6 +6,8 @@ import { show } from '../option-checks.ts'
 export interface OpeningOptions extends Call {
   /** Time without a proof of life until the session expires, in ms. Default: that of the source. */
   readonly sessionTimeoutMs?: number | undefined
+  /** The option `onWait` of `join`, if it is given. */
+  readonly onWait?: ((message: string) => void) | undefined
 }
 
 /** Something that opens sessions, such as a `Peer`. */

@@ -1,0 +1,85 @@
+/**
+ * Reports why calls wait for a peer or a server, once they have waited for 5 s. The owner of the calls knows the
+ * reasons. A handler gets each reason once, however many calls wait, and again only after all of them have settled.
+ */
+import { emitWarning } from 'node:process'
+import { messageOf } from '@conclave/core/internal'
+import type { Clock } from './clock.ts'
+
+/** Receives a sentence for people: which call waits, and why. */
+export type WaitHandler = (message: string) => void
+
+/** One reason for a wait. */
+export interface WaitReason {
+  /** The same for reasons that differ only by counters, times or the ports of connections. */
+  readonly key: string
+  readonly text: string
+}
+
+/** Longer than an election or the restart of a peer. */
+const reportAfterMs = 5_000
+/** Time between two checks for new reasons. */
+const checkMs = 1_000
+
+/** The default handler. */
+export function warnOfWait(message: string): void {
+  emitWarning(message, { type: 'ConclaveWarning', code: 'CONCLAVE_WAITING' })
+}
+
+type Reasons = readonly WaitReason[]
+
+export class WaitReports {
+  readonly #clock: Clock
+  readonly #reasons: () => Reasons | Promise<Reasons>
+  /** The handlers of the waiting calls. The keys are bounded: members or servers, times kinds of failure. */
+  readonly #handlers = new Map<WaitHandler, { callCount: number; readonly keys: Set<string> }>()
+
+  constructor(clock: Clock, reasons: () => Reasons | Promise<Reasons>) {
+    this.#clock = clock
+    this.#reasons = reasons
+  }
+
+  /** Settles like `waiting`, and reports to `onWait` until then. `what` names the call. */
+  during<T>(what: string, waiting: Promise<T>, onWait: WaitHandler | null): Promise<T> {
+    if (onWait === null) return waiting
+    const reported = this.#handlers.get(onWait) ?? { callCount: 0, keys: new Set<string>() }
+    this.#handlers.set(onWait, reported)
+    reported.callCount += 1
+    const fromMs = this.#clock.nowMs()
+    let isSettled = false
+    const report = async (): Promise<void> => {
+      const texts: string[] = []
+      for (const { key, text } of await this.#reasons()) {
+        if (isSettled || reported.keys.has(key)) continue
+        reported.keys.add(key)
+        texts.push(text)
+      }
+      if (texts.length === 0) return
+      const seconds = Math.round((this.#clock.nowMs() - fromMs) / 1_000)
+      await callSafely(onWait, `${what} has waited ${String(seconds)} s: ${texts.join('; ')}`)
+    }
+    const check = (): void => {
+      cancel = this.#clock.after(checkMs, check)
+      // There are no reasons if the peer has ended. Then the call rejects.
+      report().catch(() => undefined)
+    }
+    let cancel = this.#clock.after(reportAfterMs, check)
+    const settle = (): void => {
+      isSettled = true
+      cancel()
+      reported.callCount -= 1
+      if (reported.callCount === 0) this.#handlers.delete(onWait)
+    }
+    waiting.then(settle, settle)
+    return waiting
+  }
+}
+
+/** Calls a handler. If it throws or rejects, the message becomes a warning, so that it is not lost. */
+async function callSafely(onWait: (message: string) => unknown, message: string): Promise<void> {
+  try {
+    await onWait(message)
+  } catch (error) {
+    warnOfWait(`${message} (the function onWait has failed: ${messageOf(error)})`)
+  }
+}
