@@ -37,15 +37,16 @@ export function lostQuorum(
   if (lost.length === 0 || quorum.includes(left)) return null
   if (voters.length === 1) {
     return (
-      'the store was damaged and is set aside, and no other peer has its data: put a copy of the ' +
-      'whole directory back, which loses all later writes, or start again with an empty one'
+      'the store was damaged and is set aside, and no other peer has its data: restore a backup ' +
+      'into a new directory, which loses all later writes, or start again with an empty one; ' +
+      'give minToken if you use fencing tokens'
     )
   }
   return (
     `the stores of voters ${lost.join(', ')} are damaged, empty or newly restored, and no quorum ` +
-    'is left that has the data: close all peers, and restore one backup into a new directory at ' +
-    'each, or put copies of whole directories back until there is a quorum; both lose all later ' +
-    'writes'
+    'is left that has the data: close all peers, back up the directory of a peer that still has ' +
+    'it (conclave backup --dir, or backupDirectory()), and restore that file into a new directory ' +
+    'at each peer; if no peer has the data, restore your latest backup'
   )
 }
 
