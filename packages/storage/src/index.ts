@@ -2,6 +2,7 @@
 export { packBackup, type BackupHeader } from './backup/backup-file.ts'
 export { BackupReader } from './backup/backup-reader.ts'
 export {
+  epochsSkipped,
   maxRestoreAttempt,
   restoreStore,
   type RestoredStore,

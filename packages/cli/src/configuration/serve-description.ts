@@ -11,6 +11,10 @@ export const serveFlags = {
   host: { value: 'ADDRESS', about: 'address for clients; :: means all addresses of this machine' },
   id: { value: 'NUMBER', about: 'number of this peer in the ensemble; default: 1' },
   ensemble: { value: 'LIST', about: 'all peers, as 1=host:port,2=host:port,3=host:port:observer' },
+  'min-token': {
+    value: 'TOKEN',
+    about: 'the highest fencing token in your database: all new ones are above it',
+  },
   'secret-file': {
     value: 'FILE',
     about: 'a secret that all peers share; required unless all peers are on this machine',

@@ -44,6 +44,7 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
         values.ensemble === undefined ? undefined : membersIn(values.ensemble, '--ensemble'),
       secret: secretFile === undefined ? undefined : await secretIn(secretFile, '--secret-file'),
       insecure: values.insecure,
+      minToken: values['min-token'],
     }),
     http: without({
       port: numberFlag(values['http-port'], '--http-port'),

@@ -31,4 +31,5 @@ export function explanationOf(error: unknown, command: string): string {
       'no answer in time: $1; see conclave status',
     )
     .replace(/^option servers is /, '--to is ')
+    .replace(/^option minToken is /, '--min-token is ')
 }

@@ -3,6 +3,7 @@ import type { Zxid } from '@conclave/core'
 import type { Member } from '@conclave/core/internal'
 import { BackupReader, maxRestoreAttempt, restoreStore } from '@conclave/storage'
 import { ensembleOption, peerIdOption, type EnsembleMember } from '../options/member-options.ts'
+import { minEpochOption } from '../options/min-token.ts'
 import {
   checkCall,
   integerOption,
@@ -25,10 +26,15 @@ export interface RestoreOptions {
   readonly ensemble: 'standalone' | readonly EnsembleMember[]
   /**
    * If an ensemble has already run with restored data, and you restore this file or another one in its place, give a
-   * higher number than before, the same for every peer. Then no peer of that ensemble can join the new one, and zxids
-   * and fencing tokens continue to rise. From 1 to 100. Default: 1.
+   * higher number than before, the same for every peer. Then no peer of that ensemble can join the new one, and up to
+   * attempt 15 fencing tokens rise without `minToken`. From 1 to 100. Default: 1.
    */
   readonly attempt?: number | undefined
+  /**
+   * The highest fencing token that your database has stored, as a bigint, a number or decimal text; the same for every
+   * peer. All new tokens are above it, whatever was restored before. Default: 0.
+   */
+  readonly minToken?: bigint | number | string | undefined
   /** Cancels the restore when it aborts. */
   readonly signal?: AbortSignal | undefined
 }
@@ -41,7 +47,7 @@ export interface Restored {
   readonly zxid: Zxid
 }
 
-const keys = ['id', 'dir', 'ensemble', 'attempt', 'signal']
+const keys = ['id', 'dir', 'ensemble', 'attempt', 'minToken', 'signal']
 
 /**
  * Creates the directory of one peer from a backup. Do this for every peer of the new ensemble, with the same file and
@@ -65,9 +71,10 @@ export async function restore(source: ByteStream, options: RestoreOptions): Prom
   const dir = dirOption(bag['dir'])
   const members = membersOption(bag, peerId)
   const attempt = attemptOption(bag)
+  const minEpoch = minEpochOption(bag['minToken'])
   refuseAborted(options, 'restore()')
   const backup = await BackupReader.open(bytesOf(source, 'restore()', options))
-  return restoreStore(backup, { dir, peerId, members, attempt, clock: systemClock })
+  return restoreStore(backup, { dir, peerId, members, attempt, minEpoch, clock: systemClock })
 }
 
 function membersOption({ ensemble }: Bag, id: number): readonly Member[] {

@@ -33,6 +33,7 @@ import {
   type EnsembleMember,
   type ListedMember,
 } from './member-options.ts'
+import { minEpochOption } from './min-token.ts'
 import { maxSessionTimeoutMs, minSessionTimeoutMs } from './session-options.ts'
 import { sendableLimitsOf } from './raised-limits.ts'
 import { linkTlsOption, type LinkTlsOptions } from './tls-options.ts'
@@ -88,6 +89,11 @@ export interface OpenOptions extends Call {
   readonly onWait?: ((message: string) => void) | undefined
   /** Opens a port for ZooKeeper clients. Default: no port. */
   readonly zookeeper?: ZooKeeperOptions | undefined
+  /**
+   * For an ensemble that replaces another one: the highest fencing token that your database has stored, as a bigint, a
+   * number or decimal text. All new tokens are above it. Give it to every peer; it can stay in the options. Default: 0.
+   */
+  readonly minToken?: bigint | number | string | undefined
   /** Timeouts between peers. Keep the defaults unless you have measured a need. */
   readonly timing?: Partial<Timing> | undefined
   /** Maximum sizes and counts. Keep the defaults unless you have measured a need. */
@@ -108,6 +114,8 @@ export interface PeerOptions {
   readonly zookeeper: ZooKeeperPort | null
   /** `null` if only calls with their own handler report why they wait. */
   readonly onWait: WaitHandler | null
+  /** The lowest epoch for `minToken`; 0 without it. */
+  readonly minEpoch: number
   readonly call: Call
 }
 
@@ -141,6 +149,7 @@ const openKeys = [
   'onAppStall',
   'onWait',
   'zookeeper',
+  'minToken',
   'timing',
   'limits',
   'signal',
@@ -160,7 +169,8 @@ export function resolveOptions(given: unknown): PeerOptions {
   const limits = limitsOption(options.limits)
   const zookeeper = zooKeeperOption(options.zookeeper, timing)
   const onWait = onWaitOption(options.onWait) ?? warnOfWait
-  const rest = { thread, timing, limits, zookeeper, onWait, call: given as Call }
+  const minEpoch = minEpochOption(options.minToken)
+  const rest = { thread, timing, limits, zookeeper, onWait, minEpoch, call: given as Call }
   if (options.ensemble === 'standalone') {
     refuseNetworkOptions(bag)
     return { id, dir, members: [{ id, role: 'voter' }], network: null, ...rest }

@@ -52,7 +52,7 @@ export async function startPeer(
   options: PeerOptions,
   surroundings: Surroundings,
 ): Promise<StartedPeer> {
-  const { id, members, limits, timing } = options
+  const { id, members, limits, timing, minEpoch } = options
   const { clock, entropy } = surroundings
   const peer = new LocalPeer(options, clock, entropy)
   const driver = new Driver(clock, limits, timing, peer, surroundings.guests)
@@ -62,7 +62,7 @@ export async function startPeer(
     const { ensembleId, configuration } = recovered
     refuseOtherMembers(configuration, options)
     const core = new PeerCore(
-      { id, members, seed: entropy.seed(), codec: pageCodec, limits, timing },
+      { id, members, seed: entropy.seed(), codec: pageCodec, limits, timing, minEpoch },
       recovered,
     )
     const identity = { id, ensembleId, configuration }

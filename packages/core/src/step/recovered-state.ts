@@ -42,4 +42,6 @@ export interface PeerCoreOptions {
   readonly codec: PageCodec
   readonly limits: Limits
   readonly timing: Timing
+  /** This peer neither leads nor helps to found a lower epoch. Default: 0. */
+  readonly minEpoch?: number
 }

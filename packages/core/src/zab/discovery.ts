@@ -79,7 +79,7 @@ export class Discovery {
     if (this.#epoch !== 0) return
     if (!this.#suffices('met')) return
     const promises = [...this.#learners.values()].map(({ info }) => info.acceptedEpoch)
-    const epoch = Math.max(state.acceptedEpoch, ...promises) + 1
+    const epoch = Math.max(state.epochFloor, ...promises) + 1
     if (epoch > maxEpoch) {
       state.fail('LIMIT_EXCEEDED', `Z16: epoch ${String(maxEpoch)} was the last of this ensemble`)
       return

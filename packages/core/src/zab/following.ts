@@ -64,7 +64,9 @@ export class Following {
     this.#incoming = new IncomingHistory(state)
     this.#send({
       type: 'follower-info',
-      acceptedEpoch: state.acceptedEpoch,
+      // Only a founding waits for every voter. An established leader would end its epoch for a
+      // higher promise, again and again if this peer is late for each election.
+      acceptedEpoch: elected.founding ? state.epochFloor : state.acceptedEpoch,
       acceptedLeader: state.acceptedLeader,
       counts: this.#counts,
       ensembleId: state.ensembleId,

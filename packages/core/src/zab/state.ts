@@ -153,6 +153,11 @@ export class ZabState {
     return this.#acceptedEpoch
   }
 
+  /** A new epoch must be above this one: acceptedEpoch, or more because of `minEpoch`. */
+  get epochFloor(): number {
+    return Math.max(this.#acceptedEpoch, (this.options.minEpoch ?? 0) - 1)
+  }
+
   /** The leader to which acceptedEpoch is promised. */
   get acceptedLeader(): PeerId {
     return this.#acceptedLeader

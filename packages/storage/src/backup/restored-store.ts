@@ -9,7 +9,7 @@
  * Everything follows from the file and the options, so that all peers get equal pages and the same ensemble id. The id
  * also follows from the members: peers that were restored with different lists have different quorums, and must not meet.
  * The next epoch is far above that of the backup, because the old ensemble may have continued, and each attempt begins
- * as far above the one before: no zxid, and so no fencing token or session id, is ever used twice.
+ * far above those before: no zxid, and so no fencing token or session id, is ever used twice.
  *
  * The store is built in the subdirectory `restoring/`, and `conclave.json` is moved last. Until then, no peer opens the
  * directory, and the next restore begins again.
@@ -51,9 +51,12 @@ import { openStore } from '../store/store.ts'
 import type { BackupReader } from './backup-reader.ts'
 
 /** The old ensemble, or the attempt before, would need this many elections to reach a zxid of the new one. */
-const epochsSkipped = 10_000
+export const epochsSkipped = 10_000
 
-/** The highest attempt. It uses up half of all epochs. */
+/** Limits what earlier attempts count for, so that the highest attempt still has epochs. Reached at attempt 15. */
+const maxEarlierEpoch = 1_000_000
+
+/** The highest attempt. It uses up most epochs. */
 export const maxRestoreAttempt = 100
 
 /** A page ends the sessions until it has this many txns, or this many letters in the paths of their ephemerals. */
@@ -66,6 +69,8 @@ export interface RestoredStoreOptions {
   readonly members: readonly Member[]
   /** Distinguishes ensembles that are restored one after another; from 1 to `maxRestoreAttempt`. */
   readonly attempt: number
+  /** The lowest epoch that the new ensemble may begin with. Default: 0. */
+  readonly minEpoch?: number
   readonly clock: StoreClock
 }
 
@@ -177,7 +182,7 @@ async function removeRemains(path: string): Promise<void> {
 /** Creates the complete store of a peer. */
 async function buildStore(
   backup: BackupReader,
-  { dir, peerId, members, attempt, clock }: RestoredStoreOptions,
+  { dir, peerId, members, attempt, minEpoch = 0, clock }: RestoredStoreOptions,
 ): Promise<RestoredStore> {
   let onAppended: (error?: unknown) => void = () => undefined
   const appended = new Promise<void>((resolve, reject) => {
@@ -203,8 +208,13 @@ async function buildStore(
   })
   try {
     const replica = await install(backup, store.snapshot)
-    const epoch = nextEpoch(replica.end.last, attempt)
-    const ensembleId = ensembleIdOf(backup.sha256, members, attempt)
+    const { last } = replica.end
+    const epoch = Math.max(nextEpoch(last, attempt), minEpoch)
+    // Peers that begin in different epochs have different histories, and must not meet. In the plain case the id is the
+    // one that older versions compute, so that their restored peers fit.
+    const isPlain = epoch === epochOf(last) + epochsSkipped * attempt
+    const origin = isPlain ? `${attempt}` : `${attempt}@${epoch}`
+    const ensembleId = ensembleIdOf(backup.sha256, members, origin)
     const pages = endSessions(replica, epoch, backup.header.takenMs)
     const records: LogRecord[] = [
       { type: 'accepted-epoch', epoch, leader: 0 },
@@ -257,19 +267,25 @@ function ofNoEnsemble(entry: DatabaseEntry): DatabaseEntry {
   return [change.key, change.value as Uint8Array]
 }
 
+/**
+ * Returns the first epoch of a restored ensemble. Attempt n skips n steps. The file may be older than those of the
+ * earlier attempts, and each of them may have restored a backup of the one before: so it counts from at least
+ * 1 + 2 + … + (n - 1) steps.
+ */
 function nextEpoch(last: Zxid, attempt: number): number {
+  const earlier = Math.min((epochsSkipped * attempt * (attempt - 1)) / 2, maxEarlierEpoch)
   const skipped = epochsSkipped * attempt
-  const epoch = epochOf(last) + skipped
+  const epoch = Math.max(epochOf(last), earlier) + skipped
   if (epoch < maxEpoch) return epoch
   throw new CoordinationError(
     'LIMIT_EXCEEDED',
-    `the backup is from epoch ${epochOf(last)}, and attempt ${attempt} continues ${skipped} epochs later, but ${maxEpoch} is the last one: move the data with dump() and load()`,
+    `the backup is from epoch ${epochOf(last)}, and attempt ${attempt} continues ${skipped} epochs later, but ${maxEpoch} is the last one: move the data with dump() and load(), and reset the fencing tokens in your database`,
   )
 }
 
 /** Returns the id that every peer restored with the same file and options gets: an integer from 1 to 2^53 - 1. */
-function ensembleIdOf(sha256: Buffer, members: readonly Member[], attempt: number): EnsembleId {
-  const seed = Buffer.concat([sha256, Buffer.from(` ${attempt} ${formatMembers(members)}`)])
+function ensembleIdOf(sha256: Buffer, members: readonly Member[], origin: string): EnsembleId {
+  const seed = Buffer.concat([sha256, Buffer.from(` ${origin} ${formatMembers(members)}`)])
   const hashed = createHash('sha256').update(seed).digest()
   return Math.max(1, (hashed.readUInt32BE(0) % 2 ** 21) * 2 ** 32 + hashed.readUInt32BE(4))
 }

@@ -16,8 +16,9 @@ const flags = {
   config: { value: 'FILE', about: 'read dir, id and ensemble from the file of conclave serve' },
   attempt: {
     value: 'N',
-    about: 'if an ensemble has already run with this backup: another number for all peers',
+    about: 'after an earlier restore, of any file: a higher number than then; default: 1',
   },
+  'min-token': serveFlags['min-token'],
 } as const
 
 export const restore = defineCommand({
@@ -25,12 +26,13 @@ export const restore = defineCommand({
   about: 'Makes the directory of a peer from a backup',
   form: 'FILE --dir DIRECTORY',
   flags,
-  details: `Restore the same file on every peer of the new ensemble, each with its own --id and --dir. Then start all of them: the
-first start needs every voter. Without --ensemble, the peer is alone. Its directory must be empty or missing: existing data
-is never overwritten.`,
+  details: `Restore the same file on every peer of the new ensemble, each with its own --id and --dir, and with the same --attempt and
+--min-token. Then start all of them: the first start needs every voter. Without --ensemble, the peer is alone. Its directory
+must be empty or missing: existing data is never overwritten. If a database checks fencing tokens, give --min-token.`,
   examples: [
     'restore monday.backup --dir data',
     'restore monday.backup --dir data --id 1 --ensemble 1=a:7000,2=b:7000,3=c:7000',
+    'restore monday.backup --dir data --attempt 2 --min-token 42958262894597',
     'restore monday.backup --config /etc/conclave/zoo.cfg',
   ],
   async run({ values: [file = ''], flags: given, limits: { signal }, screen, isJson }) {
@@ -53,16 +55,22 @@ async function placeFrom({
   id,
   ensemble,
   config,
-}: FlagValues<typeof flags>): Promise<Pick<RestoreOptions, 'id' | 'dir' | 'ensemble'>> {
+  'min-token': minToken,
+}: FlagValues<typeof flags>): Promise<RestoreOptions> {
   if (dir === undefined && config === undefined) {
     throw new UsageError('restore needs the directory of the new peer: --dir, or --config')
   }
   const { readFlags } = await import('../../configuration/serve-flags.ts')
   const { configurationOf } = await import('../../configuration/configuration.ts')
-  const given = Object.entries({ dir, id, ensemble, config }).flatMap(([name, value]) =>
-    value === undefined ? [] : [`--${name}=${value}`],
+  const given = Object.entries({ dir, id, ensemble, config, 'min-token': minToken }).flatMap(
+    ([name, value]) => (value === undefined ? [] : [`--${name}=${value}`]),
   )
   const parsed: ServeFlags = await readFlags(given)
   const { options } = await configurationOf(parsed)
-  return { id: options.id, dir: options.dir, ensemble: options.ensemble }
+  return {
+    id: options.id,
+    dir: options.dir,
+    ensemble: options.ensemble,
+    minToken: options.minToken,
+  }
 }
