@@ -232,6 +232,42 @@ describe('layouts', () => {
     const held = await waiting
     expect(held.proof.path.slice('/a/'.length)).toMatch(name)
   })
+
+  test.each([
+    ['kazoo', true],
+    ['curator', false],
+    ['native', false],
+  ] as const)("%s: the lock's own znode stays after the last owner: %s", async (layout, stays) => {
+    await using group = await ensemble({ peers: 1 })
+    const session = await group.peer(1).session()
+    await new Lock(session, '/locks/a', { layout, clock: group.clock }).run(() => undefined)
+    await group.advance(65_000)
+
+    expect((await session.exists('/locks/a')) !== undefined).toBe(stays)
+  })
+})
+
+test("a lock keeps its order where ZooKeeper's counter stops at its maximum", async () => {
+  await using group = await ensemble({ peers: 1 })
+  const session = await group.peer(1).session()
+  await session.create('/a')
+  const numbers = [2 ** 31 - 2, 2 ** 31 - 1, -(2 ** 31), 2 ** 31 - 1, 2 ** 31 - 1]
+  const create = session.create.bind(session)
+  session.create = (path, data) =>
+    create(path + String(numbers.shift()), data, { mode: 'ephemeral' })
+  const steps: string[] = []
+  const ids = ['a', 'b', 'c', 'd', 'e']
+  await Promise.all(
+    ids.map((id) =>
+      new Lock(session, '/a', { clock: group.clock }).run(async () => {
+        steps.push(id)
+        await group.clock.sleep(100)
+        steps.push(id)
+      }),
+    ),
+  )
+
+  expect(steps).toEqual(ids.flatMap((id) => [id, id]))
 })
 
 test.each(['inline', 'worker'] as const)(

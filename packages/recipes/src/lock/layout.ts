@@ -38,7 +38,7 @@ export function contenderName(layout: Layout, kind: ContenderKind, id: string): 
 /** A name that was read. */
 export interface ParsedName {
   readonly kind: ContenderKind
-  /** An int32: after 2,147,483,647 comes -2,147,483,648. */
+  /** An int32: after 2,147,483,647 comes -2,147,483,648. But see `isUnordered`. */
   readonly sequence: number
 }
 
@@ -73,6 +73,17 @@ export function isBefore(
 ): boolean {
   return ((a.sequence - b.sequence) | 0) < 0
 }
+
+/**
+ * Returns true if the number does not tell when its contender came. Apache ZooKeeper's counter stops at its maximum, and
+ * overflows only for creates that are in flight together. So it gives the numbers around the overflow again and again.
+ */
+export function isUnordered({ sequence }: Pick<ParsedName, 'sequence'>): boolean {
+  return sequence === maxSequence || sequence < -maxSequence + maxCreatesInFlight
+}
+
+const maxSequence = 2 ** 31 - 1
+const maxCreatesInFlight = 2 ** 20
 
 function curatorWord(kind: ContenderKind): string {
   return kind === 'leader' ? 'latch' : 'lock'

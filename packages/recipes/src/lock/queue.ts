@@ -3,7 +3,7 @@
  * sequential znode; those with lower numbers entered before it. place.ts has the life of one contender.
  *
  * Deviation: the queue's own znode is a container, so that the ensemble deletes it after the last contender. Names of
- * locks can be as many as invoices.
+ * locks can be as many as invoices. In kazoo's layout it stays, because a lock of kazoo creates it only once.
  */
 import { TextDecoder } from 'node:util'
 import type { CreatedZnode, ReadOptions, Session } from '@conclave/core'
@@ -15,6 +15,7 @@ import { tokenOf } from '../ownership.ts'
 import {
   contenderName,
   isBefore,
+  isUnordered,
   parseName,
   type ContenderKind,
   type Layout,
@@ -93,7 +94,8 @@ export class ContenderQueue {
 
   /** Reads all contenders, in the order in which they entered. */
   async names(options?: ReadOptions): Promise<QueuedName[]> {
-    return this.#inOrder(await this.#children(options), () => true)
+    const names = this.#inOrder(await this.#children(options), () => true)
+    return names.some(isUnordered) ? this.#byCreation(names) : names
   }
 
   /**
@@ -104,7 +106,11 @@ export class ContenderQueue {
     const children = await this.#children()
     const name = path.slice(path.lastIndexOf('/') + 1)
     const own = children.includes(name) ? parseName(this.layout, name) : undefined
-    return own && this.#inOrder(children, (other) => isBefore(other, own))
+    if (own === undefined) return undefined
+    if (!isUnordered(own)) return this.#inOrder(children, (other) => isBefore(other, own))
+    const names = await this.#byCreation(this.#inOrder(children, () => true))
+    const index = names.findIndex((one) => one.path === path)
+    return index < 0 ? undefined : names.slice(0, index)
   }
 
   /** Reads who the contenders are. Those that leave meanwhile are left out. */
@@ -142,9 +148,20 @@ export class ContenderQueue {
     return names.sort((a, b) => (isBefore(a, b) ? -1 : 1))
   }
 
+  /** Sorts contenders by the zxids that created them. Those that have left meanwhile are left out. */
+  async #byCreation(names: readonly QueuedName[]): Promise<QueuedName[]> {
+    const created: { readonly name: QueuedName; readonly czxid: number }[] = []
+    for (const name of names) {
+      const stat = await this.session.exists(name.path)
+      if (stat !== undefined) created.push({ name, czxid: stat.czxid })
+    }
+    return created.sort((a, b) => a.czxid - b.czxid).map(({ name }) => name)
+  }
+
   async #createParent(): Promise<void> {
+    const mode = this.layout === 'kazoo' ? 'persistent' : 'container'
     try {
-      await this.session.create(this.path, this.#parentData, { mode: 'container', parents: true })
+      await this.session.create(this.path, this.#parentData, { mode, parents: true })
     } catch (error) {
       // Another contender was first, or the next attempt shows whether the znode exists.
       if (codeOf(error) !== 'NODE_EXISTS' && !isOutcomeUnknown(error)) throw error

@@ -11,15 +11,13 @@ export type ContenderSide = 'read' | 'write' | 'permit' | 'leader'
 export interface RecognizedName {
   readonly layout: Layout
   readonly side: ContenderSide
-  /** An int32, which can have overflowed. */
-  readonly sequence: number
 }
 
 const uuid = '[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}'
 const patterns: readonly (readonly [Layout, RegExp])[] = [
-  ['native', /^(lock|read|permit|leader)-[0-9a-f]{32}-(-?\d{9,10})$/],
-  ['curator', new RegExp(`^_c_${uuid}-(lock-|latch-|__READ__|__WRIT__)(-?\\d{9,10})$`)],
-  ['kazoo', /^[0-9a-f]{32}(__lock__|__rlock__)(-?\d{9,10})$/],
+  ['native', /^(lock|read|permit|leader)-[0-9a-f]{32}--?\d{9,10}$/],
+  ['curator', new RegExp(`^_c_${uuid}-(lock-|latch-|__READ__|__WRIT__)-?\\d{9,10}$`)],
+  ['kazoo', /^[0-9a-f]{32}(__lock__|__rlock__)-?\d{9,10}$/],
 ]
 const sides: Readonly<Record<string, ContenderSide>> = {
   read: 'read',
@@ -33,9 +31,9 @@ const sides: Readonly<Record<string, ContenderSide>> = {
 /** Returns what the name of an ephemeral znode says; `undefined` if it is no contender. */
 export function recognize(name: string): RecognizedName | undefined {
   for (const [layout, pattern] of patterns) {
-    const [, word, digits] = pattern.exec(name) ?? []
+    const [, word] = pattern.exec(name) ?? []
     if (word === undefined) continue
-    return { layout, side: sides[word] ?? 'write', sequence: Number(digits) }
+    return { layout, side: sides[word] ?? 'write' }
   }
   return undefined
 }

@@ -1,5 +1,5 @@
 /** Who has a lock, and who waits: for locks, read/write locks, semaphores and leaderships. */
-import { isBefore, type Layout } from '../lock/layout.ts'
+import type { Layout } from '../lock/layout.ts'
 import type { RecognizedName } from './contenders.ts'
 import { placeOf, type Place } from './places.ts'
 
@@ -54,7 +54,7 @@ export function lockAt(
   size: number | undefined,
   nameOf: (session: string) => string | undefined,
 ): LockState {
-  const queue = found.sort((a, b) => (isBefore(a, b) ? -1 : 1))
+  const queue = found.sort((a, b) => a.czxid - b.czxid)
   const users = queue.map(({ data, session, czxid, sinceMs, side }) => ({
     name: nameOf(session) ?? (data === '' ? session : data),
     data,
