@@ -117,6 +117,7 @@ function hostOf(
       return core.wireWatches
     },
     hasRoomForWatch: (session) => core.hasRoomForWatch(session, driver.events.watches),
+    deadlineMs: (session) => driver.deadlineMs(session),
     diskUse: () => diskUse(dir),
     leaderFigures: () => {
       const isLeader = network !== null && peer.standing?.role === 'leader'

@@ -6,6 +6,7 @@ import {
   readMultiRequest,
   wireErrors,
   writeMultiResponse,
+  xids,
   writeStat,
 } from '@conclave/zookeeper'
 import { describe, expect, test } from 'vitest'
@@ -85,19 +86,23 @@ describe('C1: a write that loses its connection', () => {
 })
 
 describe('states', () => {
-  test('S8: suspended after the deadline, connected once a server answers; certain() stays aborted', async () => {
+  test('S8: suspended after the deadline, connected once a quorum confirms it; certain() stays aborted', async () => {
     const world = new ScriptedWorld()
     const { session } = world
     const told: string[] = []
     session.on('state', (state) => told.push(state))
     const certain = session.certain()
     world.breakAndDial()
-    world.pass(timeoutMs * 0.6)
+    world.pass(timeoutMs * 0.8)
     expect([session.state, certain.aborted]).toEqual(['connected', false])
     world.pass(timeoutMs * 0.1)
     expect([session.state, certain.aborted]).toEqual(['suspended', true])
     world.breakAndDial()
     world.greet()
+    world.pass(350)
+    expect(session.state).toBe('suspended')
+    world.reply(xids.leasePing, 1, 0, (writer) => writer.int(8_000))
+    world.pass(350)
     await settle()
 
     expect(session.state).toBe('connected')

@@ -46,7 +46,6 @@ export class ClientCall {
   readonly isRecent: boolean
   /** Length, xid, opcode, record. */
   readonly frame: Buffer
-  sentMs = -Infinity
   /** How often the request was sent. */
   sentCount = 0
   /** The number of a write, if the last server counted them. It keeps it if it is sent again. */
@@ -83,10 +82,9 @@ export class ClientCall {
   }
 
   /** Marks the call as sent, and returns its frame with this xid. */
-  sendAs(xid: number, nowMs: number): Buffer {
+  sendAs(xid: number): Buffer {
     this.#wasSent = true
     this.sentCount += 1
-    this.sentMs = nowMs
     this.frame.writeInt32BE(xid, prefixBytes)
     return this.frame
   }

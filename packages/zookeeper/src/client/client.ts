@@ -1,6 +1,6 @@
 /**
  * A client of ZooKeeper's protocol: one session across several connections. The client finds a server,
- * resumes its session there, sends requests in order, and knows until when the session is certainly alive.
+ * resumes its session there, and sends requests in order. session-lease.ts keeps the session alive.
  * It does no I/O of its own: connections and clock are parameters.
  *
  * When a connection breaks, reads without an answer are sent again on the next one, and so are requests
@@ -9,8 +9,7 @@
  * could check for its write in a state from before it.
  *
  * Invariants: C1 a failed write is reported as not applied or as unknown; C5 replies come in the order of
- * requests; S8 a session is not taken for alive after its deadline; W4 a watch event is reported before
- * the replies that came after it.
+ * requests; W4 a watch event is reported before the replies that came after it.
  */
 import { zeroZxid, type Zxid } from '@conclave/core/internal'
 import type { Long } from '../jute/long.ts'
@@ -31,11 +30,11 @@ import type {
 import { syncRequest } from './requests.ts'
 import { ServerConnection, type ConnectionListener } from './server-connection.ts'
 import { nameOf, ServerList } from './server-list.ts'
+import { SessionLease } from './session-lease.ts'
 import { UnsentCalls } from './unsent-calls.ts'
 
-/** A connection is closed after two thirds of the timeout without any bytes, and pings after one third. */
+/** A connection is closed after two thirds of the timeout without any bytes. */
 const silentShare = 2 / 3
-const pingShare = 1 / 3
 /** Servers expire a session up to one tick late, and a timeout has at least two ticks. */
 const keptShare = 3 / 2
 const ticksPerTimeout = 30
@@ -53,6 +52,7 @@ export class Client implements ConnectionListener {
   readonly #listener: ClientListener
   readonly #servers: ServerList
   readonly #proofs: Authentications
+  readonly #lease: SessionLease
   readonly #unsent = new UnsentCalls()
   #connection: ServerConnection | undefined
   #cancelDial: (() => void) | undefined
@@ -61,8 +61,6 @@ export class Client implements ConnectionListener {
   #password: Uint8Array = new Uint8Array(passwordBytes)
   #timeoutMs: number
   #lastZxid: Zxid = zeroZxid
-  /** When the latest answered request was sent. The session was alive then, or later. */
-  #provenMs = -Infinity
   /** When any server was last heard. */
   #heardMs: number
   #hasLostWrites = false
@@ -79,6 +77,7 @@ export class Client implements ConnectionListener {
     this.#listener = listener
     this.#servers = new ServerList(options.servers, surroundings.random)
     this.#proofs = new Authentications(options.proofs)
+    this.#lease = new SessionLease(surroundings.clock)
     this.#timeoutMs = options.sessionTimeoutMs
     this.#heardMs = surroundings.clock.nowMs()
     this.watches = new ArmedWatches({
@@ -104,7 +103,7 @@ export class Client implements ConnectionListener {
 
   /** Until then the session is certainly alive (S8). */
   get deadlineMs(): number {
-    return this.#provenMs + this.#timeoutMs * silentShare
+    return this.#lease.deadlineMs
   }
 
   get isConnected(): boolean {
@@ -181,6 +180,7 @@ export class Client implements ConnectionListener {
 
   /** This method and the following ones are for the connection. */
   greeting(): ConnectRequest {
+    this.#lease.onGreeting()
     return {
       protocolVersion: 0,
       lastZxidSeen: this.#lastZxid,
@@ -207,6 +207,7 @@ export class Client implements ConnectionListener {
     }
     this.#sessionId = sessionId
     this.#timeoutMs = timeoutMs
+    this.#lease.onGreeted(response, isNew)
     if (password !== null) this.#password = password
     return true
   }
@@ -244,8 +245,8 @@ export class Client implements ConnectionListener {
     if (error === wireErrors.unimplemented) this.watches.refuseAll(error)
   }
 
-  onProof(sentMs: number): void {
-    if (sentMs > this.#provenMs) this.#provenMs = sentMs
+  onPong(leaseMs: number | undefined): void {
+    this.#lease.onPong(leaseMs)
   }
 
   /** Sends waiting requests, as many as the limits allow. */
@@ -278,6 +279,7 @@ export class Client implements ConnectionListener {
       else this.#servers.onFailed()
       this.watches.onBroken()
     } else this.#servers.onFailed()
+    this.#lease.onBroken()
     this.#retry(connection.takeUnanswered(), connection.countsWrites)
     this.#dialLater()
   }
@@ -369,9 +371,17 @@ export class Client implements ConnectionListener {
       connection.hangUp(`the server was silent for ${String(Math.round(silentMs))} ms`)
       return
     }
-    const unprovenMs = nowMs - this.#provenMs
-    const pingMs = this.#timeoutMs * (pingShare - 1 / ticksPerTimeout)
-    if (connection.pingedMs === undefined && unprovenMs >= pingMs) connection.ping()
+    this.#lease.beat({
+      ping: (xid) => connection.ping(xid),
+      sendWrite: (call) => this.#sendFirst(connection, call),
+    })
+  }
+
+  /** Sends a write before the waiting calls, unless one of them is a numbered write: those keep their order. */
+  #sendFirst(connection: ServerConnection, call: ClientCall): boolean {
+    if (!connection.mayTake(call) || this.#unsent.first?.number !== undefined) return false
+    connection.send(call)
+    return true
   }
 
   /** Ends the session once every server must have expired it, even if none can be reached. */

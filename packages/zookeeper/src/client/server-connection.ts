@@ -47,8 +47,8 @@ export interface ConnectionListener {
   onEvent(event: WatcherEvent, zxid: Zxid | undefined): void
   onAuthenticated(error: number): void
   onRestored(error: number): void
-  /** A request that was sent at this time was answered: the session was alive then. */
-  onProof(sentMs: number): void
+  /** A ping was answered. A Conclave peer says how long the session is certain to live. */
+  onPong(leaseMs: number | undefined): void
   /** Replies have arrived, so more requests may be sent. */
   sendNext(): void
   onBroken(connection: ServerConnection, why: string): void
@@ -63,8 +63,6 @@ export class ServerConnection implements WireListener {
   readonly openedMs: number
   /** When the last bytes arrived. */
   heardMs: number
-  /** When the unanswered ping was sent. */
-  pingedMs: number | undefined
   readonly #clock: ClientClock
   readonly #listener: ConnectionListener
   readonly #splitter: FrameSplitter
@@ -73,8 +71,8 @@ export class ServerConnection implements WireListener {
   readonly #sent = new Fifo<SentCall>()
   #sentBytes = 0
   #lastXid = 0
-  #greetedMs = 0
-  readonly #restoreMs: number[] = []
+  /** Number of unanswered requests that restore watches. */
+  #restoringCount = 0
   #isGreeted = false
   /** True once the server has answered a request that servers before 3.6 do not know. */
   #isRecent = false
@@ -124,7 +122,7 @@ export class ServerConnection implements WireListener {
   /** Returns false if the call must wait until all earlier ones are answered. */
   mayTake(call: ClientCall): boolean {
     if (this.#isRecent) return true
-    if (call.isWrite && this.#restoreMs.length > 0) return false
+    if (call.isWrite && this.#restoringCount > 0) return false
     const isTrial = call.isRecent || this.#sent.first?.call.isRecent === true
     return !isTrial || this.#sent.size === 0
   }
@@ -133,7 +131,7 @@ export class ServerConnection implements WireListener {
     const xid = this.#xidFor(call)
     this.#sent.push({ xid, call })
     this.#sentBytes += call.frame.length
-    this.#wire.write(call.sendAs(xid, this.#clock.nowMs()))
+    this.#wire.write(call.sendAs(xid))
   }
 
   #xidFor(call: ClientCall): number {
@@ -142,9 +140,8 @@ export class ServerConnection implements WireListener {
     return this.#lastXid
   }
 
-  ping(): void {
-    this.pingedMs = this.#clock.nowMs()
-    this.#wire.write(frameOf(xids.ping, opcodes.ping))
+  ping(xid: number): void {
+    this.#wire.write(frameOf(xid, opcodes.ping))
   }
 
   authenticate(write: (writer: JuteWriter) => void): void {
@@ -152,7 +149,7 @@ export class ServerConnection implements WireListener {
   }
 
   restoreWatches(opcode: Opcode, write: (writer: JuteWriter) => void): void {
-    this.#restoreMs.push(this.#clock.nowMs())
+    this.#restoringCount += 1
     this.#wire.write(frameOf(xids.setWatches, opcode, write))
   }
 
@@ -180,7 +177,6 @@ export class ServerConnection implements WireListener {
   /** This method and the next two are for the wire. */
   onOpen(): void {
     if (this.#isOver) return
-    this.#greetedMs = this.#clock.nowMs()
     const writer = new JuteWriter()
     writer.begin()
     const protocolVersion = 'name' in this.server ? countingVersion : 0
@@ -220,7 +216,6 @@ export class ServerConnection implements WireListener {
         this.#numbers = new WriteNumbers(Number(response.lastRequestId))
         this.#isRecent = true
       }
-      this.#listener.onProof(this.#greetedMs)
       this.#listener.onUp(this)
       return
     }
@@ -233,15 +228,16 @@ export class ServerConnection implements WireListener {
         if (zxid !== undefined) this.#listener.onZxid(zxid)
         return
       case xids.ping:
-        this.#onProof(this.pingedMs)
-        this.pingedMs = undefined
+        this.#listener.onPong(undefined)
+        break
+      case xids.leasePing:
+        this.#listener.onPong(reader.remaining > 0 ? reader.int() : undefined)
         break
       case xids.auth:
-        // Proves no life: ZooKeeper's servers do not extend a session when they check a proof.
         this.#listener.onAuthenticated(header.error)
         return
       case xids.setWatches:
-        this.#onProof(this.#restoreMs.shift())
+        this.#restoringCount = Math.max(0, this.#restoringCount - 1)
         this.#isRecent ||= header.error === wireErrors.ok
         this.#listener.onRestored(header.error)
         this.#listener.sendNext()
@@ -268,7 +264,6 @@ export class ServerConnection implements WireListener {
     this.#sent.shift()
     this.#sentBytes -= call.frame.length
     if (zxid !== undefined) this.#listener.onZxid(zxid)
-    this.#onProof(call.sentMs)
     if (this.countsWrites && error === wireErrors.connectionLoss) {
       // The server has the write, but no longer its answer.
       call.fail('lost')
@@ -302,10 +297,6 @@ export class ServerConnection implements WireListener {
     this.close()
     call?.fail(reason)
     this.#listener.onBroken(this, why)
-  }
-
-  #onProof(sentMs: number | undefined): void {
-    if (sentMs !== undefined) this.#listener.onProof(sentMs)
   }
 }
 

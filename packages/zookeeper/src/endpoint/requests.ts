@@ -62,8 +62,7 @@ export function takeRequest(
   const xid = reader.int()
   const opcode = reader.int()
   if (opcode === opcodes.ping) {
-    connection.reply(xid, session.replica.lastApplied, wireErrors.ok)
-    connection.noteAnswer(opcode, xid, null)
+    answerPing(session, connection, xid)
     return
   }
   try {
@@ -73,6 +72,19 @@ export function takeRequest(
     if (!(error instanceof MalformedError)) throw error
     session.refuse(connection, xid, opcode, wireErrors.marshallingError)
   }
+}
+
+function answerPing(
+  { host, sessionId }: ClientSession,
+  connection: ClientConnection,
+  xid: number,
+): void {
+  const writer = connection.beginReply(xid, host.replica.lastApplied, wireErrors.ok)
+  if (xid === xids.leasePing) {
+    writer.int(Math.max(0, Math.floor(host.deadlineMs(sessionId) - host.clock.nowMs())))
+  }
+  connection.end()
+  connection.noteAnswer(opcodes.ping, xid, null)
 }
 
 function dispatch(

@@ -23,6 +23,11 @@ export const xids = {
    * not answered. ZooKeeper has no such message.
    */
   dismissal: -100,
+  /**
+   * A ping that asks a Conclave peer how long the session is certain to live. The reply has that time in ms, as an int.
+   * Older peers reply without it, and ZooKeeper replies as to any ping.
+   */
+  leasePing: -101,
 } as const
 
 export interface RequestHeader {

@@ -107,18 +107,6 @@ describe('a session', () => {
     expect(world.wires.length).toBeLessThan(3_600_000 / 5_000)
   })
 
-  test('S8: the deadline is two thirds of the timeout after an answered request was sent', () => {
-    const world = upWorld()
-    const openedMs = world.clock.nowMs()
-    expect(world.client.deadlineMs).toBe(openedMs + 6_000)
-    world.clock.advance(1_000)
-    get(world, '/a')
-    world.clock.advance(1_500)
-    world.wire.reply(1, 1, 0, reading)
-
-    expect(world.client.deadlineMs).toBe(openedMs + 7_000)
-  })
-
   test('close is sent after all other requests, and again on the next connection', () => {
     const world = upWorld()
     set(world, '/a')
@@ -284,13 +272,13 @@ describe('a connection', () => {
     expect(world.client.isConnected).toBe(false)
   })
 
-  test('a silent connection is pinged after a third of the timeout, and closed after two thirds', () => {
+  test('a silent connection is pinged after a tenth of the timeout, and closed after two thirds', () => {
     const world = upWorld()
-    world.clock.advance(2_600)
+    world.clock.advance(500)
     expect(world.wire.takeNames()).toEqual([])
     world.clock.advance(400)
     expect(world.wire.takeNames()).toEqual(['ping'])
-    world.clock.advance(2_600)
+    world.clock.advance(4_700)
     expect(world.wire.isClosed).toBe(false)
     world.clock.advance(500)
 

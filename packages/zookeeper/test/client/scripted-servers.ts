@@ -31,10 +31,16 @@ import {
 export class VirtualClock implements ClientClock {
   #nowMs = 1_000
   #lastTimer = 0
+  /** The time in which only the wall clock has advanced. */
+  sleptMs = 0
   readonly #timers = new Map<number, { readonly atMs: number; readonly callback: () => void }>()
 
   nowMs(): number {
     return this.#nowMs
+  }
+
+  wallMs(): number {
+    return this.#nowMs + this.sleptMs
   }
 
   after(ms: number, callback: () => void): () => void {

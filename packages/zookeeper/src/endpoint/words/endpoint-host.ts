@@ -90,6 +90,8 @@ export interface EndpointHost {
   readonly watches: WireWatches
   /** Returns true if the session may have one more watch after all queued events. */
   hasRoomForWatch(session: SessionId): boolean
+  /** Returns the time on `clock.nowMs()` until which a quorum has confirmed that the session lives (S8). */
+  deadlineMs(session: SessionId): number
   diskUse(): Promise<DiskUse>
   /** Returns `null` unless this peer leads an ensemble. */
   leaderFigures(): LeaderFigures | null
