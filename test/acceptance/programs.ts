@@ -31,6 +31,8 @@ export interface Extent {
   readonly jobCount: number
   /** How often an owner blocks its event loop. */
   readonly blockCount: number
+  /** How often the server of an owner is cut off from the quorum, for each kind of session. */
+  readonly partitionCount: number
   /**
    * Whether times have limits. The short form only prints them, because it shares the machine with
    * other tests.
@@ -49,6 +51,7 @@ export const fullExtent: Extent = {
   plannedCount: 200,
   jobCount: 10,
   blockCount: 6,
+  partitionCount: 50,
   judgesTime: true,
 }
 export const shortExtent: Extent = {
@@ -62,6 +65,7 @@ export const shortExtent: Extent = {
   plannedCount: 10,
   jobCount: 20,
   blockCount: 1,
+  partitionCount: 2,
   judgesTime: false,
 }
 

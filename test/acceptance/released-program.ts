@@ -9,9 +9,8 @@ import { pathToFileURL } from 'node:url'
 import type { Plugin } from 'esbuild'
 import { buildProgram, root } from '../mutants/plant.ts'
 
-/** The commit that counts as the release: store format 1, links of version 1. */
-const release = '58022bf'
-const directory = `${root}node_modules/.cache/release-${release}`
+/** The commits that count as released. The first has store format 1 and links of version 1. */
+type Release = '58022bf' | '00a49da'
 
 interface Manifest {
   readonly name: string
@@ -19,7 +18,7 @@ interface Manifest {
 }
 
 /** Resolves imports of our packages to the release instead of this checkout. */
-const releasedPackages: Plugin = {
+const releasedPackages = (directory: string): Plugin => ({
   name: 'released-packages',
   setup(bundling) {
     bundling.onResolve({ filter: /^(conclave|@conclave\/[a-z]+)(\/|$)/ }, ({ path }) => {
@@ -31,9 +30,13 @@ const releasedPackages: Plugin = {
       return { path: join(folder, source) }
     })
   },
-}
+})
 
-export async function releasedProgram(program = 'test/acceptance/service.ts'): Promise<URL> {
+export async function releasedProgram(
+  program = 'test/acceptance/service.ts',
+  release: Release = '58022bf',
+): Promise<URL> {
+  const directory = `${root}node_modules/.cache/release-${release}`
   if (!existsSync(directory)) {
     const archive = execFileSync('git', ['archive', release, 'packages'], {
       cwd: root,
@@ -43,6 +46,6 @@ export async function releasedProgram(program = 'test/acceptance/service.ts'): P
     execFileSync('tar', ['-x', '-C', directory], { input: archive })
   }
   const outfile = join(directory, basename(program).replace('.ts', '.mjs'))
-  await buildProgram([], outfile, program, [releasedPackages])
+  await buildProgram([], outfile, program, [releasedPackages(directory)])
   return pathToFileURL(outfile)
 }

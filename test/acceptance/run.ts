@@ -4,6 +4,7 @@
  */
 import { parseArgs } from 'node:util'
 import { blockedOwner } from './blocked-owner.ts'
+import { cutOffOwners } from './cut-off-owners.ts'
 import { partitions } from './partitions.ts'
 import { pm2 } from './pm2.ts'
 import * as programs from './programs.ts'
@@ -35,6 +36,7 @@ const all: Readonly<Record<string, programs.Program>> = {
   pm2,
   schedule,
   'blocked-owner': blockedOwner,
+  'cut-off-owners': cutOffOwners,
   partitions,
 }
 const extent = values.short ? programs.shortExtent : programs.fullExtent

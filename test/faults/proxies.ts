@@ -19,6 +19,8 @@ export interface Disturbance {
   readonly corrupt?: number
   /** The share of chunks after whose first half the connection is reset. */
   readonly cut?: number
+  /** Holds back all bytes, and the end of a connection, as a partition does. */
+  readonly isSilent?: boolean
 }
 
 interface Proxy {
@@ -49,7 +51,12 @@ export class Proxies implements Network {
 
   static async open(ids: readonly number[], seed: number): Promise<Proxies> {
     const free = await freePorts(ids.length)
-    const ports = new Map(ids.map((id, index) => [id, free[index] ?? 0]))
+    return Proxies.before(new Map(ids.map((id, index) => [id, free[index] ?? 0])), seed)
+  }
+
+  /** Opens proxies for peers that listen on these ports. */
+  static async before(ports: ReadonlyMap<number, number>, seed: number): Promise<Proxies> {
+    const ids = [...ports.keys()]
     const proxies = new Proxies(ids, ports, seed)
     for (const from of ids) {
       for (const to of ids) if (to !== from) await proxies.#listen(from, to)
@@ -58,11 +65,17 @@ export class Proxies implements Network {
   }
 
   optionsOf(id: number): ReturnType<Network['optionsOf']> {
-    const ensemble = this.#ids.map((to) => {
-      const proxy = this.#proxies.find((one) => one.from === id && one.to === to)
-      return { id: to, host: '127.0.0.1', port: proxy?.port ?? this.#portOf(to) }
-    })
+    const ensemble = this.#ids.map((to) => ({
+      id: to,
+      host: '127.0.0.1',
+      port: this.portBetween(id, to),
+    }))
     return { ensemble, listen: { host: '127.0.0.1', port: this.#portOf(id) } }
+  }
+
+  /** Returns the port that one peer dials for another, or its own. */
+  portBetween(from: number, to: number): number {
+    return this.#proxies.find((one) => one.from === from && one.to === to)?.port ?? this.#portOf(to)
   }
 
   commandOf(): readonly string[] {
@@ -79,6 +92,7 @@ export class Proxies implements Network {
   }
 
   async close(): Promise<void> {
+    this.heal()
     for (const socket of this.#sockets) socket.destroy()
     await Promise.all(
       this.#proxies.map(({ server }) => new Promise((resolve) => server.close(resolve))),
@@ -98,8 +112,10 @@ export class Proxies implements Network {
         socket.on('error', () => undefined)
         socket.once('close', () => {
           this.#sockets.delete(socket)
-          dialling.destroy()
-          accepting.destroy()
+          void this.#whileSilent(pair).then(() => {
+            dialling.destroy()
+            accepting.destroy()
+          })
         })
       }
       accepting.once('connect', () => {
@@ -133,8 +149,13 @@ export class Proxies implements Network {
         continue
       }
       await pauseMs(next.atMs - performance.now())
+      await this.#whileSilent(pair)
       await this.#write(next.chunk, source, target, pair)
     }
+  }
+
+  async #whileSilent(pair: string): Promise<void> {
+    while (this.#disturbances.get(pair)?.isSilent === true) await pauseMs(20)
   }
 
   async #write(chunk: Buffer, source: Socket, target: Socket, pair: string): Promise<void> {

@@ -6,6 +6,7 @@ import type { Session } from 'conclave'
 import type { TestEnsemble } from 'conclave/testing'
 import type { Random } from '@conclave/sim'
 import type { Fate } from './lost-replies.ts'
+import type { WireSessions } from './wire-sessions.ts'
 
 /** The time between the beginnings of two faults. */
 const pauseMs = { from: 100, upTo: 6_000 }
@@ -17,6 +18,7 @@ type FaultClass = (typeof classes)[number]
 
 export class Faults {
   readonly #ensemble: TestEnsemble
+  readonly #wires: WireSessions | undefined
   readonly #random: Random
   readonly #note: (line: string) => void
   readonly #classes: readonly FaultClass[]
@@ -26,8 +28,14 @@ export class Faults {
   #isPartitioned = false
   #hasEnded = false
 
-  constructor(ensemble: TestEnsemble, random: Random, note: (line: string) => void) {
+  constructor(
+    ensemble: TestEnsemble,
+    wires: WireSessions | undefined,
+    random: Random,
+    note: (line: string) => void,
+  ) {
     this.#ensemble = ensemble
+    this.#wires = wires
     this.#random = random
     this.#note = note
     this.#classes = classes.filter(() => random.chance(0.5))
@@ -53,7 +61,10 @@ export class Faults {
       await clock.sleep(this.#random.integer(pauseMs.from, pauseMs.upTo))
       if (kinds.length === 0) continue
       const durationMs = this.#random.pick(durationsMs)
-      running.push(this.#begin(this.#random.pick(kinds), durationMs, sessions))
+      const fault = this.#begin(this.#random.pick(kinds), durationMs, sessions)
+      // If the run fails meanwhile, the ensemble closes before anything awaits the fault.
+      fault.catch(() => undefined)
+      running.push(fault)
     }
     await Promise.all(running)
     this.#hasEnded = true
@@ -67,7 +78,15 @@ export class Faults {
   ): Promise<void> {
     const ensemble = this.#ensemble
     const id = this.#random.pick(ensemble.peers).id
-    if (kind === 'expiry') {
+    if (kind === 'expiry' && this.#wires !== undefined) {
+      const part = this.#random.pick(['process', 'network'] as const)
+      const clock = this.#wires.clocksOf(id)[part]
+      if (clock.isPaused) return
+      this.#note(`stop the ${part} of member ${id} for ${durationMs} ms`)
+      clock.pause()
+      await ensemble.clock.sleep(durationMs)
+      clock.resume()
+    } else if (kind === 'expiry') {
       const session = [...sessions].filter((one) => !one.alive.aborted).at(id - 1)
       if (session === undefined) return
       this.#note(`expire session ${session.id}`)

@@ -65,6 +65,20 @@ export async function eachSession(
   }
 }
 
+/**
+ * Works for up to `maxMs`. Sometimes it works until the signal aborts, for longer than a session outlives a partition:
+ * only then can the next owner overlap with this one.
+ */
+export async function workAsOwner(
+  member: Member,
+  signal: AbortSignal,
+  maxMs: number,
+): Promise<void> {
+  await member.clock.sleep(member.random.integer(1, maxMs))
+  if (!member.random.chance(0.15)) return
+  await member.clock.sleep(20_000, AbortSignal.any([signal, member.quiet])).catch(() => undefined)
+}
+
 function isCoordinationError(error: unknown): boolean {
   return error instanceof Error && error.name === 'CoordinationError'
 }

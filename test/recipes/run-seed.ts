@@ -9,6 +9,11 @@ import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { Faults } from './faults.ts'
 import { losingReplies } from './lost-replies.ts'
 import type { Member, Recipe } from './recipe.ts'
+import { wireKinds, WireSessions } from './wire-sessions.ts'
+
+/** How the members reach the ensemble. */
+export const sessionKinds = ['embedded', ...wireKinds] as const
+export type SessionKind = (typeof sessionKinds)[number]
 
 /** The duration of the faults. */
 const faultyMs = 40_000
@@ -27,7 +32,11 @@ export interface Outcome {
 }
 
 /** Runs one seed. Resolves also if the run fails. */
-export async function runSeed(recipe: Recipe, seed: number): Promise<Outcome> {
+export async function runSeed(
+  recipe: Recipe,
+  seed: number,
+  kind: SessionKind = 'embedded',
+): Promise<Outcome> {
   await using group = await ensemble({ seed, peers: 3 })
   const trace: string[] = []
   const note = (line: string): void => {
@@ -44,7 +53,7 @@ export async function runSeed(recipe: Recipe, seed: number): Promise<Outcome> {
     },
   })
   try {
-    await Promise.race([broken, runWorkload(group, workload, note)])
+    await Promise.race([broken, runWorkload(group, kind, workload, note)])
     return { seed, failure: undefined, trace }
   } catch (error) {
     const failure = error instanceof Error ? (error.stack ?? error.message) : String(error)
@@ -55,16 +64,18 @@ export async function runSeed(recipe: Recipe, seed: number): Promise<Outcome> {
 
 async function runWorkload(
   group: TestEnsemble,
+  kind: SessionKind,
   { work, check }: ReturnType<Recipe>,
   note: (line: string) => void,
 ): Promise<void> {
-  const faults = new Faults(group, new Random(group.seed, 'faults'), note)
+  const wires = kind === 'embedded' ? undefined : new WireSessions(group, kind)
+  const faults = new Faults(group, wires, new Random(group.seed, 'faults'), note)
   const sessions = new Set<Session>()
   const quiet = new AbortController()
   const working = new Set<number>()
   const works = group.peers.map(async ({ id }) => {
     working.add(id)
-    await work(memberOf(group, id, { faults, sessions, quiet: quiet.signal }))
+    await work(memberOf(group, id, { faults, wires, sessions, quiet: quiet.signal }))
     working.delete(id)
   })
   const done = Promise.all(works)
@@ -84,9 +95,14 @@ async function runWorkload(
 function memberOf(
   group: TestEnsemble,
   id: number,
-  run: { readonly faults: Faults; readonly sessions: Set<Session>; readonly quiet: AbortSignal },
+  run: {
+    readonly faults: Faults
+    readonly wires: WireSessions | undefined
+    readonly sessions: Set<Session>
+    readonly quiet: AbortSignal
+  },
 ): Member {
-  const { faults, sessions, quiet } = run
+  const { faults, wires, sessions, quiet } = run
   const random = new Random(group.seed, 'workload', id)
   const fates = new Random(group.seed, 'break', id)
   return {
@@ -98,7 +114,8 @@ function memberOf(
     async connect() {
       for (;;) {
         try {
-          const session = await group.peer(id).session({ timeoutMs: 20_000 })
+          const session = await (wires?.connect(id) ??
+            group.peer(id).session({ timeoutMs: 20_000 }))
           sessions.add(session)
           session.alive.addEventListener('abort', () => sessions.delete(session))
           return losingReplies(session, () => faults.fate(fates))

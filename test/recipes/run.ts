@@ -3,18 +3,20 @@
  *
  *   npm run sim:recipes -- --recipe once --seeds 1000 --first 1   1,000 seeds from 1 on
  *   npm run sim:recipes -- --recipe once --first 42 --seeds 1 --trace   one seed, with all that happened
- *   npm run sim:recipes                                           every recipe, 100 seeds each
+ *   npm run sim:recipes                                           every recipe, 100 seeds for each kind of session
+ *   npm run sim:recipes -- --session port                         only one kind: see wire-sessions.ts
  *
  * Each recipe has a file in `workloads/`. Exits with 1 if a run fails, and prints the command that repeats
  * it.
  */
 import { parseArgs } from 'node:util'
 import { loadRecipe, recipeNames } from './all-recipes.ts'
-import { runSeed } from './run-seed.ts'
+import { runSeed, sessionKinds, type SessionKind } from './run-seed.ts'
 
 const { values } = parseArgs({
   options: {
     recipe: { type: 'string' },
+    session: { type: 'string' },
     seeds: { type: 'string', default: '100' },
     first: { type: 'string', default: '1' },
     trace: { type: 'boolean', default: false },
@@ -44,14 +46,23 @@ process.on('unhandledRejection', (reason) => {
   process.exit(1)
 })
 
+const kinds = sessionKinds.filter((kind) => (values.session ?? kind) === kind)
+if (kinds.length === 0) {
+  throw new Error(`--session must be one of ${sessionKinds.join(', ')}, but is "${values.session}"`)
+}
+
 for (const name of values.recipe === undefined ? recipeNames() : [values.recipe]) {
+  for (const kind of kinds) await runSeeds(name, kind)
+}
+
+async function runSeeds(name: string, kind: SessionKind): Promise<void> {
   const recipe = await loadRecipe(name)
   const startMs = performance.now()
   let failureCount = 0
   let count = 0
   for (let seed = first; seed < first + seeds && failureCount < maxFailures; seed += 1) {
-    running = `--recipe ${name} --first ${seed} --seeds 1`
-    const { failure, trace } = await runSeed(recipe, seed)
+    running = `--recipe ${name} --session ${kind} --first ${seed} --seeds 1`
+    const { failure, trace } = await runSeed(recipe, seed, kind)
     count += 1
     if (values.trace) console.log(trace.join('\n'))
     if (failure === undefined) continue
@@ -61,6 +72,6 @@ for (const name of values.recipe === undefined ? recipeNames() : [values.recipe]
     console.log(`repeat with: npm run sim:recipes -- ${running} --trace`)
   }
   const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)
-  console.log(`${name}: ${count} seeds in ${seconds} s, ${failureCount} failed`)
+  console.log(`${name}, ${kind}: ${count} seeds in ${seconds} s, ${failureCount} failed`)
   if (failureCount > 0) process.exitCode = 1
 }

@@ -1,13 +1,14 @@
 import { describe, expect, test } from 'vitest'
 import { loadRecipe, recipeNames } from './all-recipes.ts'
 import type { Recipe } from './recipe.ts'
-import { runSeed } from './run-seed.ts'
+import { runSeed, sessionKinds } from './run-seed.ts'
 
 describe('recipes under random faults', { timeout: 60_000 }, () => {
-  test.each(recipeNames())('%s keeps its invariant', async (name) => {
+  test.each(recipeNames())('%s keeps its invariant with every kind of session', async (name) => {
     const recipe = await loadRecipe(name)
-    for (const seed of [1, 2, 3]) {
-      expect(await runSeed(recipe, seed)).toMatchObject({ seed, failure: undefined })
+    for (const [index, kind] of sessionKinds.entries()) {
+      const { failure } = await runSeed(recipe, index + 1, kind)
+      expect(failure, `${kind}, seed ${index + 1}`).toBeUndefined()
     }
   })
 

@@ -149,4 +149,32 @@ export const recipeMutants: readonly Mutant[] = [
       'followsCrash is true only if the earlier process has certainly ended',
     ),
   },
+  {
+    id: 'X134',
+    bug: 'a session over the wire counts as alive for two thirds of its timeout after any server has answered',
+    origin: "ZooKeeper's clients",
+    expects: ['S8'],
+    edits: [
+      {
+        file: 'packages/zookeeper/src/client/session-lease.ts',
+        from: '    if (leaseMs === undefined) this.#noteContact',
+        to: '    this.#extend(this.#sentMs + (2 / 3) * this.#timeoutMs)\n    if (leaseMs === undefined) this.#noteContact',
+      },
+    ],
+    found: failing('test/recipes/wire-sessions.test.ts', 'S8: an owner whose server is cut off'),
+  },
+  {
+    id: 'X135',
+    bug: "contenders are ordered by their numbers, also where ZooKeeper's counter has stopped",
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/lock/queue.ts`,
+        from: 'if (!isUnordered(own)) return',
+        to: 'if (own) return',
+      },
+    ],
+    found: failing(`${tests}/lock.test.ts`, 'counter stops at its maximum'),
+  },
 ]

@@ -1,7 +1,7 @@
 /** `Election`: one leader at a time, with tokens that never fall. */
 import type { Session } from 'conclave'
 import { Election, type Leadership } from 'conclave/recipes'
-import { eachSession, type Member, type Recipe } from '../recipe.ts'
+import { eachSession, workAsOwner, type Member, type Recipe } from '../recipe.ts'
 
 export const recipe: Recipe = (run) => {
   const leaders = new Map<number, Leadership>()
@@ -22,7 +22,7 @@ export const recipe: Recipe = (run) => {
     run.require(token >= lastToken, `tokens do not fall: ${token} came after ${lastToken}`)
     lastToken = token
     await leadership.publish(`member ${member.id}`).catch(() => undefined)
-    await member.clock.sleep(member.random.integer(1, 3_000))
+    await workAsOwner(member, leadership.signal, 3_000)
     requireOne()
     leaders.delete(member.id)
   }

@@ -3,7 +3,7 @@
  * is written, and checks what all recipes build on: never two owners whose `certain()` has not aborted.
  */
 import { CoordinationError, type Session } from 'conclave'
-import { eachSession, type Recipe } from '../recipe.ts'
+import { eachSession, workAsOwner, type Recipe } from '../recipe.ts'
 
 export const recipe: Recipe = (run) => {
   const owners = new Map<number, AbortSignal>()
@@ -20,7 +20,7 @@ export const recipe: Recipe = (run) => {
             run.note(`member ${member.id} is the owner`)
             const certain = [...owners].filter(([, one]) => !one.aborted).map(([id]) => id)
             run.require(certain.length === 1, `one owner, but there are ${certain.join(' and ')}`)
-            await member.clock.sleep(member.random.integer(1, 3_000))
+            await workAsOwner(member, signal, 3_000)
             owners.delete(member.id)
             await session.delete('/owner')
           }

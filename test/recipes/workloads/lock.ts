@@ -1,7 +1,7 @@
 /** `Lock`: one owner at a time, in the order of the queue, with rising tokens. */
 import { Lock, type HeldLock } from 'conclave/recipes'
 import { contend } from '../contend.ts'
-import type { Member, Recipe, Run } from '../recipe.ts'
+import { workAsOwner, type Member, type Recipe, type Run } from '../recipe.ts'
 
 export const recipe: Recipe = (run) => {
   const owners = new Set<HeldLock>()
@@ -16,7 +16,7 @@ export const recipe: Recipe = (run) => {
     requireOne(run, owners)
     run.require(held.token > lastToken, `tokens rise: ${held.token} came after ${lastToken}`)
     lastToken = held.token
-    await member.clock.sleep(member.random.integer(1, 2_000))
+    await workAsOwner(member, held.signal, 2_000)
     requireOne(run, owners)
     owners.delete(held)
   }

@@ -1,7 +1,7 @@
 /** `ReadWriteLock`: a writer is alone, readers are not. */
 import { ReadWriteLock, type HeldLock } from 'conclave/recipes'
 import { contend } from '../contend.ts'
-import type { Member, Recipe } from '../recipe.ts'
+import { workAsOwner, type Member, type Recipe } from '../recipe.ts'
 
 type Side = 'read' | 'write'
 
@@ -19,7 +19,7 @@ export const recipe: Recipe = (run) => {
     if (side === 'write') writerCount += 1
     run.note(`member ${member.id} has the ${side} lock with token ${held.token}`)
     requireAlone()
-    await member.clock.sleep(member.random.integer(1, 1_000))
+    await workAsOwner(member, held.signal, 1_000)
     requireAlone()
     owners.delete(held)
   }

@@ -1,7 +1,7 @@
 /** `Semaphore`: never more owners than permits. */
 import { Semaphore, type HeldLock } from 'conclave/recipes'
 import { contend } from '../contend.ts'
-import type { Member, Recipe } from '../recipe.ts'
+import { workAsOwner, type Member, type Recipe } from '../recipe.ts'
 
 const size = 2
 
@@ -18,7 +18,7 @@ export const recipe: Recipe = (run) => {
     owners.add(held)
     run.note(`member ${member.id} has the permit with token ${held.token}`)
     requireFew()
-    await member.clock.sleep(member.random.integer(1, 2_000))
+    await workAsOwner(member, held.signal, 2_000)
     requireFew()
     owners.delete(held)
   }

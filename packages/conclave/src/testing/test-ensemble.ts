@@ -11,7 +11,7 @@ import { checkHistory, type CheckOptions } from './check-history.ts'
 import type { EnsembleSettings } from './ensemble-options.ts'
 import { RecordedSession } from './recorded-session.ts'
 import { Recorder } from './recorder.ts'
-import { TestMember } from './test-member.ts'
+import { TestMember, type Inside } from './test-member.ts'
 import { quietMs, VirtualTime } from './virtual-time.ts'
 
 /** The duration of each step in the delivery of a message. */
@@ -77,6 +77,11 @@ export class TestEnsemble implements AsyncDisposable {
   /** Returns the peer with this id. After `restart`, it is a new object. */
   peer(id: number): Peer {
     return this.#member(id).peer
+  }
+
+  /** @internal */
+  inside(id: number): Inside {
+    return this.#member(id).inside
   }
 
   /**

@@ -36,6 +36,14 @@ export interface MemberSurroundings {
   readonly recorder: Recorder
 }
 
+/** The parts of a member, with which Conclave's own tests give it an endpoint. */
+export interface Inside {
+  readonly started: StartedPeer
+  readonly options: PeerOptions
+  readonly time: VirtualTime
+  readonly isRunning: boolean
+}
+
 interface Run extends StartedPeer {
   readonly clock: PeerClock
   readonly shown: TestPeer
@@ -83,6 +91,11 @@ export class TestMember {
   /** The running peer, or the last one that ran. */
   get peer(): TestPeer {
     return this.#last().shown
+  }
+
+  get inside(): Inside {
+    const { time } = this.#surroundings
+    return { started: this.#last(), options: this.#options, time, isRunning: this.#isRunning }
   }
 
   /** The epoch in which this peer leads with a quorum; `undefined` if it does not. */
