@@ -100,7 +100,8 @@ describe('packages', () => {
       const name = packageOf(fileName)
       const strange = imports.filter((target) => {
         if (target.startsWith('.')) {
-          return !posix.join(posix.dirname(fileName), target).startsWith(`packages/${name}/`)
+          const resolved = posix.join(posix.dirname(fileName), target)
+          return ![`packages/${name}/`, 'test/processes/'].some((one) => resolved.startsWith(one))
         }
         if (target.startsWith('node:') || testTools.includes(target)) return false
         return ownPackage(target) !== name && !isAllowed(name, fileName, target)

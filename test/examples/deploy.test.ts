@@ -12,7 +12,7 @@ import { ConfigMap, Service } from 'kubernetes-models/v1'
 import { expect, onTestFinished, test } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
 import { freePorts, ServeProcess } from '../../packages/cli/test/serve-process.ts'
-import { buildProgram, root as repository } from '../mutants/plant.ts'
+import { bundled } from '../processes/one-file.ts'
 import { until } from '../processes/waiting.ts'
 
 const folder = fileURLToPath(new URL('../../examples/deploy/', import.meta.url))
@@ -120,10 +120,7 @@ function configOf(id: number, data: string, ports: readonly number[]): string {
 
 /** Bundles the command `conclave`, and writes a script that runs it. Returns the path of the script. */
 async function builtCommand(root: string): Promise<string> {
-  // Below node_modules, because the database stays a package.
-  const program = `${repository}node_modules/.cache/deploy-${process.pid}.mjs`
-  onTestFinished(() => rmSync(program, { force: true }))
-  await buildProgram([], program, 'packages/cli/src/main.ts')
+  const program = await bundled('packages/cli/src/main.ts')
   const file = join(root, 'conclave')
   writeFileSync(file, `#!/bin/sh\nexec '${process.execPath}' '${program}' "$@"\n`, { mode: 0o755 })
   return file

@@ -4,6 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { open, type CoordinationError, type OpenOptions } from 'conclave'
 import { describe, expect, test, vi } from 'vitest'
+import { bundled } from '../../../test/processes/one-file.ts'
 import { rejectionOf } from './local/scripted-host.ts'
 import { freePorts, openPeer, temporaryFolder } from './workspace.ts'
 
@@ -225,20 +226,12 @@ describe('the directory of a peer', () => {
     const options = await standalone()
     const peer = await openPeer(options)
     await peer.ready({ timeoutMs: 5_000 })
-    const program = `
-      import { open } from 'conclave'
-      await open(${JSON.stringify(options)}).catch((error) => console.log(error.code, error.message))`
+    const program = await bundled('packages/conclave/test/thread/hosting-program.ts')
 
-    const printed = await new Promise<string>((resolve, reject) => {
-      const child = execFile(
-        process.execPath,
-        ['--import=tsx', '--conditions=@conclave/source', '--input-type=module', '-e', program],
-        (error, stdout, stderr) => {
-          if (error === null) resolve(stdout)
-          else reject(new Error(stderr))
-        },
+    const printed = await new Promise<string>((resolve) => {
+      execFile(process.execPath, [program, options.dir], (_error, _stdout, stderr) =>
+        resolve(stderr),
       )
-      child.unref()
     })
 
     expect(printed).toContain('DIR_LOCKED')

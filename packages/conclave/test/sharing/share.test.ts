@@ -3,14 +3,14 @@ import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { share, type SharedPeer } from 'conclave'
 import { join as joinApp } from 'conclave/recipes'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { bundled } from '../../../../test/processes/one-file.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 import type { Report } from './sharing-program.ts'
 
-const program = fileURLToPath(new URL('sharing-program.ts', import.meta.url))
+const program = await bundled('packages/conclave/test/sharing/sharing-program.ts')
 /** Processes start slowly on a busy machine. */
 const patience = { timeout: 60_000, interval: 20 }
 
@@ -24,8 +24,7 @@ class Service {
   readonly #child: ChildProcess
 
   constructor(dir: string, name: string) {
-    const execArgv = ['--conditions=@conclave/source', '--import=tsx']
-    this.#child = fork(program, [dir, name], { execArgv })
+    this.#child = fork(program, [dir, name], { execArgv: [] })
     onTestFinished(() => this.kill())
   }
 

@@ -7,7 +7,6 @@ import { Worker } from 'node:worker_threads'
 import { open } from 'conclave'
 
 const [dir = '', from = 'main'] = process.argv.slice(2)
-const program = process.argv[1] ?? ''
 
 async function host(): Promise<void> {
   const peer = await open({ id: 1, dir, ensemble: 'standalone', thread: 'worker' })
@@ -19,19 +18,8 @@ async function host(): Promise<void> {
   await peer.close()
 }
 
-/** Runs this program in a thread. The thread needs tsx to read TypeScript. */
-function hostInThread(): void {
-  const tsx = JSON.stringify(import.meta.resolve('tsx/esm/api'))
-  const source = `import(${tsx}).then(async (tsx) => {
-    tsx.register()
-    process.argv = ${JSON.stringify(['node', program, dir, 'a-thread'])}
-    await import(${JSON.stringify(import.meta.url)})
-  })`
-  new Worker(source, { eval: true })
-}
-
 if (from === 'thread') {
-  hostInThread()
+  new Worker(new URL(import.meta.url), { argv: [dir, 'a-thread'] })
 } else if (from === 'cluster' && cluster.isPrimary) {
   cluster.fork()
 } else {

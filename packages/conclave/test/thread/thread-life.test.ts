@@ -1,9 +1,9 @@
 /** How the thread of a peer starts, ends and crashes. */
 import { execFile } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
 import type { Worker } from 'node:worker_threads'
 import { open, type CoordinationError, type OpenOptions } from 'conclave'
 import { describe, expect, test } from 'vitest'
+import { bundled } from '../../../../test/processes/one-file.ts'
 import { rejectionOf } from '../local/scripted-host.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
@@ -18,9 +18,8 @@ function nextThread(): Promise<Worker> {
 
 /** Runs hosting-program.ts until it exits, and returns its output. */
 async function outputOfHost(from: string): Promise<string> {
-  const program = fileURLToPath(new URL('hosting-program.ts', import.meta.url))
-  const flags = ['--import=tsx', '--conditions=@conclave/source']
-  const args = [...flags, program, await temporaryFolder(), from]
+  const program = await bundled('packages/conclave/test/thread/hosting-program.ts')
+  const args = [program, await temporaryFolder(), from]
   return new Promise((resolve, reject) => {
     execFile(process.execPath, args, (error, stdout, stderr) => {
       if (error === null) resolve(stdout.trim())
