@@ -24,6 +24,11 @@ export interface ConnectOptions extends WaitOptions {
    * grant another time: see `session.timeoutMs`. Default: 10,000.
    */
   readonly sessionTimeoutMs?: number | undefined
+  /**
+   * Time for an owner to stop, in ms: `certain()` and the signals of locks abort this much earlier than they must. At most
+   * a fifth of the granted session timeout is used. Default: 0.
+   */
+  readonly graceMs?: number | undefined
   /** Identities of the session, for ACLs that name them. Default: none. */
   readonly auth?:
     | readonly {
@@ -45,6 +50,7 @@ export interface ConnectOptions extends WaitOptions {
 /** The servers and the checked options, with all defaults. */
 export interface ResolvedConnect extends Ensemble {
   readonly sessionTimeoutMs: number
+  readonly graceMs: number
   readonly proofs: readonly Proof[]
   readonly tls: ConnectionOptions | undefined
   readonly maxFrameBytes: number
@@ -65,6 +71,7 @@ export function resolveConnect(servers: unknown, options: unknown): ResolvedConn
   const bag = options === undefined ? {} : requireBag(options, 'the second argument of connect()')
   const known = [
     'sessionTimeoutMs',
+    'graceMs',
     'auth',
     'tls',
     'maxFrameBytes',
@@ -74,7 +81,7 @@ export function resolveConnect(servers: unknown, options: unknown): ResolvedConn
   ]
   refuseUnknownKeys(bag, known)
   checkCall(bag)
-  const { sessionTimeoutMs, maxFrameBytes } = bag
+  const { sessionTimeoutMs, graceMs = 0, maxFrameBytes } = bag
   const ensemble = parseConnectString(servers)
   const isLocal = ensemble.servers.some((server) => 'name' in server)
   if (isLocal && bag['tls'] !== undefined) {
@@ -91,6 +98,7 @@ export function resolveConnect(servers: unknown, options: unknown): ResolvedConn
             max: maxSessionTimeoutMs,
             what: 'ms',
           }),
+    graceMs: integerOption(graceMs, 'graceMs', { min: 0, max: maxSessionTimeoutMs, what: 'ms' }),
     onWait: onWaitOption(bag['onWait']) ?? warnOfWait,
     proofs: proofsOption(bag['auth']),
     tls: tlsOption(bag['tls']),

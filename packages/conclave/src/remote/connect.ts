@@ -32,7 +32,7 @@ export async function connect(servers: string, options?: ConnectOptions): Promis
     const so = 'no server was tried'
     throw givenUpError(early, `connect ${servers}`, { outcome: 'not-applied', so })
   }
-  const { chroot, maxFrameBytes, maxPauseMs, proofs, sessionTimeoutMs, tls } = resolved
+  const { chroot, graceMs, maxFrameBytes, maxPauseMs, proofs, sessionTimeoutMs, tls } = resolved
   const limits = { ...defaultClientLimits, maxFrameBytes, maxPauseMs }
   const clock = systemClock
   let troubleOf: () => string
@@ -49,6 +49,7 @@ export async function connect(servers: string, options?: ConnectOptions): Promis
             limits: defaultLimits,
             maxFrameBytes,
             chroot,
+            graceMs,
           })
           resolve(new ApplicationSession(session))
         },

@@ -30,7 +30,12 @@ export interface RemoteSessionOptions {
   readonly limits: Limits
   readonly maxFrameBytes: number
   readonly chroot: Chroot
+  /** See `ConnectOptions`. */
+  readonly graceMs?: number
 }
+
+/** With more, the lease would often end between two heartbeats. */
+const maxGraceShare = 1 / 5
 
 export class RemoteSession implements SessionBackend {
   readonly id: SessionId
@@ -49,14 +54,17 @@ export class RemoteSession implements SessionBackend {
   #onEnded: () => void = () => undefined
 
   /** Takes over a session that the ensemble has just granted to this client. */
-  constructor(client: Client, { clock, limits, maxFrameBytes, chroot }: RemoteSessionOptions) {
+  constructor(client: Client, options: RemoteSessionOptions) {
+    const { clock, limits, maxFrameBytes, chroot, graceMs = 0 } = options
+    const deadlineMs = (): number =>
+      client.deadlineMs - Math.min(graceMs, maxGraceShare * client.timeoutMs)
     this.#client = client
     this.#clock = clock
     // The server has its own limit for data. Here, only the size of the request counts.
     this.limits = { ...limits, maxDataBytes: Math.max(limits.maxDataBytes, maxFrameBytes) }
     this.id = sessionIdText(client.sessionId)
     this.life = new SessionLife(
-      { clock, deadlineMs: () => client.deadlineMs, afterDelivery: queueMicrotask },
+      { clock, deadlineMs, afterDelivery: queueMicrotask },
       `session ${this.id}`,
     )
     const order = new InOrder()

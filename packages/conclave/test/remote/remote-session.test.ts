@@ -111,6 +111,20 @@ describe('states', () => {
     expect(told).toEqual(['suspended', 'connected'])
   })
 
+  test.each([
+    [1_000, 1_000],
+    [60_000, timeoutMs / 5],
+  ])('graceMs %i aborts certain() %i ms earlier', (graceMs, earlierMs) => {
+    const world = new ScriptedWorld({ graceMs })
+    const certain = world.session.certain()
+    world.loseServers()
+    world.pass(0.85 * timeoutMs - earlierMs - 50)
+    expect(certain.aborted).toBe(false)
+    world.pass(50)
+
+    expect(certain.aborted).toBe(true)
+  })
+
   test('a session expires here if no server answers for longer than servers keep it', async () => {
     const world = new ScriptedWorld()
     const { session } = world

@@ -31,6 +31,7 @@ export interface WorldOptions {
   readonly chroot?: string
   readonly limits?: Partial<Limits>
   readonly maxFrameBytes?: number
+  readonly graceMs?: number
 }
 
 /** A request that the server has received. */
@@ -65,7 +66,12 @@ export class ScriptedWorld {
   #wireCount = 0
   #isGone = false
 
-  constructor({ chroot = '/', limits = {}, maxFrameBytes = 0xfffff }: WorldOptions = {}) {
+  constructor({
+    chroot = '/',
+    limits = {},
+    maxFrameBytes = 0xfffff,
+    graceMs = 0,
+  }: WorldOptions = {}) {
     const { clock } = this
     const client = new Client(
       {
@@ -99,6 +105,7 @@ export class ScriptedWorld {
       limits: { ...defaultLimits, ...limits },
       maxFrameBytes,
       chroot: new Chroot(chroot),
+      graceMs,
     })
     this.session = new ApplicationSession(this.#remote)
     client.start()
