@@ -164,7 +164,11 @@ async function peerEnsemble(
   const dirOf = (id: number): string => join(resources.folder, `${how}-${id}`)
   const hosts = ids.map((id) => {
     const zookeeper = { host: '127.0.0.1', port: ports.get(id)! }
-    const thread = how === 'inline' ? { thread: how, timing: { silentPeerMs: 1_000 } } : {}
+    // The bundle of the older version has no program for a thread of its own.
+    const thread =
+      how === 'inline' || how === 'older'
+        ? { thread: 'inline' as const, timing: { silentPeerMs: 1_000 } }
+        : {}
     const peer = { id, dir: dirOf(id), ...proxies.optionsOf(id), zookeeper, ...thread }
     return resources.service(file, { peer, isShared: how === 'share()' })
   })
