@@ -5,6 +5,7 @@
  */
 export type { ByteStream } from './backup/backup-source.ts'
 export { dump, type DumpOptions, type Progress } from './backup/dump.ts'
+export type { Unreadable } from './backup/dumped-parents.ts'
 export { inspectBackup, type BackupInfo } from './backup/inspect-backup.ts'
 export { load, type Loaded, type LoadOptions } from './backup/load.ts'
 export {

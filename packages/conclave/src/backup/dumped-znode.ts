@@ -1,9 +1,9 @@
-/** One line of a dump: a znode or a quota as JSON. Lines are checked when they are read, because people edit them. */
+/** One line of a dump: a znode, a sequence number or a quota as JSON. Lines are checked when they are read, because people edit them. */
 import { TextDecoder } from 'node:util'
 import { CoordinationError, isError, pathFault } from '@conclave/core/internal'
 import type { AclLine, QuotaLimits } from '@conclave/core'
 
-/** A line of a dump. A quota has a line of its own, after all znodes. */
+/** A line of a dump. A sequence number or a quota has a line of its own, after all znodes. */
 export interface DumpedZnode {
   readonly path: string
   /** The data, if it is UTF-8. */
@@ -14,6 +14,8 @@ export interface DumpedZnode {
   readonly acl?: readonly AclLine[]
   /** The session that an ephemeral znode belonged to. */
   readonly ephemeralOwner?: string
+  /** The number of the next sequential child. */
+  readonly nextSequence?: number
   readonly quota?: QuotaLimits
 }
 
@@ -33,7 +35,7 @@ export function dataOf({ text, base64 }: DumpedZnode): Uint8Array {
   return base64 === undefined ? Buffer.from(text ?? '') : Buffer.from(base64, 'base64')
 }
 
-const keys = ['path', 'text', 'base64', 'acl', 'ephemeralOwner', 'quota']
+const keys = ['path', 'text', 'base64', 'acl', 'ephemeralOwner', 'nextSequence', 'quota']
 /** More than the largest znode as base64. */
 const maxLineBytes = 64 * 1024 * 1024
 
@@ -71,6 +73,11 @@ function parseLine(bytes: Buffer, number: number): DumpedZnode | null {
   } catch (error) {
     throw badLine(number, isError(error) ? error.message : String(error))
   }
+  // The last line of a `conclave dump` that has failed.
+  if (typeof line === 'object' && line !== null && 'incomplete' in line) {
+    const message = `the dump is incomplete: it has failed at line ${String(number)}. Dump again`
+    throw new CoordinationError('BAD_BACKUP', message)
+  }
   const fault = faultOf(line)
   if (fault !== null) throw badLine(number, fault)
   return line as DumpedZnode
@@ -78,7 +85,7 @@ function parseLine(bytes: Buffer, number: number): DumpedZnode | null {
 
 function faultOf(line: unknown): string | null {
   if (typeof line !== 'object' || line === null) return 'it is no JSON object'
-  const { path, text, base64, acl, quota } = line as Record<string, unknown>
+  const { path, text, base64, acl, nextSequence, quota } = line as Record<string, unknown>
   if (typeof path !== 'string') return 'it has no path'
   const unknown = Object.keys(line).find((key) => !keys.includes(key))
   if (unknown !== undefined) return `it has the unknown field ${unknown}`
@@ -88,10 +95,17 @@ function faultOf(line: unknown): string | null {
   if (base64 !== undefined && !isBase64(base64)) return 'its base64 is invalid'
   if (text !== undefined && base64 !== undefined) return 'it has text and base64: give one'
   if (acl !== undefined && !Array.isArray(acl)) return 'its acl is no list'
+  if (nextSequence !== undefined && !isSequence(nextSequence)) {
+    return 'its nextSequence is no integer from 0 to 2147483647'
+  }
   if (quota !== undefined && (typeof quota !== 'object' || quota === null)) {
     return 'its quota is no object'
   }
   return null
+}
+
+function isSequence(value: unknown): boolean {
+  return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value < 2 ** 31
 }
 
 function isBase64(value: unknown): boolean {

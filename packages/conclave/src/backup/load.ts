@@ -2,13 +2,22 @@
  * Creates the znodes of a dump, through any session. They are written in transactions, so that the way to the ensemble
  * and back is not waited for at each znode.
  */
-import { CoordinationError } from '@conclave/core/internal'
-import type { Call, Session, Stat } from '@conclave/core'
+import { CoordinationError, parentOf } from '@conclave/core/internal'
+import type { Call, Session } from '@conclave/core'
 import { flagOption, refuseUnknownKeys, requireBag, wordOption } from '../options/option-checks.ts'
 import { resolveCall } from '../options/options.ts'
 import { bytesOf, checkSource, type ByteStream } from './backup-source.ts'
+import { DryRunTarget } from './dry-run-target.ts'
 import { isSystem, type Progress } from './dump.ts'
 import { dataOf, linesOf, type DumpedZnode } from './dumped-znode.ts'
+import {
+  maxBatchBytes,
+  maxBatchCount,
+  sessionTarget,
+  type LoadStep,
+  type LoadTarget,
+} from './load-target.ts'
+import { checkSkipped, maxGuessedSequence, sequenceOf } from './sequence-numbers.ts'
 
 /** Options of `load`. `timeoutMs` limits each of its calls. */
 export interface LoadOptions extends Call {
@@ -17,7 +26,7 @@ export interface LoadOptions extends Call {
    * `replace`: it gets the data and the ACL of the dump. `/` is never a reason to fail. Default: `fail`.
    */
   readonly existing?: 'fail' | 'keep' | 'replace' | undefined
-  /** Reads and checks everything, and writes nothing. Default: false. */
+  /** Lets the ensemble check every write, and changes no data. Rejects as the load would. Default: false. */
   readonly dryRun?: boolean | undefined
   /** Called often with what was loaded so far. */
   readonly onProgress?: ((progress: Progress) => void) | undefined
@@ -37,15 +46,13 @@ export interface Loaded {
   readonly quotas: number
 }
 
-/** Below the largest request that a server of ZooKeeper takes, which is 1 MiB, with room for paths and ACLs. */
-const maxBatchBytes = 512 * 1024
-const maxBatchCount = 1_000
+const openAcl = [{ permissions: 'all', scheme: 'world', id: 'anyone' }]
 
 const keys = ['existing', 'dryRun', 'onProgress', 'signal', 'timeoutMs']
 
 /**
  * Creates the znodes of a `dump` at the same paths. Missing znodes above the first one are created too. Ephemeral znodes
- * are left out.
+ * are left out. New sequential znodes get higher numbers than the loaded ones.
  *
  * If it rejects, a part may be loaded: correct the cause, and load again with `existing: 'replace'` or `'keep'`. Rejects
  * with `BAD_BACKUP` and the number of an invalid line.
@@ -59,11 +66,12 @@ export async function load(
   const bag = requireBag(options, 'the last argument of load()')
   refuseUnknownKeys(bag, keys)
   const { signal, timeoutMs, onProgress } = options
-  const loading = new Loading(session, {
+  const call = resolveCall({ signal, timeoutMs })
+  const isDry = flagOption(bag['dryRun'], 'dryRun')
+  const target = isDry ? new DryRunTarget(session, call) : sessionTarget(session, call)
+  const loading = new Loading(target, {
     existing: wordOption(bag['existing'], 'existing', ['fail', 'keep', 'replace']) ?? 'fail',
-    isDry: flagOption(bag['dryRun'], 'dryRun'),
     onProgress: onProgress ?? (() => undefined),
-    call: resolveCall({ signal, timeoutMs }),
   })
   for await (const line of linesOf(bytesOf(source, 'load()', { signal }))) await loading.add(line)
   return loading.finish()
@@ -71,9 +79,7 @@ export async function load(
 
 interface Manner {
   readonly existing: 'fail' | 'keep' | 'replace'
-  readonly isDry: boolean
   readonly onProgress: (progress: Progress) => void
-  readonly call: Call
 }
 
 interface Batched {
@@ -82,43 +88,61 @@ interface Batched {
 }
 
 class Loading {
-  readonly #session: Session
+  readonly #target: LoadTarget
   readonly #manner: Manner
   readonly #counts = { created: 0, replaced: 0, kept: 0, ephemerals: 0, quotas: 0 }
+  /** The lowest next sequence number of each parent of sequential znodes. */
+  readonly #sequences = new Map<string, number>()
   #progress: Progress = { znodes: 0, bytes: 0 }
   #batch: Batched[] = []
   #batchBytes = 0
   #isBegun = false
 
-  constructor(session: Session, manner: Manner) {
-    this.#session = session
+  constructor(target: LoadTarget, manner: Manner) {
+    this.#target = target
     this.#manner = manner
   }
 
   async add(line: DumpedZnode): Promise<void> {
+    const { path, acl, nextSequence } = line
     if (line.quota !== undefined) return this.#setQuota(line)
     if (line.ephemeralOwner !== undefined) {
       this.#counts.ephemerals += 1
       return
     }
-    if (isSystem(line.path)) return
+    if (isSystem(path)) return
+    if (nextSequence !== undefined) return this.#noteSequence(path, nextSequence)
+    const sequence = sequenceOf(path)
+    if (sequence < maxGuessedSequence) this.#noteSequence(parentOf(path), sequence + 1)
     const data = dataOf(line)
-    if (this.#batch.length >= maxBatchCount || this.#batchBytes + data.length > maxBatchBytes) {
+    const bytes = data.length + Buffer.byteLength(path + JSON.stringify(acl ?? []))
+    if (this.#batch.length >= maxBatchCount || this.#batchBytes + bytes > maxBatchBytes) {
       await this.#write()
     }
     this.#batch.push({ line, data })
-    this.#batchBytes += data.length + line.path.length
+    this.#batchBytes += bytes
   }
 
+  /** Writes all that waits. */
   async finish(): Promise<Loaded> {
     await this.#write()
+    for (const [path, next] of this.#sequences) {
+      const count = next - ((await this.#target.createCount(path)) ?? next)
+      checkSkipped(path, count)
+      if (count > 0) await this.#target.skipSequences(path, count)
+    }
+    this.#sequences.clear()
     return { ...this.#counts }
+  }
+
+  #noteSequence(path: string, next: number): void {
+    this.#sequences.set(path, Math.max(next, this.#sequences.get(path) ?? 0))
   }
 
   async #setQuota({ path, quota }: DumpedZnode): Promise<void> {
     await this.finish()
     this.#counts.quotas += 1
-    if (!this.#manner.isDry) await this.#session.setQuota(path, quota ?? {}, this.#manner.call)
+    await this.#target.setQuota(path, quota ?? {})
   }
 
   async #write(): Promise<void> {
@@ -127,42 +151,29 @@ class Loading {
     if (first === undefined) return
     this.#batch = []
     this.#batchBytes = 0
-    const { call, isDry, existing } = this.#manner
-    if (!this.#isBegun && !isDry) await this.#createAbove(first.line.path)
+    if (!this.#isBegun) await this.#createAbove(first.line.path)
     this.#isBegun = true
-    const stats = await Promise.all(batch.map(({ line }) => this.#session.exists(line.path, call)))
-    const taken = batch.find(({ line }, at) => stats[at] !== undefined && line.path !== '/')
-    if (existing === 'fail' && taken !== undefined) throw existsError(taken.line.path)
-    if (!isDry) await this.#commit(batch, stats)
-    this.#count(batch, stats)
+    const found = await Promise.all(batch.map(({ line }) => this.#exists(line.path)))
+    const taken = batch.find(({ line }, at) => found[at] === true && line.path !== '/')
+    if (this.#manner.existing === 'fail' && taken !== undefined) throw existsError(taken.line.path)
+    await this.#commit(batch, found)
+    this.#count(batch, found.filter(Boolean).length)
   }
 
   /** Commits one transaction, then sets the ACLs of the replaced znodes. */
-  async #commit(batch: readonly Batched[], stats: readonly (Stat | undefined)[]): Promise<void> {
-    const { call, existing } = this.#manner
-    const transaction = this.#session.txn()
-    const replaced: DumpedZnode[] = []
-    let count = 0
-    for (const [at, { line, data }] of batch.entries()) {
-      if (stats[at] === undefined) transaction.create(line.path, data, { acl: line.acl })
-      else if (existing !== 'replace') continue
-      else {
-        transaction.set(line.path, data)
-        replaced.push(line)
-      }
-      count += 1
-    }
-    if (count > 0) await transaction.commit(call)
-    const open = [{ permissions: 'all', scheme: 'world', id: 'anyone' }]
-    await Promise.all(
-      replaced.map(({ path, acl }) => this.#session.setAcl(path, acl ?? open, call)),
-    )
+  async #commit(batch: readonly Batched[], found: readonly boolean[]): Promise<void> {
+    const steps = batch.flatMap(({ line: { path, acl }, data }, at): LoadStep[] => {
+      if (found[at] !== true) return [{ type: 'create', path, data, acl }]
+      return this.#manner.existing === 'replace' ? [{ type: 'set', path, data, acl }] : []
+    })
+    if (steps.length > 0) await this.#target.commit(steps)
+    const replaced = steps.filter(({ type }) => type === 'set')
+    await Promise.all(replaced.map(({ path, acl }) => this.#target.setAcl(path, acl ?? openAcl)))
   }
 
-  #count(batch: readonly Batched[], stats: readonly (Stat | undefined)[]): void {
-    const found = stats.filter((stat) => stat !== undefined).length
-    this.#counts.created += batch.length - found
-    this.#counts[this.#manner.existing === 'replace' ? 'replaced' : 'kept'] += found
+  #count(batch: readonly Batched[], foundCount: number): void {
+    this.#counts.created += batch.length - foundCount
+    this.#counts[this.#manner.existing === 'replace' ? 'replaced' : 'kept'] += foundCount
     const bytes = batch.reduce((sum, { data }) => sum + data.length, this.#progress.bytes)
     this.#progress = { znodes: this.#progress.znodes + batch.length, bytes }
     this.#manner.onProgress(this.#progress)
@@ -170,13 +181,15 @@ class Loading {
 
   /** Creates the missing znodes above the first one of the dump. */
   async #createAbove(path: string): Promise<void> {
-    const { call } = this.#manner
     for (let end = path.indexOf('/', 1); end > 0; end = path.indexOf('/', end + 1)) {
       const above = path.slice(0, end)
-      if ((await this.#session.exists(above, call)) === undefined) {
-        await this.#session.create(above, '', call)
-      }
+      if (await this.#exists(above)) continue
+      await this.#target.commit([{ type: 'create', path: above, data: new Uint8Array() }])
     }
+  }
+
+  async #exists(path: string): Promise<boolean> {
+    return (await this.#target.createCount(path)) !== undefined
   }
 }
 

@@ -79,6 +79,8 @@ test.each([
   ['{"path":"/a","txt":""}', 'it has the unknown field txt'],
   ['{"path":', 'line 2 of the dump is invalid'],
   ['[]', 'it has no path'],
+  ['{"path":"/x","nextSequence":-1}', 'its nextSequence is no integer'],
+  ['{"incomplete":"timeout"}', 'the dump is incomplete'],
 ])('load refuses the line %s', async (line, reason) => {
   const { session } = await newSession()
   const loading = load(session, streamOf(Buffer.from(`{"path":"/x"}\n${line}\n`), 7))
@@ -86,5 +88,81 @@ test.each([
   expect(await rejectionOf(loading)).toMatchObject({
     code: 'BAD_BACKUP',
     message: expect.stringContaining(reason) as string,
+  })
+})
+
+const dumpOf = (lines: readonly object[]): AsyncIterable<Uint8Array> =>
+  streamOf(Buffer.from(lines.map((line) => JSON.stringify(line)).join('\n')))
+
+test('a loaded queue continues its sequence numbers, and ids are not taken for them', async () => {
+  const { session } = await newSession()
+  const { remote } = await newSession()
+  const add = async (into: Session, queue: string): Promise<string> =>
+    (await into.create(`${queue}/item-`, '', { sequential: true, parents: true })).path
+  for (let count = 0; count < 4; count += 1) await add(session, '/app/queue')
+  await session.delete('/app/queue/item-0000000000')
+  await session.delete('/app/queue/item-0000000003')
+  await session.create('/app/times/1700000000', '', { parents: true })
+  await load(remote, dump(session, '/app'))
+  // As in a dump of an older version, which has no nextSequence.
+  await load(remote, dumpOf([{ path: '/old' }, { path: '/old/item-0000001200' }]))
+
+  expect(await add(remote, '/app/queue')).toBe('/app/queue/item-0000000004')
+  expect(await add(remote, '/app/times')).toBe('/app/times/item-0000000001')
+  expect(await add(remote, '/old')).toBe('/old/item-0000001201')
+  expect(await remote.children('/old')).toHaveLength(2)
+})
+
+test('a dump that lacks unreadable znodes fails, unless onUnreadable allows it', async () => {
+  const { session, remote } = await newSession()
+  const secret = [{ permissions: 'all', scheme: 'digest', id: 'app:hash' }]
+  await session.create('/app/open', '', { parents: true })
+  await session.create('/app/keys', '', { acl: secret })
+
+  for (const from of [session, remote]) {
+    const reported: unknown[] = []
+    await piecesOf(dump(from, '/', { onUnreadable: (one) => reported.push(one) }))
+    expect(reported).toEqual([{ path: '/app', count: 1 }])
+    await expect(piecesOf(dump(from))).rejects.toMatchObject({ code: 'NO_AUTH', path: '/app' })
+  }
+})
+
+test('a dry run fails as the load does, and changes nothing', async () => {
+  const { session, remote } = await newSession()
+  const filler = (path: string): object => ({ path: `${path}-filler`, text: 'x'.repeat(600_000) })
+  const cases: readonly (readonly [string, (path: string) => readonly object[]])[] = [
+    ['NO_AUTH', (path) => [{ path, acl }, { path: `${path}/child` }]],
+    ['NO_AUTH', (path) => [{ path, acl }, filler(path), { path: `${path}/child` }]],
+    ['NO_NODE', (path) => [{ path }, { path: `${path}/missing/child` }]],
+    ['NODE_EXISTS', (path) => [{ path }, { path }]],
+    ['NODE_EXISTS', (path) => [{ path }, filler(path), { path }]],
+    ['INVALID_ACL', (path) => [{ path, acl: [{ ...acl[0], id: 'nobody' }] }]],
+    ['LIMIT_EXCEEDED', (path) => [{ path, text: 'x'.repeat(2_000_000) }]],
+    ['LIMIT_EXCEEDED', (path) => [{ path }, { path, nextSequence: 2_000_000_000 }]],
+    ['BAD_OPTION', (path) => [{ path }, { path, quota: { hard: { count: -1 } } }]],
+  ]
+  for (const [index, [code, linesAt]] of cases.entries()) {
+    for (const [name, into] of Object.entries({ session, remote })) {
+      const path = `/${name}-${index}`
+      const dry = await rejectionOf(load(into, dumpOf(linesAt(path)), { dryRun: true }))
+      expect(await into.exists(path)).toBe(undefined)
+      const real = await rejectionOf(load(into, dumpOf(linesAt(path))))
+      expect([path, dry, real]).toMatchObject([path, { code }, { code }])
+    }
+  }
+})
+
+test('a dry run checks the permission to replace an ACL, and leaves it as it is', async () => {
+  const { session, remote } = await newSession()
+  await session.create('/open', 'old')
+  await session.create('/fixed', '', { acl: [{ ...acl[0]!, permissions: 'rw' }] })
+  const options = { dryRun: true, existing: 'replace' } as const
+
+  expect(await load(remote, dumpOf([{ path: '/open', acl }]), options)).toMatchObject({
+    replaced: 1,
+  })
+  expect(await session.exists('/open')).toMatchObject({ version: 0, aversion: 0 })
+  await expect(load(remote, dumpOf([{ path: '/fixed' }]), options)).rejects.toMatchObject({
+    code: 'NO_AUTH',
   })
 })

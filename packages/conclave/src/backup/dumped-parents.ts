@@ -1,0 +1,62 @@
+/**
+ * Compares the children that a dump has found with the metadata of their parents. A scan skips what its session may
+ * not read, and only `numChildren` shows that.
+ */
+import { parentOf } from '@conclave/core/internal'
+import type { ScannedZnode } from '@conclave/core'
+import type { DumpedZnode } from './dumped-znode.ts'
+import { createCountOf, sequenceOf } from './sequence-numbers.ts'
+
+/** Children of one znode that a dump lacks, because its session may not read them. */
+export interface Unreadable {
+  /** The path of their parent. */
+  readonly path: string
+  /** Number of these children. What is below them is missing too. */
+  readonly count: number
+}
+
+interface Parent {
+  readonly createCount: number
+  unseenCount: number
+  /** Children that a load creates. */
+  lastingCount: number
+  hasSequential: boolean
+}
+
+export class DumpedParents {
+  /** Has an entry for each znode with children, so it is smaller than the tree. */
+  readonly #parents = new Map<string, Parent>()
+
+  /** Notes a znode of the scan, after its parent. */
+  add({ path, stat }: ScannedZnode): void {
+    const parent = path === '/' ? undefined : this.#parents.get(parentOf(path))
+    if (parent !== undefined) {
+      parent.unseenCount -= 1
+      if (stat.ephemeralOwner === undefined) {
+        parent.lastingCount += 1
+        parent.hasSequential ||= sequenceOf(path) < parent.createCount
+      }
+    }
+    if (stat.numChildren === 0) return
+    this.#parents.set(path, {
+      createCount: createCountOf(stat),
+      unseenCount: stat.numChildren,
+      lastingCount: 0,
+      hasSequential: false,
+    })
+  }
+
+  /** Yields the parents of which the scan has left out children. */
+  *unreadable(): Generator<Unreadable> {
+    for (const [path, { unseenCount }] of this.#parents) {
+      if (unseenCount > 0) yield { path, count: unseenCount }
+    }
+  }
+
+  /** Yields a line for each parent of sequential znodes whose numbers would fall in a load. */
+  *sequences(): Generator<DumpedZnode> {
+    for (const [path, { createCount, lastingCount, hasSequential }] of this.#parents) {
+      if (hasSequential && createCount > lastingCount) yield { path, nextSequence: createCount }
+    }
+  }
+}

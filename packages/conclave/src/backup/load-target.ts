@@ -1,0 +1,65 @@
+/** Where `load` writes: to a session. A dry run has another target (dry-run-target.ts). */
+import type { AclLine, Call, QuotaLimits, Session, Transaction } from '@conclave/core'
+import { createCountOf } from './sequence-numbers.ts'
+
+/** One write of a transaction. */
+export interface LoadStep {
+  readonly type: 'create' | 'set'
+  readonly path: string
+  readonly data: Uint8Array
+  readonly acl?: readonly AclLine[] | undefined
+}
+
+export interface LoadTarget {
+  /** Returns the next sequence number of a znode; `undefined` if the znode does not exist. */
+  createCount(path: string): Promise<number | undefined>
+  commit(steps: readonly LoadStep[]): Promise<void>
+  /** Raises the next sequence number of a znode by `count`. */
+  skipSequences(path: string, count: number): Promise<void>
+  setAcl(path: string, acl: readonly AclLine[]): Promise<void>
+  setQuota(path: string, quota: QuotaLimits): Promise<void>
+}
+
+/** Below the largest request that a server of ZooKeeper takes, which is 1 MiB, with room for paths and ACLs. */
+export const maxBatchBytes = 512 * 1024
+export const maxBatchCount = 1_000
+
+/** Returns the target that writes. */
+export function sessionTarget(session: Session, call: Call): LoadTarget {
+  return {
+    async createCount(path) {
+      const stat = await session.exists(path, call)
+      return stat && createCountOf(stat)
+    },
+    async commit(steps) {
+      await transactionOf(session, steps).commit(call)
+    },
+    async skipSequences(path, count) {
+      const fitting = Math.min(maxBatchCount, maxBatchBytes / (Buffer.byteLength(path) + 64))
+      const most = Math.ceil(fitting / 2)
+      for (let left = count; left > 0; left -= most) {
+        await withSkips(session.txn(), path, Math.min(left, most)).commit(call)
+      }
+    },
+    async setAcl(path, acl) {
+      await session.setAcl(path, acl, call)
+    },
+    setQuota: (path, quota) => session.setQuota(path, quota, call),
+  }
+}
+
+export function transactionOf(session: Session, steps: readonly LoadStep[]): Transaction {
+  const transaction = session.txn()
+  for (const { type, path, data, acl } of steps) {
+    if (type === 'create') transaction.create(path, data, { acl })
+    else transaction.set(path, data)
+  }
+  return transaction
+}
+
+/** Adds operations that use up `count` sequence numbers of `parent`, and leave no znode. */
+export function withSkips(transaction: Transaction, parent: string, count: number): Transaction {
+  const child = `${parent === '/' ? '' : parent}/conclave-load-skip`
+  for (let done = 0; done < count; done += 1) transaction.create(child).delete(child)
+  return transaction
+}
