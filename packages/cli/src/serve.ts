@@ -14,6 +14,7 @@ import { usage } from './configuration/serve-description.ts'
 import { placesOf, planOf } from './serve-plan.ts'
 import { MissingVoters } from './missing-voters.ts'
 import type { Termination } from './signals.ts'
+import { checkZooKeeperData } from './zookeeper-data.ts'
 import { reasonOf, UsageError } from './configuration/usage-error.ts'
 
 /** Time for the handover to another peer. After it, the process ends anyway. */
@@ -36,6 +37,8 @@ async function serveUntil(asked: Promise<string>, args: readonly string[]): Prom
   }
   const configuration = await configurationOf(flags)
   for (const note of configuration.notes) log('warning', note)
+  const oldData = flags.ignoresZooKeeperData ? undefined : await checkZooKeeperData(configuration)
+  if (oldData !== undefined) log('warning', oldData)
   if (flags.isCheck) {
     await checked(configuration)
     process.stdout.write(planOf(configuration))

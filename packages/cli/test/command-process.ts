@@ -4,8 +4,8 @@ import { fileURLToPath } from 'node:url'
 import { onTestFinished } from 'vitest'
 
 const main = fileURLToPath(new URL('../src/main.ts', import.meta.url))
-// Node resolves tsx from this folder.
-const cwd = fileURLToPath(new URL('.', import.meta.url))
+/** Node resolves tsx from this folder. */
+export const commandFolder = fileURLToPath(new URL('.', import.meta.url))
 
 export interface Ended {
   readonly code: number | null
@@ -18,13 +18,17 @@ export interface CommandProcess {
   readonly ended: Promise<Ended>
 }
 
-/** Starts the command. `onOutput` gets stdout so far, after each part. */
+/** Returns the arguments with which Node runs the command. */
+export function commandLine(args: readonly string[]): readonly string[] {
+  return ['--conditions=@conclave/source', '--import=tsx', main, ...args]
+}
+
+/** Starts the command, without a terminal. `onOutput` gets stdout so far, after each part. */
 export function startCommand(
   args: readonly string[],
   { input, onOutput }: { readonly input?: string; readonly onOutput?: (out: string) => void } = {},
 ): CommandProcess {
-  const node = ['--conditions=@conclave/source', '--import=tsx', main, ...args]
-  const child = spawn(process.execPath, node, { cwd })
+  const child = spawn(process.execPath, commandLine(args), { cwd: commandFolder, detached: true })
   onTestFinished(() => void child.kill('SIGKILL'))
   const texts = { out: '', notes: '' }
   child.stdout.on('data', (chunk: Buffer) => {

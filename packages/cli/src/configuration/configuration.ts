@@ -15,6 +15,8 @@ export interface Configuration {
   readonly notes: readonly string[]
   /** The file that the options are from, for messages. */
   readonly source: string
+  /** Where Apache ZooKeeper keeps its data with the same `zoo.cfg`. */
+  readonly zooKeeperDirs?: readonly string[]
   /** Where to answer HTTP requests; `undefined` for nowhere. */
   readonly http: HttpPlace | undefined
   /** Reads the certificate files again; `undefined` if there are none. */

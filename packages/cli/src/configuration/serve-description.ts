@@ -32,6 +32,9 @@ export const serveFlags = {
   },
   'http-host': { value: 'ADDRESS', about: 'address for HTTP; default: 127.0.0.1' },
   words: { value: 'LIST', about: 'enabled four-letter words, as ruok,srvr; * enables all' },
+  'ignore-zookeeper-data': {
+    about: 'start although dataDir has data of Apache ZooKeeper, which is not read',
+  },
   check: { about: 'check the configuration, show what the peer would do, and start nothing' },
   help: { about: 'show this text' },
 } as const

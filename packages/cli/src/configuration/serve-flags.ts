@@ -16,6 +16,7 @@ export interface ServeFlags {
   readonly isHelpWanted: boolean
   /** Only show what the peer would do. */
   readonly isCheck: boolean
+  readonly ignoresZooKeeperData: boolean
   readonly options: Partial<OpenOptions>
   readonly zookeeper: NonNullable<OpenOptions['zookeeper']>
   readonly http: Partial<HttpPlace>
@@ -37,6 +38,7 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
     config: values.config,
     isHelpWanted: values.help === true,
     isCheck: values.check === true,
+    ignoresZooKeeperData: values['ignore-zookeeper-data'] === true,
     options: without({
       id: numberFlag(values.id, '--id'),
       dir: values.dir,

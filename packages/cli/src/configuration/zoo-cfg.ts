@@ -77,6 +77,8 @@ export async function readZooCfg(file: string): Promise<Configuration> {
     http,
     notes: [...notes, ...cfg.doubts, ...ignoredSettings(cfg)],
     source: file,
+    // After `notes`, which lists dataLogDir as ignored only while it is unread.
+    zooKeeperDirs: [folder, resolve(dirname(file), cfg.text('dataLogDir') ?? dataDir)],
     renewal: secure === undefined && tls === undefined ? undefined : renewal,
   }
 }

@@ -1,0 +1,28 @@
+/** Notices the data of Apache ZooKeeper beside a peer, which would give that server's clients an empty tree. */
+import { existsSync } from 'node:fs'
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Configuration } from './configuration/configuration.ts'
+import { UsageError } from './configuration/usage-error.ts'
+
+/**
+ * Throws a `UsageError` if the folders of a `zoo.cfg` have data of ZooKeeper, and the peer has none yet. Returns a
+ * warning if it has some.
+ */
+export async function checkZooKeeperData({
+  zooKeeperDirs = [],
+  options: { dir },
+}: Configuration): Promise<string | undefined> {
+  for (const folder of zooKeeperDirs.map((one) => join(one, 'version-2'))) {
+    const names = await readdir(folder).catch(() => [])
+    if (!names.some((name) => /^(log|snapshot)\./.test(name))) continue
+    const fact = `${folder} has data of Apache ZooKeeper, which Conclave does not read`
+    if (existsSync(join(dir, 'conclave.json'))) {
+      return `${fact}; move it away once it is loaded, or give --ignore-zookeeper-data`
+    }
+    throw new UsageError(
+      `${fact}, so clients would find an empty tree. Save it with conclave dump while ZooKeeper runs, start this peer with --ignore-zookeeper-data, then run conclave load`,
+    )
+  }
+  return undefined
+}
