@@ -1,6 +1,6 @@
 /** `restore`, `inspect`, `check`, and the reading of a stopped peer's directory. */
 import { createWriteStream } from 'node:fs'
-import { readFile, writeFile } from 'node:fs/promises'
+import { lstat, readFile, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { beforeAll, describe, expect, test } from 'vitest'
@@ -85,11 +85,51 @@ describe('restore', () => {
     expect([missing.code, missing.notes]).toEqual([2, expect.stringContaining('--dir')])
   })
 
+  test('--min-token lifts the zxids, unless no zxid can exceed it', async () => {
+    const { folder, file } = await backedUp()
+    const args = ['restore', file, '--dir', join(folder, 'data'), '--json', '--min-token']
+    const refused = await run([...args, '9223372036854775807'])
+    const restored = await run([...args, String(50_000n << 32n)])
+
+    expect([refused.code, refused.notes]).toEqual([2, expect.stringContaining('--min-token is')])
+    expect(jsonOf(restored)).toMatchObject({ zxid: expect.stringMatching(/^60000:/) as string })
+  })
+
   test('never overwrites data', async () => {
     const { folder, file } = await backedUp()
     const { code, notes } = await run(['restore', file, '--dir', folder])
 
     expect([code, notes]).toEqual([1, expect.stringContaining('never overwrites data')])
+  })
+})
+
+describe('backup', () => {
+  async function stopped(): Promise<{ readonly folder: string; readonly dir: string }> {
+    const { folder, file } = await backedUp()
+    const dir = join(folder, 'data')
+    await run(['restore', file, '--dir', dir])
+    return { folder, dir }
+  }
+
+  test('writes to the target of a link, and refuses what is no file', async () => {
+    const { folder, dir } = await stopped()
+    const link = join(folder, 'latest')
+    await symlink('not-there-yet', link)
+
+    expect((await run(['backup', link, '--dir', dir])).code).toBe(0)
+    expect((await lstat(link)).isSymbolicLink()).toBe(true)
+    expect((await run(['inspect', join(folder, 'not-there-yet')])).code).toBe(0)
+    expect((await run(['backup', folder, '--dir', dir])).notes).toContain('is no regular file')
+  })
+
+  test('fails if the reader of stdout ends early', async () => {
+    const { dir } = await stopped()
+    const onOutput = (): never => {
+      throw Object.assign(new Error('write EPIPE'), { code: 'EPIPE' })
+    }
+    const { code, notes } = await run(['backup', '-', '--dir', dir], { onOutput })
+
+    expect([code, notes]).toEqual([1, expect.stringContaining('the backup is incomplete')])
   })
 })
 

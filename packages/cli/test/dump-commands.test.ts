@@ -46,3 +46,34 @@ test('load says what to do with znodes that exist', async () => {
   expect([kept.code, kept.out]).toEqual([0, '0 created, 1 kept\n'])
   expect((await load({ input }, '--existing', 'no')).code).toBe(2)
 })
+
+test('a dump without access fails, and so does its load, unless --skip-unreadable allows it', async () => {
+  const acl = [{ permissions: 'all', scheme: 'digest', id: 'app:hash' }]
+  await shared().session.create('/partly', '')
+  await shared().session.create('/partly/keys', '', { acl })
+  const failed = await ask('dump', '/partly')
+  const loaded = await load({ input: failed.out }, '--existing', 'keep')
+
+  expect([failed.code, failed.notes]).toEqual([1, expect.stringContaining('--skip-unreadable')])
+  expect([loaded.code, loaded.notes]).toEqual([1, expect.stringContaining('dump is incomplete')])
+  expect(await ask('dump', '/partly', '--skip-unreadable')).toEqual({
+    code: 0,
+    out: '{"path":"/partly","text":""}\n',
+    notes: 'left out 1 of the children of /partly: this session may not read them\n',
+  })
+})
+
+test('load refuses the empty output of a dump that could not begin', async () => {
+  const { code, notes } = await load({ input: (await ask('dump', '/missing')).out })
+
+  expect([code, notes]).toEqual([1, expect.stringContaining('the dump has no znodes')])
+})
+
+test('a dry run finds a missing parent, and a load keeps the order of a queue', async () => {
+  const input = '{"path":"/queue"}\n{"path":"/queue/item-0000000007"}\n'
+  const dry = await load({ input: `${input}{"path":"/queue/a/b"}` }, '--dry-run')
+  await load({ input })
+
+  expect([dry.code, dry.notes]).toEqual([1, expect.stringContaining('the parent of /queue/a/b')])
+  expect((await ask('create', '/queue/item-', '--sequential')).out).toBe('/queue/item-0000000008\n')
+})

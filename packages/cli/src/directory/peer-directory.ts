@@ -31,7 +31,7 @@ export interface Question {
   /** Sent with POST. Without it, the method is GET. */
   readonly body?: object
   readonly signal: AbortSignal
-  /** Time until the peer begins to answer. Default: no limit. */
+  /** How long the peer may be silent, before its answer or within it. Default: no limit. */
   readonly timeoutMs?: number
 }
 
@@ -87,33 +87,47 @@ export class PeerDirectory {
     return textOf(await this.open(question))
   }
 
-  /** Asks the running peer, and returns the response with the body. Rejects if the peer has refused. */
-  async open({ path, body, signal, timeoutMs }: Question): Promise<IncomingMessage> {
+  /** Asks the running peer, and returns the body of its answer. Rejects if the peer has refused. */
+  async open({ path, body, signal, timeoutMs }: Question): Promise<AsyncIterable<Buffer>> {
     await this.assertRunning()
     const { connectToPeer } = await import('conclave/http')
     const createConnection = (): Socket => connectToPeer(this.dir)
     const headers = { host: 'peer', 'content-type': 'application/json' }
     const method = body === undefined ? 'GET' : 'POST'
     const options = { createConnection, path, method, headers, signal }
+    const silentMs = timeoutMs === undefined ? 0 : timeoutMs + graceMs
+    const silence = (): Refused =>
+      new Refused({
+        code: 'TIMEOUT',
+        message: `the peer in ${this.dir} has not answered in time`,
+        outcome: body === undefined ? 'not-applied' : 'unknown',
+      })
     const response = await new Promise<IncomingMessage>((answer, reject) => {
-      const asked = request(options, answer)
-      if (timeoutMs !== undefined) {
-        asked.setTimeout(timeoutMs + graceMs, () => {
-          const message = `the peer in ${this.dir} has not answered in time`
-          const outcome = body === undefined ? 'not-applied' : 'unknown'
-          asked.destroy(new Refused({ code: 'TIMEOUT', message, outcome }))
-        })
-      }
-      asked.once('error', reject).end(body === undefined ? undefined : JSON.stringify(body))
+      let begun: IncomingMessage | undefined
+      const asked = request(options, (one) => answer((begun = one)))
+      asked.on('socket', (socket) => {
+        socket.setTimeout(silentMs).on('timeout', () => (begun ?? asked).destroy(silence()))
+      })
+      asked.on('error', reject).end(body === undefined ? undefined : JSON.stringify(body))
     })
-    if (response.statusCode === 200) return response
+    if (response.statusCode === 200) return bodyOf(response, silentMs)
     throw new Refused(errorIn(await textOf(response)))
   }
 }
 
-async function textOf(response: IncomingMessage): Promise<string> {
+/** Yields the body. The time that the reader takes is no silence of the peer. */
+async function* bodyOf(response: IncomingMessage, silentMs: number): AsyncGenerator<Buffer> {
+  const { socket } = response
+  for await (const part of response as AsyncIterable<Buffer>) {
+    socket.setTimeout(0)
+    yield part
+    socket.setTimeout(silentMs)
+  }
+}
+
+async function textOf(response: AsyncIterable<Buffer>): Promise<string> {
   const parts: Buffer[] = []
-  for await (const part of response as AsyncIterable<Buffer>) parts.push(part)
+  for await (const part of response) parts.push(part)
   return Buffer.concat(parts).toString()
 }
 

@@ -1,31 +1,27 @@
-/** Runs the program after `--`. It uses the terminal of the command. */
+/** Runs the program after `--` of `watch`. It uses the terminal of the command. */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { constants } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
 import { UsageError } from '../configuration/usage-error.ts'
-import type { Signals } from './process-signals.ts'
 
 export interface ChildOptions {
   readonly program: readonly string[]
   /** Added to the environment. */
   readonly environment: Readonly<Record<string, string>>
-  /** Written to stdin. Without it, the program has that of the command. */
-  readonly input?: Uint8Array
+  /** Written to stdin. */
+  readonly input: Uint8Array
   /** Ends the program when it aborts: first with SIGTERM, and after `killAfterMs` with SIGKILL. */
   readonly signal: AbortSignal
   readonly killAfterMs: number
-  /** The program gets these, and the command goes on until the program has ended. */
-  readonly signals?: Signals
 }
 
 /** Runs the program, and returns its exit code; after a signal 128 and its number, as shells do. */
 export async function runChild(options: ChildOptions): Promise<number> {
-  const { program, environment, input, signal, signals, killAfterMs } = options
+  const { program, environment, input, signal, killAfterMs } = options
   signal.throwIfAborted()
-  signals?.ending.throwIfAborted()
   const [name = '', ...args] = program
   const child = spawn(name, args, {
-    stdio: [input === undefined ? 'inherit' : 'pipe', 'inherit', 'inherit'],
+    stdio: ['pipe', 'inherit', 'inherit'],
     env: { ...process.env, ...environment },
   })
   const over = new AbortController()
@@ -36,25 +32,20 @@ export async function runChild(options: ChildOptions): Promise<number> {
       () => undefined,
     )
   }
-  const stopPassing = signals?.passTo((one) => {
-    // A terminal sends its signals to the program, too: it must not get them twice.
-    const isOfTerminal = process.stdin.isTTY && (one === 'SIGINT' || one === 'SIGQUIT')
-    if (!isOfTerminal) child.kill(one)
-  })
   signal.addEventListener('abort', end, { once: true })
   // A program need not read its input.
-  child.stdin?.on('error', () => undefined)
-  child.stdin?.end(input)
+  child.stdin.on('error', () => undefined)
+  child.stdin.end(input)
   try {
     return await endOf(child, name)
   } finally {
     over.abort()
     signal.removeEventListener('abort', end)
-    stopPassing?.()
   }
 }
 
-function endOf(child: ChildProcess, name: string): Promise<number> {
+/** Waits for the end of a process, and returns its exit code. Rejects with a `UsageError` if it cannot start. */
+export function endOf(child: ChildProcess, name: string): Promise<number> {
   return new Promise((resolve, reject: (error: Error) => void) => {
     child.once('error', (error) => reject(new UsageError(`cannot run ${name}: ${error.message}`)))
     child.once('exit', (code, by) => {

@@ -40,6 +40,8 @@ export interface Ensemble {
   rootSession(): Promise<Session>
   /** The options for connections to the servers; `undefined` without TLS. */
   tls(): Promise<ConnectionOptions | undefined>
+  /** Returns the same ensemble with the same sessions, for a command of a shell that has other limits. */
+  within(limits: Limits): Ensemble
 }
 
 /** The limits of one call. */
@@ -60,6 +62,8 @@ export interface Invocation<F extends Flags = Flags> {
   readonly ensemble: Ensemble
   /** For every call of the session: `--timeout`, and the signal that ends the command. */
   readonly limits: Limits
+  /** True if `--timeout` was given, to this command or to its shell. */
+  readonly hasTimeout: boolean
   /** For a program that the command runs. */
   readonly signals: Signals
   /** True in `conclave shell`, whose session outlives the command. */

@@ -18,15 +18,20 @@ export class Connection implements Ensemble {
   readonly directory: PeerDirectory | undefined
   readonly #flags: CommonValues
   readonly #limits: Limits
-  readonly #sessions = new Map<string, Promise<Session>>()
+  readonly #sessions: Map<string, Promise<Session>>
 
-  constructor(flags: CommonValues, limits: Limits) {
+  constructor(flags: CommonValues, limits: Limits, shared?: Connection) {
     const { to, dir } = flags
     if (to !== undefined && dir !== undefined) throw new UsageError('give --to or --dir, not both')
-    this.directory = dir === undefined ? undefined : new PeerDirectory(dir)
+    this.directory = shared?.directory ?? (dir === undefined ? undefined : new PeerDirectory(dir))
     this.servers = this.directory === undefined ? serversFrom(to) : `unix:${this.directory.dir}`
     this.#flags = flags
     this.#limits = limits
+    this.#sessions = shared === undefined ? new Map<string, Promise<Session>>() : shared.#sessions
+  }
+
+  within(limits: Limits): Ensemble {
+    return new Connection(this.#flags, limits, this)
   }
 
   session(): Promise<Session> {
@@ -60,8 +65,7 @@ export class Connection implements Ensemble {
   }
 
   /** Closes the sessions. If nobody answers in time, the ensemble ends them later. */
-  async close(): Promise<void> {
-    const { timeoutMs } = this.#limits
+  async close(timeoutMs: number): Promise<void> {
     const closing = [...this.#sessions.values()].map(async (opening) => {
       const session = await opening.catch(() => undefined)
       await session?.close({ timeoutMs }).catch(() => undefined)

@@ -7,7 +7,9 @@ const explanations: Readonly<Record<string, Explain>> = {
   NO_NODE: (path, command) =>
     command === 'create'
       ? `the parent of ${path} does not exist; create it first, or add --parents`
-      : `${path} does not exist`,
+      : command === 'load'
+        ? `the parent of ${path} does not exist; it needs an earlier line in the dump`
+        : `${path} does not exist`,
   NODE_EXISTS: (path, command) =>
     command === 'load'
       ? `${path} exists already; add --existing keep, or --existing replace`
@@ -15,7 +17,7 @@ const explanations: Readonly<Record<string, Explain>> = {
   NOT_EMPTY: (path) => `${path} has children; --recursive deletes them, too`,
   NO_AUTH: (path, command) =>
     command === 'dump'
-      ? `this session may not see the whole ACL of ${path}; prove an identity that may, with --auth-file`
+      ? `the dump is incomplete: this session may not read ${path}, its whole ACL, or some of its children; prove an identity with --auth-file. --skip-unreadable leaves out children that it may not read`
       : `this session may not do that to ${path}; prove an identity with --auth-file`,
   BAD_VERSION: (path) => `${path} has another version; conclave stat shows it`,
 }

@@ -38,6 +38,8 @@ export class ProcessSignals implements Signals {
   constructor() {
     let force: (code: number) => void
     this.forced = new Promise((resolve) => (force = resolve))
+    // Without a listener, Node would open its debugger.
+    process.on('SIGUSR1', () => this.#receiver?.('SIGUSR1'))
     for (const [signal, code] of endings) {
       process.on(signal, () => {
         if (this.#receiver !== undefined) this.#receiver(signal)

@@ -16,17 +16,22 @@ export interface Surroundings {
   readonly signals: Signals
   /** The ensemble of `conclave shell`. Without it, the command connects by itself. */
   readonly ensemble?: Ensemble
+  /** The `--timeout` of the shell, if it has one. */
+  readonly timeoutMs?: number | undefined
 }
 
-const defaultTimeout = '10'
+const defaultTimeoutMs = 10_000
+/** Time for closing the session after a command has waited in vain, so that it does not wait twice. */
+const lastAttemptMs = 250
 
 /** Runs a command, and returns its exit code. */
 export async function runCommand(
   command: Command,
   args: readonly string[],
-  { screen, signals, ensemble }: Surroundings,
+  { screen, signals, ensemble, timeoutMs: shellTimeoutMs }: Surroundings,
 ): Promise<number> {
   let connection: Connection | undefined
+  let closingMs = defaultTimeoutMs
   try {
     const { common, ...given } = parseArguments(command, args)
     if (common.help) {
@@ -39,7 +44,10 @@ export async function runCommand(
         `the shell uses ${ensemble.servers}; start another one for --to or --dir`,
       )
     }
-    const timeoutMs = secondsFlag(common.timeout ?? defaultTimeout, '--timeout')
+    const givenMs =
+      common.timeout === undefined ? shellTimeoutMs : secondsFlag(common.timeout, '--timeout')
+    const timeoutMs = givenMs ?? defaultTimeoutMs
+    closingMs = timeoutMs
     const limits = {
       timeoutMs,
       // In a shell, each command has its own.
@@ -47,26 +55,29 @@ export async function runCommand(
         return signals.ending
       },
     }
-    const reached = ensemble ?? (connection = new Connection(common, limits))
+    const reached = ensemble?.within(limits) ?? (connection = new Connection(common, limits))
     const code = await command.run({
       ...given,
       isJson: common.json,
       screen,
       limits,
+      hasTimeout: givenMs !== undefined,
       signals,
       ensemble: reached,
       isInShell: ensemble !== undefined,
     })
     return code ?? interruptedCode(signals) ?? exitCodes.done
   } catch (error) {
+    const errorCode = (error as { readonly code?: unknown } | null)?.code
     // The reader of a pipe, such as `head`, has all that it wants.
-    if ((error as { readonly code?: unknown } | null)?.code === 'EPIPE') return exitCodes.done
+    if (errorCode === 'EPIPE') return exitCodes.done
+    if (errorCode === 'TIMEOUT') closingMs = Math.min(closingMs, lastAttemptMs)
     const code = interruptedCode(signals)
     if (code !== undefined) return code
     screen.note(`conclave: ${onLines(explanationOf(error, command.name))}`)
     return exitCodeOf(error, command.isWriting === true)
   } finally {
-    await connection?.close()
+    await connection?.close(closingMs)
   }
 }
 

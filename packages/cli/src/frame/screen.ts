@@ -1,4 +1,5 @@
 /** Where a command reads and writes: data on stdout, all else on stderr. Tests use another one. */
+import { fstatSync, writeFileSync } from 'node:fs'
 import type { Readable } from 'node:stream'
 import { UsageError } from '../configuration/usage-error.ts'
 
@@ -19,13 +20,20 @@ export interface Screen {
 /** The largest value that is read from stdin. A znode can have much less. */
 const maxInputBytes = 2 ** 26
 
+const stdoutFd = 1
+/** `process.stdout` does not notice that a file has taken only a part, as on a full disk. */
+const isFile = fstatSync(stdoutFd).isFile()
+
 /** The screen of this process. */
 export const processScreen: Screen = {
   isTerminal: process.stdout.isTTY,
   hasColours: process.stdout.isTTY && !process.env['NO_COLOR'] && process.env['TERM'] !== 'dumb',
   write: (data) =>
     new Promise((resolve, reject: (error: Error) => void) => {
-      process.stdout.write(data, (error) => (error ? reject(error) : resolve()))
+      if (isFile) {
+        writeFileSync(stdoutFd, data)
+        resolve()
+      } else process.stdout.write(data, (error) => (error ? reject(error) : resolve()))
     }),
   note: (text) => void process.stderr.write(`${text}\n`),
   progress: (text) => {

@@ -51,7 +51,7 @@ async function runLine(
   text: string,
   groups: readonly CommandGroup[],
   commands: readonly Command[],
-  { screen, ensemble, signals, isJson }: Invocation,
+  { screen, ensemble, signals, isJson, limits, hasTimeout }: Invocation,
 ): Promise<number> {
   try {
     const [name = '', ...args] = wordsOf(text)
@@ -64,7 +64,8 @@ async function runLine(
     const command = findCommand(commands, name)
     signals.renew()
     const input = Readable.from(noInput())
-    const surroundings = { screen: { ...screen, input }, signals, ensemble }
+    const timeoutMs = hasTimeout ? limits.timeoutMs : undefined
+    const surroundings = { screen: { ...screen, input }, signals, ensemble, timeoutMs }
     return await runCommand(command, isJson ? ['--json', ...args] : args, surroundings)
   } catch (error) {
     screen.note(`conclave: ${reasonOf(error)}`)

@@ -1,10 +1,12 @@
 /** `conclave backup`: saves all data of a peer, which runs or not, as one file. */
 import { randomBytes } from 'node:crypto'
-import { rename, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { pipeline } from 'node:stream/promises'
 import type { PeerDirectory } from '../../directory/peer-directory.ts'
-import { UsageError } from '../../configuration/usage-error.ts'
+import { reasonOf, UsageError } from '../../configuration/usage-error.ts'
 import { defineCommand, type Limits } from '../../frame/command.ts'
+import { Unanswered } from '../../frame/silence.ts'
+import { renameDurably, targetOf } from './backup-target.ts'
 import { backupJson, backupText } from './backup-text.ts'
 import { createSyncedFile } from './synced-file.ts'
 
@@ -12,8 +14,9 @@ export const backup = defineCommand({
   name: 'backup',
   about: 'Saves all data of a peer as one file',
   form: 'FILE --dir DIRECTORY',
-  details: `The peer can run or not. FILE appears, or is replaced, only when the backup is complete and was checked. It contains
-passwords of sessions, so only you can read it. With - it goes to stdout: keep it only if the exit code is 0.`,
+  details: `The peer can run or not. FILE appears, or is replaced, only when the backup is complete and was checked; a symbolic
+link stays, and its target gets the backup. It contains passwords of sessions, so only you can read it. With - it goes to
+stdout: keep it only if the exit code is 0.`,
   examples: [
     'backup monday.backup --dir data',
     'backup - --dir data | gzip > monday.backup.gz',
@@ -26,18 +29,19 @@ passwords of sessions, so only you can read it. With - it goes to stdout: keep i
     if (file === '-' && screen.isTerminal) {
       throw new UsageError('a backup is no text: write stdout to a file, or name the file')
     }
-    const bytes = await bytesOf(directory, limits)
+    const bytes = bytesOf(directory, limits)
     if (file === '-') {
-      for await (const piece of bytes) await screen.write(piece)
+      for await (const piece of bytes) await screen.write(piece).catch(refuseLostOutput)
       return undefined
     }
     const { inspectBackup } = await import('conclave/backup')
     const { signal } = limits
-    const partial = `${file}.${randomBytes(4).toString('hex')}.partial`
+    const target = await targetOf(file)
+    const partial = `${target}.${randomBytes(4).toString('hex')}.partial`
     try {
       await pipeline(bytes, await createSyncedFile(partial), { signal })
       const info = await inspectBackup(partial, { signal })
-      await rename(partial, file)
+      await renameDurably(partial, target)
       await screen.write(isJson ? backupJson(info) : backupText(info))
     } finally {
       await rm(partial, { force: true })
@@ -46,11 +50,23 @@ passwords of sessions, so only you can read it. With - it goes to stdout: keep i
   },
 })
 
-async function bytesOf(
-  directory: PeerDirectory,
-  { signal }: Limits,
-): Promise<AsyncIterable<Uint8Array>> {
-  if (await directory.isRunning()) return directory.open({ path: '/v1/backup', signal })
-  const { backupDirectory } = await import('conclave/backup')
-  return backupDirectory(directory.dir)
+/** Unlike text, a backup is worthless if its reader ends early. */
+function refuseLostOutput(error: unknown): never {
+  throw new Error(`the backup is incomplete, because stdout took no more: ${reasonOf(error)}`)
+}
+
+async function* bytesOf(directory: PeerDirectory, limits: Limits): AsyncGenerator<Uint8Array> {
+  if (!(await directory.isRunning())) {
+    const { backupDirectory } = await import('conclave/backup')
+    yield* backupDirectory(directory.dir)
+    return
+  }
+  try {
+    yield* await directory.open({ path: '/v1/backup', ...limits })
+  } catch (error) {
+    if ((error as { readonly code?: unknown }).code !== 'TIMEOUT') throw error
+    throw new Unanswered(
+      `the peer in ${directory.dir} has sent no data for ${String(limits.timeoutMs / 1_000)} s. If it has had no quorum since its start, stop it and repeat this command, which then reads its directory. Otherwise raise --timeout`,
+    )
+  }
 }

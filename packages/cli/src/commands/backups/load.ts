@@ -12,7 +12,7 @@ export const load = defineCommand({
   about: 'Creates the znodes of a dump',
   form: 'FILE',
   flags: {
-    'dry-run': { about: 'read and check everything, and write nothing' },
+    'dry-run': { about: 'let the ensemble check each write, and change nothing' },
     existing: { value: 'HOW', about: 'znodes that exist: fail, keep or replace; default: fail' },
   },
   details: `Ephemeral znodes are left out. If it fails, a part may be loaded: correct the cause, and load again with --existing.`,
@@ -29,6 +29,9 @@ export const load = defineCommand({
       ...options,
       onProgress: progress.show,
     }).finally(progress.end)
+    if (Object.values(loaded).every((count) => count === 0)) {
+      throw new Error('the dump has no znodes: check that the command which wrote it has succeeded')
+    }
     if (isJson) {
       await screen.write(jsonLine(loaded))
       return undefined

@@ -75,14 +75,12 @@ async function serverFindings(invocation: Invocation): Promise<readonly Finding[
   return [...findings, ...(await roundTrips(others, limits)), ...(await writesOf(invocation))]
 }
 
-async function roundTrips(
+function roundTrips(
   addresses: readonly Address[],
   { timeoutMs }: Limits,
 ): Promise<readonly Finding[]> {
-  const findings: Finding[] = []
-  // One after another, so that they do not disturb each other.
-  for (const address of addresses) findings.push(await roundTripTo(address, timeoutMs))
-  return findings
+  // All at once, so that the timeouts of silent servers do not add up.
+  return Promise.all(addresses.map((address) => roundTripTo(address, timeoutMs)))
 }
 
 /** Returns the addresses of the other members, as the peer in `--dir` knows them. */

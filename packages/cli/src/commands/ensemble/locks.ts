@@ -1,6 +1,7 @@
 /** `conclave locks`: who has which lock, leads, runs a job, or has partitions. */
 import type { JobState, LockState, Overview, PartitionsState } from 'conclave/recipes'
 import { defineCommand } from '../../frame/command.ts'
+import { whileAnswered } from '../../frame/silence.ts'
 import { jsonLine } from '../../text/printable.ts'
 import { tableOf } from '../../text/table.ts'
 import { zxidText } from '../../text/zxid-text.ts'
@@ -16,10 +17,12 @@ export const locks = defineCommand({
     'locks /shop',
     "locks --json | jq -r '.locks[] | select(.waiters != []) | .path'",
   ],
-  async run({ values: [given = '/'], ensemble, limits: { signal }, screen, isJson }) {
+  async run({ values: [given = '/'], ensemble, limits, screen, isJson }) {
     const reader = await ensemble.reader()
     const { overview } = await import('conclave/recipes')
-    const found = await overview(reader, { path: pathFrom(given), signal })
+    const found = await whileAnswered(reader, limits, (signal) =>
+      overview(reader, { path: pathFrom(given), signal }),
+    )
     if (!found.isComplete) {
       screen.note(`read only ${String(found.znodeCount)} znodes: give a path for the others`)
     }

@@ -6,10 +6,11 @@ import { reasonOf } from '../../configuration/usage-error.ts'
 import type { PeerDirectory } from '../../directory/peer-directory.ts'
 import type { ZnodeReader } from '../../directory/stopped-tree.ts'
 import type { Invocation, Limits } from '../../frame/command.ts'
+import { Unanswered } from '../../frame/silence.ts'
 import { onOneLine } from '../../text/printable.ts'
 import { PeerSource } from './peer-source.ts'
 import { walk } from '../znodes/walk.ts'
-import { addressesIn, addressText, askWord, Unanswered } from './words.ts'
+import { addressesIn, addressText, askWord } from './words.ts'
 
 export interface SessionReport {
   /** 16 hexadecimal digits, as `session.id`. */
@@ -69,12 +70,15 @@ async function askServers(
   const missing = new Set<string>()
   const failures: string[] = []
   const places = addressesIn(ensemble.servers)
-  for (const place of places) {
-    const peer = addressText(place)
+  const asked = places.map((place) => ({
+    peer: addressText(place),
+    answering: Promise.all(words.map((word) => askWord(place, word, { timeoutMs, tls }))),
+  }))
+  // All at once, so that the timeouts of silent servers do not add up.
+  await Promise.allSettled(asked.map(({ answering }) => answering))
+  for (const { peer, answering } of asked) {
     try {
-      const answers = await Promise.all(
-        words.map((word) => askWord(place, word, { timeoutMs, tls })),
-      )
+      const answers = await answering
       const [connections, dump, watches] = answers.map((answer, index) => {
         if (!answer.includes('is not executed')) return answer
         missing.add(words[index] ?? '')

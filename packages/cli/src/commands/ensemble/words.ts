@@ -34,12 +34,6 @@ export function clientsOf(host: string, listed: Address | undefined): Address | 
   return isEvery ? { host, port: listed.port } : listed
 }
 
-/** No server has answered. */
-export class Unanswered extends Error {
-  override readonly name = 'Unanswered'
-  readonly code = 'TIMEOUT'
-}
-
 /** Sends a word, and returns the answer. Rejects if the server does not answer in time. */
 export function askWord(
   { host, port }: Address,

@@ -1,7 +1,8 @@
 /** `conclave lead`: runs a program in one process at a time, and in another one when that ends. */
 import type { ElectionOptions } from 'conclave/recipes'
 import { defineCommand } from '../../frame/command.ts'
-import { idFlag, layoutFlag, ownerDetails, ownId, runOwned } from './owned-program.ts'
+import { whileWaiting } from '../../frame/silence.ts'
+import { idFlag, layoutFlag, ownerDetails, ownId, runAndRelease } from './owned-program.ts'
 
 export const lead = defineCommand({
   name: 'lead',
@@ -15,16 +16,14 @@ export const lead = defineCommand({
     'lead /leaders/importer --id eu-1 -- ./importer',
   ],
   async run(invocation) {
-    const { values, flags, ensemble, limits } = invocation
+    const { values, flags, ensemble } = invocation
     const session = await ensemble.session()
     const { Election } = await import('conclave/recipes')
     const options = { id: ownId(flags.id), layout: flags.layout as ElectionOptions['layout'] }
     const election = new Election(session, values[0] ?? '', options)
-    const leadership = await election.campaign({ signal: limits.signal })
-    try {
-      return await runOwned(invocation, session, leadership)
-    } finally {
-      await leadership.release()
-    }
+    const leadership = await whileWaiting(session, invocation, (signal) =>
+      election.campaign({ signal }),
+    )
+    return runAndRelease(invocation, session, leadership)
   },
 })

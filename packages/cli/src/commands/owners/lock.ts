@@ -3,8 +3,9 @@ import type { HeldLock, LockOptions } from 'conclave/recipes'
 import { secondsFlag } from '../../frame/arguments.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
+import { whileAnswered, whileWaiting } from '../../frame/silence.ts'
 import { onOneLine } from '../../text/printable.ts'
-import { idFlag, layoutFlag, ownerDetails, ownId, runOwned } from './owned-program.ts'
+import { idFlag, layoutFlag, ownerDetails, ownId, runAndRelease } from './owned-program.ts'
 
 export const lock = defineCommand({
   name: 'lock',
@@ -26,26 +27,21 @@ export const lock = defineCommand({
     const { Lock } = await import('conclave/recipes')
     const options = { id: ownId(flags.id), layout: flags.layout as LockOptions['layout'] }
     const one = new Lock(session, path, options)
-    const { signal } = limits
-    let held: HeldLock | undefined
-    if (waitMs === 0) held = await one.tryAcquire(limits)
-    else {
-      const call = waitMs === undefined ? { signal } : { signal, timeoutMs: waitMs }
-      held = await one.acquire(call).catch((error: unknown) => {
+    const acquire = (signal: AbortSignal): Promise<HeldLock | undefined> =>
+      one.acquire({ signal, timeoutMs: waitMs }).catch((error: unknown) => {
         if ((error as { readonly code?: unknown }).code !== 'TIMEOUT') throw error
         return undefined
       })
-    }
+    const held =
+      waitMs === 0
+        ? await whileAnswered(session, limits, (signal) => one.tryAcquire({ ...limits, signal }))
+        : await whileWaiting(session, invocation, acquire)
     if (held === undefined) {
-      const holder = await one.holder(limits)
+      const holder = await whileAnswered(session, limits, (signal) => one.holder({ signal }))
       screen.note(onOneLine(`conclave: ${holder?.id ?? 'somebody else'} has the lock ${path}`))
       return exitCodes.refused
     }
-    try {
-      return await runOwned(invocation, session, held)
-    } finally {
-      await held.release()
-    }
+    return runAndRelease(invocation, session, held)
   },
 })
 

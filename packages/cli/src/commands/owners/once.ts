@@ -1,6 +1,8 @@
 /** `conclave once`: runs a program that must succeed only once, such as a migration. */
+import type { Owner } from 'conclave/recipes'
 import { secondsFlag } from '../../frame/arguments.ts'
 import { defineCommand } from '../../frame/command.ts'
+import { whileWaiting } from '../../frame/silence.ts'
 import { onOneLine } from '../../text/printable.ts'
 import { idFlag, ownerDetails, ownId, runOwned } from './owned-program.ts'
 
@@ -21,20 +23,26 @@ export const once = defineCommand({
   details: `While another process runs it, the command waits. After a failure it runs again.\n${ownerDetails}`,
   examples: ['once /once/migration-42 -- ./migrate.sh', 'rm /once/migration-42 --recursive'],
   async run(invocation) {
-    const { values, flags, ensemble, limits, screen } = invocation
+    const { values, flags, ensemble, screen } = invocation
     const [path = ''] = values
     const keepMs = flags.keep === undefined ? undefined : secondsFlag(flags.keep, '--keep')
     const session = await ensemble.session()
     const { Once } = await import('conclave/recipes')
     const one = new Once(session, path, { id: ownId(flags.id) })
     let code: number | undefined
+    let isRunning = false
+    const run = async (owner: Owner): Promise<void> => {
+      isRunning = true
+      code = await runOwned(invocation, session, owner).finally(() => (isRunning = false))
+      if (code !== 0) throw new FailedProgram(`exit code ${String(code)}`)
+    }
     try {
-      await one.run(
-        async (owner) => {
-          code = await runOwned(invocation, session, owner)
-          if (code !== 0) throw new FailedProgram(`exit code ${String(code)}`)
-        },
-        { signal: limits.signal, keepMs },
+      // While the program runs, the session timeout decides when it must end.
+      await whileWaiting(
+        session,
+        invocation,
+        (signal) => one.run(run, { signal, keepMs }),
+        () => isRunning,
       )
     } catch (error) {
       if (code === undefined || !(error instanceof FailedProgram)) throw error

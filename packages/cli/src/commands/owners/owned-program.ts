@@ -1,11 +1,12 @@
 /** Runs a program for as long as this process owns something: a lock, a leadership, or a run of `once`. */
 import type { Session } from 'conclave'
-import type { Owner } from 'conclave/recipes'
+import type { HeldLock, Owner } from 'conclave/recipes'
 import { hostname } from 'node:os'
 import { exitCodes } from '../../frame/exit-codes.ts'
 import type { Invocation } from '../../frame/command.ts'
 import { onOneLine } from '../../text/printable.ts'
-import { runChild } from '../../frame/child-process.ts'
+import { Unanswered, whileAnswered } from '../../frame/silence.ts'
+import { runSupervised } from './supervised-program.ts'
 
 export const idFlag = {
   value: 'NAME',
@@ -17,9 +18,10 @@ export const layoutFlag = {
   about: 'share it with programs that use curator or kazoo; default: native',
 } as const
 
-export const ownerDetails = `The program gets the fencing token as CONCLAVE_TOKEN, and all signals. Its exit code becomes that of the command.
-If the session is no longer certain to live, the program ends before somebody else can be the owner, and the exit code
-is 1.`
+export const ownerDetails = `The program gets the fencing token as CONCLAVE_TOKEN. Its exit code becomes that of the command. SIGTERM, SIGINT and
+SIGQUIT go to all its processes; SIGHUP, SIGUSR1 and SIGUSR2 to the main one. The command is the owner until all have ended.
+If the session is no longer certain to live, they end before somebody else can be the owner, and the exit code is 1.
+Daemons that start a session of their own are not covered.`
 
 /** Returns the name that others see. */
 export function ownId(given: string | undefined): string {
@@ -34,15 +36,14 @@ const killShare = 1 / 4
 
 /** Runs the program, and returns its exit code; 1 if the ownership was lost. */
 export async function runOwned(
-  { program, screen, signals }: Invocation,
+  invocation: Invocation,
   session: Session,
   { signal, token }: Pick<Owner, 'signal' | 'token'>,
 ): Promise<number> {
-  const code = await runChild({
-    program,
+  const { program, screen } = invocation
+  const code = await runSupervised(invocation, {
     environment: { CONCLAVE_TOKEN: String(token) },
-    signal,
-    signals,
+    lost: signal,
     killAfterMs: session.timeoutMs * killShare,
   })
   if (!signal.aborted) return code
@@ -51,4 +52,27 @@ export async function runOwned(
     onOneLine(`conclave: ended ${program[0] ?? ''}, because its ownership is lost${reason}`),
   )
   return exitCodes.refused
+}
+
+/** Runs the program, then releases the lock or the leadership. */
+export async function runAndRelease(
+  invocation: Invocation,
+  session: Session,
+  held: Pick<HeldLock, 'signal' | 'token' | 'release'>,
+): Promise<number> {
+  try {
+    return await runOwned(invocation, session, held)
+  } finally {
+    try {
+      await whileAnswered(session, invocation.limits, () => held.release())
+    } catch (error) {
+      await abandon(session, error)
+    }
+  }
+}
+
+/** If nobody answers, the expiry of the session releases what it owns. The exit code stays that of the program. */
+async function abandon(session: Session, error: unknown): Promise<void> {
+  if (!(error instanceof Unanswered)) throw error
+  await session.close({ timeoutMs: 1 }).catch(() => undefined)
 }

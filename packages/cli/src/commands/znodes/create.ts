@@ -3,6 +3,7 @@ import type { Mode } from 'conclave'
 import { UsageError } from '../../configuration/usage-error.ts'
 import { secondsFlag } from '../../frame/arguments.ts'
 import { defineCommand } from '../../frame/command.ts'
+import { whileWaiting } from '../../frame/silence.ts'
 import { untilEnd } from './until-end.ts'
 import { fileFlag, valueFrom } from './value-argument.ts'
 import { pathFrom } from './walk-flags.ts'
@@ -39,7 +40,7 @@ export const create = defineCommand({
     await screen.write(written(created.path, created.stat.czxid, isJson))
     if (mode !== 'ephemeral' || isInShell) return undefined
     screen.note('the znode is there until this command ends')
-    await untilEnd(session, limits.signal)
+    await whileWaiting(session, rest, (signal) => untilEnd(session, signal))
     return undefined
   },
 })

@@ -6,6 +6,7 @@ import { jsonLine, onOneLine } from '../../text/printable.ts'
 import { shortValue, valueJson } from '../../text/znode-text.ts'
 import { parseZxid, zxidText } from '../../text/zxid-text.ts'
 import { runChild } from '../../frame/child-process.ts'
+import { whileWaiting } from '../../frame/silence.ts'
 import { pathFrom, valuesFlag } from './walk-flags.ts'
 
 const watchFlags = {
@@ -33,7 +34,7 @@ ended. A line with gap says that changes are missing there: read again what you 
     // The session of a shell has read older states, and what has changed since then would be a gap.
     const session = await invocation.ensemble.newSession()
     try {
-      await showChanges(session, invocation)
+      await whileWaiting(session, invocation, (signal) => showChanges(session, invocation, signal))
       return undefined
     } finally {
       // If nobody answers in time, the ensemble ends it later.
@@ -44,12 +45,13 @@ ended. A line with gap says that changes are missing there: read again what you 
 
 async function showChanges(
   session: Session,
-  { values: [given = ''], flags, program, screen, limits, isJson }: Invocation<typeof watchFlags>,
+  { values: [given = ''], flags, program, screen, isJson }: Invocation<typeof watchFlags>,
+  signal: AbortSignal,
 ): Promise<void> {
   const { recursive, initial, since } = flags
   const maxCount = wholeNumber(flags.count, '--count', 1) ?? Infinity
   const options = {
-    signal: limits.signal,
+    signal,
     depth: recursive ? ('subtree' as const) : ('node' as const),
     ...(initial ? { initial } : {}),
     ...(since === undefined ? {} : { since: parseZxid(since, '--since') }),
@@ -62,7 +64,7 @@ async function showChanges(
         isJson ? jsonLine(jsonOf(change, flags.values)) : textOf(change, flags.values),
       )
     } else {
-      const code = await runFor(change, program, limits.signal)
+      const code = await runFor(change, program, signal)
       if (code !== 0)
         screen.note(
           `${program[0] ?? ''} ended with ${String(code)}: ${textOf(change, false)}`.trimEnd(),
