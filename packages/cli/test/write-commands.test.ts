@@ -187,3 +187,9 @@ describe('find and du', () => {
     expect(JSON.parse(out)).toEqual({ path: '/d', bytes: 6, znodes: 5 })
   })
 })
+
+test('an endless file is refused as a value', async () => {
+  const { code, notes } = await run(['create', '/endless', '--file', '/dev/zero'])
+
+  expect([code, notes]).toEqual([2, expect.stringContaining('has more than 67108864 bytes')])
+})

@@ -3,7 +3,8 @@
  * byte order mark. The mark is not part of the text.
  */
 import { isUtf8 } from 'node:buffer'
-import { readFile } from 'node:fs/promises'
+import { createReadStream } from 'node:fs'
+import { readBounded } from './bounded-read.ts'
 import { reasonOf, UsageError } from './usage-error.ts'
 
 export interface TextFile {
@@ -37,7 +38,7 @@ export async function readAnyText(file: string, messages: Messages = {}): Promis
 /** Reads a file. Throws a `UsageError` if it cannot be read. */
 export async function readBytes(file: string, messages: Messages = {}): Promise<Buffer> {
   const { before = '', fix = 'give the name of a readable file' } = messages
-  return readFile(file).catch((error: unknown) => {
+  return readBounded(createReadStream(file), file).catch((error: unknown) => {
     throw new UsageError(`${before}${reasonOf(error)}; ${fix}`)
   })
 }

@@ -1,7 +1,8 @@
 /** The ensemble that `--to` or `--dir` names. The session opens when a command first asks for it. */
 import type { Session } from 'conclave'
-import { readFile } from 'node:fs/promises'
+import { createReadStream } from 'node:fs'
 import type { ConnectionOptions } from 'node:tls'
+import { readBounded } from '../configuration/bounded-read.ts'
 import { reasonOf, UsageError } from '../configuration/usage-error.ts'
 import { PeerDirectory } from '../directory/peer-directory.ts'
 import type { ZnodeReader } from '../directory/stopped-tree.ts'
@@ -106,7 +107,7 @@ function serversFrom(to = process.env['CONCLAVE_TO']): string {
 
 async function textIn(file: string, flag: string): Promise<string> {
   try {
-    return await readFile(file, 'utf8')
+    return (await readBounded(createReadStream(file), file)).toString()
   } catch (error) {
     throw new UsageError(`${flag}: ${reasonOf(error)}`)
   }

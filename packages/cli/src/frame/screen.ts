@@ -1,7 +1,6 @@
 /** Where a command reads and writes: data on stdout, all else on stderr. Tests use another one. */
 import { fstatSync, writeFileSync } from 'node:fs'
 import type { Readable } from 'node:stream'
-import { UsageError } from '../configuration/usage-error.ts'
 
 export interface Screen {
   /** True if people see stdout at once, so that it must not get control characters. */
@@ -16,9 +15,6 @@ export interface Screen {
   progress(text: string): void
   readonly input: Readable
 }
-
-/** The largest value that is read from stdin. A znode can have much less. */
-const maxInputBytes = 2 ** 26
 
 const stdoutFd = 1
 /** `process.stdout` does not notice that a file has taken only a part, as on a full disk. */
@@ -41,20 +37,6 @@ export const processScreen: Screen = {
     if (process.stderr.isTTY) process.stderr.write(`\r\u001b[K${text}`)
   },
   input: process.stdin,
-}
-
-/** Reads the whole input. Throws a `UsageError` if it is too long for any znode. */
-export async function readInput({ input }: Screen): Promise<Uint8Array> {
-  const chunks: Buffer[] = []
-  let size = 0
-  for await (const chunk of input) {
-    chunks.push(Buffer.from(chunk as Buffer))
-    size += (chunk as Buffer).length
-    if (size > maxInputBytes) {
-      throw new UsageError(`stdin has more than ${String(maxInputBytes)} bytes; send less`)
-    }
-  }
-  return Buffer.concat(chunks)
 }
 
 const colours = { red: 31, green: 32, dim: 2 }

@@ -1,7 +1,8 @@
 /** The value that `set` and `create` write: an argument, stdin or a file. */
-import { readFile } from 'node:fs/promises'
+import { createReadStream } from 'node:fs'
+import { readBounded } from '../../configuration/bounded-read.ts'
 import { reasonOf, UsageError } from '../../configuration/usage-error.ts'
-import { readInput, type Screen } from '../../frame/screen.ts'
+import type { Screen } from '../../frame/screen.ts'
 
 export const fileFlag = { value: 'FILE', about: 'write the bytes of this file' } as const
 
@@ -13,10 +14,10 @@ export async function valueFrom(
 ): Promise<Uint8Array | undefined> {
   if (file !== undefined) {
     if (argument !== undefined) throw new UsageError('give a value or --file, not both')
-    return readFile(file).catch((error: unknown) => {
+    return readBounded(createReadStream(file), file).catch((error: unknown) => {
       throw new UsageError(`--file: ${reasonOf(error)}`)
     })
   }
-  if (argument === '-') return readInput(screen)
+  if (argument === '-') return readBounded(screen.input, 'stdin')
   return argument === undefined ? undefined : Buffer.from(argument)
 }
