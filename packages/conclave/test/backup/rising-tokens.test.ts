@@ -58,6 +58,15 @@ test('a standalone peer with minToken gives higher tokens, and the option can st
   expect(second >> 32n).toBe((first >> 32n) + 1n)
 })
 
+test('a peer that has data rises to minToken at its next election', async () => {
+  const options = { ...alone, dir: await newDir(), thread: 'inline' } as const
+  const before = await openPeer(options)
+  expect(await tokenAt(before)).toBeLessThan(fence)
+  await before.close()
+
+  expect(await tokenAt(await openPeer({ ...options, minToken: fence }))).toBeGreaterThan(fence)
+})
+
 test.each([1, 3])('a new ensemble obeys a minToken that only peer %s has', async (id) => {
   const all = await ensembleOptions(3, { thread: 'inline' })
   const peers = await Promise.all(
