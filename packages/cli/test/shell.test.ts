@@ -4,6 +4,7 @@ import { expect, test, vi } from 'vitest'
 import { run, type Output } from './captured-screen.ts'
 import { sharedPeer } from './shared-peer.ts'
 import { commandGroups } from '../src/commands/all-commands.ts'
+import type { Ensemble } from '../src/frame/command.ts'
 import { completionsOf } from '../src/shell/line-completion.ts'
 import { wordsOf } from '../src/shell/line-words.ts'
 
@@ -77,7 +78,7 @@ test('completes commands, flags and paths', async () => {
   await session.create('/done/one two', '', { parents: true })
   await session.create('/done/other')
   const commands = commandGroups.flatMap((group) => group.commands)
-  const ensemble = {
+  const ensemble: Ensemble = {
     servers: '',
     directory: undefined,
     session: async () => session,
@@ -85,6 +86,7 @@ test('completes commands, flags and paths', async () => {
     newSession: async () => session,
     rootSession: async () => session,
     tls: async () => undefined,
+    within: () => ensemble,
   }
   const complete = async (line: string) => (await completionsOf(line, commands, ensemble))[0]
 

@@ -111,7 +111,10 @@ class Loading {
       return
     }
     if (isSystem(path)) return
-    if (nextSequence !== undefined) return this.#noteSequence(path, nextSequence)
+    if (nextSequence !== undefined) {
+      this.#noteSequence(path, nextSequence)
+      return
+    }
     const sequence = sequenceOf(path)
     if (sequence < maxGuessedSequence) this.#noteSequence(parentOf(path), sequence + 1)
     const data = dataOf(line)

@@ -32,7 +32,7 @@ export async function runSupervised(
   const [name = ''] = program
   const processes = new ProgramProcesses(program, environment)
   const state = { hasExited: false, isAskedToEnd: false, isTerminated: false, isKilled: false }
-  const timers: NodeJS.Timeout[] = []
+  const over = new AbortController()
   const send = (signal: NodeJS.Signals): void => {
     state.isTerminated ||= signal === 'SIGTERM'
     state.isKilled ||= signal === 'SIGKILL'
@@ -40,7 +40,10 @@ export async function runSupervised(
   }
   const stop = (graceMs: number): void => {
     if (!state.isTerminated) send('SIGTERM')
-    timers.push(setTimeout(() => send('SIGKILL'), graceMs))
+    sleep(graceMs, undefined, { signal: over.signal }).then(
+      () => send('SIGKILL'),
+      () => undefined,
+    )
   }
   const onLost = (): void => stop(killAfterMs)
   const stopPassing = signals.passTo((signal) => {
@@ -69,7 +72,7 @@ export async function runSupervised(
     }
     return code
   } finally {
-    for (const timer of timers) clearTimeout(timer)
+    over.abort()
     lost.removeEventListener('abort', onLost)
     stopPassing()
     processes.close()
