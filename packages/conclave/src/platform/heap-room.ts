@@ -5,8 +5,10 @@
  * Only what a garbage collection leaves counts: used memory is mostly garbage, and refusing because of it
  * would stop locks and elections for no reason. Between two collections, the growth of the tree is estimated.
  */
+import { resourceLimits } from 'node:worker_threads'
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8'
 import { isError } from '@conclave/core/internal'
+import { heapFlags, oldGenerationBytes } from './heap-limit.ts'
 
 const mib = 1024 * 1024
 
@@ -25,9 +27,6 @@ const usablePart = 0.75
  */
 const freePart = 0.05
 
-/** Size of the young generation, which V8 adds to the limit of the old one. */
-const youngBytes = 48 * mib
-
 /** The old generation of a heap. `--max-old-space-size` sets its limit. */
 export interface HeapUse {
   readonly usedBytes: number
@@ -40,8 +39,16 @@ export function heapUse(): HeapUse {
   return { usedBytes, limitBytes: heapLimitBytes() }
 }
 
+let knownLimitBytes: number | undefined
+
+/** Returns the limit of this thread's old generation. */
 export function heapLimitBytes(): number {
-  return Math.max(getHeapStatistics().heap_size_limit - youngBytes, mib)
+  return (knownLimitBytes ??= oldGenerationBytes({
+    heapBytes: getHeapStatistics().heap_size_limit,
+    flags: heapFlags(),
+    threadYoungMib: resourceLimits.maxYoungGenerationSizeMb,
+    nodeVersion: process.versions.node,
+  }))
 }
 
 /** Returns what to do if a peer's thread has ended because its heap was full; otherwise `undefined`. */

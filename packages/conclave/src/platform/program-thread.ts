@@ -3,6 +3,7 @@
  * thread also starts the second kind, so the text of the program is in memory that all threads share.
  */
 import { Worker } from 'node:worker_threads'
+import { heapFlags, heapFlagsVariable } from './heap-limit.ts'
 
 /** What a thread of the program does: it opens a peer at once, or waits for one, or reads a snapshot. */
 export type ThreadJob = 'peer' | 'spare' | 'reader'
@@ -37,7 +38,7 @@ export function startProgramThread(job: ThreadJob, id: number, program: ThreadPr
     workerData: { addon, text, job } satisfies ThreadData,
     // Options of the application's process, such as loaders, must not affect the thread.
     execArgv: [],
-    env: withoutNodeOptions(),
+    env: { ...withoutNodeOptions(), [heapFlagsVariable]: heapFlags() },
   })
 }
 
