@@ -160,15 +160,21 @@ export function connectToFile(path: string): Socket {
 
 /** Throws unless file and socket belong to this user. The superuser may use those of any user. */
 function assertOwn(path: string, address: string): void {
-  const { uid } = lstatSync(path)
+  // Without `bigint`, the result goes to a buffer that Node's module loader reads too. If that last held a socket, the
+  // loader stops following links, and packages that pnpm has installed are not found.
+  const ownerOf = (file: string): { readonly uid: number; readonly isSocket: boolean } => {
+    const stats = lstatSync(file, { bigint: true })
+    return { uid: Number(stats.uid), isSocket: stats.isSocket() }
+  }
+  const { uid } = ownerOf(path)
   const user = process.getuid?.()
   if (uid !== user && user !== 0) {
     throw new Error(
       `${path} belongs to user ${String(uid)}, not to ${String(user)}; connect as that user`,
     )
   }
-  const socket = lstatSync(address)
-  if (!socket.isSocket() || socket.uid !== uid) {
+  const socket = ownerOf(address)
+  if (!socket.isSocket || socket.uid !== uid) {
     throw new Error(`${path} names no socket of its owner; delete it, and restart the peer`)
   }
 }

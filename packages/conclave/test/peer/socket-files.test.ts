@@ -5,17 +5,21 @@ import {
   lstatSync,
   mkdirSync,
   readFileSync,
+  realpathSync,
   renameSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { cp, mkdtemp } from 'node:fs/promises'
 import { request } from 'node:http'
+import { createRequire } from 'node:module'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { connect, type OpenOptions, type Peer, type Session } from 'conclave'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { clientsSocket, connectToFile } from '../../src/platform/socket-file.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
 const call = { timeoutMs: 10_000 }
@@ -251,4 +255,17 @@ test('a peer in a thread answers while its application blocks', async () => {
   })
 
   expect(answer).toMatch(/^Mode: standalone$/m)
+})
+
+test("a connection to a socket file does not keep Node's loader from following links", async () => {
+  const dir = realpathSync(await temporaryFolder())
+  await openIn(join(dir, 'peer'), { thread: 'inline' })
+  for (const name of ['early.cjs', 'late.cjs']) writeFileSync(join(dir, name), '')
+  symlinkSync(join(dir, 'late.cjs'), join(dir, 'link.cjs'))
+  const { resolve } = createRequire(join(dir, 'service.cjs'))
+  // The loader remembers the folders now, and does not look at them again.
+  resolve('./early.cjs')
+  connectToFile(join(dir, 'peer', clientsSocket)).destroy()
+
+  expect(resolve('./link.cjs')).toBe(join(dir, 'late.cjs'))
 })
