@@ -58,9 +58,14 @@ export class TestEnsemble implements AsyncDisposable {
     this.#members = peers.map((options) => new TestMember(options, surroundings))
   }
 
-  /** @internal Starts every peer, and waits until all of them are ready. */
+  /**
+   * Starts every peer that does not run, with the data on its disk, and waits until they are ready. `ensemble()` does
+   * this first; call it again after a crash of all peers.
+   */
   async start(): Promise<void> {
-    const peers = await Promise.all(this.#members.map((member) => member.start()))
+    this.#refuseClosed('start()')
+    const stopped = this.#members.filter((member) => !member.isRunning && !member.isStarting)
+    const peers = await Promise.all(stopped.map((member) => member.start()))
     await Promise.all(peers.map((peer) => peer.ready()))
   }
 

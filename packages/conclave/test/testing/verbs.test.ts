@@ -23,6 +23,17 @@ describe('a test ensemble', { timeout: 30_000 }, () => {
     group.checkHistory()
   })
 
+  test('starts the peers that do not run again, with their data', async () => {
+    await using group = await ensemble()
+    await (await group.peer(1).session()).create('/a', 'one')
+    for (const id of [1, 2, 3]) group.crash(id)
+    const first = await group.restart(1)
+    await group.start()
+
+    expect(group.peer(1)).toBe(first)
+    expect(text((await (await group.peer(3).session()).get('/a')).data)).toBe('one')
+  })
+
   test('supports linearizable scans and counts, and the ephemerals of a session', async () => {
     await using group = await ensemble()
     const writer = await group.peer(1).session()
