@@ -183,7 +183,9 @@ export function resolveOptions(given: unknown): PeerOptions {
   }
   const members = [...listed].sort((a, b) => a.id - b.id)
   const network = networkOptions(bag, listed, self)
-  return { id, dir, members, network, ...rest, limits: sendableLimitsOf(limits) }
+  // A peer that lists only itself sends its writes to nobody, like a standalone one.
+  const sendable = members.length === 1 ? limits : sendableLimitsOf(limits)
+  return { id, dir, members, network, ...rest, limits: sendable }
 }
 
 /** Checks options that have only `signal` and `timeoutMs`. */

@@ -12,7 +12,7 @@ const maxSentBytes = 32 * 1024 * 1024
 /** Path, ACL and header of a request, besides its data. */
 const requestSlackBytes = 64 * 1024
 
-/** Returns the limits of a peer with links: those on the size of a write are at most `maxSentBytes`. */
+/** Returns the limits of a peer that lists others: those on the size of a write are at most `maxSentBytes`. */
 export function sendableLimitsOf(limits: Limits): Limits {
   return {
     ...limits,
