@@ -176,3 +176,4 @@ export {
   zeroZxid,
   type Zxid,
 } from './zxid.ts'
+export { show, showType } from './show.ts'

@@ -2,25 +2,14 @@
  * Checks for the options of all recipes. An error names the option, the given value, and what to give instead.
  */
 import { CoordinationError, type Call } from '@conclave/core'
+import { show, showType } from '@conclave/core/internal'
 
 /** Returns a `BAD_OPTION` error. `advice` says what to give instead. */
 export function badOption(key: string, value: unknown, advice: string): CoordinationError {
   return new CoordinationError('BAD_OPTION', `option ${key} is ${show(value)}: ${advice}`)
 }
 
-/** Returns a value as it looks in code, shortened for error messages. */
-export function show(value: unknown): string {
-  if (typeof value === 'function') return 'a function'
-  if (value === undefined || typeof value === 'number') return String(value)
-  if (typeof value === 'bigint' || typeof value === 'symbol') return value.toString()
-  let text: string
-  try {
-    text = JSON.stringify(value)
-  } catch {
-    text = Object.prototype.toString.call(value)
-  }
-  return text.length <= 80 ? text : `${text.slice(0, 80)}…`
-}
+export { show }
 
 /** Throws `BAD_OPTION` unless `options` is missing or an object that has only known keys. */
 export function checkOptions(options: unknown, known: readonly string[], where: string): void {
@@ -28,12 +17,14 @@ export function checkOptions(options: unknown, known: readonly string[], where: 
   if (typeof options !== 'object' || options === null || Array.isArray(options)) {
     throw new CoordinationError(
       'BAD_OPTION',
-      `the options of ${where} are ${show(options)}: give an object`,
+      `the options of ${where} are ${showType(options)}: give an object`,
     )
   }
   for (const [key, value] of Object.entries(options)) {
     if (known.includes(key) || value === undefined) continue
-    throw badOption(key, value, `${where} has no such option; known are ${known.join(', ')}`)
+    // Not the value: an unknown option can be a secret.
+    const advice = `${where} has no such option; known are ${known.join(', ')}`
+    throw new CoordinationError('BAD_OPTION', `option ${key} is ${showType(value)}: ${advice}`)
   }
 }
 

@@ -51,7 +51,12 @@ function parse(file: string, text: string): unknown {
   } catch (error) {
     const at = /position (\d+)/.exec(reasonOf(error))?.[1]
     const line = at === undefined ? '' : `:${String(text.slice(0, Number(at)).split('\n').length)}`
-    throw new UsageError(`${file}${line}: ${reasonOf(error)}; fix the JSON`)
+    // V8 quotes the text around the mistake, which can be the secret.
+    const reason = reasonOf(error).replace(
+      /^Unexpected token .* is not valid JSON$/s,
+      'Unexpected token in JSON',
+    )
+    throw new UsageError(`${file}${line}: ${reason}; fix the JSON`)
   }
 }
 

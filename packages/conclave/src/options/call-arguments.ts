@@ -7,6 +7,7 @@ import {
   allPermissions,
   anyVersion,
   CoordinationError,
+  showType,
   copyOfData,
   maxTtlMs,
   pathFault,
@@ -152,7 +153,11 @@ const letters = ['r', 'w', 'c', 'd', 'a']
 
 /** Converts an ACL to the internal form. The leader checks its schemes and ids. */
 export function checkAcl(acl: unknown): readonly AclEntry[] {
-  if (!Array.isArray(acl)) throw badAcl(acl, 'give an array of { permissions, scheme, id }')
+  if (!Array.isArray(acl)) {
+    // Not the value: ZooKeeper's notation, `auth:user:password:rw`, has a password.
+    const message = `acl is ${showType(acl)}: give an array of { permissions, scheme, id }`
+    throw new CoordinationError('BAD_ARGUMENT', message)
+  }
   return acl.map((line: unknown) => {
     const { permissions, scheme, id } = requireBag(line, 'a line of acl') as Partial<AclLine>
     if (typeof scheme !== 'string' || typeof id !== 'string') {

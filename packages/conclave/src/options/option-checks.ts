@@ -1,8 +1,8 @@
 /**
  * Checks for all options. Their errors have one form: the name of the option, the given value, and what to
- * give instead.
+ * give instead. A value that can be a secret is left out.
  */
-import { CoordinationError, isBytes } from '@conclave/core/internal'
+import { CoordinationError, show, showType } from '@conclave/core/internal'
 
 export type Bag = Readonly<Record<string, unknown>>
 
@@ -11,26 +11,17 @@ export function badOption(key: string, value: unknown, advice: string): Coordina
   return new CoordinationError('BAD_OPTION', `option ${key} is ${show(value)}: ${advice}`)
 }
 
-/** Returns a value as it looks in code, shortened for error messages. */
-export function show(value: unknown): string {
-  if (typeof value === 'function') return 'a function'
-  if (isBytes(value)) return `${String(value.length)} bytes`
-  if (value === undefined || typeof value === 'number') return String(value)
-  if (typeof value === 'bigint' || typeof value === 'symbol') return value.toString()
-  let text: string
-  try {
-    text = JSON.stringify(value)
-  } catch {
-    // A circular value, or one that contains a bigint: show only its type.
-    text = Object.prototype.toString.call(value)
-  }
-  return text.length <= 80 ? text : `${text.slice(0, 80)}…`
+/** Returns a `BAD_OPTION` error that shows only the type of the value, which can be a secret. */
+export function badSecretOption(key: string, value: unknown, advice: string): CoordinationError {
+  return new CoordinationError('BAD_OPTION', `option ${key} is ${showType(value)}: ${advice}`)
 }
+
+export { show }
 
 /** Returns the value if it is an object, or throws `BAD_OPTION`. `where` names it in the error. */
 export function requireBag(value: unknown, where: string): Bag {
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Bag
-  throw new CoordinationError('BAD_OPTION', `${where} is ${show(value)}: give an object`)
+  throw new CoordinationError('BAD_OPTION', `${where} is ${showType(value)}: give an object`)
 }
 
 /** Throws `BAD_OPTION` for unknown keys, so that a misspelt option is never ignored silently. */
@@ -42,7 +33,7 @@ export function refuseUnknownKeys(bag: Bag, known: readonly string[], prefix = '
       near === undefined
         ? `there is no such option, leave it out; known are ${known.join(', ')}`
         : `there is no such option, did you mean ${prefix}${near}?`
-    throw badOption(`${prefix}${key}`, bag[key], advice)
+    throw badSecretOption(`${prefix}${key}`, bag[key], advice)
   }
 }
 

@@ -4,7 +4,13 @@ import { createSecureContext, type SecureContextOptions } from 'node:tls'
 import { isBytes } from '@conclave/core/internal'
 import { CoordinationError, type Bytes } from '@conclave/core'
 import { PeerTls } from '@conclave/net'
-import { badOption, flagOption, refuseUnknownKeys, requireBag, type Bag } from './option-checks.ts'
+import {
+  badSecretOption,
+  flagOption,
+  refuseUnknownKeys,
+  requireBag,
+  type Bag,
+} from './option-checks.ts'
 
 /** A certificate and its key. Give the contents of PEM files, not their paths. */
 export interface TlsCredentials {
@@ -57,7 +63,7 @@ export const credentialKeys = ['cert', 'key', 'passphrase', 'ca']
 export function credentialsOption(bag: Bag, key: string): Credentials {
   const { passphrase } = bag
   if (passphrase !== undefined && typeof passphrase !== 'string') {
-    throw badOption(`${key}.passphrase`, undefined, 'give a string, or leave it out')
+    throw badSecretOption(`${key}.passphrase`, passphrase, 'give a string, or leave it out')
   }
   const cert = pemOption(bag['cert'], `${key}.cert`, 'CERTIFICATE')
   const ca = bag['ca'] === undefined ? undefined : authoritiesOption(bag['ca'], `${key}.ca`)
@@ -76,10 +82,12 @@ export function requireUsable(options: SecureContextOptions, key: string): void 
   try {
     createSecureContext(options)
   } catch (error) {
+    // Node.js shows a value of the wrong type, which can be a key or its passphrase.
+    const [reason = '', received] = (error as Error).message.split('. Received ')
     throw new CoordinationError(
       'BAD_OPTION',
-      `option ${key} cannot be used: ${(error as Error).message}; give a certificate and its own key in PEM, and the passphrase if the key is encrypted`,
-      { cause: error },
+      `option ${key} cannot be used: ${reason}; give a certificate and its own key in PEM, and the passphrase if the key is encrypted`,
+      received === undefined ? { cause: error } : {},
     )
   }
 }

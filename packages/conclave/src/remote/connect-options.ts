@@ -1,15 +1,15 @@
 /** Checks the options of `connect`, and fills in the defaults. */
-import { CoordinationError, defaultLimits } from '@conclave/core/internal'
+import { defaultLimits } from '@conclave/core/internal'
 import type { Bytes } from '@conclave/core'
 import { defaultClientLimits, type Proof } from '@conclave/zookeeper'
 import type { ConnectionOptions } from 'node:tls'
 import {
   badOption,
+  badSecretOption,
   checkCall,
   integerOption,
   refuseUnknownKeys,
   requireBag,
-  show,
 } from '../options/option-checks.ts'
 import { requireUsable } from '../options/tls-options.ts'
 import { onWaitOption, type WaitOptions } from '../options/wait-options.ts'
@@ -85,7 +85,7 @@ export function resolveConnect(servers: unknown, options: unknown): ResolvedConn
   const ensemble = parseConnectString(servers)
   const isLocal = ensemble.servers.some((server) => 'name' in server)
   if (isLocal && bag['tls'] !== undefined) {
-    throw badOption('tls', bag['tls'], 'leave it out: the bytes do not leave this machine')
+    throw badSecretOption('tls', bag['tls'], 'leave it out: the bytes do not leave this machine')
   }
   return {
     ...ensemble,
@@ -115,7 +115,8 @@ export function resolveConnect(servers: unknown, options: unknown): ResolvedConn
 
 function proofsOption(value: unknown): readonly Proof[] {
   if (value === undefined) return []
-  if (!Array.isArray(value)) throw badOption('auth', value, 'give an array of { scheme, proof }')
+  if (!Array.isArray(value))
+    throw badSecretOption('auth', value, 'give an array of { scheme, proof }')
   return value.map((one: unknown) => {
     const bag = requireBag(one, 'an item of option auth')
     refuseUnknownKeys(bag, ['scheme', 'proof'], 'auth.')
@@ -136,8 +137,5 @@ function tlsOption(value: unknown): ConnectionOptions | undefined {
     requireUsable(value, 'tls')
     return value
   }
-  throw new CoordinationError(
-    'BAD_OPTION',
-    `option tls is ${show(value)}: give true or options of tls.connect, or leave it out`,
-  )
+  throw badSecretOption('tls', value, 'give true or options of tls.connect, or leave it out')
 }

@@ -24,11 +24,17 @@ export function parseConnectString(given: unknown): Ensemble {
   const text = typeof given === 'string' ? given : ''
   const [, place] = /^\s*unix:(.*?)\s*$/is.exec(text) ?? []
   if (place !== undefined) return localPeer(place, given)
-  // Checked first, and not shown: the value contains a password.
-  if (/^\s*(?:\w+:\/\/)?[^/]*@/.test(text)) {
+  try {
+    return remoteServers(text, given)
+  } catch (error) {
+    // Only a path may have an @. Any part before it can be a part of a password, so none is shown.
+    if (!text.includes('@')) throw error
     const mend = 'remove the user and password before the @, and give them as option auth'
     throw badOption('servers', 'zk://…@…', mend)
   }
+}
+
+function remoteServers(text: string, given: unknown): Ensemble {
   const [, list] = /^\s*zk:\/\/(.*?)[\s,]*$/is.exec(text) ?? []
   if (list === undefined || list === '' || list.startsWith('/')) {
     throw badOption('servers', given, "give 'zk://host:2181,host2:2181'; a path can follow")

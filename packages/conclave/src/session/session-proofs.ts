@@ -1,7 +1,6 @@
 /** The proofs that `authenticate()` and `connect()` take: `digest`, with `user:password`. */
-import { CoordinationError, isBytes, type Identity } from '@conclave/core/internal'
+import { CoordinationError, isBytes, show, showType, type Identity } from '@conclave/core/internal'
 import { digestIdentity } from '@conclave/zookeeper'
-import { show } from '../options/option-checks.ts'
 
 const colon = 0x3a
 
@@ -9,7 +8,7 @@ const colon = 0x3a
 export function proofBytes(proof: unknown, maxProofBytes: number): Uint8Array {
   const bytes = typeof proof === 'string' ? Buffer.from(proof) : proof
   if (!isBytes(bytes)) {
-    const message = `the proof is ${show(proof)}: give a string or a Uint8Array`
+    const message = `the proof is ${showType(proof)}: give a string or a Uint8Array`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
   if (bytes.length <= maxProofBytes) return bytes
@@ -25,7 +24,9 @@ export function digestOf(proof: Uint8Array): Identity {
 }
 
 export function unknownScheme(scheme: unknown): CoordinationError {
-  const message = `the scheme ${show(scheme)} proves nothing here: give "digest", with user:password`
+  // With the arguments in the wrong order, this is `user:password`.
+  const isWord = typeof scheme === 'string' && /^\w{1,16}$/.test(scheme)
+  const message = `the scheme ${isWord ? show(scheme) : `(${showType(scheme)})`} proves nothing here: give "digest", with user:password`
   return new CoordinationError('AUTH_FAILED', message)
 }
 

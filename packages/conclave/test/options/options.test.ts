@@ -146,7 +146,7 @@ describe('the options of open', () => {
 
   const refused: readonly [what: string, options: unknown, names: readonly string[]][] = [
     ['no options', undefined, ['open()', 'undefined', 'object']],
-    ['options that are a list', [], ['[]', 'object']],
+    ['options that are a list', [], ['an array', 'object']],
     ['a misspelt key', having({ ensembel: 1 }), ['ensembel', 'did you mean ensemble?']],
     ['a key of another case', having({ DIR: 'x' }), ['DIR', 'did you mean dir?']],
     ['an unknown key', having({ quux: {} }), ['quux', 'known are id, dir']],
@@ -200,7 +200,7 @@ describe('the options of open', () => {
       having({ ensemble: 'alone' }),
       ['ensemble', '"alone"', "'standalone'"],
     ],
-    ['a member that is text', having({ ensemble: ['a:1'] }), ['ensemble[0]', '"a:1"', 'object']],
+    ['a member that is text', having({ ensemble: ['a:1'] }), ['ensemble[0]', 'a string', 'object']],
     ['a member with no port', firstHaving({ port: undefined }), ['ensemble[0].port', 'TCP port']],
     ['a port of 0', firstHaving({ port: 0 }), ['ensemble[0].port', '0', '1 to 65535']],
     ['a port that is text', firstHaving({ port: '7001' }), ['ensemble[0].port', '"7001"']],
@@ -275,12 +275,12 @@ describe('the options of open', () => {
     ['an empty secret', having({ secret: '' }), ['secret', 'Uint8Array']],
     ['a secret that is a number', having({ secret: 12345 }), ['secret', 'Uint8Array']],
     ['insecure as text', having({ insecure: 'yes' }), ['insecure', '"yes"', 'true or false']],
-    ['listen as text', having({ listen: 'a:1' }), ['listen', '"a:1"', 'object']],
+    ['listen as text', having({ listen: 'a:1' }), ['listen', 'a string', 'object']],
     ['a listen port as text', having({ listen: { port: 'a' } }), ['listen.port', '"a"']],
     ['an invalid signal', having({ signal: {} }), ['signal', 'AbortSignal']],
     ['a negative timeoutMs', having({ timeoutMs: -1 }), ['timeoutMs', '-1', 'above 0']],
     ['a timeoutMs as text', having({ timeoutMs: '5s' }), ['timeoutMs', '"5s"', 'above 0']],
-    ['timing as text', having({ timing: 'fast' }), ['timing', '"fast"', 'object']],
+    ['timing as text', having({ timing: 'fast' }), ['timing', 'a string', 'object']],
     ['a misspelt timing', having({ timing: { heartbeat: 1 } }), ['timing.heartbeatMs?']],
     ['half a heartbeat', having({ timing: { heartbeatMs: 0.5 } }), ['timing.heartbeatMs', '0.5']],
     [
@@ -346,4 +346,15 @@ describe('the options of peer.session', () => {
   test('the misspelt key timeout is refused', () => {
     expect(() => resolveSessionOptions({ timeout: 10_000 }, timing)).toThrow(/did you mean/)
   })
+})
+
+test('only a peer that lists others limits its writes to 32 MiB', () => {
+  const limits = { maxDataBytes: 48 * 2 ** 20, maxTxnBytes: 50 * 2 ** 20 }
+  const limitsOf = (ids: readonly number[]): object => {
+    const ensemble = ids.map((id) => ({ id, host: '127.0.0.1', port: id }))
+    return resolveOptions({ id: 1, dir: 'data', ensemble, limits }).limits
+  }
+
+  expect(limitsOf([1])).toMatchObject(limits)
+  expect(limitsOf([1, 2])).toMatchObject({ maxDataBytes: 32 * 2 ** 20, maxTxnBytes: 32 * 2 ** 20 })
 })

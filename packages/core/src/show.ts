@@ -1,0 +1,52 @@
+/**
+ * Shows values of callers in error messages. Messages end up in logs, and a value in the wrong place can be a secret:
+ * the options of `open()` passed to `join()`, or a URL with a password.
+ */
+import { isBytes } from './realms.ts'
+
+const maxShownLength = 80
+const maxDepth = 3
+const hidden = '…'
+const secretName = /secret|passw|passphrase|proof|token/i
+
+/** Returns a value as it looks in code, shortened. Leaves out credentials in a string, and all strings in an object. */
+export function show(value: unknown): string {
+  const text = textOf(value, 0, false)
+  return text.length <= maxShownLength ? text : `${text.slice(0, maxShownLength)}${hidden}`
+}
+
+/** Returns only the type of a value, for places where any value can be a secret. */
+export function showType(value: unknown): string {
+  if (value === undefined || value === null) return String(value)
+  if (isBytes(value)) return `${String(value.length)} bytes`
+  if (Array.isArray(value)) return 'an array'
+  return typeof value === 'object' ? 'an object' : `a ${typeof value}`
+}
+
+function textOf(value: unknown, depth: number, isInObject: boolean): string {
+  if (typeof value === 'string') return isInObject ? hidden : withoutCredentials(value)
+  if (typeof value === 'function' || isBytes(value) || depth > maxDepth) return showType(value)
+  if (typeof value !== 'object' || value === null) return String(value)
+  if (Array.isArray(value)) {
+    const items = value.slice(0, maxShownLength) as readonly unknown[]
+    return `[${items.map((item) => textOf(item, depth + 1, isInObject)).join()}]`
+  }
+  const fields = Object.keys(value)
+    .slice(0, maxShownLength)
+    .map((key) => {
+      // A getter is not called: it could throw.
+      const field: unknown = Object.getOwnPropertyDescriptor(value, key)?.value
+      return `${JSON.stringify(key)}:${secretName.test(key) ? hidden : textOf(field, depth + 1, true)}`
+    })
+  return `{${fields.join()}}`
+}
+
+function withoutCredentials(text: string): string {
+  if (text.includes('PRIVATE KEY-----')) return 'a private key'
+  // Cut first: the time of the search grows with the square of the length.
+  const shown = text
+    .slice(0, 1_000)
+    .replace(/[^\s/:]*:(?!\/\/).*@/s, `${hidden}@`)
+    .replace(new RegExp(`((?:${secretName.source})\\w*"?\\s*[=:]).*`, 'is'), `$1${hidden}`)
+  return JSON.stringify(shown)
+}
