@@ -7,6 +7,7 @@ import type { EndpointView, HostedClient, SessionAsker } from '@conclave/zookeep
 import type { ZooKeeperPorts } from '../options/zookeeper-options.ts'
 import type { SessionHost } from '../local/session-host.ts'
 import type { Credentials } from '../options/tls-options.ts'
+import { endingIn } from '../local/ending.ts'
 
 export class ClientSessions {
   readonly #host: SessionHost
@@ -76,7 +77,7 @@ export class ClientSessions {
   deliver(to: SessionId, items: readonly Delivery[]): boolean {
     const session = this.#sessions.get(to)
     if (session === undefined) return false
-    if (items.at(-1)?.type === 'ended') this.#sessions.delete(to)
+    if (endingIn(items) !== undefined) this.#sessions.delete(to)
     session.onDeliveries(items)
     return true
   }

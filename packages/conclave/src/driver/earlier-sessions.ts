@@ -10,6 +10,7 @@
  */
 import { isOfApplication, type PeerId, type SessionId, type Zxid } from '@conclave/core/internal'
 import type { Driver } from './driver.ts'
+import { endingIn } from '../local/ending.ts'
 
 /** The number of sessions that are ended at the same time. */
 const maxEnding = 100
@@ -35,7 +36,7 @@ export function endEarlierSessions(driver: Driver, id: PeerId): void {
         return {
           sessionId,
           onDeliveries: (items) => {
-            if (items.at(-1)?.type === 'ended') endNext()
+            if (endingIn(items) !== undefined) endNext()
           },
           onHostGone: () => undefined,
         }

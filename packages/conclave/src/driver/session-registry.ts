@@ -20,6 +20,7 @@ import { LocalSession } from '../local/local-session.ts'
 import type { GuestSessions } from './guest-sessions.ts'
 import type { SessionListener, SessionHost } from '../local/session-host.ts'
 import { publicSessionId } from '../local/session-results.ts'
+import { endingIn } from '../local/ending.ts'
 
 type SessionOpened = Effect & { readonly type: 'open-session' }
 type SessionFailed = Effect & { readonly type: 'fail-session' }
@@ -124,13 +125,13 @@ export class SessionRegistry {
     const session = this.#sessions.get(to)
     if (session === undefined) return
     session.onDeliveries(items)
-    const last = items.at(-1)
-    if (last?.type !== 'ended') return
+    const ending = endingIn(items)
+    if (ending === undefined) return
     this.#sessions.delete(to)
     this.#late.delete(session)
     this.#awaitingApplied.delete(session)
     if (!sessionChannel.hasSubscribers) return
-    sessionChannel.publish({ type: 'ended', session: publicSessionId(to), reason: last.reason })
+    sessionChannel.publish({ type: 'ended', session: publicSessionId(to), reason: ending.reason })
   }
 
   /** Calls `onApplied` of the session whenever pages were applied, until it returns false. */

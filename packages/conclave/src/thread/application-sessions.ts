@@ -25,6 +25,7 @@ import type { Outbox } from './outbox.ts'
 import { costOf, type ToApplication } from './messages.ts'
 import { packError } from './packed-errors.ts'
 import { packSetReplies, unpackSets, type PackedSets } from './packed-sets.ts'
+import { endingIn } from '../local/ending.ts'
 
 /** How often deadlines are written to the boards. They are extended by a tenth of a timeout at a time. */
 const refreshMs = 50
@@ -142,7 +143,7 @@ export class ApplicationSessions implements GuestSessions {
       this.#tellGaps(to, guest)
       this.#outbox.add({ type: 'set-replies', to, numbers })
     }
-    if (items.at(-1)?.type === 'ended') {
+    if (endingIn(items) !== undefined) {
       guest.board.noteEnd()
       this.#guests.delete(to)
     }

@@ -17,6 +17,7 @@ import { costOf } from './messages.ts'
 import { unpackSetReplies } from './packed-sets.ts'
 import type { PeerMessage, PeerThread } from './peer-thread.ts'
 import { ThreadState } from './thread-state.ts'
+import { endingIn } from '../local/ending.ts'
 
 export class ThreadHost implements SessionHost {
   readonly limits: Limits
@@ -135,7 +136,7 @@ export class ThreadHost implements SessionHost {
     for (const item of items) if (item.type === 'watch-event') cost += costOf(item.event)
     if (cost > 0) this.#thread.board.noteTaken(cost)
     this.#sessions.deliver(to, items)
-    if (items.at(-1)?.type === 'ended') this.#boards.delete(to)
+    if (endingIn(items) !== undefined) this.#boards.delete(to)
   }
 
   /** Tells the peer's thread that the application's event loop runs, which keeps the sessions alive. */

@@ -28,6 +28,16 @@ function hostOf(deadlines: readonly number[]): { host: CountingHost; sessions: S
   return { host, sessions }
 }
 
+test('W8: a session is forgotten at its end, also if a late call fails after that in the same step', () => {
+  const { sessions } = hostOf([5_000])
+  sessions.deliver(idOf(1), [
+    { type: 'ended', reason: 'expired' },
+    { type: 'failed', call: 9, code: 'SESSION_EXPIRED', outcome: 'not-applied', detail: '' },
+  ])
+
+  expect(sessions.all()).toEqual([])
+})
+
 describe('the deadlines of many sessions', () => {
   test('are checked only when one can have passed', () => {
     const { host, sessions } = hostOf(Array.from({ length: 1_000 }, (_, index) => 5_000 + index))

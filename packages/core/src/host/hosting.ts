@@ -246,13 +246,11 @@ export class Hosting {
   #hosted(id: SessionId, call: CallId): HostedSession | undefined {
     const session = this.sessions.get(id)
     if (session !== undefined) return session
-    const failed = {
-      type: 'failed',
-      call,
-      code: 'SESSION_EXPIRED',
-      outcome: 'not-applied',
-    } as const
-    this.outbox.deliver(id, { ...failed, detail: 'the session has ended' })
+    // A client can send a call before it learns that its session has moved. That session lives.
+    const [code, detail] = this.#applied().sessions.has(id)
+      ? (['SESSION_MOVED', 'the session has moved to another peer'] as const)
+      : (['SESSION_EXPIRED', 'the session has ended'] as const)
+    this.outbox.deliver(id, { type: 'failed', call, code, outcome: 'not-applied', detail })
     return undefined
   }
 

@@ -141,6 +141,17 @@ describe('a session moves', () => {
     expect(peers.peer(1).server.replica.sessions.get(session)?.lastRequestId).toBe(2)
   })
 
+  test('S7: calls that reach the former host after the move are not told that the session has expired', () => {
+    const { peers, session } = withSession()
+    const former = peers.peer(2)
+    peers.peer(3).requestMove(session, 7)
+    peers.settle()
+    former.request(session, 1, create('/1'))
+    peers.settle()
+
+    expect(wordsOf(former.toldTo(session))).toEqual(['ended moved', '1 SESSION_MOVED not-applied'])
+  })
+
   test('S7: a session moves back and forth, and its request ids continue', () => {
     const { peers, session } = withSession()
     for (const [call, at] of [1, 3, 2, 1].entries()) {
