@@ -3,7 +3,7 @@
  * server reports only the path of a change, so its data is read. Everything that arrived after such an event
  * waits for it (W4).
  */
-import { Fifo } from '@conclave/core/internal'
+import { Fifo, type Zxid } from '@conclave/core/internal'
 
 /** A reserved place in the order, which is filled once. */
 export interface Place {
@@ -12,18 +12,24 @@ export interface Place {
 
 export class InOrder {
   readonly #line = new Fifo<{ tell: (() => void) | undefined; readonly isHeld?: boolean }>()
-  #heldCount = 0
+  readonly #lastZxid: () => Zxid
+  /** For each delivery that waits, the last zxid that the session had received when it arrived. */
+  readonly #heldZxids = new Fifo<Zxid>()
 
-  /** True while a delivery waits for an event that is not complete. */
-  get isWaitedFor(): boolean {
-    return this.#heldCount > 0
+  constructor(lastZxid: () => Zxid) {
+    this.#lastZxid = lastZxid
+  }
+
+  /** Returns true if a delivery waits for an event that is not complete, and shows a state before this zxid. */
+  holdsStateBefore(zxid: number): boolean {
+    return (this.#heldZxids.first ?? Infinity) < zxid
   }
 
   /** Delivers now, or after all reserved places before it. */
   run(tell: () => void): void {
     if (this.#line.size === 0) tell()
     else {
-      this.#heldCount += 1
+      this.#heldZxids.push(this.#lastZxid())
       this.#line.push({ tell, isHeld: true })
     }
   }
@@ -42,7 +48,7 @@ export class InOrder {
 
   #tellReady(): void {
     for (let tell = this.#line.first?.tell; tell !== undefined; tell = this.#line.first?.tell) {
-      if (this.#line.shift()?.isHeld === true) this.#heldCount -= 1
+      if (this.#line.shift()?.isHeld === true) this.#heldZxids.shift()
       tell()
     }
   }

@@ -74,6 +74,8 @@ interface Round {
   count: number
   /** Reserved for the changes that it finds. */
   readonly place: Place | undefined
+  /** Before this zxid, a znode may have existed that no read of this watch has seen; 0 if none has. */
+  unseenBefore: number
 }
 
 const noBytes = new Uint8Array(0)
@@ -95,8 +97,8 @@ export class OneShotSubtree implements Watcher {
   /** Later changes are reported. */
   #since = zeroZxid
   readonly #toRead = new Fifo<{ readonly path: string; readonly round: Round }>()
-  /** Children that were listed and are not read yet, with the round that reads them. */
-  readonly #listed = new Map<string, Round>()
+  /** Children that were listed and are not read yet, with the round that reads them and the zxid of the list. */
+  readonly #listed = new Map<string, { readonly round: Round; readonly zxid: Zxid }>()
   readonly #asked = new Set<ClientCall>()
   readonly #rounds = new Set<Round>()
   /** The round that reads everything; `undefined` once it has ended. */
@@ -180,7 +182,7 @@ export class OneShotSubtree implements Watcher {
 
   #roundWith(place: Place | undefined): Round {
     this.#roundCount += 1
-    return { number: this.#roundCount, count: 0, place }
+    return { number: this.#roundCount, count: 0, place, unseenBefore: 0 }
   }
 
   #read(path: string, round: Round): void {
@@ -209,6 +211,7 @@ export class OneShotSubtree implements Watcher {
       })
     }
     this.#ask(getRequest(whole, true), round, (reading, zxid, error) => {
+      this.#checkReplaced(path, reading?.stat.czxid, zxid)
       this.#listed.delete(path)
       if (error === wireErrors.noAuth) this.#askForStat(path, round)
       else if (reading !== undefined || this.#known.has(path)) this.#onRead(path, reading, zxid)
@@ -216,43 +219,61 @@ export class OneShotSubtree implements Watcher {
       else if (hasCome) this.#note({ type: 'deleted', path, zxid })
     })
     if (!showsChildren(this.#options, path)) return
-    this.#ask(watchedChildrenRequest(whole), round, (list, _zxid, error) => {
-      // The znode is gone, but this event was no deletion: changes of its children may have been missed.
-      if (error === wireErrors.noNode && event !== 'deleted') this.#onUnseen(round)
+    this.#ask(watchedChildrenRequest(whole), round, (list, zxid, error) => {
+      // The znode is gone, but not by the deletion of this event: changes of its children may have been missed.
+      const isExpected = event === 'deleted' && !this.#known.has(path)
+      if (error === wireErrors.noNode && !isExpected) this.#onUnseen()
       if (list === undefined) return
-      const { names, cversion } = list
-      this.#onList(path, { count: names.length, cversion }, round)
-      for (const name of names) this.#onListed(childPath(path, name), round)
+      const { names, cversion, czxid } = list
+      this.#onList(path, { count: names.length, cversion }, czxid)
+      for (const name of names) this.#onListed(childPath(path, name), round, zxid)
     })
   }
 
   /**
-   * Stores a new list of children. If children were both created and deleted since the last one, a child may
-   * have been both.
+   * Notes if a read finds another znode than the one that an event or a list was about. That one, or znodes below it, may
+   * be unseen. `czxid` is `undefined` if the read finds no znode.
    */
-  #onList(path: string, list: ChildList, round: Round): void {
-    const known = this.#known.get(path)
-    if (known === undefined) return
-    const { count, cversion } = known.list ?? noChildren
-    known.list = list
-    if (list.cversion - cversion > Math.abs(list.count - count)) this.#onUnseen(round)
+  #checkReplaced(path: string, czxid: Zxid | undefined, zxid: Zxid): void {
+    const hasChildren = showsChildren(this.#options, path)
+    if (czxid === undefined) {
+      // Below the root, the parent's list of children reveals what was there meanwhile.
+      if (hasChildren && path === this.#options.path) this.#onUnseen(zxid)
+      return
+    }
+    const former = this.#known.get(path)?.reading.stat.czxid
+    if (czxid === former || czxid <= (this.#listed.get(path)?.zxid ?? zeroZxid)) return
+    // The deletion of a known znode is reported. That suffices if nothing below it is watched.
+    if (former === undefined || hasChildren) this.#onUnseen(czxid)
   }
 
   /**
-   * Reports a gap if a znode may have been created and deleted unseen. The session can only have seen it if an
-   * answer arrived meanwhile; it may then wait for the deletion.
+   * Stores a new list of children. If children were both created and deleted since the last one, a child may
+   * have been both. `czxid` is that of the znode whose children these are.
    */
-  #onUnseen(round: Round): void {
-    const follower = this.#follower
-    if (follower === undefined || this.#wantsAll || round === this.#beginning) return
-    if (this.#order.isWaitedFor) this.#found.push(() => follower.onOverflow())
+  #onList(path: string, list: ChildList, czxid: number): void {
+    const known = this.#known.get(path)
+    // The read before this one has found no znode: there was one before, and now there is another.
+    if (known === undefined) return this.#onUnseen()
+    const { count, cversion } = known.list ?? noChildren
+    known.list = list
+    const isReplaced = czxid > known.reading.stat.czxid
+    if (isReplaced || list.cversion - cversion > Math.abs(list.count - count)) this.#onUnseen()
+  }
+
+  /**
+   * Notes that a znode may have been created and deleted unseen. All rounds that have not ended are concerned: an answer
+   * that shows the znode can still arrive, and wait for any of them.
+   */
+  #onUnseen(before = Infinity): void {
+    for (const round of this.#rounds) round.unseenBefore = Math.max(round.unseenBefore, before)
   }
 
   /** Reads an unknown child, once even if several lists contain it. */
-  #onListed(path: string, round: Round): void {
-    const earlier = this.#listed.get(path)
+  #onListed(path: string, round: Round, zxid: Zxid): void {
+    const earlier = this.#listed.get(path)?.round
     if (this.#known.has(path) || (earlier && earlier.number <= round.number)) return
-    this.#listed.set(path, round)
+    this.#listed.set(path, { round, zxid })
     this.#read(path, round)
   }
 
@@ -341,7 +362,13 @@ export class OneShotSubtree implements Watcher {
     round.count -= 1
     if (round.count > 0 || !this.#rounds.delete(round)) return
     if (round === this.#beginning) this.#onBegun(this.#client.lastZxid)
-    else round.place?.fill(() => this.#tell())
+    else round.place?.fill(() => this.#tellRound(round))
+  }
+
+  #tellRound({ unseenBefore }: Round): void {
+    this.#tell()
+    // The session learns of an unseen znode only from an answer that waits. It may then wait for the deletion.
+    if (this.#order.holdsStateBefore(unseenBefore)) this.#follower?.onOverflow()
   }
 
   #onBegun(zxid: Zxid): void {

@@ -67,7 +67,7 @@ export class RemoteSession implements SessionBackend {
       { clock, deadlineMs, afterDelivery: queueMicrotask },
       `session ${this.id}`,
     )
-    const order = new InOrder()
+    const order = new InOrder(() => client.lastZxid)
     const calls = new RemoteCalls(client, this.life, order, { clock, limits, maxFrameBytes })
     this.#proofs = new RemoteProofs(client, this.life, calls)
     this.#reads = new RemoteReads(calls, chroot)

@@ -3,12 +3,12 @@ import { connect, open, type Change, type Peer, type Session, type Watch } from 
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { nextChange, placeOn, text } from '../conformance/place.ts'
 import { readSuite } from '../conformance/read-suite.ts'
 import { watchSuite } from '../conformance/watch-suite.ts'
 import { freePorts } from '../workspace.ts'
-import { settle } from './scripted-world.ts'
 import { SwitchedProxy } from './switched-proxy.ts'
 
 let folder: string
@@ -133,7 +133,7 @@ describe('one-shot watches', { timeout: 30_000 }, () => {
     const taken = (async () => {
       for await (const change of watch) {
         if (change.type === 'gap') gapAt = Infinity
-        else told.set(change.path, change.zxid)
+        else told.set(change.path, Math.max(change.zxid, told.get(change.path) ?? 0))
       }
     })()
     const written = new AbortController()
@@ -145,7 +145,7 @@ describe('one-shot watches', { timeout: 30_000 }, () => {
         gapAt = 0
         const found = await follower.exists(path)
         // Let the loop above take all queued changes.
-        for (let turn = 0; turn < 20; turn += 1) await settle()
+        await setImmediate()
         const seen = Math.max(told.get(path) ?? 0, gapAt)
         expect(seen, path).toBeGreaterThanOrEqual(found?.mzxid ?? 0)
       }

@@ -128,16 +128,18 @@ export function childrenRequest(path: string): ClientRequest<string[]> {
 }
 
 /** Reads the names of the children and the cversion. The next change of the list sends one event. */
-export function watchedChildrenRequest(
-  path: string,
-): ClientRequest<{ readonly names: readonly string[]; readonly cversion: number }> {
+export function watchedChildrenRequest(path: string): ClientRequest<{
+  readonly names: readonly string[]
+  readonly cversion: number
+  readonly czxid: number
+}> {
   return {
     opcode: opcodes.getChildren2,
     isWrite: false,
     write: (writer) => writeGetChildrenRequest(writer, { path, watch: true }),
     read(body) {
       const { names, stat } = readGetChildren2Response(body)
-      return { names: texts(names), cversion: stat.cversion }
+      return { names: texts(names), cversion: stat.cversion, czxid: Number(stat.czxid) }
     },
   }
 }
