@@ -50,7 +50,7 @@ describe('a write', () => {
     [{}, 'option mode.ttlMs is undefined: give ms, an integer from 1 to 1099511627775'],
     [{ ttlMs: 0 }, 'option mode.ttlMs is 0: give ms, an integer from 1 to 1099511627775'],
     [{ ttlMs: 2 ** 40 }, 'option mode.ttlMs is 1099511627776: give ms'],
-    [{ ttl: 5 }, 'option mode.ttl is 5: there is no such option, leave it out; known are ttlMs'],
+    [{ ttl: 5 }, 'option mode.ttl is a number: there is no such option, leave it out; known are ttlMs'],
   ])('create refuses the invalid mode %j', async (mode, message) => {
     const host = new ScriptedHost()
     const error = await rejectionOf(host.session.create('/a', '', { mode: mode as never }))
@@ -241,7 +241,7 @@ describe('arguments', () => {
       'options in words',
       ({ session }) => session.get('/a', 'linearizable' as never),
       'BAD_OPTION',
-      '"linearizable"',
+      'is a string',
     ],
     [
       'a consistency that is none',
