@@ -93,6 +93,14 @@ test('a JSON file in another encoding is refused, and the error names the right 
   await expect(readJsonFile(join(folder, 'b.json'))).rejects.toThrow('b.json is not text in UTF-8')
 })
 
+test('the error of a JSON file does not quote its secret', async () => {
+  const folder = await folderWith({ 'a.json': '{ "secret": hunter2 }' })
+
+  await expect(readJsonFile(join(folder, 'a.json'))).rejects.toThrow(
+    /a\.json: Unexpected token in JSON; fix the JSON$/,
+  )
+})
+
 test('the name of a JSON file may end with .JSON', async () => {
   const folder = await folderWith({ 'PEER.JSON': '{ "id": 7 }' })
   const { options } = await configurationOf(

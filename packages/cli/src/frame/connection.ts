@@ -102,6 +102,10 @@ export class Connection implements Ensemble {
 
 function serversFrom(to = process.env['CONCLAVE_TO']): string {
   const servers = to === undefined || to === '' ? defaultServers : to
+  // Commands that open no session would show it. A path may have an @, but no port is a word.
+  if (/^[^/]*(@|:\d*[^\d\s\]:,/][^\]:,/]*\/.*@)/.test(servers.replace(/^\s*\w+:\/\//, ''))) {
+    throw new UsageError('--to has a user and a password before an @: put them into --auth-file')
+  }
   return servers.includes('://') ? servers : `zk://${servers}`
 }
 
