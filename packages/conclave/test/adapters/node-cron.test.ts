@@ -30,6 +30,7 @@ describe('runCoordinator', { timeout: 30_000 }, () => {
   test('one process runs a fire, and a later question does not change that', async () => {
     await using group = await ensemble()
     const apps = await Promise.all(group.peers.map((peer) => join(peer, '/billing')))
+    for (const app of apps) onTestFinished(() => app.close())
     const coordinators = apps.map((app) => runCoordinator(app))
     const answers = await Promise.all(coordinators.map(async (one) => one.shouldRun(key, 1)))
     const later = await Promise.all(coordinators.map(async (one) => one.shouldRun(key, 1)))
@@ -44,7 +45,7 @@ describe('runCoordinator', { timeout: 30_000 }, () => {
 
   test('the process whose reply was lost runs the fire', async () => {
     await using group = await ensemble()
-    const app = await join(async () => losingReply(await group.peer(1).session()), '/billing')
+    await using app = await join(async () => losingReply(await group.peer(1).session()), '/billing')
     const session = await group.peer(2).session()
 
     expect(await runCoordinator(app, { path: '/fires' }).shouldRun(key, 30_000)).toBe(true)
@@ -54,7 +55,7 @@ describe('runCoordinator', { timeout: 30_000 }, () => {
 
   test('rejects with TIMEOUT without a quorum, and answers again with one', async () => {
     await using group = await ensemble()
-    const app = await join(group.peer(1), '/billing')
+    await using app = await join(group.peer(1), '/billing')
     const coordinator = runCoordinator(app, { timeoutMs: 100 })
     group.crash(2)
     group.crash(3)
@@ -80,6 +81,7 @@ describe('runCoordinator', { timeout: 30_000 }, () => {
     const outcomes = new Map<string, string[]>()
     const begin = async (): Promise<ScheduledTask> => {
       const app = await join(peer, '/billing')
+      onTestFinished(() => app.close())
       const options = { name: 'report', distributed: true, runCoordinator: runCoordinator(app) }
       const task = createTask('* * * * * *', () => undefined, options)
       onTestFinished(() => void task.destroy())

@@ -74,7 +74,7 @@ describe('lock', { timeout: 30_000 }, () => {
   test('goes on waiting in the next session after an expiry', async () => {
     await using group = await ensemble()
     const { app, sessions } = await joinOn(group.peer(1))
-    const other = await join(group.peer(2), '/billing')
+    await using other = await join(group.peer(2), '/billing')
     let free: () => void = () => undefined
     const held = other.lock('invoice/7', () => new Promise<void>((resolve) => (free = resolve)))
     await group.advance(50)
@@ -90,8 +90,8 @@ describe('lock', { timeout: 30_000 }, () => {
 
   test('tryLock runs the function only if the lock is free, readLock shares it', async () => {
     await using group = await ensemble()
-    const app = await join(group.peer(1), '/billing')
-    const other = await join(group.peer(2), '/billing')
+    await using app = await join(group.peer(1), '/billing')
+    await using other = await join(group.peer(2), '/billing')
     const tried = await app.lock('a', () => other.tryLock('a', () => 1))
     const shared = await app.readLock('a', () => other.readLock('a', () => 2))
 
@@ -171,7 +171,7 @@ describe('close', { timeout: 30_000 }, () => {
     await using group = await ensemble()
     const { app, sessions } = await joinOn(group.peer(1))
     const steps: string[] = []
-    const other = await join(group.peer(2), '/billing')
+    await using other = await join(group.peer(2), '/billing')
     const locked = app.lock('a', async ({ signal }) => {
       const next = other.lock('a', () => {
         steps.push(`the next owner begins, the session is ${sessions[0]!.state}`)
