@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { Connection } from '../src/frame/connection.ts'
 
 function serversOf(to: string): string {
-  return new Connection({ to }, { timeoutMs: 1, signal: AbortSignal.abort() }).servers
+  return new Connection({ to } as never, { timeoutMs: 1, signal: AbortSignal.abort() }).servers
 }
 
 test.each(['zk://user:hunter2@a', 'user:hunter2/x@a', 'a:1,user:hunter2@b'])(
