@@ -121,7 +121,7 @@ export interface Limits {
   readonly checkpointLogBytes: number
   /** Time after which a peer updates its snapshot on disk, in ms. Default: 30,000. */
   readonly checkpointMs: number
-  /** Number of writes after which a leader starts a new epoch. At most 4,294,967,295, the default. */
+  /** Number of writes after which a leader starts a new epoch. At most 4,294,967,295. Default: 4,294,967,295. */
   readonly maxCounter: number
 }
 

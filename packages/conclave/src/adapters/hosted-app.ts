@@ -11,13 +11,19 @@ import { open } from '../thread/open.ts'
 export interface HostedAppOptions {
   /** The path that all processes of the service join, such as `/billing`. */
   readonly path: string
-  /** The options of `open()`, or a peer that is open. It closes with the application. */
+  /**
+   * The options of `open()`, or a peer that is open. It closes with the application. Default: none; `source`
+   * is then required.
+   */
   readonly peer?: OpenOptions | Peer | undefined
-  /** What opens sessions, as for `join`: a peer, which stays open; the address of servers; or a function. */
+  /**
+   * What opens sessions, as for `join`: a peer, which stays open; the address of servers; or a function.
+   * Default: none; `peer` is then required.
+   */
   readonly source?: SessionSource | string | undefined
   /**
-   * The options of `join`. `waitForSession` is false by default: the application then starts without a quorum, which
-   * may need other processes that start later.
+   * The options of `join`. `waitForSession` is false by default: the application then starts without a
+   * quorum, which may need other processes that start later. Default: `{ waitForSession: false }`.
    */
   readonly join?: JoinOptions | undefined
 }

@@ -6,7 +6,7 @@ import { OnceJobs } from './once-jobs.ts'
 
 /** How `forRootAsync` gets the options: as the factory of a provider. */
 export interface ConclaveModuleAsyncOptions extends Pick<DynamicModule, 'imports'> {
-  /** What the factory gets as arguments. */
+  /** What the factory gets as arguments. Default: none. */
   readonly inject?: FactoryProvider['inject']
   /** Returns the options of `forRoot`. */
   // The arguments are those of `inject`, which no type can express. NestJS has the same type.

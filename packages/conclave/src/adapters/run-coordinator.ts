@@ -11,8 +11,8 @@ export interface RunCoordinatorOptions {
   /** The znode above those of the fires. Default: `fires` below the path of the app, or `/fires` for a session. */
   readonly path?: string | undefined
   /**
-   * The longest time for the answer to node-cron, which would wait forever. Without an answer, this process skips the
-   * fire. Default: 4,000; 1 to 10,000 ms.
+   * The longest time for the answer to node-cron, which would wait forever. Without an answer, this process
+   * skips the fire. From 1 to 10,000 ms. Default: 4,000.
    */
   readonly timeoutMs?: number | undefined
 }

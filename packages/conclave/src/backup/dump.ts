@@ -20,7 +20,7 @@ export interface Progress {
 
 /** Options of `dump`. */
 export interface DumpOptions extends Call {
-  /** Called often with what was written so far. */
+  /** Called often with what was written so far. Default: none. */
   readonly onProgress?: ((progress: Progress) => void) | undefined
   /**
    * Allows a dump without the znodes that the session may not read, and is called for each of their parents. Default:

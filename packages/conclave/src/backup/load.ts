@@ -28,7 +28,7 @@ export interface LoadOptions extends Call {
   readonly existing?: 'fail' | 'keep' | 'replace' | undefined
   /** Lets the ensemble check every write, and changes no data. Rejects as the load would. Default: false. */
   readonly dryRun?: boolean | undefined
-  /** Called often with what was loaded so far. */
+  /** Called often with what was loaded so far. Default: none. */
   readonly onProgress?: ((progress: Progress) => void) | undefined
 }
 

@@ -35,7 +35,7 @@ export interface RestoreOptions {
    * peer. All new tokens are above it, whatever was restored before. Default: 0.
    */
   readonly minToken?: bigint | number | string | undefined
-  /** Cancels the restore when it aborts. */
+  /** Cancels the restore when it aborts. Default: none. */
   readonly signal?: AbortSignal | undefined
 }
 

@@ -24,8 +24,8 @@ export interface HttpHandlerOptions {
    */
   readonly basePath?: string | undefined
   /**
-   * Allows the routes that change something, and backups, which contain the passwords of sessions. Default: false. They
-   * then answer 403.
+   * Allows the routes that change something, and backups, which contain the passwords of sessions. Otherwise
+   * they answer 403. Default: false.
    */
   readonly writable?: boolean | undefined
 }

@@ -63,10 +63,13 @@ export interface OpenOptions extends Call {
    * change all data. Default: false.
    */
   readonly insecure?: boolean | undefined
-  /** The address to listen on, if it is not the one in `ensemble`: behind a NAT, or for all interfaces. */
+  /**
+   * The address to listen on, if it is not the one in `ensemble`: behind a NAT, or for all interfaces.
+   * Default: the address in `ensemble`.
+   */
   readonly listen?:
     | {
-        /** Default: the host in `ensemble`. */
+        /** The host name or IP address to listen on. Default: the host in `ensemble`. */
         readonly host?: string | undefined
         /** From 1 to 65,535. Default: the port in `ensemble`. */
         readonly port?: number | undefined
@@ -94,9 +97,9 @@ export interface OpenOptions extends Call {
    * number or decimal text. All new tokens are above it. Give it to every peer; it can stay in the options. Default: 0.
    */
   readonly minToken?: bigint | number | string | undefined
-  /** Timeouts between peers. Keep the defaults unless you have measured a need. */
+  /** Timeouts between peers. Keep the defaults unless you have measured a need. Default: those of `Timing`. */
   readonly timing?: Partial<Timing> | undefined
-  /** Maximum sizes and counts. Keep the defaults unless you have measured a need. */
+  /** Maximum sizes and counts. Keep the defaults unless you have measured a need. Default: those of `Limits`. */
   readonly limits?: Partial<Limits> | undefined
 }
 

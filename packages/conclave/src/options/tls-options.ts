@@ -18,9 +18,9 @@ export interface TlsCredentials {
   readonly cert: Bytes
   /** The private key of the certificate. */
   readonly key: Bytes
-  /** The passphrase of the key. Only for an encrypted key. */
+  /** The passphrase of the key. Only for an encrypted key. Default: none. */
   readonly passphrase?: string | undefined
-  /** The certificates of the authorities that are trusted to sign the other side's certificate. */
+  /** The certificates of the authorities that are trusted to sign the other side's certificate. Default: none. */
   readonly ca?: Bytes | undefined
 }
 

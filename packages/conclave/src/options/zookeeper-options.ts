@@ -20,12 +20,12 @@ import { maxSessionTimeoutMs, minSessionTimeoutMs } from './session-options.ts'
 export interface ZooKeeperOptions {
   /**
    * The port, from 0 to 65,535; usually 2181. With 0 the system picks a port; `status()` shows it. Required,
-   * unless `secure` is given.
+   * unless `secure` is given. Default: none.
    */
   readonly port?: number | undefined
   /**
-   * The address to listen on. Default: `127.0.0.1`, which only this machine can reach; `0.0.0.0` accepts
-   * clients from everywhere over IPv4, and `::` over IPv4 and IPv6.
+   * The address to listen on. Only this machine can reach `127.0.0.1`; `0.0.0.0` accepts clients from
+   * everywhere over IPv4, and `::` over IPv4 and IPv6. Default: `127.0.0.1`.
    */
   readonly host?: string | undefined
   /** Opens another port, for clients with TLS. Default: no such port. */

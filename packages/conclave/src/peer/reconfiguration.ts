@@ -31,13 +31,13 @@ export type MemberChange = Pick<EnsembleMember, 'id'> & Partial<EnsembleMember>
 
 /** Options of `peer.reconfigure`: `add`, `change` and `remove`, or `members`. */
 export interface ReconfigureOptions extends Call {
-  /** New members. Start each peer first, and wait until it is `ready()`. */
+  /** New members. Start each peer first, and wait until it is `ready()`. Default: none. */
   readonly add?: readonly EnsembleMember[] | undefined
-  /** Changes of present members. */
+  /** Changes of present members. Default: none. */
   readonly change?: readonly MemberChange[] | undefined
-  /** The ids of members to remove. */
+  /** The ids of members to remove. Default: none. */
   readonly remove?: readonly number[] | undefined
-  /** The complete new list, instead of changes to the present one. */
+  /** The complete new list, instead of changes to the present one. Default: none. */
   readonly members?: readonly EnsembleMember[] | undefined
   /**
    * The version of the list that this change replaces, from `status().configurationVersion`. Rejects with

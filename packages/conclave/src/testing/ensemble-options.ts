@@ -12,9 +12,9 @@ export interface EnsembleOptions {
    * Default: 1.
    */
   readonly seed?: number | undefined
-  /** The option `timing` of `open`, for every peer. */
+  /** The option `timing` of `open`, for every peer. Default: those of `Timing`. */
   readonly timing?: Partial<Timing> | undefined
-  /** The option `limits` of `open`, for every peer. */
+  /** The option `limits` of `open`, for every peer. Default: those of `Limits`. */
   readonly limits?: Partial<Limits> | undefined
 }
 

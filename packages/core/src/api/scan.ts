@@ -6,7 +6,7 @@ import type { ReadOptions, ReadResult, SessionStat } from './znode.ts'
 
 /** Options of `scan`. */
 export interface ScanOptions extends ReadOptions {
-  /** How much the scan covers. Default: `children`. */
+  /** How much the scan covers: the znode alone, also its children, or its whole subtree. Default: `children`. */
   readonly depth?: Depth | undefined
 }
 

@@ -10,9 +10,9 @@ export type Depth = 'node' | 'children' | 'subtree'
 
 /** Options of `watch`. */
 export interface WatchOptions {
-  /** Ends the watch when the signal aborts. A loop over the watch then ends without an error. */
+  /** Ends the watch when the signal aborts. A loop over the watch then ends without an error. Default: none. */
   readonly signal?: AbortSignal | undefined
-  /** How much the watch covers. Default: `node`. */
+  /** How much the watch covers: the znode alone, also its children, or its whole subtree. Default: `node`. */
   readonly depth?: Depth | undefined
   /**
    * Starts with a `snapshot` of each znode that exists now, parents first. Changes follow. Default:
@@ -20,10 +20,10 @@ export interface WatchOptions {
    */
   readonly initial?: boolean | undefined
   /**
-   * Starts with the changes after this zxid, so that a new watch continues where another one ended. The
-   * zxid can come from a change, a scan or `sync`, of any session on any peer of the ensemble. If the
-   * peer no longer has all of these changes, the watch starts with a `gap`. Cannot be used together
-   * with `initial`.
+   * Starts with the changes after this zxid, so that a new watch continues where another one ended. The zxid
+   * can come from a change, a scan or `sync`, of any session on any peer of the ensemble. If the peer no
+   * longer has all of these changes, the watch starts with a `gap`. Cannot be used together with `initial`.
+   * Default: none.
    */
   readonly since?: Zxid | undefined
   /**

@@ -24,7 +24,10 @@ export type SessionIdText = string & {
 
 /** The options that every call takes. */
 export interface Call {
-  /** Ends the call with `ABORTED` when the signal aborts. The signal's reason becomes the `cause`. */
+  /**
+   * Ends the call with `ABORTED` when the signal aborts. The signal's reason becomes the `cause`. Default:
+   * none.
+   */
   readonly signal?: AbortSignal | undefined
   /** Time until the call ends with `TIMEOUT`, in ms; above 0. Default: no limit. */
   readonly timeoutMs?: number | undefined
@@ -117,7 +120,11 @@ export interface AclLine {
 export interface CreateOptions extends Call {
   /** The ACL. Default: every session may do everything. A child does not inherit it. */
   readonly acl?: readonly AclLine[] | undefined
-  /** How long the znode lives. Default: `persistent`. */
+  /**
+   * How long the znode lives. `persistent`: until it is deleted. `ephemeral`: until the session ends.
+   * `container`: until its last child is deleted. `{ ttlMs }`: until it has no children and was not set for
+   * this long. Default: `persistent`.
+   */
   readonly mode?: Mode | undefined
   /**
    * Appends a ten-digit number to the path. It grows with each creation below the same parent.
@@ -133,7 +140,10 @@ export interface CreateOptions extends Call {
 
 /** Options of reads. */
 export interface ReadOptions extends Call {
-  /** How fresh the result must be. Default: `local`. */
+  /**
+   * How fresh the result must be. `local`: as this peer has applied it. `linearizable`: with every write that
+   * was acknowledged before the call. Default: `local`.
+   */
   readonly read?: Consistency | undefined
 }
 
@@ -154,8 +164,8 @@ export interface DeleteOptions extends Call {
   /** Rejects with `BAD_VERSION` unless the stat's `version` has this value. Default: any version. */
   readonly version?: number | undefined
   /**
-   * Deletes the znode and everything below it, in one step. Default: false, which rejects with
-   * `NOT_EMPTY` if the znode has children.
+   * Deletes the znode and everything below it, in one step. Otherwise a znode with children rejects with
+   * `NOT_EMPTY`. Default: false.
    */
   readonly recursive?: boolean | undefined
 }

@@ -6,7 +6,7 @@ import { show } from '../option-checks.ts'
 export interface OpeningOptions extends Call {
   /** Time without a proof of life until the session expires, in ms. Default: that of the source. */
   readonly sessionTimeoutMs?: number | undefined
-  /** The option `onWait` of `join`, if it is given. */
+  /** The option `onWait` of `join`, if it is given. Default: none. */
   readonly onWait?: ((message: string) => void) | undefined
 }
 

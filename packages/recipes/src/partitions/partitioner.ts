@@ -19,9 +19,15 @@ import { PartitionPaths } from './partition-znodes.ts'
  * those of the oldest member count, and each member leaves alone what it does not know.
  */
 export interface PartitionOptions<Partition extends number | string = number> {
-  /** The number of partitions, from 1 to 4,096. They are the numbers from 0. */
+  /**
+   * The number of partitions, from 1 to 4,096. They are the numbers from 0. Default: none; `keys` is then
+   * required.
+   */
   readonly count?: number | undefined
-  /** The partitions by name: from 1 to 4,096 different ones, each with at most 128 characters. */
+  /**
+   * The partitions by name: from 1 to 4,096 different ones, each with at most 128 characters. Default: none;
+   * `count` is then required.
+   */
   readonly keys?: readonly Partition[] | undefined
   /** The share of this member, relative to the others, from 0 to 1,000,000. With 0 it gets nothing. Default: 1. */
   readonly weight?: number | undefined

@@ -38,7 +38,7 @@ export interface JobOptions {
    * `once`: the last one of them runs. `all`: each of them runs, one after the other. Default: `skip`.
    */
   readonly missed?: Missed | undefined
-  /** With `skip`, a planned time still runs up to this much later, in ms. Default: 60,000; from 1,000. */
+  /** With `skip`, a planned time still runs up to this much later, in ms; from 1,000. Default: 60,000. */
   readonly maxLateMs?: number | undefined
 }
 
@@ -51,8 +51,9 @@ export interface ScheduleOptions extends JobOptions {
   /** The randomness of ids and pauses. Default: that of the machine. */
   readonly entropy?: Entropy | undefined
   /**
-   * Receives the errors of the function, which `lastRun()` has in any case. Also an error if this machine's clock differs
-   * from that of the ensemble's leader by more than 30 minutes: then nothing runs here.
+   * Receives the errors of the function, which `lastRun()` has in any case. Also an error if this machine's
+   * clock differs from that of the ensemble's leader by more than 30 minutes: then nothing runs here.
+   * Default: none.
    */
   readonly onError?: ((error: unknown) => void) | undefined
 }

@@ -1,0 +1,267 @@
+/**
+ * Writes `docs/options.md` from the doc comments of the public option types. With `--check` the page is
+ * compared, not written. Fails for an option without a meaning, for an optional one without a sentence
+ * "Default: ….", and for an exported `…Options` type that `chapters` lacks.
+ */
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import ts from 'typescript'
+
+const root = fileURLToPath(new URL('../../..', import.meta.url))
+const page = 'docs/options.md'
+
+const preface = `# Options
+
+<!-- Generated from doc comments by \`npm run docs:options\`. Edit the comments, not this page. -->
+
+Every option, with its type, default and meaning. \`Bytes\` is \`Uint8Array | string\`. The flags of the command
+\`conclave\` are in [its own page](command-line.md).`
+
+/** The chapters of the page: for each exported type, where an application passes it. */
+const chapters: Record<string, Record<string, string>> = {
+  Calls: {
+    Call: 'Taken by the calls of peers, sessions and recipes that can wait.',
+    WaitOptions: 'For `peer.ready()` and other calls that may wait for a quorum.',
+  },
+  Peers: {
+    OpenOptions: 'For `open()` and `share()`.',
+    EnsembleMember: 'An element of `ensemble`.',
+    LinkTlsOptions: 'The option `tls` of `open()`.',
+    TlsCredentials: 'A certificate and its key, as PEM.',
+    ZooKeeperOptions: 'The option `zookeeper` of `open()`: the client port.',
+    SecurePortOptions: 'The option `zookeeper.secure`: the client port with TLS.',
+    Timing: 'The option `timing` of `open()`. Give every peer the same values.',
+    Limits: 'The option `limits` of `open()`.',
+    ReconfigureOptions: 'For `peer.reconfigure()`.',
+    HandOverOptions: 'For `peer.handOver()`.',
+  },
+  Sessions: {
+    SessionOptions: 'For `peer.session()`.',
+    SharedSessionOptions: 'For `session()` of a peer from `share()`.',
+    ConnectOptions: 'For `connect()`.',
+    CreateOptions: 'For `session.create()`.',
+    ReadOptions: 'For `session.get()` and all other reads.',
+    SetOptions: 'For `session.set()`.',
+    DeleteOptions: 'For `session.delete()`.',
+    SetAclOptions: 'For `session.setAcl()`.',
+    WatchOptions: 'For `session.watch()`.',
+    ScanOptions: 'For `session.scan()`.',
+    QuotaLimits: 'For `session.setQuota()`.',
+    QuotaAmount: 'A soft or hard quota.',
+  },
+  Recipes: {
+    JoinOptions: 'For `join()` of `conclave/recipes`.',
+    JobOptions: 'For `app.schedule()`.',
+    OnceCall: 'For `app.once()`.',
+    PartitionOptions: 'For `app.partitions()`.',
+    DiscoveryOptions: 'For `app.discover()`.',
+    ValueOptions: 'For `app.value()`.',
+    ValueFormat: 'How a value is stored as text.',
+    WorkOptions: 'For `app.eachSession()`.',
+    OpeningOptions: 'What `join()` passes to a function that opens its sessions.',
+    OverviewOptions: 'For `overview()`.',
+  },
+  'Recipes on a single session': {
+    QueueOptions: 'For the classes of locks, semaphores and elections.',
+    LockOptions: 'For `new Lock()`.',
+    ElectionOptions: 'For `new Election()`.',
+    ScheduleOptions: 'For `new Schedule()`.',
+    OnceOptions: 'For `new Once()`.',
+    PartitionerOptions: 'For `new Partitioner()`.',
+    GroupOptions: 'For `new Group()`.',
+    CounterOptions: 'For `new Counter()`.',
+  },
+  Adapters: {
+    HostedAppOptions: 'For `ConclaveModule.forRoot()` of `conclave/nest`.',
+    ConclaveModuleAsyncOptions: "For `ConclaveModule.forRootAsync()`, beside NestJS's `imports`.",
+    ConclavePluginOptions: 'For the plugin of `conclave/fastify`.',
+    RunCoordinatorOptions: 'For `runCoordinator()` of `conclave/node-cron`.',
+  },
+  Monitoring: {
+    HttpHandlerOptions: 'For `httpHandler()` of `conclave/http`.',
+    DashboardOptions: 'For `dashboard()` of `conclave/dashboard`.',
+    InstrumentOptions: 'For `instrument()` of `conclave/metrics`.',
+  },
+  Backups: {
+    RestoreOptions: 'For `restore()` of `conclave/backup`.',
+    DumpOptions: 'For `dump()`.',
+    LoadOptions: 'For `load()`.',
+  },
+  Testing: {
+    EnsembleOptions: 'For `ensemble()` of `conclave/testing`.',
+    CheckOptions: 'For `checkHistory()`.',
+  },
+}
+
+const listed = new Set(Object.values(chapters).flatMap((types) => Object.keys(types)))
+/** Types that applications pass as `Partial<…>`. */
+const partial = new Set(['Limits', 'Timing'])
+const problems: string[] = []
+
+const { entryPoints } = JSON.parse(readFileSync(join(root, 'typedoc.json'), 'utf8')) as {
+  entryPoints: string[]
+}
+
+// A `ts.Program` would read every source. Only the files between an entry point and its options are parsed.
+const parsed = new Map<string, ts.SourceFile>()
+
+function parse(path: string): ts.SourceFile {
+  const file =
+    parsed.get(path) ??
+    ts.createSourceFile(path, readFileSync(path, 'utf8'), ts.ScriptTarget.Latest, true)
+  parsed.set(path, file)
+  return file
+}
+
+/** Returns the names that a file imports or exports in braces, each with the module that it is from. */
+function bindingsOf(file: ts.SourceFile): { name: string; original: string; from: string }[] {
+  return file.statements.flatMap((node) => {
+    if (!ts.isImportDeclaration(node) && !ts.isExportDeclaration(node)) return []
+    const list = ts.isImportDeclaration(node) ? node.importClause?.namedBindings : node.exportClause
+    const from = node.moduleSpecifier
+    if (list === undefined || !('elements' in list) || from === undefined) return []
+    return list.elements.map(({ name, propertyName = name }) => ({
+      name: name.text,
+      original: propertyName.text,
+      from: from.getText().slice(1, -1),
+    }))
+  })
+}
+
+/** Returns the declaration of a type that a file declares, imports or exports, if it is one of ours. */
+function declarationOf(
+  name: string,
+  file: ts.SourceFile,
+): ts.InterfaceDeclaration | ts.TypeAliasDeclaration | undefined {
+  for (const node of file.statements) {
+    const isType = ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node)
+    if (isType && node.name.text === name) return node
+  }
+  const binding = bindingsOf(file).find((one) => one.name === name)
+  if (binding === undefined || !/^(\.|@conclave\/)/.test(binding.from)) return undefined
+  const { resolvedModule } = ts.resolveModuleName(
+    binding.from,
+    file.fileName,
+    { moduleResolution: ts.ModuleResolutionKind.Bundler, customConditions: ['@conclave/source'] },
+    ts.sys,
+  )
+  return resolvedModule && declarationOf(binding.original, parse(resolvedModule.resolvedFileName))
+}
+
+/** Returns the option types that the entry points export, by name. */
+function exportedInterfaces(): Map<string, ts.InterfaceDeclaration> {
+  const found = new Map<string, ts.InterfaceDeclaration>()
+  for (const file of entryPoints.map((path) => parse(join(root, path)))) {
+    for (const { name } of bindingsOf(file)) {
+      if (!listed.has(name) && !name.endsWith('Options')) continue
+      const node = declarationOf(name, file)
+      if (node !== undefined && ts.isInterfaceDeclaration(node)) found.set(name, node)
+    }
+  }
+  return found
+}
+
+const linkTo = (name: string): string => `[\`${name}\`](#${name.toLowerCase()})`
+const oneLine = (text: string): string => text.replace(/\s+/g, ' ').trim()
+
+function commentOf(node: ts.Node): string {
+  const comment = ts.getJSDocCommentsAndTags(node).find(ts.isJSDoc)?.comment
+  return oneLine(ts.getTextOfJSDocComment(comment) ?? '')
+}
+
+/** Returns a type as it is written, without `undefined` and `readonly`. Aliases of unions are spelled out. */
+function textOf(type: ts.TypeNode): string {
+  if (ts.isUnionTypeNode(type)) {
+    const defined = type.types.filter((one) => one.kind !== ts.SyntaxKind.UndefinedKeyword)
+    return defined.map(textOf).join(' | ')
+  }
+  if (ts.isParenthesizedTypeNode(type) || ts.isTypeOperatorNode(type)) return textOf(type.type)
+  if (ts.isArrayTypeNode(type)) return `${textOf(type.elementType)}[]`
+  if (ts.isTypeLiteralNode(type)) {
+    const names = type.members.map((member) => member.name?.getText())
+    return `{ ${names.join(', ')} }`
+  }
+  const union = literalUnionOf(type)
+  return union === undefined ? oneLine(type.getText()) : textOf(union.type)
+}
+
+/** Returns the alias that a type names, if it is a choice such as `'local' | 'linearizable'`. */
+function literalUnionOf(type: ts.TypeNode): ts.TypeAliasDeclaration | undefined {
+  if (!ts.isTypeReferenceNode(type)) return undefined
+  const node = declarationOf(type.typeName.getText(), type.getSourceFile())
+  if (node === undefined || !ts.isTypeAliasDeclaration(node)) return undefined
+  return ts.isUnionTypeNode(node.type) && node.type.types.some(ts.isLiteralTypeNode)
+    ? node
+    : undefined
+}
+
+/** Returns the members of the object types that are written inside a type. */
+function nestedIn(node: ts.Node): readonly ts.TypeElement[] {
+  if (ts.isTypeLiteralNode(node)) return node.members
+  if (ts.isFunctionTypeNode(node)) return []
+  return node.getChildren().flatMap(nestedIn)
+}
+
+/** Returns the row of an option, and those of its fields. */
+function rowsOf(owner: string, member: ts.TypeElement, prefix = ''): string[] {
+  if (!ts.isPropertySignature(member) || member.type === undefined) return []
+  if (ts.getJSDocTags(member).some((tag) => tag.tagName.text === 'internal')) return []
+  const name = prefix + member.name.getText()
+  const comment = commentOf(member)
+  const [sentence = '', value] = /\bDefault: (.+?)\.(?: |$)/.exec(comment) ?? []
+  const meaning = comment.replace(sentence, '').trim()
+  const isOptional = member.questionToken !== undefined || partial.has(owner)
+  if (meaning === '') problems.push(`${owner}.${name}: its doc comment has no meaning`)
+  if (isOptional && value === undefined) {
+    problems.push(`${owner}.${name}: its doc comment has no sentence "Default: …."`)
+  }
+  const type = textOf(member.type)
+  const target = type.match(/\w+/g)?.find((word) => listed.has(word))
+  const cells = [
+    `\`${name}\``,
+    target === undefined ? `\`${type}\`` : `[\`${type}\`](#${target.toLowerCase()})`,
+    isOptional ? (value ?? '') : 'required',
+    meaning,
+  ]
+  const row = `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`
+  const fieldPrefix = `${name}${type.endsWith('[]') ? '[]' : ''}.`
+  return [row, ...nestedIn(member.type).flatMap((field) => rowsOf(owner, field, fieldPrefix))]
+}
+
+function sectionOf(name: string, use: string, node: ts.InterfaceDeclaration): string {
+  const bases = (node.heritageClauses ?? [])
+    .flatMap((clause) => clause.types.map((base) => base.expression.getText()))
+    .filter((base) => listed.has(base))
+  const inherited = bases.map((base) => ` Includes ${linkTo(base)}.`).join('')
+  const rows = node.members.flatMap((member) => rowsOf(name, member))
+  const table = ['| option | type | default | meaning |', '|---|---|---|---|', ...rows]
+  return `### ${name}\n\n${use}${inherited}\n\n${table.join('\n')}`
+}
+
+function render(): string {
+  const interfaces = exportedInterfaces()
+  for (const name of interfaces.keys()) {
+    if (!listed.has(name)) problems.push(`${name}: add it to chapters`)
+  }
+  const contents: string[] = []
+  const parts: string[] = []
+  for (const [title, types] of Object.entries(chapters)) {
+    contents.push(`- ${title}: ${Object.keys(types).map(linkTo).join(', ')}`)
+    parts.push(`## ${title}`)
+    for (const [name, use] of Object.entries(types)) {
+      const node = interfaces.get(name)
+      if (node === undefined) problems.push(`${name}: no entry point exports this interface`)
+      else parts.push(sectionOf(name, use, node))
+    }
+  }
+  return `${[preface, contents.join('\n'), ...parts].join('\n\n')}\n`
+}
+
+const text = render()
+if (!process.argv.includes('--check')) writeFileSync(join(root, page), text)
+else if (readFileSync(join(root, page), 'utf8') !== text) {
+  problems.push(`${page} is out of date: run \`npm run docs:options\` and commit the result`)
+}
+for (const problem of problems) process.stderr.write(`${problem}\n`)
+if (problems.length > 0) process.exitCode = 1
