@@ -1,4 +1,4 @@
-/** The examples in docs/recipes are parts of the tests beside this file. */
+/** The examples in the guides are parts of the tests in test/examples. */
 import ts from 'typescript'
 import { expect, test } from 'vitest'
 import { listFiles, readText } from '../../source-files.ts'
@@ -6,11 +6,11 @@ import { listFiles, readText } from '../../source-files.ts'
 /** Removes the indentation, which a page does not have. */
 const flat = (text: string): string => text.replace(/^ +/gm, '')
 
-test('every example in docs/recipes is run by a test', () => {
+test('every example in the guides is run by a test', () => {
   const files = listFiles()
-  const tests = files.filter((path) => /^test\/examples\/recipes\/.+\.test\.ts$/.test(path))
+  const tests = files.filter((path) => /^test\/examples\/.+\.test\.ts$/.test(path))
   const tested = tests.map((path) => flat(readText(path))).join('\n')
-  const pages = files.filter((path) => path.startsWith('docs/recipes/'))
+  const pages = files.filter((path) => /^docs\/(recipes\/|sessions|coming-from)/.test(path))
   const examples = pages.flatMap((path) =>
     [...readText(path).matchAll(/^```ts\n(.*?)^```/gms)].map(([, code = '']) => ({ path, code })),
   )
