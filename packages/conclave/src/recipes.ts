@@ -101,4 +101,5 @@ export {
   type Work,
   type WorkHealth,
   type WorkOptions,
+  type WorkProblem,
 } from '@conclave/recipes'

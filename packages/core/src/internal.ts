@@ -59,7 +59,7 @@ export {
 } from './limits.ts'
 export type { LogRecord } from './step/log-record.ts'
 export { PeerCore, type CoreView } from './peer/peer-core.ts'
-export { isBytes, isError, messageOf } from './realms.ts'
+export { isBytes, isError, messageOf, textPropertyOf } from './realms.ts'
 export { type PeerCoreOptions } from './step/recovered-state.ts'
 export type { RecoveredState } from './step/recovered-state.ts'
 export { CallQueue } from './host/call-queue.ts'

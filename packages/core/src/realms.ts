@@ -20,7 +20,27 @@ export function isBytes(value: unknown): value is Uint8Array {
   )
 }
 
-/** Returns the message of an error, or as text what was thrown in place of one. */
+/**
+ * Returns the message of an error, or as text what was thrown in place of one. Never throws: an application can throw
+ * anything, such as an object without a prototype, or an error whose `message` is no string.
+ */
 export function messageOf(error: unknown): string {
-  return isError(error) ? error.message : String(error)
+  try {
+    return textPropertyOf(error, 'message') ?? String(error)
+  } catch {
+    return 'a value that cannot be shown as text'
+  }
+}
+
+/** Returns a property of a thrown value if it is a string. Never throws. */
+export function textPropertyOf(
+  error: unknown,
+  key: 'name' | 'message' | 'stack',
+): string | undefined {
+  try {
+    const value = (error as Readonly<Record<string, unknown>> | null | undefined)?.[key]
+    return typeof value === 'string' ? value : undefined
+  } catch {
+    return undefined
+  }
 }

@@ -1,6 +1,6 @@
 /** Looks into errors of sessions by their fields: applications can load the class `CoordinationError` twice. */
 import type { CoordinationError, ErrorCode } from '@conclave/core'
-import { isError } from '@conclave/core/internal'
+import { textPropertyOf } from '@conclave/core/internal'
 
 /** Returns the code of a `CoordinationError`, and `undefined` for any other error. */
 export function codeOf(error: unknown): ErrorCode | undefined {
@@ -19,6 +19,14 @@ export function isEnding(error: unknown): boolean {
   return endings.includes(codeOf(error) ?? '')
 }
 
+/** Returns true if the signal has aborted, and the error is what calls that obey the signal reject with. */
+export function isCausedBy(signal: AbortSignal, error: unknown): boolean {
+  if (!signal.aborted) return false
+  const name = textPropertyOf(error, 'name')
+  if (error === signal.reason || name === 'AbortError') return true
+  return isCoordinationError(error) && error.cause === signal.reason
+}
+
 function isCoordinationError(error: unknown): error is CoordinationError {
-  return isError(error) && error.name === 'CoordinationError'
+  return textPropertyOf(error, 'name') === 'CoordinationError'
 }

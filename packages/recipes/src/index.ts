@@ -42,19 +42,19 @@ export {
   type PartitionOptions,
 } from './partitions/partitioner.ts'
 export type { PartitionOwner, PartitionWork } from './partitions/partition-run.ts'
+export type { WorkProblem } from './problem.ts'
 export { Counter, type CounterOptions } from './value/counter.ts'
 export type { ValueFormat } from './value/value-text.ts'
 export { Value, type ValueOptions } from './value/value.ts'
 export { Once, type OnceOptions, type OnceRecord } from './once/once.ts'
 export type { OnceCall } from './once/once-call.ts'
 export type { RecordedError, RunRecord, RunState } from './runs/run-record.ts'
+export type { JobFunction, JobRun } from './schedule/job-loop.ts'
 export type { Missed } from './schedule/next-run.ts'
 export type { When } from './schedule/planned-times.ts'
 export {
   Schedule,
-  type JobFunction,
   type JobOptions,
   type JobRecord,
-  type JobRun,
   type ScheduleOptions,
 } from './schedule/schedule.ts'

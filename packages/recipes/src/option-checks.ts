@@ -30,6 +30,7 @@ export function checkOptions(options: unknown, known: readonly string[], where: 
 
 /** The options that `checkCall` checks. */
 export const callKeys = ['signal', 'timeoutMs'] as const
+const readKeys = [...callKeys, 'read']
 
 /** Throws `BAD_OPTION` unless `signal` and `timeoutMs` are missing or valid. */
 export function checkCall(call: Call | undefined): void {
@@ -42,6 +43,12 @@ export function checkCall(call: Call | undefined): void {
   }
   if (timeoutMs === undefined || (typeof timeoutMs === 'number' && timeoutMs > 0)) return
   throw badOption('timeoutMs', timeoutMs, 'give a number of ms above 0, or leave it out to wait')
+}
+
+/** Throws `BAD_OPTION` unless `options` is missing, or has only a valid `signal` and `timeoutMs`, and `read`. */
+export function checkReadOptions(options: Call | undefined, where: string): void {
+  checkOptions(options, readKeys, where)
+  checkCall(options)
 }
 
 /** Returns the value if it is an integer within the bounds, or throws `BAD_OPTION`. */

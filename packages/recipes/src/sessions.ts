@@ -7,6 +7,7 @@ import { follow, limitCall, whenAborted } from './abort-signals.ts'
 import type { Clock } from './clock.ts'
 import type { Entropy } from './entropy.ts'
 import { GrowingPause } from './growing-pause.ts'
+import { checkReadOptions } from './option-checks.ts'
 
 /** The pauses after a failure in a session that lives, for example because the peer is too busy. */
 const afterFailure = { fromMs: 100, upToMs: 10_000 }
@@ -15,7 +16,7 @@ const afterFailure = { fromMs: 100, upToMs: 10_000 }
 export interface Sessions {
   /** Returns a session that lives. Rejects if there will be none, and if the signal aborts. */
   readonly session: (signal: AbortSignal) => Promise<Session>
-  /** Runs the task with a signal that aborts when the caller gives up. */
+  /** Runs the task with a signal that aborts when the caller gives up. Rejects with `BAD_OPTION` if `call` is invalid. */
   during<T>(
     name: string,
     call: Call | undefined,
@@ -86,6 +87,7 @@ class OneSession implements Sessions {
     call: Call | undefined,
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
+    checkReadOptions(call, name)
     const limits = limitCall(call, this.#clock, name)
     try {
       return await task(limits.signal)

@@ -3,7 +3,7 @@ import type { Call, ReadOptions, Session } from '@conclave/core'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
 import { Feed } from '../feed.ts'
-import { checkOptions } from '../option-checks.ts'
+import { checkCall, checkOptions } from '../option-checks.ts'
 import { inSession, sessionsOf, type Sessions } from '../sessions.ts'
 import { ZnodeView } from '../znode-view.ts'
 import { Discovery, type DiscoveryOptions } from './discovery.ts'
@@ -76,9 +76,11 @@ export class Group {
    * Returns the changes of the group. Begins with a `joined` for each member that is present. A member that comes and
    * goes while the loop is busy may be left out. The loop rejects if the session ends, and ends when the signal aborts.
    */
-  changes({
-    signal,
-  }: { readonly signal?: AbortSignal | undefined } = {}): AsyncIterableIterator<MemberChange> {
+  changes(
+    options: { readonly signal?: AbortSignal | undefined } = {},
+  ): AsyncIterableIterator<MemberChange> {
+    checkOptions(options, ['signal'], 'the changes of members')
+    checkCall(options)
     const members = this.#followed()
     const told = new Map<string, Member>()
     let untold: MemberChange[] = []
@@ -89,7 +91,7 @@ export class Group {
       else if (change !== undefined) told.set(change.member.id, change.member)
       return change && { item: change }
     }
-    return new Feed({ take, follow: members.follow }, signal)
+    return new Feed({ take, follow: members.follow }, options.signal)
   }
 
   /** Finds members to send requests to. Resolves once the members are known. */

@@ -18,22 +18,24 @@ import type { QueueOptions } from '../lock/queue.ts'
 import { ReadWriteLock } from '../lock/read-write-lock.ts'
 import { Semaphore } from '../lock/semaphore.ts'
 import { encodeName } from '../names.ts'
-import { checkCall, checkFunction, checkOptions } from '../option-checks.ts'
+import { callKeys, checkFunction, checkOptions } from '../option-checks.ts'
 import type { OnceCall } from '../once/once-call.ts'
 import type { OnceRecord } from '../once/once.ts'
 import type { Owner } from '../owner.ts'
 import { certainty } from '../ownership.ts'
 import type { PartitionWork } from '../partitions/partition-run.ts'
 import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
+import type { Problem } from '../problem.ts'
 import { inSession } from '../sessions.ts'
 import { Counter } from '../value/counter.ts'
 import { Value, type ValueOptions } from '../value/value.ts'
 import type { When } from '../schedule/planned-times.ts'
-import type { JobFunction, JobOptions } from '../schedule/schedule.ts'
+import type { JobFunction } from '../schedule/job-loop.ts'
+import type { JobOptions } from '../schedule/schedule.ts'
 import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
 import type { KeptSession } from './kept-session.ts'
-import { acquireAcross, leadOnce, runOwning, type Ran } from './owned-work.ts'
-import type { SessionWork, Work, WorkHealth, WorkOptions } from './work.ts'
+import { acquireAcross, askBriefly, leadOnce, runOwning, type Ran } from './owned-work.ts'
+import type { SessionWork, SupervisedWork, Work, WorkHealth, WorkOptions } from './work.ts'
 
 /** The time that `close` gives to functions that still run, in ms. */
 const defaultCloseMs = 10_000
@@ -43,7 +45,7 @@ const announcing = 'member'
 
 /** What an `App` knows of itself. */
 export interface AppHealth {
-  /** True if the session is certain to live, and no work has failed. */
+  /** True if the session is certain to live, and no work has the state `failed`. A `problem` does not count. */
   readonly ok: boolean
   /**
    * `opening`: there is no session; another one is being opened. `suspended`: the session may have expired. `closed`:
@@ -89,7 +91,9 @@ export class App implements AsyncDisposable {
   eachSession(name: string, work: SessionWork, options?: WorkOptions): Work {
     checkFunction(work, name)
     checkOptions(options, ['isEndless'], name)
-    return this.#kept.eachSession(name, work, options)
+    const supervised: SupervisedWork = (session, signal, supervisor) =>
+      supervisor.run(name, signal, () => work(session, signal))
+    return this.#kept.eachSession(name, supervised, options)
   }
 
   /**
@@ -126,7 +130,12 @@ export class App implements AsyncDisposable {
     return held as HeldLock
   }
 
-  /** Runs `fn` with the lock `name` if it is free. Returns `undefined` otherwise, and does not run `fn`. */
+  /**
+   * Runs `fn` with the lock `name` if it is free. Returns `undefined` otherwise, and does not run `fn`.
+   *
+   * Rejects with `TIMEOUT` and the reason if the ensemble does not answer within `timeoutMs`, for example because it has
+   * no quorum. Default: 4,000.
+   */
   tryLock<T>(
     name: string,
     fn: (held: HeldLock) => T | PromiseLike<T>,
@@ -139,6 +148,7 @@ export class App implements AsyncDisposable {
       (session, limits) => new Lock(session, path, this.#queueOptions).tryAcquire(limits),
       fn,
       call,
+      askBriefly,
     )
   }
 
@@ -189,8 +199,12 @@ export class App implements AsyncDisposable {
     const path = this.#pathOf('leaders', name)
     const work = `lead ${name}`
     checkFunction(fn, work)
-    const lead: SessionWork = (session, signal) =>
-      leadOnce(new Election(session, path, this.#queueOptions), fn, signal)
+    const lead: SupervisedWork = (session, signal, supervisor) =>
+      leadOnce(
+        new Election(session, path, this.#queueOptions),
+        (leadership) => supervisor.run(work, leadership.signal, () => fn(leadership)),
+        signal,
+      )
     return this.#kept.eachSession(work, lead, { isEndless: true })
   }
 
@@ -216,16 +230,23 @@ export class App implements AsyncDisposable {
     const path = this.#pathOf('partitions', name)
     checkPartitions(options)
     checkFunction(work, `partitions ${name}`)
+    const nameOf = (partition: Partition): string => `partition ${String(partition)} of ${name}`
     const onError = (error: unknown, partition: Partition): void =>
-      this.#kept.onError(error, `partition ${String(partition)} of ${name}`)
-    return this.#kept.eachSession(`partitions ${name}`, (session, signal) =>
-      new Partitioner(session, path, { ...options, ...this.#around, onError }).run(work, signal),
-    )
+      this.#kept.onError(error, nameOf(partition))
+    let partitioner: Partitioner<Partition> | undefined
+    const share: SupervisedWork = (session, signal, supervisor) => {
+      partitioner = new Partitioner(session, path, { ...options, ...this.#around, onError })
+      return partitioner.run(
+        (owner) => supervisor.run(nameOf(owner.partition), owner.signal, () => work(owner)),
+        signal,
+      )
+    }
+    const problem = (): Problem | undefined => partitioner?.problem
+    return this.#kept.eachSession(`partitions ${name}`, share, { problem })
   }
 
   /** Returns all processes that have joined and whose sessions live, the oldest first. */
-  async members(call?: Call): Promise<readonly Member[]> {
-    checkCall(call)
+  members(call?: Call): Promise<readonly Member[]> {
     return this.#group.members(call)
   }
 
@@ -287,8 +308,9 @@ export class App implements AsyncDisposable {
    * Runs `fn` at planned times, each of them in one member: `app.schedule('report', '0 3 * * *', fn)`. `when` is a cron
    * expression, in UTC unless `options` has a time zone, or an interval. All members need the same plan.
    *
-   * A planned time never runs twice, also if a process dies during the run. Errors of `fn` go to `onError` of `join`. A
-   * member runs nothing if its clock is wrong by more than 30 minutes, and reports that there, too.
+   * A planned time never runs twice, also if a process dies during the run. Errors of `fn` go to `onError` of `join` and
+   * to `health().works`, and so does a time that is overdue or skipped. A member runs nothing if its clock is wrong by more
+   * than 30 minutes, and reports that there, too.
    */
   schedule(name: string, when: When, fn: JobFunction, options?: JobOptions): Job {
     return beginJob(this.#member, name, when, fn, options)
@@ -296,12 +318,13 @@ export class App implements AsyncDisposable {
 
   /** Waits until there is a session that is certain to live. */
   async ready(call?: Call): Promise<void> {
+    this.#kept.refuseClosed('ready()')
     await this.session(call)
   }
 
   /**
    * Returns the present session, to read and write znodes: `(await app.session()).txn().guard(owner)`. Ask for it anew
-   * each time: after an expiry, there is another one. The app closes it.
+   * each time: after an expiry, there is another one. The app closes it, after all functions have ended.
    */
   session(call?: Call): Promise<Session> {
     return this.#kept.during('session()', call, async (signal) => {
@@ -332,6 +355,8 @@ export class App implements AsyncDisposable {
    * owns; the session is closed when it ends.
    */
   async close(call: Call = {}): Promise<void> {
+    // A listener of a signal or an event passes something else.
+    if (typeof call === 'object') checkOptions({ ...call }, callKeys, 'close()')
     await this.#kept.close({ timeoutMs: defaultCloseMs, ...call })
   }
 

@@ -1,17 +1,18 @@
 /** `once` and `schedule` of an `App`: the recipes go on in its next session if one ends. */
-import type { ReadOptions, Session } from '@conclave/core'
+import type { ReadOptions } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { encodeName } from '../names.ts'
-import { checkFunction } from '../option-checks.ts'
+import { checkFunction, checkOptions } from '../option-checks.ts'
 import type { Owner } from '../owner.ts'
 import { checkOnceCall, type OnceCall } from '../once/once-call.ts'
 import { OnceRun, valueOf } from '../once/once-run.ts'
 import { Once, type OnceRecord } from '../once/once.ts'
+import { JobLoop, type JobDefinition, type JobFunction } from '../schedule/job-loop.ts'
 import type { When } from '../schedule/planned-times.ts'
 import {
   checkPlan,
-  Schedule,
-  type JobFunction,
+  jobKeys,
+  readLastRun,
   type JobOptions,
   type JobRecord,
 } from '../schedule/schedule.ts'
@@ -44,7 +45,7 @@ export async function runOnce<T>(
   const call = checkOnceCall(given)
   const { clock, entropy } = kept
   const record = pathOf(path, 'once', key)
-  return kept.during(what, { signal: call.signal }, async (signal) => {
+  return kept.owning(what, { signal: call.signal }, async (signal) => {
     const run = new OnceRun(fn, { ...call, signal }, record, { id, clock, entropy })
     for (;;) {
       const session = await run.nextSession(kept.session)
@@ -80,19 +81,31 @@ export function beginJob(
   const what = `schedule ${name}`
   const { clock, entropy } = kept
   checkFunction(fn, what)
-  checkPlan(when, given, clock)
-  const job = pathOf(path, 'jobs', name)
-  const onError = (error: unknown): void => kept.onError(error, what)
-  const scheduleIn = (session: Session): Schedule =>
-    new Schedule(session, job, when, { ...given, id, clock, entropy, onError })
-  const work = kept.eachSession(what, (session, signal) => scheduleIn(session).run(fn, signal))
+  checkOptions(given, jobKeys, what)
+  const job: JobDefinition = {
+    plan: checkPlan(when, given, clock),
+    path: pathOf(path, 'jobs', name),
+    runner: { id, clock, entropy },
+    onError: (error) => kept.onError(error, what),
+  }
+  const loop = new JobLoop(job)
+  const work = kept.eachSession(
+    what,
+    (session, signal, supervisor) =>
+      loop.runIn(session, (run) => supervisor.run(what, run.signal, () => fn(run)), signal),
+    { problem: () => loop.monitor.problem },
+  )
+  // Beside the work, so that it also reports while there is no session.
+  const ended = new AbortController()
+  void loop.monitor.watch(ended.signal)
+  void work.ended.then(() => ended.abort())
   return {
     name: what,
     stop: () => work.stop(),
     [Symbol.asyncDispose]: () => work.stop(),
     lastRun: (options) =>
       kept.during(what, options, async (signal) =>
-        scheduleIn(await kept.session(signal)).lastRun(options),
+        readLastRun(await kept.session(signal), job, options),
       ),
   }
 }

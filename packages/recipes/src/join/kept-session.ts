@@ -8,13 +8,13 @@ import { safely } from '../application-callbacks.ts'
 import type { Clock } from '../clock.ts'
 import type { Entropy } from '../entropy.ts'
 import { GrowingPause } from '../growing-pause.ts'
+import { checkReadOptions } from '../option-checks.ts'
 import type { OpeningOptions } from './session-source.ts'
 import {
   RepeatedWork,
-  type SessionWork,
-  type Work,
+  type RepeatedWorkOptions,
+  type SupervisedWork,
   type WorkHealth,
-  type WorkOptions,
 } from './work.ts'
 
 /** A source can fail at once, for example while its peer restarts. */
@@ -34,6 +34,8 @@ export class KeptSession {
   readonly #options: KeepingOptions
   /** Aborts when the app closes. Then all work ends, and no other session is opened. */
   readonly #closing = follow()
+  /** Aborts after that, when all work has ended. Until then, functions can use the session to finish. */
+  readonly #drained = follow()
   /** The present session, or the next one. Rejects only when the app closes. */
   #session: Promise<Session>
   #present: Session | undefined
@@ -86,8 +88,12 @@ export class KeptSession {
   /** Reports an error that no caller can receive. */
   readonly onError: (error: unknown, work: string) => void
 
-  /** Waits for a session that lives. Rejects if the signal aborts first, or the app closes. */
+  /** Waits for a session that lives. Rejects if the signal aborts first, or if the app closes and has none. */
   readonly session = async (signal: AbortSignal): Promise<Session> => {
+    if (this.isClosing && !this.#drained.signal.aborted && this.#present?.alive.aborted === false) {
+      signal.throwIfAborted()
+      return this.#present
+    }
     const either = follow(this.#closing.signal, signal)
     try {
       for (;;) {
@@ -104,7 +110,7 @@ export class KeptSession {
    * runs again, too, after a pause that grows. It never runs twice at the same time: an interrupted function must end
    * before the next session gets its turn. `name` is for errors and `health()`, such as `lead poller`.
    */
-  eachSession(name: string, work: SessionWork, options?: WorkOptions): Work {
+  eachSession(name: string, work: SupervisedWork, options?: RepeatedWorkOptions): RepeatedWork {
     this.refuseClosed(name)
     const repeated = new RepeatedWork({ name, work, ...options }, this.#closing.signal, this)
     this.#works.add(repeated)
@@ -115,20 +121,29 @@ export class KeptSession {
   /**
    * Runs `task` once, with a signal that aborts when the caller gives up or the app closes. `close` waits for it. The
    * task calls `session(signal)` itself, as often as it needs another session.
+   *
+   * A function that `close` waits for can still begin such a call, for example to store its result. That call ends
+   * with the last function, so that a stream of calls cannot delay `close`.
    */
   async during<T>(
     name: string,
     call: Call | undefined,
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
+    checkReadOptions(call, name)
+    const isDraining = this.isClosing && !this.#drained.signal.aborted
+    if (!isDraining) return this.owning(name, call, task)
+    return this.#limited(name, call, this.#drained.signal, task)
+  }
+
+  /** Like `during`, for a task that becomes an owner: that is refused as soon as the app closes. */
+  async owning<T>(
+    name: string,
+    call: Call | undefined,
+    task: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
     this.refuseClosed(name)
-    const limits = limitCall(call, this.clock, name)
-    const either = follow(this.#closing.signal, limits.signal)
-    const running = task(either.signal).finally(() => {
-      either.release()
-      limits.release()
-    })
-    return this.#track(name, running)
+    return this.#track(name, this.#limited(name, call, this.#closing.signal, task))
   }
 
   /** Throws `SESSION_CLOSED` if the app is closed or closing. */
@@ -150,7 +165,7 @@ export class KeptSession {
     } catch (error) {
       if (!limits.signal.aborted || this.#running.size === 0) throw error
       const names = [...new Set(this.#running.values())].join(', ')
-      const message = `the app is not closed yet: ${names} still runs although its signal aborted; let the function end when that happens`
+      const message = `the app is not closed yet: ${names} still runs although its signal aborted; let the function end when that happens, and do not await close() in it`
       throw new CoordinationError('TIMEOUT', message, { outcome: 'unknown', cause: error })
     } finally {
       limits.release()
@@ -159,7 +174,22 @@ export class KeptSession {
 
   async #close(): Promise<void> {
     while (this.#running.size > 0) await Promise.allSettled(this.#running.keys())
+    this.#drained.abort(this.#closing.signal.reason)
     await this.#present?.close()
+  }
+
+  #limited<T>(
+    name: string,
+    call: Call | undefined,
+    ending: AbortSignal,
+    task: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    const limits = limitCall(call, this.clock, name)
+    const either = follow(ending, limits.signal)
+    return task(either.signal).finally(() => {
+      either.release()
+      limits.release()
+    })
   }
 
   #track<T>(name: string, running: Promise<T>): Promise<T> {

@@ -1,11 +1,15 @@
 /** Runs functions of the application while this process owns something: once, or again and again. */
-import type { Call, Session } from '@conclave/core'
-import { follow, limitCall, onAbort, restOfCall } from '../abort-signals.ts'
+import { CoordinationError, type Call, type Session } from '@conclave/core'
+import { messageOf } from '@conclave/core/internal'
+import { follow, limitCall, onAbort, orAborted, restOfCall } from '../abort-signals.ts'
 import type { Election } from '../election/election.ts'
 import { HeldLeadership, type Leadership } from '../election/leadership.ts'
 import { Holding, type HeldLock } from '../lock/held-lock.ts'
 import { callKeys, checkCall, checkFunction, checkOptions } from '../option-checks.ts'
 import type { KeptSession } from './kept-session.ts'
+
+/** The default `timeoutMs` of a call that does not wait for others. An election takes less. */
+const briefTimeoutMs = 4_000
 
 /** Asks for a lock in one session. Returns `undefined` if it is taken, and the caller does not want to wait. */
 export type Ask = (session: Session, call: Call) => Promise<HeldLock | undefined>
@@ -18,7 +22,7 @@ export interface Ran<T> {
 
 /**
  * Asks for a lock, in a new session if one ends during the wait, and runs `fn` with it. Releases the lock after `fn` has
- * settled. Returns `undefined` if `ask` does.
+ * settled. Returns `undefined` if `ask` does. `asking` decides for how long it asks.
  */
 export async function runOwning<T>(
   kept: KeptSession,
@@ -26,12 +30,13 @@ export async function runOwning<T>(
   ask: Ask,
   fn: (held: HeldLock) => T | PromiseLike<T>,
   call: Call = {},
+  asking = askAcross,
 ): Promise<Ran<T> | undefined> {
   checkFunction(fn, what)
   checkOptions(call, callKeys, what)
   checkCall(call)
-  return kept.during(what, undefined, async (closing) => {
-    const held = await askAcross(kept, what, ask, call, closing)
+  return kept.owning(what, undefined, async (closing) => {
+    const held = await asking(kept, what, ask, call, closing)
     if (held === undefined) return undefined
     const release = interruptWith(closing, held)
     try {
@@ -52,7 +57,7 @@ export function acquireAcross(
 ): Promise<HeldLock | undefined> {
   checkOptions(call, callKeys, what)
   checkCall(call)
-  return kept.during(what, undefined, (closing) => askAcross(kept, what, ask, call, closing))
+  return kept.owning(what, undefined, (closing) => askAcross(kept, what, ask, call, closing))
 }
 
 /** Runs `fn` as soon as this process leads, and resigns after `fn` has settled. Settles as `fn` does. */
@@ -88,6 +93,42 @@ function interruptWith(stopping: AbortSignal, held: HeldLock): () => void {
   if (!stopping.aborted) return onAbort(stopping, interrupt)
   interrupt()
   return () => undefined
+}
+
+/** Asks for a caller that does not want to wait. Rejects with `TIMEOUT` and the reason if the ensemble does not answer. */
+export async function askBriefly(
+  kept: KeptSession,
+  what: string,
+  ask: Ask,
+  { signal, timeoutMs = briefTimeoutMs }: Call,
+  closing: AbortSignal,
+): Promise<HeldLock | undefined> {
+  const deadline = limitCall({ timeoutMs }, kept.clock, what)
+  const ending = follow(closing, deadline.signal)
+  const asked = askAcross(kept, what, ask, { signal }, ending.signal)
+  try {
+    // Without a quorum the attempt cannot delete its znode either. It does that later, without the caller.
+    return await orAborted(asked, deadline.signal)
+  } catch (error) {
+    if (error !== deadline.signal.reason) throw error
+    asked.then((held) => held?.release()).catch(() => undefined)
+    const message = `${what} got no answer within ${String(timeoutMs)} ms (timeoutMs), so the function did not run: ${reasonForSilence(kept)}; try again later`
+    throw new CoordinationError('TIMEOUT', message, {
+      outcome: 'unknown',
+      cause: kept.openingError,
+    })
+  } finally {
+    ending.release()
+    deadline.release()
+  }
+}
+
+function reasonForSilence({ present, openingError }: KeptSession): string {
+  if (openingError !== undefined) return `no session can be opened (${messageOf(openingError)})`
+  const noQuorum = 'the ensemble has no quorum, or this process cannot reach it'
+  if (present === undefined) return `there is no session yet, because ${noQuorum}`
+  if (present.state === 'suspended') return `the session is suspended, because ${noQuorum}`
+  return `${noQuorum}, or it is overloaded`
 }
 
 async function askAcross(

@@ -1,6 +1,7 @@
 /** What an `App` uses of its process: a name, and warnings. */
 import { hostname } from 'node:os'
 import { emitWarning, pid } from 'node:process'
+import { messageOf, textPropertyOf } from '@conclave/core/internal'
 import type { Entropy } from '../entropy.ts'
 
 /** Returns a name that people recognize, and that no other process has. */
@@ -10,6 +11,6 @@ export function defaultMemberId(entropy: Entropy): string {
 
 /** Reports an error that no caller can receive. */
 export function warn(error: unknown, work: string): void {
-  const text = (error as Partial<Error> | undefined)?.stack ?? String(error)
+  const text = textPropertyOf(error, 'stack') ?? messageOf(error)
   emitWarning(`${work} failed: ${text}`, 'ConclaveWarning')
 }

@@ -5,6 +5,8 @@ import type { Clock } from '../clock.ts'
 import type { Entropy } from '../entropy.ts'
 import { isEnding } from '../error-codes.ts'
 import { GrowingPause } from '../growing-pause.ts'
+import type { Problem, WorkProblem } from '../problem.ts'
+import { Supervisor } from './supervisor.ts'
 
 /** The pause after a failure doubles up to a minute. */
 const failurePause = { fromMs: 1_000, upToMs: 60_000 }
@@ -25,7 +27,10 @@ export interface WorkOptions {
 export interface Work extends AsyncDisposable {
   /** What it is, such as `lead poller`. */
   readonly name: string
-  /** Aborts the signal of the work, and resolves when it has ended. Calling it again has no effect. */
+  /**
+   * Aborts the signal of the work, and resolves when it has ended. Calling it again has no effect. If the work's own
+   * function awaits it, it resolves at once, and the work ends with that function.
+   */
   stop(): Promise<void>
   /** The same as `stop()`. */
   [Symbol.asyncDispose](): Promise<void>
@@ -37,8 +42,23 @@ export interface WorkHealth {
   readonly name: string
   /** `waiting`: for a session, or before it begins again. `failed`: the same, after an error. */
   readonly state: 'running' | 'waiting' | 'failed'
-  /** The last error; `undefined` if it has had none since it last began. */
+  /** The error that explains `failed` or `problem`; `undefined` without them. */
   readonly error: unknown
+  /** What keeps the work from being done, if anything does. It has no effect on `ok` of the app. */
+  readonly problem?: WorkProblem | undefined
+}
+
+/** Work in one session that calls the application's functions through the supervisor. */
+export type SupervisedWork = (
+  session: Session,
+  signal: AbortSignal,
+  supervisor: Supervisor,
+) => Promise<void>
+
+/** Options of work that the app defines itself. */
+export interface RepeatedWorkOptions extends WorkOptions {
+  /** Returns the present problem of a recipe that handles the errors of its functions itself. */
+  readonly problem?: () => Problem | undefined
 }
 
 /** What repeated work needs of its app. */
@@ -47,7 +67,7 @@ export interface WorkSurroundings {
   readonly entropy: Entropy
   /** Waits for a session that lives. Rejects if the signal aborts. */
   session(signal: AbortSignal): Promise<Session>
-  onError(error: unknown, work: string): void
+  readonly onError: (error: unknown, work: string) => void
 }
 
 export class RepeatedWork implements Work {
@@ -56,35 +76,50 @@ export class RepeatedWork implements Work {
   readonly ended: Promise<void>
   readonly #surroundings: WorkSurroundings
   readonly #stopping: ReturnType<typeof follow>
+  readonly #supervisor: Supervisor
+  readonly #problem: RepeatedWorkOptions['problem']
   #state: WorkHealth['state'] = 'waiting'
   #error: unknown
 
   /** Begins the work. It ends when `closing` aborts. */
   constructor(
-    { name, work, isEndless = false }: WorkOptions & { name: string; work: SessionWork },
+    {
+      name,
+      work,
+      isEndless = false,
+      problem,
+    }: RepeatedWorkOptions & { name: string; work: SupervisedWork },
     closing: AbortSignal,
     surroundings: WorkSurroundings,
   ) {
     this.name = name
     this.#surroundings = surroundings
     this.#stopping = follow(closing)
+    this.#supervisor = new Supervisor(surroundings.clock, surroundings.onError)
+    this.#problem = problem
     this.ended = this.#repeat(work, isEndless).finally(() => this.#stopping.release())
   }
 
   get health(): WorkHealth {
-    return { name: this.name, state: this.#state, error: this.#error }
+    const { name } = this
+    const state = this.#state
+    const problem: Problem | undefined =
+      state === 'failed'
+        ? { type: 'failing', error: this.#error }
+        : (this.#supervisor.problem ?? this.#problem?.())
+    return { name, state, error: problem?.error, ...(problem && { problem: problem.type }) }
   }
 
   async stop(): Promise<void> {
     this.#stopping.abort(new Error(`${this.name} was stopped`))
-    await this.ended
+    if (!(await this.#supervisor.isAwaitingCaller())) await this.ended
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop()
   }
 
-  async #repeat(work: SessionWork, isEndless: boolean): Promise<void> {
+  async #repeat(work: SupervisedWork, isEndless: boolean): Promise<void> {
     const { clock, entropy } = this.#surroundings
     const pause = new GrowingPause(failurePause, clock, entropy)
     const stopping = this.#stopping.signal
@@ -105,13 +140,13 @@ export class RepeatedWork implements Work {
     }
   }
 
-  async #runIn(session: Session, work: SessionWork): Promise<'done' | 'failed' | 'interrupted'> {
+  async #runIn(session: Session, work: SupervisedWork): Promise<'done' | 'failed' | 'interrupted'> {
     const either = follow(session.alive, this.#stopping.signal)
     const { signal } = either
     this.#state = 'running'
     this.#error = undefined
     try {
-      await work(session, signal)
+      await work(session, signal, this.#supervisor)
       return signal.aborted ? 'interrupted' : 'done'
     } catch (error) {
       // An interrupted function usually rejects with the reason of its signal: that is no failure.

@@ -9,7 +9,7 @@ import { follow, onAbort, orAborted, SharedLimits } from '../abort-signals.ts'
 import { codeOf } from '../error-codes.ts'
 import type { Owner } from '../owner.ts'
 import { certainty } from '../ownership.ts'
-import { recordedError, type StoredRun } from '../runs/run-record.ts'
+import { describeFailure, recordedError, type StoredRun } from '../runs/run-record.ts'
 import { RunChanges, RunZnode, type Run, type Runner, type RunReading } from '../runs/run-znode.ts'
 import type { CheckedOnceCall } from './once-call.ts'
 
@@ -214,8 +214,7 @@ function jsonOf(value: unknown): string | undefined | null {
 }
 
 /** Returns the error for a member in which the function did not run. */
-function failureOf({ by = '', error }: StoredRun, path: string): Error {
-  const { name = 'Error', message = '' } = error ?? {}
+function failureOf(stored: StoredRun, path: string): Error {
   const advice = 'mend the cause, then delete this znode'
-  return new Error(`once ${path} has failed in ${by}: ${name}: ${message}; ${advice}`)
+  return new Error(`once ${path} ${describeFailure(stored)}; ${advice}`)
 }

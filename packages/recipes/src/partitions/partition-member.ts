@@ -4,6 +4,9 @@
  * Invariant: no partition has two owners whose signals have not aborted. A member runs a function only after it has
  * written itself into the owner's znode. That write fails as long as another owner is there: the other one removes itself
  * when its function has ended, or is gone with its session, after its signals have aborted.
+ *
+ * A member in which all functions keep failing withdraws: it has the weight 0 for a while, so the others take over. One
+ * partition that fails everywhere does not move the healthy ones, and the last member with a weight stays.
  */
 import type { CoordinationError, Session } from '@conclave/core'
 import { follow, onAbort } from '../abort-signals.ts'
@@ -12,9 +15,11 @@ import type { Entropy } from '../entropy.ts'
 import { codeOf } from '../error-codes.ts'
 import { removedError, type Membership } from '../group/membership.ts'
 import type { Owner } from '../owner.ts'
+import type { Problem } from '../problem.ts'
 import { isPassing } from '../repeated-write.ts'
 import { Wakeup } from '../wakeup.ts'
 import { ZnodeView } from '../znode-view.ts'
+import { Failures } from './failures.ts'
 import { nextSteps, planOf, type OwnState } from './next-steps.ts'
 import { PartitionRun } from './partition-run.ts'
 import { PartitionWrites, type WrittenPartition } from './partition-writes.ts'
@@ -29,6 +34,10 @@ const joinPauseMs = 200
 const standInMs = 1_000
 /** The pause after a conflict, if no change arrives before. */
 const retryMs = 100
+/** For how long a partition is left alone after its function has ended by itself. */
+const restBackoff = { fromMs: 1_000, upToMs: 60_000 }
+/** For how long a member withdraws. Each return takes partitions from healthy members, so it is rare. */
+const withdrawalBackoff = { fromMs: 60_000, upToMs: 300_000 }
 
 /** What a member works with. */
 export interface PartitionMemberOptions {
@@ -37,6 +46,8 @@ export interface PartitionMemberOptions {
   readonly entropy: Entropy
   readonly paths: PartitionPaths
   readonly membership: Membership
+  /** The weight that the member has joined with. */
+  readonly weight: number
   /** The names of the partitions, as elements of a path. */
   readonly partitions: ReadonlySet<string>
   /** Runs the function of a partition. */
@@ -52,6 +63,12 @@ export class PartitionMember {
   readonly #wakeup: Wakeup
   readonly #rests: Rests
   readonly #runs = new Map<string, PartitionRun>()
+  readonly #failures: Failures
+  readonly #withdrawals: Rests
+  /** Why this member has withdrawn; `undefined` while it takes part. */
+  #withdrawal: Problem | undefined
+  /** When it joined, or returned last. */
+  #returnedMs: number
   #isLeaving = false
   /** When to plan; `undefined` if the assignment is as it should be. */
   #planAtMs: number | undefined
@@ -63,12 +80,20 @@ export class PartitionMember {
     this.#view = new ZnodeView(session, paths.root, 'subtree')
     this.#writes = new PartitionWrites(session, paths, membership.id)
     this.#wakeup = new Wakeup(clock)
-    this.#rests = new Rests(clock, entropy)
+    this.#rests = new Rests(restBackoff, clock, entropy)
+    this.#failures = new Failures(clock)
+    this.#withdrawals = new Rests(withdrawalBackoff, clock, entropy)
+    this.#returnedMs = clock.now()
   }
 
   /** The partitions whose functions run. */
   get running(): readonly string[] {
     return [...this.#runs.keys()]
+  }
+
+  /** The error of functions that fail here. */
+  get problem(): Problem | undefined {
+    return this.#withdrawal ?? this.#failures.problem
   }
 
   /**
@@ -119,7 +144,8 @@ export class PartitionMember {
   }
 
   #nextMs(): number {
-    return Math.min(this.#planAtMs ?? Infinity, this.#retryAtMs, this.#rests.nextEndMs())
+    const restEndMs = Math.min(this.#rests.nextEndMs(), this.#withdrawals.nextEndMs())
+    return Math.min(this.#planAtMs ?? Infinity, this.#retryAtMs, restEndMs)
   }
 
   async #step(): Promise<void> {
@@ -127,12 +153,13 @@ export class PartitionMember {
     this.#retryAtMs = Infinity
     const state = readState(paths, this.#view.znodes)
     if (!state.members.some(({ id }) => id === membership.id)) throw removedError(membership.path)
+    if (!this.#isLeaving && (await this.#maybeChangeWeight(state))) return
     const own: OwnState = {
       id: membership.id,
       partitions,
       running: new Set(this.#runs.keys()),
       resting: this.#rests.present(),
-      isLeaving: this.#isLeaving,
+      isLeaving: this.#isLeaving || this.#withdrawal !== undefined,
     }
     const { stop, lost, free, take } = nextSteps(state, own)
     for (const partition of stop) this.#runs.get(partition)?.stop('another member takes over')
@@ -149,6 +176,30 @@ export class PartitionMember {
         !certain.aborted &&
         this.#write(async () => this.#begin(certain, await this.#writes.take(state, take))),
     ])
+  }
+
+  /** Withdraws or returns. Returns true if it has: then `state` is out of date, and another step follows. */
+  async #maybeChangeWeight(state: PartitionState): Promise<boolean> {
+    const { membership, partitions, weight, clock } = this.#options
+    const assigned = (state.assignment.get(membership.id) ?? []).filter((one) =>
+      partitions.has(one),
+    )
+    const hasOthers = state.members.some((one) => one.id !== membership.id && one.weight > 0)
+    this.#failures.keep(assigned)
+    if (this.#withdrawal === undefined) {
+      if (!hasOthers || !this.#failures.keepFailing(assigned)) return false
+      this.#withdrawal = this.#failures.problem
+      this.#withdrawals.begin(membership.id, this.#returnedMs)
+    } else {
+      if (hasOthers && this.#withdrawals.present().size > 0) return false
+      this.#withdrawal = undefined
+      this.#returnedMs = clock.now()
+      this.#failures.keep([])
+      this.#rests.clear()
+    }
+    const details = { weight: this.#withdrawal === undefined ? weight : 0 }
+    await this.#write(() => membership.update(details))
+    return true
   }
 
   async #plan(state: PartitionState, own: OwnState): Promise<void> {
@@ -195,11 +246,13 @@ export class PartitionMember {
         work(partition, owner),
       )
       this.#runs.set(partition, run)
-      void run.ended.then(({ isEarly, error }) => {
+      this.#failures.onBegun(partition)
+      void run.ended.then((result) => {
         this.#runs.delete(partition)
-        if (isEarly) this.#rests.begin(partition, beganMs)
+        this.#failures.onEnded(partition, result)
+        if (result.isEarly) this.#rests.begin(partition, beganMs)
         this.#wakeup.wake()
-        if (error !== undefined) onError(error, partition)
+        if (result.failure !== undefined) onError(result.failure.error, partition)
       })
     }
   }

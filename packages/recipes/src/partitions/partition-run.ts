@@ -25,7 +25,7 @@ export interface RunResult {
   /** True if it ended although its signal had not aborted. */
   readonly isEarly: boolean
   /** What it has thrown before its signal aborted; `undefined` if nothing. */
-  readonly error: unknown
+  readonly failure: { readonly error: unknown } | undefined
 }
 
 /** One run of the function. */
@@ -52,15 +52,15 @@ export class PartitionRun {
 
   async #run(work: (owner: Owner) => Promise<void>): Promise<RunResult> {
     const { signal, token, proof } = this.#ownership
-    let error: unknown
+    let failure: RunResult['failure']
     try {
       await work({ signal, token, proof })
-    } catch (thrown) {
+    } catch (error) {
       // A function usually ends with the reason of its signal: that is no failure.
-      if (!signal.aborted) error = thrown
+      if (!signal.aborted) failure = { error }
     }
     const isEarly = !signal.aborted
     this.stop('the function of this partition has ended')
-    return { isEarly, error }
+    return { isEarly, failure }
   }
 }

@@ -9,6 +9,7 @@ import { Group } from '../group/group.ts'
 import { checkWeight } from '../group/member.ts'
 import { encodeName } from '../names.ts'
 import { badOption, checkFunction, checkOptions, integerOption } from '../option-checks.ts'
+import type { Problem } from '../problem.ts'
 import { ensureZnode } from '../repeated-write.ts'
 import { PartitionMember } from './partition-member.ts'
 import type { PartitionWork } from './partition-run.ts'
@@ -82,10 +83,16 @@ export class Partitioner<Partition extends number | string = number> {
     return (this.#member?.running ?? []).map((name) => this.#partitionOf(name))
   }
 
+  /** @internal The error of functions that fail here, for `health()`. */
+  get problem(): Problem | undefined {
+    return this.#member?.problem
+  }
+
   /**
    * Takes part until the signal aborts. Calls `work` for each partition that this member gets. The function should work
    * until its own signal aborts, and then end soon: the next owner waits for that. If it ends before, or throws, the
-   * partition is free for a while, from a second to a minute, and then taken again.
+   * partition is free for a while, from a second to a minute, and then taken again. If all functions of this member
+   * keep throwing, the other members take its partitions, and it tries again after 30 s to 5 minutes.
    *
    * Resolves after all functions have ended and everything is given back. Rejects if the session ends, also after all
    * functions have ended.
@@ -107,6 +114,7 @@ export class Partitioner<Partition extends number | string = number> {
       ...around,
       paths: this.#paths,
       membership,
+      weight: this.#weight,
       partitions: new Set(this.#partitions.keys()),
       work: (name, owner) => work({ ...owner, partition: this.#partitionOf(name) }),
       onError: (error, name) => this.#onError(error, this.#partitionOf(name)),

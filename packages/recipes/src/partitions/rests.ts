@@ -1,31 +1,37 @@
-/** Partitions that a member leaves alone for a while, because their function has ended by itself. */
+/** Backoff by name: what a member leaves alone for a while, such as a partition whose function has ended by itself. */
 import type { Clock } from '../clock.ts'
 import type { Entropy } from '../entropy.ts'
+import type { PauseBounds } from '../growing-pause.ts'
 
-/** The first rest, and the longest one. */
-const restMs = { from: 1_000, upTo: 60_000 }
-
-/** Each rest of a partition is longer than the one before. At most one entry for each partition of the options. */
+/** Each rest of a name is longer than the one before. At most one entry for each partition of the options. */
 export class Rests {
+  readonly #bounds: PauseBounds
   readonly #clock: Clock
   readonly #entropy: Entropy
   readonly #entries = new Map<string, { readonly untilMs: number; readonly nextMs: number }>()
 
-  constructor(clock: Clock, entropy: Entropy) {
+  constructor(bounds: PauseBounds, clock: Clock, entropy: Entropy) {
+    this.#bounds = bounds
     this.#clock = clock
     this.#entropy = entropy
   }
 
   /** Begins a rest after a run that began at `beganMs`. After a long run, it is a short rest again. */
-  begin(partition: string, beganMs: number): void {
+  begin(name: string, beganMs: number): void {
+    const { fromMs, upToMs } = this.#bounds
     const nowMs = this.#clock.now()
-    const isNew = nowMs - beganMs >= restMs.upTo
-    const ms = isNew ? restMs.from : (this.#entries.get(partition)?.nextMs ?? restMs.from)
+    const isNew = nowMs - beganMs >= upToMs
+    const ms = isNew ? fromMs : (this.#entries.get(name)?.nextMs ?? fromMs)
     const untilMs = nowMs + (ms * (1 + this.#entropy.fraction())) / 2
-    this.#entries.set(partition, { untilMs, nextMs: Math.min(ms * 2, restMs.upTo) })
+    this.#entries.set(name, { untilMs, nextMs: Math.min(ms * 2, upToMs) })
   }
 
-  /** Returns the partitions that rest now. */
+  /** Ends all rests, and forgets how long they were. */
+  clear(): void {
+    this.#entries.clear()
+  }
+
+  /** Returns the names that rest now. */
   present(): ReadonlySet<string> {
     return new Set(
       [...this.#entries].filter(([, one]) => this.#isResting(one)).map(([name]) => name),
@@ -41,6 +47,6 @@ export class Rests {
   #isResting({ untilMs }: { readonly untilMs: number }): boolean {
     const leftMs = untilMs - this.#clock.now()
     // If the clock was set back, a rest would seem longer than any is.
-    return leftMs > 0 && leftMs <= restMs.upTo
+    return leftMs > 0 && leftMs <= this.#bounds.upToMs
   }
 }

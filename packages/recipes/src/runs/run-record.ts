@@ -1,7 +1,7 @@
 /** What a znode says about the last run of a function: who ran it, when, and how it ended. */
 import { TextDecoder } from 'node:util'
 import { CoordinationError } from '@conclave/core'
-import { isError } from '@conclave/core/internal'
+import { messageOf, textPropertyOf } from '@conclave/core/internal'
 import { show } from '../option-checks.ts'
 
 /**
@@ -20,7 +20,7 @@ export interface RecordedError {
 
 /** One run of a function. */
 export interface RunRecord {
-  /** How far it has come. */
+  /** Whether it still runs, or how it ended. */
   readonly state: RunState
   /** The member that ran it: the `id` that it gave to `join`. */
   readonly by: string
@@ -47,8 +47,10 @@ export interface StoredRun {
   readonly unstored?: string
   /** The last planned time of a job that has run or was skipped. */
   readonly plannedMs?: number
-  /** The planned time after that, for people. Members of older versions leave it out. */
+  /** The next scheduled time when the record was written, by the plan of its writer. Older versions leave it out. */
   readonly nextMs?: number | undefined
+  /** When the plan of a job was changed, if there was no run since. Earlier times of the new plan were not missed. */
+  readonly sinceMs?: number
 }
 
 const states: readonly unknown[] = ['idle', 'running', 'done', 'failed', 'interrupted']
@@ -81,8 +83,18 @@ export function recordOf(stored: StoredRun): RunRecord | undefined {
   }
 }
 
-/** Returns the parts of an error that other members can see. */
+/** Returns the parts of an error that other members can see. Never throws, whatever the function has thrown. */
 export function recordedError(error: unknown): RecordedError {
-  const { name, message } = isError(error) ? error : { name: 'Error', message: String(error) }
-  return { name, message: message.slice(0, maxMessageLength) }
+  const name = textPropertyOf(error, 'name') ?? 'Error'
+  return {
+    name: name.slice(0, maxMessageLength),
+    message: messageOf(error).slice(0, maxMessageLength),
+  }
+}
+
+/** Returns `has failed in host-1: TypeError: …` for the record of a run that has failed or was interrupted. */
+export function describeFailure({ state, by = '', error }: StoredRun): string {
+  if (state === 'interrupted') return `was interrupted in ${by}, and that run is not repeated`
+  const { name = 'Error', message = '' } = error ?? {}
+  return `has failed in ${by}: ${name}: ${message}`
 }

@@ -22,7 +22,7 @@ import type { Entropy } from '../entropy.ts'
 import { codeOf } from '../error-codes.ts'
 import { GrowingPause } from '../growing-pause.ts'
 import { endWatch, Ownership } from '../ownership.ts'
-import { isPassing } from '../repeated-write.ts'
+import { isPassing, repeatWrite } from '../repeated-write.ts'
 import { parseRun, type StoredRun } from './run-record.ts'
 
 const retryPause = { fromMs: 20, upToMs: 2_000 }
@@ -73,6 +73,17 @@ export class RunZnode {
     } catch (error) {
       // The caller reads the znode next, and finds out whether it exists.
       if (!['NODE_EXISTS', 'RESULT_LOST'].includes(codeOf(error) ?? '')) throw error
+    }
+  }
+
+  /** Replaces the record between two runs. Returns false if it has changed since `version`, or may not be replaced. */
+  async replace(stored: StoredRun, version: number): Promise<boolean> {
+    try {
+      await this.#session.set(this.path, textOf(stored), { version })
+      return true
+    } catch (error) {
+      if (!mayRepeat(error)) throw error
+      return false
     }
   }
 
@@ -128,9 +139,25 @@ export class RunZnode {
   /**
    * Ends a run and stores how it ended. Repeats that until it is certain, in this session or a later one. Returns false
    * if another member has begun meanwhile, because the session of the run had ended.
+   *
+   * Rejects if the ensemble refuses the record, for example because of a quota. The run has ended then, too.
    */
   async end(run: Run, stored: StoredRun): Promise<boolean> {
     run.ownership.end(new CoordinationError('ABORTED', `the run at ${this.path} has ended`))
+    try {
+      return await this.#store(run, stored)
+    } catch (error) {
+      if (!isTooLarge(error)) throw error
+      // Otherwise the run would last as long as this session, and all members would wait for it.
+      const brief: StoredRun = { ...run.stored, state: stored.state }
+      const unstored = `${this.path} has finished, but the ensemble refused its result`
+      const kept = stored.result === undefined ? brief : { ...brief, unstored }
+      await this.#store(run, kept).catch(() => this.#deleteChild(run))
+      throw error
+    }
+  }
+
+  async #store(run: Run, stored: StoredRun): Promise<boolean> {
     const pause = new GrowingPause(retryPause, this.#runner.clock, this.#runner.entropy)
     const child = this.#childPath(run.name)
     let read: ReadOptions | undefined
@@ -151,6 +178,17 @@ export class RunZnode {
         read = linearizable
         await pause.wait(this.#session.alive)
       }
+    }
+  }
+
+  async #deleteChild(run: Run): Promise<void> {
+    const session = this.#session
+    try {
+      await repeatWrite({ ...this.#runner, session }, () =>
+        session.delete(this.#childPath(run.name)),
+      )
+    } catch (error) {
+      if (codeOf(error) !== 'NO_NODE') throw error
     }
   }
 
@@ -209,6 +247,10 @@ export class RunChanges {
 
 function isOvertaken(error: unknown): boolean {
   return ['BAD_VERSION', 'NO_NODE', 'NODE_EXISTS'].includes(codeOf(error) ?? '')
+}
+
+function isTooLarge(error: unknown): boolean {
+  return ['LIMIT_EXCEEDED', 'QUOTA_EXCEEDED'].includes(codeOf(error) ?? '')
 }
 
 function mayRepeat(error: unknown): boolean {

@@ -4,12 +4,12 @@
  */
 import { CoordinationError } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import { Cron } from 'croner'
+import { Cron, CronDate, CronPattern } from 'croner'
 import { badOption, integerOption, show } from '../option-checks.ts'
 
 /**
  * When a job runs: a cron expression with five fields (minute, hour, day of month, month, day of week), or six with
- * seconds first; or an interval in ms, from 1,000 to 2,147,483,647. Intervals are counted from 1970 in UTC: a job of
+ * seconds first; one date as ISO 8601 text, such as `2030-01-01T09:00:00`; or an interval in ms, from 1,000 to 2,147,483,647. Intervals are counted from 1970 in UTC: a job of
  * every 3,600,000 ms runs at each full hour.
  */
 export type When =
@@ -29,7 +29,7 @@ export interface PlannedTimes {
 
 const everyBounds = { min: 1_000, max: 2 ** 31 - 1, what: 'an interval in ms' }
 
-/** Returns the times of a plan. Throws `BAD_ARGUMENT` or `BAD_OPTION` if it is invalid, or has no time after `nowMs`. */
+/** Returns the times of a plan. Throws `BAD_ARGUMENT` or `BAD_OPTION` if it is invalid, or never has a time. */
 export function plannedTimes(
   when: When,
   timeZone: string | undefined,
@@ -50,19 +50,84 @@ export function plannedTimes(
   }
 }
 
+/** Full names of days and months. The parser knows their first three letters. */
+const fullNames =
+  /\b(?:(?:mon|tues|wednes|thurs|fri|satur|sun)day|january|february|march|april|june|july|august|september|october|november|december)\b/gi
+
+const syntax = {
+  mode: '5-or-6-parts',
+  // Accepts a step with a start, such as `5/15`.
+  sloppyRanges: true,
+  // As in Vixie cron, `30 2,14 * * *` names times of day: each runs once on a day on which the clocks change.
+  fixedTimeRule: 'no-wildcard',
+} as const
+
+const dayMs = 86_400_000
+
 function cronTimes(expression: string, timezone: string, nowMs: number): PlannedTimes {
   try {
-    const cron = new Cron(expression, { timezone, mode: '5-or-6-parts' })
-    const times: PlannedTimes = {
-      after: (ms) => cron.nextRun(new Date(ms))?.getTime(),
-      // The parser counts in full seconds, and returns times before the given one.
-      upTo: (ms) => cron.previousRuns(1, new Date(ms - (ms % 1_000) + 1_000))[0]?.getTime(),
-    }
-    if (times.after(nowMs) !== undefined) return times
+    const short = expression.replace(fullNames, (name) => name.slice(0, 3))
+    const times = parsedTimes(short, timezone)
+    // A date stays valid after it has passed: the service must be able to start again.
+    const dateMs = short.includes(':') ? times.after(0) : undefined
+    if (dateMs !== undefined) return oneTime(dateMs)
+    if (times.after(nowMs) !== undefined) return withSkippedEvenings(times, short, timezone)
   } catch (error) {
     const message = `the plan ${show(expression)} in the time zone ${show(timezone)} is invalid: ${messageOf(error)}`
     throw new CoordinationError('BAD_ARGUMENT', message, { cause: error })
   }
   const message = `the plan ${show(expression)} has no time in the future: change its day or month`
   throw new CoordinationError('BAD_ARGUMENT', message)
+}
+
+function oneTime(dateMs: number): PlannedTimes {
+  return {
+    after: (ms) => (dateMs > ms ? dateMs : undefined),
+    upTo: (ms) => (dateMs <= ms ? dateMs : undefined),
+  }
+}
+
+function parsedTimes(expression: string, timezone: string): PlannedTimes {
+  const cron = new Cron(expression, { ...syntax, timezone })
+  return {
+    after: (ms) => cron.nextRun(new Date(ms))?.getTime(),
+    // The parser counts in full seconds, and returns times before the given one.
+    upTo: (ms) => cron.previousRuns(1, new Date(ms - (ms % 1_000) + 1_000))[0]?.getTime(),
+  }
+}
+
+/**
+ * A time of day that the clocks skip runs at their change. The parser drops it if the change is on the next day, as in
+ * Greenland, where 23:00 becomes 0:00. This adds those times.
+ */
+function withSkippedEvenings(
+  times: PlannedTimes,
+  expression: string,
+  timezone: string,
+): PlannedTimes {
+  const { isFixedTime, hour } = new CronPattern(expression, undefined, syntax)
+  if (!isFixedTime || hour[23] !== 1) return times
+  // A wall time is what the zone's clocks show, as if that were UTC.
+  const wallTimes = parsedTimes(expression, 'UTC')
+  const wallOf = (ms: number): number => {
+    const { year, month, day, hour, minute, second } = new CronDate(new Date(ms), timezone)
+    return Date.UTC(year, month, day, hour, minute, second)
+  }
+  const after = (ms: number): number | undefined => {
+    const nextMs = times.after(ms)
+    const wallMs = wallTimes.after(wallOf(ms))
+    if (wallMs === undefined || nextMs === undefined) return nextMs
+    const wallMidnightMs = wallMs - (wallMs % dayMs) + dayMs
+    // The offset of the zone half a day later is the one after the change.
+    const laterMs = wallMidnightMs + dayMs / 2
+    const midnightMs = wallMidnightMs - (wallOf(laterMs) - laterMs)
+    const isSkipped = wallOf(midnightMs) === wallMidnightMs && wallOf(midnightMs - 1_000) < wallMs
+    return isSkipped && midnightMs > ms ? Math.min(midnightMs, nextMs) : nextMs
+  }
+  const upTo = (ms: number): number | undefined => {
+    const lastMs = times.upTo(ms)
+    const addedMs = lastMs === undefined ? undefined : after(lastMs)
+    return addedMs !== undefined && addedMs <= ms ? addedMs : lastMs
+  }
+  return { after, upTo }
 }

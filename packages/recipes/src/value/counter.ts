@@ -5,7 +5,7 @@ import { orAborted } from '../abort-signals.ts'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
 import { codeOf } from '../error-codes.ts'
-import { checkCall, checkOptions, show } from '../option-checks.ts'
+import { checkOptions, show } from '../option-checks.ts'
 import { inSession, sessionsOf, type Sessions } from '../sessions.ts'
 import { ExactWriter, textOf, type TextChange } from './exact-writer.ts'
 
@@ -59,7 +59,6 @@ export class Counter {
 
   /** Returns the count with everything that was added before the call. */
   async get(call?: Call): Promise<number> {
-    checkCall(call)
     return this.#sessions.during(this.#name, call, (signal) =>
       inSession(this.#sessions, signal, async (session) => {
         const read = { read: 'linearizable', signal } as const
@@ -77,7 +76,6 @@ export class Counter {
       const message = `add(${show(by)}): a counter only has integers; give one`
       throw new CoordinationError('BAD_ARGUMENT', message, { path: this.#path })
     }
-    checkCall(call)
     return this.#sessions.during(this.#name, call, async (signal) => {
       signal.throwIfAborted()
       const addition = new Addition(by)

@@ -76,7 +76,6 @@ export class Value<T> implements AsyncDisposable {
 
   /** Follows the value from now on. Resolves when `current` has every change that was made before the call. */
   async ready(call?: Call): Promise<void> {
-    checkCall(call)
     this.#follow()
     await this.#sessions.during(this.#name, call, (signal) =>
       inSession(this.#sessions, signal, async (session) => {
@@ -94,7 +93,6 @@ export class Value<T> implements AsyncDisposable {
    */
   async update(change: (current: T) => T | Promise<T>, call?: Call): Promise<T> {
     checkFunction(change, `update of value ${this.#path}`)
-    checkCall(call)
     const apply = async (text: string | undefined): Promise<string> => {
       return this.#text.format(await change(this.#valueOf(text)))
     }
@@ -114,9 +112,9 @@ export class Value<T> implements AsyncDisposable {
    * Returns the present value, and then each new one. A slow loop misses values that are out of date already, and never
    * the latest. Rejects when the session ends, unless it belongs to `join`.
    */
-  changes({
-    signal,
-  }: { readonly signal?: AbortSignal | undefined } = {}): AsyncIterableIterator<T> {
+  changes(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncIterableIterator<T> {
+    checkOptions(options, ['signal'], `changes of ${this.#name}`)
+    checkCall(options)
     let toldCount = -1
     const take = (): { readonly item: T } | undefined => {
       if (toldCount === this.#changeCount) return undefined
@@ -132,7 +130,7 @@ export class Value<T> implements AsyncDisposable {
         this.#listeners.delete(onChange)
       }
     }
-    return new Feed({ take, follow: followChanges }, signal)
+    return new Feed({ take, follow: followChanges }, options.signal)
   }
 
   /** Stops following the value: `current` stays as it is. Calling it again has no effect. */
