@@ -4,6 +4,9 @@
  * Whoever creates the znode of a fire runs it. The znode stays after the run, because a process can ask late: its event
  * loop was busy, or its clock differs. It is deleted after `keepMs`. A fire runs at most once: if its process dies, no
  * other one takes over.
+ *
+ * Apache ZooKeeper has no TTLs by default. There the znode is persistent and says how long to keep it, and the processes
+ * that run later fires delete it.
  */
 import { randomUUID } from 'node:crypto'
 import { CoordinationError, type Session } from '@conclave/core'
@@ -24,6 +27,8 @@ export interface Fire {
 
 /** The pause after a lost reply, or while the peer is too busy. */
 const repeatMs = 50
+/** The data of a fire's znode: a random id of the claim, and the time to keep it. */
+const claimText = /^[0-9a-f-]{36} keepMs=(\d+)$/
 
 /**
  * Returns true if this process shall run the fire, and false if another one does, or the app closes. Rejects with `TIMEOUT` if that is not certain in time: then nobody
@@ -32,7 +37,7 @@ const repeatMs = 50
 export async function claimFire(source: App | Session, fire: Fire): Promise<boolean> {
   const { key, timeoutMs } = fire
   const path = childPath(fire.parent, encodeName(key, 'a fire'))
-  const owner = randomUUID()
+  const owner = `${randomUUID()} keepMs=${String(fire.keepMs)}`
   const askedMs = systemClock.now()
   const over = new AbortController()
   const timeout = (): CoordinationError =>
@@ -76,20 +81,36 @@ async function claimIn(
   signal: AbortSignal,
   path: string,
   owner: string,
-  { keepMs }: Fire,
+  { parent, keepMs }: Fire,
 ): Promise<boolean> {
-  const mode = { ttlMs: keepMs }
+  let hasTtls = true
   for (;;) {
     try {
-      await session.create(path, owner, { mode, parents: true, signal })
+      const mode = hasTtls ? { ttlMs: keepMs } : 'persistent'
+      const { stat } = await session.create(path, owner, { mode, parents: true, signal })
+      // If this fails, the next fire deletes them.
+      if (!hasTtls) deleteExpired(session, parent, stat.ctime).catch(() => undefined)
       return true
     } catch (error) {
       const { code, outcome } = error as Partial<CoordinationError>
       // It can be our own, if the reply of an earlier attempt was lost.
       if (code === 'NODE_EXISTS') return await isOwnedBy(owner, session, path, signal)
+      if (code === 'UNIMPLEMENTED' && hasTtls) {
+        hasTtls = false
+        continue
+      }
       if (signal.aborted || (outcome !== 'unknown' && code !== 'BUSY')) throw error
     }
     await systemClock.sleep(repeatMs, signal)
+  }
+}
+
+/** Deletes the fires whose time to be kept is over at `nowMs`, by the clock of the ensemble's leader. */
+async function deleteExpired(session: Session, parent: string, nowMs: number): Promise<void> {
+  for await (const { path, data, stat } of session.scan(parent, { depth: 'children' })) {
+    const keepMs = Number(claimText.exec(Buffer.from(data).toString())?.[1] ?? Infinity)
+    // Another process can be faster.
+    if (stat.ctime + keepMs < nowMs) await session.delete(path).catch(() => undefined)
   }
 }
 

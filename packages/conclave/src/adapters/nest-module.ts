@@ -1,7 +1,7 @@
 /** The module for NestJS. hosted-app.ts opens and closes what it needs, once-jobs.ts has `@Once()`. */
 import { Module, type DynamicModule, type FactoryProvider } from '@nestjs/common'
 import { DiscoveryModule, DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core'
-import { App, HostedApp, startApp, type HostedAppOptions } from './nest-parts.ts'
+import { App, HostedApp, messageOf, startApp, type HostedAppOptions } from './nest-parts.ts'
 import { OnceJobs } from './once-jobs.ts'
 
 /** How `forRootAsync` gets the options: as the factory of a provider. */
@@ -20,7 +20,7 @@ export interface ConclaveHealthResult {
   readonly status: 'up' | 'degraded' | 'down'
   /** The state of the session. */
   readonly state: string
-  /** Why there is no session, or the work that has failed. */
+  /** Why there is no session, or the work that has failed or has a problem. A problem leaves the status `up`. */
   readonly message?: string
 }
 
@@ -40,10 +40,11 @@ export class ConclaveHealth {
   check(key = 'conclave'): Record<string, ConclaveHealthResult> {
     const { ok, state, error, works } = this.#app.health()
     const status = ok ? 'up' : state === 'closed' ? 'down' : 'degraded'
-    const failed = works.find((work) => work.state === 'failed')
-    const cause = (failed === undefined ? error : failed.error) as Error | undefined
-    if (cause === undefined) return { [key]: { status, state } }
-    const message = failed === undefined ? cause.message : `${failed.name}: ${cause.message}`
+    const work =
+      works.find((one) => one.state === 'failed') ??
+      (error === undefined ? works.find((one) => one.problem !== undefined) : undefined)
+    if (work === undefined && error === undefined) return { [key]: { status, state } }
+    const message = work === undefined ? messageOf(error) : `${work.name}: ${messageOf(work.error)}`
     return { [key]: { status, state, message } }
   }
 }

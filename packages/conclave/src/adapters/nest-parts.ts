@@ -3,6 +3,7 @@
  * installed package, as NestJS is, and everything else is CommonJS (ADR 0022).
  */
 export { CoordinationError } from '@conclave/core'
+export { messageOf } from '@conclave/core/internal'
 export { App, systemClock } from '@conclave/recipes'
 export { claimFire } from './fires.ts'
 export { HostedApp, startApp, type HostedAppOptions } from './hosted-app.ts'

@@ -6,8 +6,11 @@ import { plannedFire } from './planned-fire.ts'
 
 type Method = (this: object, ...args: unknown[]) => unknown
 
-/** The methods that `@Once()` has made. */
-const onceMethods = new WeakSet<object>()
+/**
+ * The metadata of a method with `@Once()`. It belongs to the class and the method's name, not to the function, which
+ * another decorator can replace.
+ */
+const onceMetadata = Symbol('@Once()')
 /** The jobs that the methods of an object belong to. */
 const jobsOf = new WeakMap<object, OnceJobs>()
 
@@ -24,7 +27,7 @@ const minKeepMs = 60_000
  * A direct call of the method also counts as a run of the last planned time.
  */
 export function Once(): MethodDecorator {
-  return (_target, key, descriptor: PropertyDescriptor) => {
+  return (target, key, descriptor: PropertyDescriptor) => {
     const method = descriptor.value as Method
     const once: Method = async function (...args) {
       const jobs = jobsOf.get(this)
@@ -32,13 +35,13 @@ export function Once(): MethodDecorator {
         const message = `@Once() of ${String(key)} has no app: import ConclaveModule`
         throw new CoordinationError('BAD_OPTION', message)
       }
-      return (await jobs.claim(nameOf(once))) ? method.apply(this, args) : undefined
+      return (await jobs.claim(nameOf(this, key))) ? method.apply(this, args) : undefined
     }
     // Decorators below this one have left it there.
     for (const name of Reflect.getMetadataKeys(method) as unknown[]) {
       Reflect.defineMetadata(name, Reflect.getMetadata(name, method), once)
     }
-    onceMethods.add(once)
+    Reflect.defineMetadata(onceMetadata, target, target, key)
     descriptor.value = once
   }
 }
@@ -68,9 +71,9 @@ export class OnceJobs {
     const found = [...this.#discovery.getProviders(), ...this.#discovery.getControllers()]
     for (const { instance } of found as { instance: unknown }[]) {
       if (typeof instance !== 'object' || instance === null) continue
-      const methods = this.#onceMethodsOf(instance)
-      if (methods.length === 0) continue
-      for (const method of methods) nameOf(method)
+      const keys = this.#onceMethodsOf(instance)
+      if (keys.length === 0) continue
+      for (const key of keys) nameOf(instance, key)
       jobsOf.set(instance, this)
       // Only now: applications without such jobs need not have the package.
       const { SchedulerRegistry } = await import('@nestjs/schedule')
@@ -94,23 +97,26 @@ export class OnceJobs {
     })
   }
 
-  #onceMethodsOf(instance: object): readonly object[] {
+  /** Returns the names of the methods with `@Once()`, unless a subclass overrides them. */
+  #onceMethodsOf(instance: object): readonly string[] {
     const prototype = Object.getPrototypeOf(instance) as object | null
     if (prototype === null) return []
-    const names = this.#scanner.getAllMethodNames(prototype)
-    return names
-      .map((name) => (instance as Record<string, unknown>)[name] as object)
-      .filter((method) => onceMethods.has(method))
+    return this.#scanner.getAllMethodNames(prototype).filter((key) => {
+      const decorated = Reflect.getMetadata(onceMetadata, prototype, key) as object | undefined
+      return decorated !== undefined && Reflect.get(decorated, key) === Reflect.get(prototype, key)
+    })
   }
 }
 
-function nameOf(method: object): string {
+/** Returns the name of the job. As NestJS does, it looks at the function that the outermost decorator has left. */
+function nameOf(instance: object, key: string | symbol): string {
+  const method = Reflect.get(instance, key) as object
   const options = Reflect.getMetadata(cronMetadata, method) as { name?: string } | undefined
   if (options?.name !== undefined) return options.name
   const advice =
     "give the job a name that all processes know: @Cron('0 3 * * *', { name: 'report' })"
   throw new CoordinationError(
     'BAD_OPTION',
-    `a method with @Once() has no @Cron() with a name: ${advice}`,
+    `the method ${String(key)} with @Once() has no @Cron() with a name: ${advice}`,
   )
 }

@@ -53,6 +53,21 @@ describe('ConclaveModule', { timeout: 30_000 }, () => {
 
     expect(await check()).toMatchObject({ status: 'degraded' })
   })
+
+  test('the health check names a job that fails, whatever it throws, and stays up', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const join = { clock: group.clock, onError: () => undefined }
+    const nest = await startNest({ options: { path: '/billing', source: group.peer(1), join } })
+    const nothing: unknown = null
+    nest.get(App).schedule('report', { everyMs: 1_000 }, () => {
+      throw nothing
+    })
+    await group.advance(1_500)
+
+    expect(nest.get(ConclaveHealth).check()).toEqual({
+      conclave: { status: 'up', state: 'connected', message: 'schedule report: null' },
+    })
+  })
 })
 
 describe('@Once()', { timeout: 30_000 }, () => {
@@ -78,6 +93,29 @@ describe('@Once()', { timeout: 30_000 }, () => {
     const session = await peer.session()
 
     expect(await session.children('/billing/fires')).toHaveLength(runCount)
+  })
+
+  test('a job runs although another decorator wraps its method', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const wrapped: MethodDecorator = (_target, _key, descriptor: PropertyDescriptor) => {
+      const inner = descriptor.value as () => unknown
+      descriptor.value = function (this: object): unknown {
+        return inner.call(this)
+      }
+    }
+    class Reports {
+      @Cron('0 3 * * *', { name: 'report', disabled: true })
+      @wrapped
+      @Once()
+      run(): unknown {
+        return 'sent'
+      }
+    }
+    class LateReports extends Reports {}
+    const options = { path: '/billing', source: group.peer(1) }
+    const nest = await startNest({ options, providers: [LateReports] })
+
+    expect(await nest.get(LateReports).run()).toBe('sent')
   })
 
   test('a job without a name fails the start', async () => {

@@ -17,6 +17,20 @@ function losingReply(session: Session): Session {
     isLost = true
     throw new CoordinationError('RESULT_LOST', 'the reply was lost', { outcome: 'unknown' })
   }
+  return replacing(session, { create })
+}
+
+/** Returns the session as that of an Apache ZooKeeper with default settings, whose clock is `aheadMs()` ahead. */
+function withoutTtls(session: Session, aheadMs: () => number): Session {
+  const create: Session['create'] = async (path, data, options) => {
+    if (typeof options?.mode === 'object') throw new CoordinationError('UNIMPLEMENTED', 'no TTLs')
+    const created = await session.create(path, data, options)
+    return { ...created, stat: { ...created.stat, ctime: created.stat.ctime + aheadMs() } }
+  }
+  return replacing(session, { create })
+}
+
+function replacing(session: Session, { create }: Pick<Session, 'create'>): Session {
   return new Proxy(session, {
     get(target, name) {
       if (name === 'create') return create
@@ -51,6 +65,22 @@ describe('runCoordinator', { timeout: 30_000 }, () => {
     expect(await runCoordinator(app, { path: '/fires' }).shouldRun(key, 30_000)).toBe(true)
     expect(await runCoordinator(session).shouldRun(key, 30_000)).toBe(false)
     expect(await runCoordinator(losingReply(session)).shouldRun('other', 30_000)).toBe(true)
+  })
+
+  test('without TTLs one process runs a fire, and later fires delete those whose time is over', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const session = await group.peer(1).session()
+    let aheadMs = 0
+    const coordinator = runCoordinator(withoutTtls(session, () => aheadMs))
+    await session.create('/fires/foreign', 'not a fire', { parents: true })
+
+    expect(await coordinator.shouldRun('short', 30_000)).toBe(true)
+    expect(await coordinator.shouldRun('short', 30_000)).toBe(false)
+    expect(await coordinator.shouldRun('long', 90_000)).toBe(true)
+    aheadMs = 60_000
+    expect(await coordinator.shouldRun('next', 90_000)).toBe(true)
+    await group.advance(100)
+    expect((await session.children('/fires')).sort()).toEqual(['foreign', 'long', 'next'])
   })
 
   test('rejects with TIMEOUT without a quorum, and answers again with one', async () => {
