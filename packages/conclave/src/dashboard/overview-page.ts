@@ -1,7 +1,7 @@
 /** The first page: the state of the ensemble, who has what, and what has happened. */
 import type { GroupState, JobState, Overview, PartitionsState } from '@conclave/recipes'
 import type { Status } from '../peer/peer.ts'
-import { jobRows, lockRows } from './overview-rows.ts'
+import { delayOf, jobRows, lockRows } from './overview-rows.ts'
 import { peerCards } from './peer-cards.ts'
 import { cell, html, moment, visible, type Content, type Markup } from './markup.ts'
 import type { RecentEvent } from './recent-events.ts'
@@ -83,12 +83,15 @@ function treeSections(
     ])}
     ${section('Jobs', jobs.length, [
       jobs.length === 0 && none('No job yet. Jobs of schedule() and once() appear here.'),
-      jobs.length > 0 && jobRows(failedFirst(jobs).slice(0, maxRows), nowMs),
+      jobs.length > 0 && jobRows(troubledFirst(jobs, nowMs).slice(0, maxRows), nowMs),
       more(jobs.length),
     ])}
     ${
       partitions.length > 0 &&
-      section('Partitions', partitions.length, partitions.slice(0, maxRows).map(partitionRow))
+      section('Partitions', partitions.length, [
+        unservedFirst(partitions).slice(0, maxRows).map(partitionRow),
+        more(partitions.length),
+      ])
     }
     ${section('Members', memberCount, [
       memberCount === 0 && none('No process has called join() yet.'),
@@ -145,10 +148,22 @@ function byUrgency(locks: Overview['locks']): Overview['locks'] {
   return locks.toSorted((a, b) => rank(a) - rank(b))
 }
 
-/** Jobs that went wrong come first. The others keep their order, so that rows do not jump. */
-function failedFirst(jobs: readonly JobState[]): readonly JobState[] {
-  const rank = ({ state }: JobState): number => (/failed|interrupted/.test(state) ? 0 : 1)
+/**
+ * Jobs that do not run come first, then those that went wrong. Records of `once` can be many, so they come after scheduled
+ * jobs that went wrong. The others keep their order, so that rows do not jump.
+ */
+function troubledFirst(jobs: readonly JobState[], nowMs: number): readonly JobState[] {
+  const rank = (job: JobState): number => {
+    if (delayOf(job, nowMs) !== undefined) return 0
+    if (job.state !== 'failed' && job.state !== 'interrupted') return 3
+    return job.kind === 'schedule' ? 1 : 2
+  }
   return jobs.toSorted((a, b) => rank(a) - rank(b))
+}
+
+/** Partitions that nobody has come first. */
+function unservedFirst(all: readonly PartitionsState[]): readonly PartitionsState[] {
+  return all.toSorted((a, b) => Number(b.free.length > 0) - Number(a.free.length > 0))
 }
 
 function partitionRow({ name, group, members, free }: PartitionsState): Markup {

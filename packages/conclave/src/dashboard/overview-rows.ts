@@ -14,7 +14,7 @@ const layouts = { native: '', curator: ', of Curator', kazoo: ', of kazoo' }
 /** The number of names in a cell. */
 const maxNames = 5
 const hourMs = 3_600_000
-/** A planned time that passed longer ago has no process that runs it. */
+/** A scheduled time that has not begun after this time is overdue. */
 const overdueMs = 60_000
 
 /** Returns the table of locks. */
@@ -111,12 +111,21 @@ function lasted({ state, startedMs, endedMs }: JobState, nowMs: number): Content
   return endedMs !== undefined && html`<span class="dim">in ${duration(endedMs - startedMs)}</span>`
 }
 
-function nextTime({ kind, nextMs, state }: JobState, nowMs: number): Content {
+function nextTime(job: JobState, nowMs: number): Content {
+  const { kind, nextMs, state } = job
   if (kind === 'once') return state === 'done' && 'never again'
   if (nextMs === undefined) return 'unknown'
-  const isOverdue = state !== 'running' && nowMs - nextMs > overdueMs
+  const delay = delayOf(job, nowMs)
   return [
     moment(nextMs, nextMs - nowMs < hourMs ? 'seconds' : 'minutes'),
-    isOverdue && html` <small class="warning">overdue: no process runs it</small>`,
+    delay !== undefined && html` <small class="warning">${delay}</small>`,
   ]
+}
+
+/** Returns why a job does not run at its scheduled times; `undefined` if it does. */
+export function delayOf({ state, plannedMs, nextMs }: JobState, nowMs: number): string | undefined {
+  if ((plannedMs ?? nowMs) - nowMs > overdueMs)
+    return 'held: a wrong clock ran it for a future time'
+  if (nowMs - (nextMs ?? nowMs) <= overdueMs) return undefined
+  return state === 'running' ? 'overdue: the last run has not ended' : 'overdue: no process runs it'
 }

@@ -2,10 +2,12 @@ import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Peer } from 'conclave'
 import { dashboard, type Dashboard, type DashboardOptions } from 'conclave/dashboard'
-import { Lock } from 'conclave/recipes'
+import { Lock, overview } from 'conclave/recipes'
+import { ensemble } from 'conclave/testing'
 import { fastify } from 'fastify'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { visible } from '../../src/dashboard/markup.ts'
+import { overviewPage } from '../../src/dashboard/overview-page.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
 async function standalone(options?: DashboardOptions): Promise<{ peer: Peer; pages: Dashboard }> {
@@ -61,6 +63,37 @@ describe('the dashboard', { timeout: 30_000 }, () => {
       '&lt;script&gt;alert(&quot;1&quot;)&lt;/script&gt;⟨U+202E⟩␇',
     )
     expect(await read(pages, '')).toContain('1 of 1 voter, peer 1 leads')
+  })
+
+  test('jobs that do not run come before more jobs than the page shows', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const session = await group.peer(1).session()
+    const nowMs = group.clock.now()
+    const create = (path: string, record: object): Promise<unknown> =>
+      session.create(`/shop/${path}`, JSON.stringify(record), { parents: true })
+    const run = `run-${'0'.repeat(32)}`
+    const [pastMs, futureMs] = [nowMs - 3_600_000, nowMs + 3_600_000]
+    const names = Array.from({ length: 30 }, (_, at) => `jobs/a-${at}`)
+    await Promise.all(names.map((name) => create(name, { state: 'failed', run, nextMs: futureMs })))
+    await create('jobs/x', { state: 'done', run, nextMs: pastMs })
+    await create('jobs/y', { state: 'running', run, nextMs: pastMs })
+    await session.create(`/shop/jobs/y/${run}`, '', { mode: 'ephemeral' })
+    await create('jobs/z', { state: 'done', run, plannedMs: futureMs, nextMs: futureMs })
+    const { text } = overviewPage({
+      status: group.peer(1).status(),
+      overview: await overview(session),
+      readMs: undefined,
+      problem: undefined,
+      events: [],
+      nowMs,
+      filter: '',
+    })
+
+    expect(text.match(/(overdue|held): [^<]*/g)).toEqual([
+      'overdue: no process runs it',
+      'overdue: the last run has not ended',
+      'held: a wrong clock ran it for a future time',
+    ])
   })
 
   test('the policy allows only the scripts and styles of the page', async () => {
