@@ -1,15 +1,22 @@
-/** `join`, with `lead` and `lock`: one leader at a time over all sessions, and `close` frees everything. */
+/**
+ * `join`, with `lead` and `lock`: one leader at a time over all sessions, and `close` frees everything.
+ *
+ * Liveness: after the faults somebody leads again, and every member gets the lock.
+ */
 import { join, type App, type Owner } from 'conclave/recipes'
 import type { Member, Recipe } from '../recipe.ts'
 
+/** After the faults a session may need its timeout to end, and a former leader its backoff. */
+const settleMs = 80_000
+
 export const recipe: Recipe = (run) => {
   const owners = new Map<string, Set<Owner>>()
-  let count = 0
+  let hasLedAfterFaults = false
   const own = async (member: Member, what: string, owner: Owner): Promise<void> => {
     if (owner.signal.aborted) return
     const all = owners.get(what) ?? new Set()
     owners.set(what, all.add(owner))
-    count += 1
+    hasLedAfterFaults ||= what === 'leadership' && member.quiet.aborted
     run.note(`member ${member.id} has the ${what} with token ${owner.token}`)
     const requireOne = (): void => {
       const certain = [...all].filter(({ signal }) => !signal.aborted).length
@@ -31,6 +38,10 @@ export const recipe: Recipe = (run) => {
       }
       await member.clock.sleep(member.random.integer(1, 500))
     }
+    const untilMs = run.clock.now() + settleMs
+    await app.lock('a/b', (held) => own(member, 'lock', held), { timeoutMs: settleMs })
+    while (!hasLedAfterFaults && run.clock.now() < untilMs) await run.clock.sleep(100)
+    run.require(hasLedAfterFaults, 'somebody leads after the faults')
   }
   return {
     work: async (member) => {
@@ -42,7 +53,6 @@ export const recipe: Recipe = (run) => {
       await app.close({ timeoutMs: 60_000 })
     },
     check: async (session) => {
-      run.require(count > 0, 'somebody owns something')
       const app = await join(() => Promise.resolve(session), '/app', { clock: run.clock })
       const ran = await app.tryLock('a/b', () => true, { timeoutMs: 10_000 })
       run.require(ran?.result === true, 'the lock is free after all have closed')

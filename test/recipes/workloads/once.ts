@@ -1,6 +1,8 @@
 /**
  * `Once`: a function never runs twice at a time, and never again after a call has returned its result. In
  * the end every member has the same result.
+ *
+ * Liveness: after the faults every key gets its result, also one that is first asked for then.
  */
 import { Once, type Owner } from 'conclave/recipes'
 import type { Session } from 'conclave'
@@ -16,6 +18,8 @@ interface Key {
 
 export const recipe: Recipe = (run) => {
   const keys: Key[] = []
+  /** Known when the faults end: one more than were begun. */
+  let keyCount = Infinity
   const keyAt = (index: number): Key =>
     (keys[index] ??= { running: new Set(), result: undefined, runCount: 0 })
 
@@ -39,8 +43,7 @@ export const recipe: Recipe = (run) => {
   const work = async (member: Member, session: Session): Promise<void> => {
     const { id, clock, entropy } = member
     const options = { id: String(id), clock, entropy }
-    // All keys that anybody has begun get a result in the end.
-    for (let index = 0; !member.quiet.aborted || index < keys.length;) {
+    for (let index = 0; index < keyCount;) {
       const once = new Once(session, `/once/${index}`, options)
       try {
         const result = await once.run((owner) => act(member, owner, index))
@@ -59,9 +62,16 @@ export const recipe: Recipe = (run) => {
   }
 
   return {
-    work: (member) => eachSession(member, (session) => work(member, session)),
+    work: (member) => {
+      member.quiet.addEventListener('abort', () => (keyCount = Math.min(keyCount, keys.length + 1)))
+      return eachSession(member, (session) => work(member, session))
+    },
     check: async () => {
-      run.require(keys.length > 0, 'something runs')
+      const doneCount = keys.filter(({ result }) => result !== undefined).length
+      run.require(
+        doneCount >= keyCount,
+        `all ${keyCount} keys have a result, not only ${doneCount}`,
+      )
     },
   }
 }

@@ -1,7 +1,8 @@
 /**
- * Members share out partitions. No partition ever has two owners whose signals have not aborted, tokens rise, and after
- * the faults all partitions are owned. Some members leave and join again, and some functions end by themselves or are slow
- * to end.
+ * Members share out partitions. No partition ever has two owners whose signals have not aborted, and tokens rise. Some
+ * members leave and join again, and some functions end by themselves or are slow to end.
+ *
+ * Liveness: after the faults all partitions are served, also if all functions of one member fail for ever.
  */
 import { join, type App, type PartitionOwner } from 'conclave/recipes'
 import { entropyOf, type Member, type Recipe } from '../recipe.ts'
@@ -14,6 +15,8 @@ export const recipe: Recipe = (run) => {
   const owners = new Map<number, PartitionOwner<number>>()
   const ownedCount = (): number =>
     [...owners.values()].filter(({ signal }) => !signal.aborted).length
+  /** The member in which all functions fail; there is none in half of the runs. */
+  let sickId: number | undefined
   /** The members that still need the others. */
   let busyCount = 0
 
@@ -22,6 +25,7 @@ export const recipe: Recipe = (run) => {
     const former = owners.get(partition)
     run.require(former?.signal.aborted !== false, `partition ${partition} has one owner`)
     run.require(former === undefined || former.token < token, 'the token rises with each owner')
+    if (member.id === sickId) throw new Error('this member cannot reach its database')
     owners.set(partition, owner)
     run.note(`member ${member.id} has partition ${partition}`)
     const { clock, random, quiet } = member
@@ -50,6 +54,7 @@ export const recipe: Recipe = (run) => {
     work: async (member) => {
       const { clock, random, quiet } = member
       busyCount += 1
+      sickId ??= random.integer(1, 6)
       let app = await joinAs(member)
       while (!quiet.aborted) {
         await clock.sleep(random.integer(1, 10_000))
