@@ -15,6 +15,7 @@ export interface PlannedFire {
 
 /** For a job that runs once, at a date: its fire has no next one. */
 const dayMs = 86_400_000
+const minuteMs = 60_000
 
 /** Returns the latest planned fire that is not after `firedMs`. */
 export function plannedFire({ cronTime }: CronJob, firedMs: number): PlannedFire {
@@ -22,8 +23,14 @@ export function plannedFire({ cronTime }: CronJob, firedMs: number): PlannedFire
   if (typeof source !== 'string') return { plannedMs: source.toMillis(), periodMs: dayMs }
   // A date in the time zone of the plan.
   const inZone = cronTime.sendAt()
-  const nextAfter = (ms: number): number =>
-    cronTime.getNextDateFrom(inZone.plus({ milliseconds: ms - inZone.toMillis() })).toMillis()
+  const nextAfter = (ms: number): number => {
+    // In an hour that the clocks repeat, `cron` can answer with a time in the past. The search below would never end.
+    for (let fromMs = ms; ; fromMs += minuteMs) {
+      const from = inZone.plus({ milliseconds: fromMs - inZone.toMillis() })
+      const nextMs = cronTime.getNextDateFrom(from).toMillis()
+      if (nextMs > ms) return nextMs
+    }
+  }
   // The plan only leads forwards, and a fire is rarely late: begin a little before it.
   let backMs = 1_000
   while (nextAfter(firedMs - backMs) > firedMs) backMs *= 4

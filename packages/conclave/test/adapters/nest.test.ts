@@ -135,24 +135,29 @@ describe('@Once()', { timeout: 30_000 }, () => {
   })
 
   test.each([
-    ['0 3 * * *', '2026-12-19T03:00:00.000Z', 86_400_000],
-    ['0 0 29 2 *', '2024-02-29T00:00:00.000Z', 1_461 * 86_400_000],
-    ['*/10 * * * * *', '2026-12-19T03:00:10.000Z', 10_000],
-  ])('the fire of %s is the same however late it is', async (plan, planned, periodMs) => {
-    await using group = await ensemble({ peers: 1 })
-    class Reports {
-      @Cron(plan, { name: 'report', disabled: true, timeZone: 'UTC' })
-      run(): void {
-        expect.unreachable()
+    ['0 3 * * *', 'UTC', '2026-12-19T03:00:00.000Z', 86_400_000],
+    ['0 0 29 2 *', 'UTC', '2024-02-29T00:00:00.000Z', 1_461 * 86_400_000],
+    ['*/10 * * * * *', 'UTC', '2026-12-19T03:00:10.000Z', 10_000],
+    // The clocks go back from midnight at this moment.
+    ['*/30 * * * *', 'America/Santiago', '2024-04-07T03:00:00.000Z', 3_600_000],
+  ])(
+    'the fire of %s in %s is the same however late it is',
+    async (plan, timeZone, planned, periodMs) => {
+      await using group = await ensemble({ peers: 1 })
+      class Reports {
+        @Cron(plan, { name: 'report', disabled: true, timeZone })
+        run(): void {
+          expect.unreachable()
+        }
       }
-    }
-    const options = { path: '/billing', source: group.peer(1) }
-    const nest = await startNest({ options, providers: [Reports] })
-    const job = nest.get(SchedulerRegistry).getCronJob('report')
-    const plannedMs = Date.parse(planned)
+      const options = { path: '/billing', source: group.peer(1) }
+      const nest = await startNest({ options, providers: [Reports] })
+      const job = nest.get(SchedulerRegistry).getCronJob('report')
+      const plannedMs = Date.parse(planned)
 
-    for (const lateMs of [0, 1, 999, 9_999, periodMs - 1]) {
-      expect(plannedFire(job, plannedMs + lateMs)).toEqual({ plannedMs, periodMs })
-    }
-  })
+      for (const lateMs of [0, 1, 999, 9_999, periodMs - 1]) {
+        expect(plannedFire(job, plannedMs + lateMs)).toEqual({ plannedMs, periodMs })
+      }
+    },
+  )
 })
