@@ -1,11 +1,11 @@
 /**
- * Checks that docs/PROTOCOL.md and the code agree: every message has a row, and every invariant is
+ * Checks that docs/internals/PROTOCOL.md and the code agree: every message has a row, and every invariant is
  * named in at least three of four places: the page, the code, the simulator, a test.
  */
 import { describe, expect, test } from 'vitest'
 import { listFiles, readText } from './source-files.ts'
 
-const page = readText('docs/PROTOCOL.md')
+const page = readText('docs/internals/PROTOCOL.md')
 const sources = listFiles()
   .filter((path) => /^(packages|test)\/.*\.ts$/.test(path))
   .map((path) => ({ path, text: readText(path) }))

@@ -83,7 +83,7 @@ describe('files', () => {
   })
 
   test('the map in ARCHITECTURE.md names existing files, each once', () => {
-    const [, map = ''] = readText('docs/ARCHITECTURE.md').split('## Map')
+    const [, map = ''] = readText('docs/internals/ARCHITECTURE.md').split('## Map')
     const wrong: string[] = []
     for (const [, folder = '', table = ''] of map.matchAll(/^### (packages\/\S+)$([^#]*)/gm)) {
       const named = [...table.matchAll(/`([\w/-]+\.ts|[\w-]+\/)`/g)].map((match) => match[1] ?? '')

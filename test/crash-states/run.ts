@@ -1,7 +1,7 @@
 /**
  * `npm run crash-states [-- --short [--turn N]]`: checks that the store opens after a power failure at
  * any moment, with everything that it has acknowledged. `--short` checks a sample, and the next turn the
- * next one. See docs/testing.md.
+ * next one. See docs/internals/test-suites.md.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'

@@ -6,7 +6,7 @@
  *   npm run differential -- --seed 42 --replay 17:3:0    one that differed, as small as possible
  *
  * Exits with 1 if core and model differ, or if enough programs never reached an expected case
- * (reached.ts). See docs/testing.md.
+ * (reached.ts). See docs/internals/test-suites.md.
  */
 import { parseArgs } from 'node:util'
 import { startShares, workAsShare } from '../processes/shares.ts'

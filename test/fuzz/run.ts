@@ -9,7 +9,7 @@
  *   npm run fuzz -- --scenarios             slow readers, idle clients, floods: scenarios.ts
  *
  * Exits with 1 if a peer fails, a client is neither answered nor disconnected, the good client waits
- * too long, or memory grows. See docs/testing.md.
+ * too long, or memory grows. See docs/internals/test-suites.md.
  */
 import { parseArgs } from 'node:util'
 import { sleep } from '../processes/waiting.ts'

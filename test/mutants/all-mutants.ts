@@ -1,4 +1,4 @@
-/** All mutants in the order of docs/mutants.md. */
+/** All mutants in the order of docs/internals/mutants.md. */
 import { agreementMutants } from './catalogue/agreement.ts'
 import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
 import { checkerMutants } from './catalogue/checkers.ts'

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { allMutants } from './all-mutants.ts'
 import { plant, root } from './plant.ts'
 
-const protocol = readFileSync(`${root}docs/PROTOCOL.md`, 'utf8')
+const protocol = readFileSync(`${root}docs/internals/PROTOCOL.md`, 'utf8')
 
 describe('the catalogue of mutants', () => {
   test('every edit fits exactly one place of its file', () => {

@@ -1,4 +1,4 @@
-/** The comparison of medians with docs/mutants.md. */
+/** The comparison of medians with docs/internals/mutants.md. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { findMutant } from './all-mutants.ts'
@@ -21,8 +21,8 @@ describe('seeds to a kill', () => {
     expect(medianOf([])).toBeUndefined()
   })
 
-  test('mediansIn reads docs/mutants.md, without the mutants that tests find', () => {
-    const recorded = mediansIn(readFileSync(`${root}docs/mutants.md`, 'utf8'))
+  test('mediansIn reads docs/internals/mutants.md, without the mutants that tests find', () => {
+    const recorded = mediansIn(readFileSync(`${root}docs/internals/mutants.md`, 'utf8'))
 
     expect(recorded.size).toBeGreaterThan(30)
     expect(recorded.get('M02')).toBeGreaterThan(0)

@@ -1,5 +1,5 @@
 /**
- * Compares the median number of seeds until a mutant is found with the one in docs/mutants.md. If
+ * Compares the median number of seeds until a mutant is found with the one in docs/internals/mutants.md. If
  * it has risen more than fivefold, the checks or the workload have become worse, even if every
  * mutant is still found.
  */

@@ -33,7 +33,7 @@ export interface InTests {
 
 export interface Mutant {
   /**
-   * The row in docs/mutants.md: M for the original list, CM for checks, X for our own rules.
+   * The row in docs/internals/mutants.md: M for the original list, CM for checks, X for our own rules.
    * Mutants of one row also have a letter.
    */
   readonly id: string

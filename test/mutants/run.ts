@@ -5,10 +5,10 @@
  *   npm run mutants -- --fixed        only fixed seeds and tests, as in CI
  *   npm run mutants -- M01 M07        only these
  *   npm run mutants -- --part 2/3     the second third of them
- *   npm run mutants -- --write        also writes docs/mutants.md
+ *   npm run mutants -- --write        also writes docs/internals/mutants.md
  *
  * Exits with 1 if a mutant is not found as one of its expected invariants, if it needs more than five
- * times as many seeds as in docs/mutants.md, if an edit does not fit the sources, or if the original
+ * times as many seeds as in docs/internals/mutants.md, if an edit does not fit the sources, or if the original
  * sources break an invariant in the same scenarios.
  */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -97,7 +97,7 @@ try {
   rmSync(directory, { recursive: true, force: true })
 }
 trials.sort((a, b) => wanted.indexOf(a.mutant) - wanted.indexOf(b.mutant))
-const document = `${root}docs/mutants.md`
+const document = `${root}docs/internals/mutants.md`
 const recorded = mediansIn(readFileSync(document, 'utf8'))
 const summary = summaryOf(trials, faults, recorded)
 console.log(`\n${summary.text}`)

@@ -1,4 +1,4 @@
-/** The results of the mutants: as printed text, and as docs/mutants.md. */
+/** The results of the mutants: as printed text, and as docs/internals/mutants.md. */
 import { medianOf, risen } from './medians.ts'
 import type { InTests, Mutant } from './mutant.ts'
 import type { Finding, Sweep, Trial, TrialOptions } from './trial.ts'
@@ -52,7 +52,7 @@ function rowsOf(trials: readonly Trial[]): Set<string> {
   return new Set(trials.flatMap(({ mutant }) => mutant.id.match(/\bM\d\d/g) ?? []))
 }
 
-/** Returns the text of docs/mutants.md. */
+/** Returns the text of docs/internals/mutants.md. */
 export function documentOf(trials: readonly Trial[], { fresh }: TrialOptions): string {
   const planted = trials.filter(({ mutant }) => mutant.edits.length > 0)
   const { text } = summaryOf(trials, [])
@@ -69,7 +69,7 @@ export function documentOf(trials: readonly Trial[], { fresh }: TrialOptions): s
 
 Written by \`npm run mutants -- --write\`. ${text.split('\n')[0] ?? ''}.
 ${measured}
-[testing.md](testing.md#mutants) explains the mutants.
+[test-suites.md](test-suites.md#mutants) explains the mutants.
 
 M: the list of bugs that this project began with. CM: bugs in the checks themselves. X: rules that only
 Conclave has. Mutants of one row have letters. *Masked*: the mutant also removes this second defence, which

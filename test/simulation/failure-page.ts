@@ -29,7 +29,7 @@ export function failurePage({ shrunk, from, replay }: PageContent): string {
     ...part('Plan', describeScenario(scenario)),
     ...part('State of each peer at the failure', peers),
     ...part(`Messages (${chartLegend})`, chart),
-    ...part(`Trace (${traceLegend}; more in docs/testing.md)`, lines),
+    ...part(`Trace (${traceLegend}; more in docs/internals/test-suites.md)`, lines),
     ...part(
       'As a test, after the tape was moved to test/simulation/tapes and its story was written',
       [testText(scenario.name, `${invariant}: ${detail}`)],

@@ -8,7 +8,7 @@
  *   npm run test:zookeeper-diff -- --program FILE          one that differed, after shrinking
  *   npm run test:zookeeper-diff -- --not-asked             lists the requests that are left out
  *
- * Exits with 1 if the answers differ. See docs/testing.md.
+ * Exits with 1 if the answers differ. See docs/internals/test-suites.md.
  */
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

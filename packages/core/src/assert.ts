@@ -3,7 +3,7 @@
  * before the damage spreads. Input from peers and clients is never asserted, but refused with an error.
  */
 
-/** A rule of docs/PROTOCOL.md is broken. The driver stops the peer and emits `failed`. */
+/** A rule of docs/internals/PROTOCOL.md is broken. The driver stops the peer and emits `failed`. */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError'
 }

@@ -1,4 +1,4 @@
-/** The watches of embedded sessions, written from docs/PROTOCOL.md, W1 to W8. */
+/** The watches of embedded sessions, written from docs/internals/PROTOCOL.md, W1 to W8. */
 import type { WatchDepth } from '@conclave/core/internal'
 import { isBelow, parentPathOf } from '../../../packages/sim/src/model/paths.ts'
 

@@ -105,7 +105,7 @@ export class PeerCore {
 
   /**
    * Handles all events since the last step; a tick must come first. Throws an `InvariantError` if a rule of
-   * docs/PROTOCOL.md is broken. The peer must stop then.
+   * docs/internals/PROTOCOL.md is broken. The peer must stop then.
    */
   step(events: readonly Event[]): readonly Effect[] {
     for (const event of events) this.#on(event)

@@ -1,5 +1,5 @@
 /**
- * All messages between peers: sender, meaning and promise. docs/PROTOCOL.md has them as a table, with
+ * All messages between peers: sender, meaning and promise. docs/internals/PROTOCOL.md has them as a table, with
  * the names of the paper.
  *
  * A link has two connections, called lanes. `liveness` carries messages that must not wait for large

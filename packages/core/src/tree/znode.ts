@@ -38,7 +38,7 @@ import {
   znodeRowLength,
 } from './znode-row.ts'
 
-/** ZooKeeper's stat, field by field: see "Stat" in docs/PROTOCOL.md. */
+/** ZooKeeper's stat, field by field: see "Stat" in docs/internals/PROTOCOL.md. */
 export interface Stat {
   /**
    * The txn that created the znode. For the znode of a lock or an election this is the fencing

@@ -1,5 +1,5 @@
 /**
- * Observes a running ensemble and reads all disks. Throws if a rule of docs/PROTOCOL.md is broken.
+ * Observes a running ensemble and reads all disks. Throws if a rule of docs/internals/PROTOCOL.md is broken.
  * It does not know how agreement works, only what was applied, logged and sent, and which peer led.
  */
 import type { Effect } from '../../src/step/effects.ts'

@@ -13,7 +13,7 @@ export interface LoggedTxn {
   readonly txn: Txn
 }
 
-/** A violated invariant with its name in docs/PROTOCOL.md, and a description. */
+/** A violated invariant with its name in docs/internals/PROTOCOL.md, and a description. */
 export interface Problem {
   readonly rule: string
   readonly text: string

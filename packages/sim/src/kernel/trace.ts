@@ -1,7 +1,7 @@
 /**
  * The trace of a run: one line per event and effect, and a hash of all lines, which is equal for
  * equal runs. The newest lines are kept as values, and formatted only when they are printed.
- * docs/testing.md explains the format.
+ * docs/internals/test-suites.md explains the format.
  */
 import {
   formatZxid,

@@ -2,7 +2,7 @@
 
 export class Violation extends Error {
   override readonly name = 'Violation'
-  /** The invariant's name in docs/PROTOCOL.md, such as Z1, D2 or C7. */
+  /** The invariant's name in docs/internals/PROTOCOL.md, such as Z1, D2 or C7. */
   readonly invariant: string
   /** The message without that name. */
   readonly detail: string

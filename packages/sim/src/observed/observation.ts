@@ -97,7 +97,7 @@ export interface Step {
 
 /** One property that every run must have. Its methods throw a `Violation` if it is broken. */
 export interface Invariant {
-  /** The name in docs/PROTOCOL.md. */
+  /** The name in docs/internals/PROTOCOL.md. */
   readonly id: string
   onStart?(peer: ObservedPeer, recovered: RecoveredState): void
   onStep?(step: Step): void
