@@ -1,9 +1,10 @@
 /** When the reasons of long waits are reported. waits.test.ts has the reasons of real peers and servers. */
-import { setImmediate as turn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { WaitReports, type WaitReason } from '../../src/platform/wait-reports.ts'
 import { ManualClock } from '../manual-clock.ts'
 import { waitWarnings } from '../wait-warnings.ts'
+
+const turn = (): Promise<unknown> => new Promise(setImmediate)
 
 class Waits {
   readonly clock = new ManualClock()

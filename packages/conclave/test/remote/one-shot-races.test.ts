@@ -30,7 +30,10 @@ async function faultsOf(seed: number): Promise<readonly string[]> {
     const from = changes.length
     const mzxid = (await world.session.exists(path))?.mzxid
     // Changes that were reported before the answer are taken one after the other.
-    for (let count = -1; count < changes.length; await settle()) count = changes.length
+    for (let count = -1; count < changes.length;) {
+      count = changes.length
+      await settle()
+    }
     const last = changes.findLast((change) => change.type !== 'gap' && change.path === path)
     const hasGap = changes.slice(from).some(({ type }) => type === 'gap')
     const isTold = hasGap || (last?.type !== 'gap' && (last?.zxid ?? 0) >= (mzxid ?? 0))

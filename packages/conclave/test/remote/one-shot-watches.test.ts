@@ -3,7 +3,6 @@ import { connect, open, type Change, type Peer, type Session, type Watch } from 
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setImmediate } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { nextChange, placeOn, text } from '../conformance/place.ts'
 import { readSuite } from '../conformance/read-suite.ts'
@@ -145,7 +144,7 @@ describe('one-shot watches', { timeout: 30_000 }, () => {
         gapAt = 0
         const found = await follower.exists(path)
         // Let the loop above take all queued changes.
-        await setImmediate()
+        await new Promise(setImmediate)
         const seen = Math.max(told.get(path) ?? 0, gapAt)
         expect(seen, path).toBeGreaterThanOrEqual(found?.mzxid ?? 0)
       }
