@@ -20,8 +20,8 @@ import { parseConnectString, type Ensemble } from './connect-string.ts'
 /** Options of `connect`. */
 export interface ConnectOptions extends WaitOptions {
   /**
-   * Time without a proof of life until the session expires, in ms; from 1 to 2,147,483,647. The servers can
-   * grant another time: see `session.timeoutMs`. Default: 10,000.
+   * Time without a heartbeat until the session expires, in ms; from 1 to 2,147,483,647. The servers can grant
+   * another time: see `session.timeoutMs`. Default: 10,000.
    */
   readonly sessionTimeoutMs?: number | undefined
   /**

@@ -17,7 +17,7 @@ import { PeerKeeper, type PeerPlace } from './peer-keeper.ts'
 
 /** Options of a session on a shared peer. */
 export interface SharedSessionOptions extends WaitOptions {
-  /** Time without a proof of life until the session expires, in ms. Default: 10,000. */
+  /** Time without a heartbeat until the session expires, in ms. Default: 10,000. */
   readonly sessionTimeoutMs?: number | undefined
   /** Identities of the session, for ACLs that name them. Default: none. */
   readonly auth?:

@@ -12,9 +12,9 @@ import { Membership } from './membership.ts'
 
 /** Options of a group. */
 export interface GroupOptions {
-  /** The time. Default: the machine's. */
+  /** The clock, for tests in virtual time. Default: the machine's. */
   readonly clock?: Clock | undefined
-  /** The randomness. Default: the machine's. */
+  /** The source of randomness, for deterministic tests. Default: the machine's. */
   readonly entropy?: Entropy | undefined
 }
 

@@ -20,7 +20,7 @@ export interface JoinOptions extends Call {
   readonly id?: string | undefined
   /** What the other members see of this process: `app.members()`. `name` is `id`. Default: nothing else. */
   readonly member?: MemberDetails | undefined
-  /** Time without a proof of life until a session expires, in ms. Default: that of the source. */
+  /** Time without a heartbeat until a session expires, in ms. Default: that of the source. */
   readonly sessionTimeoutMs?: number | undefined
   /**
    * Receives the errors of functions that go on, such as that of `lead`, with the name of the work. Default: a warning
@@ -39,7 +39,7 @@ export interface JoinOptions extends Call {
   readonly waitForSession?: boolean | undefined
   /** The clock for all waits. Default: that of the machine. Tests pass that of their ensemble. */
   readonly clock?: Clock | undefined
-  /** The randomness of ids and pauses. Default: that of the machine. */
+  /** The randomness of ids and backoff. Default: that of the machine. */
   readonly entropy?: Entropy | undefined
 }
 

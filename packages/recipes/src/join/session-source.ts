@@ -4,7 +4,7 @@ import { show } from '../option-checks.ts'
 
 /** Options of each session that an `App` opens. */
 export interface OpeningOptions extends Call {
-  /** Time without a proof of life until the session expires, in ms. Default: that of the source. */
+  /** Time without a heartbeat until the session expires, in ms. Default: that of the source. */
   readonly sessionTimeoutMs?: number | undefined
   /** The option `onWait` of `join`, if it is given. Default: none. */
   readonly onWait?: ((message: string) => void) | undefined

@@ -19,7 +19,7 @@ export type SessionWork = (session: Session, signal: AbortSignal) => Promise<voi
 
 /** Options of `eachSession`. */
 export interface WorkOptions {
-  /** Whether the work begins again after it has resolved, after a pause that grows, as after an error. Default: false. */
+  /** Whether the work begins again after it has resolved, with backoff, as after an error. Default: false. */
   readonly isEndless?: boolean | undefined
 }
 

@@ -43,7 +43,7 @@ export interface QueueOptions {
   readonly id?: string | undefined
   /** The clock for timeouts. Default: that of the machine. */
   readonly clock?: Clock | undefined
-  /** The randomness of ids and pauses. Default: that of the machine. */
+  /** The randomness of ids and backoff. Default: that of the machine. */
   readonly entropy?: Entropy | undefined
 }
 

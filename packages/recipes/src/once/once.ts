@@ -17,7 +17,7 @@ export interface OnceOptions {
   readonly id?: string | undefined
   /** The clock for timeouts and records. Default: that of the machine. */
   readonly clock?: Clock | undefined
-  /** The randomness of ids and pauses. Default: that of the machine. */
+  /** The randomness of ids and backoff. Default: that of the machine. */
   readonly entropy?: Entropy | undefined
 }
 

@@ -40,9 +40,9 @@ export interface PartitionerOptions<
 > extends PartitionOptions<Partition> {
   /** Receives the errors of functions. Default: a warning of the process. */
   readonly onError?: ((error: unknown, partition: Partition) => void) | undefined
-  /** The time. Default: the machine's. */
+  /** The clock, for tests in virtual time. Default: the machine's. */
   readonly clock?: Clock | undefined
-  /** The randomness. Default: the machine's. */
+  /** The source of randomness, for deterministic tests. Default: the machine's. */
   readonly entropy?: Entropy | undefined
 }
 

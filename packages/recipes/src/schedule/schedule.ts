@@ -16,11 +16,12 @@ export interface JobOptions {
   /** The time zone of the cron expression, such as `Europe/Berlin`. Default: `UTC`. */
   readonly timeZone?: string | undefined
   /**
-   * What happens to planned times at which no member was there, or the last run had not ended. `skip`: they do not run.
-   * `once`: the last one of them runs. `all`: each of them runs, one after the other. Default: `skip`.
+   * What happens to scheduled times at which no member was there, or the last run had not ended. `skip`: they
+   * do not run. `once`: the last one of them runs. `all`: each of them runs, one after the other. Default:
+   * `skip`.
    */
   readonly missed?: Missed | undefined
-  /** With `skip`, a planned time still runs up to this much later, in ms; from 1,000. Default: 60,000. */
+  /** With `skip`, a scheduled time still runs up to this much later, in ms; from 1,000. Default: 60,000. */
   readonly maxLateMs?: number | undefined
 }
 
@@ -28,9 +29,9 @@ export interface JobOptions {
 export interface ScheduleOptions extends JobOptions {
   /** The name that others see in `lastRun()`. Default: the id of the session. */
   readonly id?: string | undefined
-  /** The clock for the planned times. Default: that of the machine. */
+  /** The clock for the scheduled times. Default: that of the machine. */
   readonly clock?: Clock | undefined
-  /** The randomness of ids and pauses. Default: that of the machine. */
+  /** The randomness of ids and backoff. Default: that of the machine. */
   readonly entropy?: Entropy | undefined
   /**
    * Receives the errors of the function, which `lastRun()` has in any case. Also an error if a scheduled time is overdue

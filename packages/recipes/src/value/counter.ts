@@ -11,9 +11,9 @@ import { ExactWriter, textOf, type TextChange } from './exact-writer.ts'
 
 /** Options of a counter. */
 export interface CounterOptions {
-  /** The time. Default: the machine's. */
+  /** The clock, for tests in virtual time. Default: the machine's. */
   readonly clock?: Clock | undefined
-  /** The randomness. Default: the machine's. */
+  /** The source of randomness, for deterministic tests. Default: the machine's. */
   readonly entropy?: Entropy | undefined
 }
 

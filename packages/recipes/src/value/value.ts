@@ -22,9 +22,9 @@ export interface ValueOptions<T> extends ValueFormat<T> {
    * a warning of the process.
    */
   readonly onInvalid?: ((error: CoordinationError) => void) | undefined
-  /** The time. Default: the machine's. */
+  /** The clock, for tests in virtual time. Default: the machine's. */
   readonly clock?: Clock | undefined
-  /** The randomness. Default: the machine's. */
+  /** The source of randomness, for deterministic tests. Default: the machine's. */
   readonly entropy?: Entropy | undefined
 }
 
