@@ -69,3 +69,17 @@ test('a token and guard refuse the writes of a former owner', { timeout: 30_000 
   await expect(late.commit()).rejects.toMatchObject({ code: 'NO_NODE' })
   expect(ledger.text).toBe('5')
 })
+
+test('a token is sent in JSON as text', async () => {
+  await using group = await ensemble()
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  const former = await app.lock('balance', ({ token }) => token)
+  let received = 0n
+  const send = (body: string): void => {
+    received = BigInt((JSON.parse(body) as { fence: string }).fence)
+  }
+
+  await app.lock('balance', ({ token }) => send(JSON.stringify({ fence: String(token) })))
+
+  expect(received).toBeGreaterThan(former)
+})
