@@ -1,11 +1,9 @@
 /** Runs `conclave` as a process, with stdout and stderr apart. */
 import { spawn, type ChildProcess } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
 import { onTestFinished } from 'vitest'
+import { bundled } from '../../../test/processes/one-file.ts'
 
-const main = fileURLToPath(new URL('../src/main.ts', import.meta.url))
-/** Node resolves tsx from this folder. */
-export const commandFolder = fileURLToPath(new URL('.', import.meta.url))
+const main = await bundled('packages/cli/src/main.ts')
 
 export interface Ended {
   readonly code: number | null
@@ -20,7 +18,7 @@ export interface CommandProcess {
 
 /** Returns the arguments with which Node runs the command. */
 export function commandLine(args: readonly string[]): readonly string[] {
-  return ['--conditions=@conclave/source', '--import=tsx', main, ...args]
+  return [main, ...args]
 }
 
 /** Starts the command, without a terminal. `onOutput` gets stdout so far, after each part. */
@@ -28,7 +26,7 @@ export function startCommand(
   args: readonly string[],
   { input, onOutput }: { readonly input?: string; readonly onOutput?: (out: string) => void } = {},
 ): CommandProcess {
-  const child = spawn(process.execPath, commandLine(args), { cwd: commandFolder, detached: true })
+  const child = spawn(process.execPath, commandLine(args), { detached: true })
   onTestFinished(() => void child.kill('SIGKILL'))
   const texts = { out: '', notes: '' }
   child.stdout.on('data', (chunk: Buffer) => {

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { listProcesses } from '../src/commands/owners/process-table.ts'
 import { runSupervised } from '../src/commands/owners/supervised-program.ts'
 import { processScreen } from '../src/frame/screen.ts'
-import { commandLine, commandFolder, startCommand } from './command-process.ts'
+import { commandLine, startCommand } from './command-process.ts'
 import { sharedPeer } from './shared-peer.ts'
 import { folderWith } from './temporary-folder.ts'
 
@@ -108,7 +108,7 @@ test('on a terminal, a program reads /dev/tty, and Ctrl-C also ends its orphans'
   })
   const args = ['--to', shared().to, 'lock', '/terminal', '--', 'sh', join(folder, 'job.sh')]
   const line = [process.execPath, ...commandLine(args)].map((word) => `'${word}'`).join(' ')
-  const terminal = spawn('script', ['-qec', `exec ${line}`, '/dev/null'], { cwd: commandFolder })
+  const terminal = spawn('script', ['-qec', `exec ${line}`, '/dev/null'])
   onTestFinished(() => void terminal.kill('SIGKILL'))
   let seen = ''
   terminal.stdout.on('data', (chunk: Buffer) => (seen += chunk.toString()))

@@ -14,6 +14,9 @@ type CommonValues = FlagValues<typeof commonFlags>
 /** The port of `conclave serve` without flags. */
 const defaultServers = '127.0.0.1:2181'
 
+/** The time between SIGTERM and SIGKILL for a program whose ownership is lost. */
+export const graceMs = 2_000
+
 export class Connection implements Ensemble {
   readonly servers: string
   readonly directory: PeerDirectory | undefined
@@ -96,7 +99,7 @@ export class Connection implements Ensemble {
     const options = { ...this.#limits, auth, tls: await this.tls() }
     const { connect } = await import('conclave')
     // The command says why it has no answer when `--timeout` is over.
-    return connect(servers, { ...options, onWait: () => undefined })
+    return connect(servers, { ...options, graceMs, onWait: () => undefined })
   }
 }
 

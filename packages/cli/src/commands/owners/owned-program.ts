@@ -2,6 +2,7 @@
 import type { Session } from 'conclave'
 import type { HeldLock, Owner } from 'conclave/recipes'
 import { hostname } from 'node:os'
+import { graceMs } from '../../frame/connection.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
 import type { Invocation } from '../../frame/command.ts'
 import { onOneLine } from '../../text/printable.ts'
@@ -28,12 +29,6 @@ export function ownId(given: string | undefined): string {
   return given ?? `${hostname()}:${String(process.pid)}`
 }
 
-/**
- * The ownership ends when the ensemble was silent for two thirds of the session timeout. Others can be owners after all
- * of it, so the program has a quarter to end by itself.
- */
-const killShare = 1 / 4
-
 /** Runs the program, and returns its exit code; 1 if the ownership was lost. */
 export async function runOwned(
   invocation: Invocation,
@@ -44,7 +39,8 @@ export async function runOwned(
   const code = await runSupervised(invocation, {
     environment: { CONCLAVE_TOKEN: String(token) },
     lost: signal,
-    killAfterMs: session.timeoutMs * killShare,
+    // The part of the grace period that the session has.
+    killAfterMs: Math.min(graceMs, session.timeoutMs / 5),
   })
   if (!signal.aborted) return code
   const reason = signal.reason instanceof Error ? `: ${signal.reason.message}` : ''
