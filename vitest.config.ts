@@ -29,6 +29,18 @@ const ofPeers = [
   'zookeeper/zookeeper-follower',
 ].map((name) => `packages/conclave/test/${name}.test.ts`)
 
+/** Tests that take seconds each: many processes, many seeds, or real timeouts. `npm run test:long` runs them. */
+const long = [
+  'packages/cli/test/{serve,serve-life,serve-tls,program-processes,timeouts}',
+  'packages/conclave/test/{ensemble,standalone,weighted-ensemble}',
+  'packages/conclave/test/{backup,conformance,peer,sharing,thread,zookeeper}/*',
+  'packages/sim/test/runner/*',
+  'packages/storage/test/{snapshot,store}/*',
+  'test/{readme,text}',
+  'test/{differential,examples,processes,simulation}/*',
+  'test/recipes/seeds',
+].map((pattern) => `${pattern}.test.ts`)
+
 const all =
   server === undefined
     ? ['packages/*/test/**/*.test.ts', 'test/**/*.test.ts']
@@ -52,7 +64,8 @@ export default defineConfig({
       ? { include: all }
       : {
           projects: [
-            { extends: true, test: { name: 'all', include: all } },
+            { extends: true, test: { name: 'quick', include: all, exclude: long } },
+            { extends: true, test: { name: 'long', include: long } },
             {
               extends: true,
               test: { name: 'inline', include: ofPeers, env: { CONCLAVE_TEST_THREAD: 'inline' } },
