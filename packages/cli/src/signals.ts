@@ -29,5 +29,7 @@ export function listenForTermination(): Termination {
       else force(code)
     })
   }
+  // Log rotation sends this. Without a listener, Node would open its debugger's port.
+  process.on('SIGUSR1', () => undefined)
   return { asked, forced }
 }

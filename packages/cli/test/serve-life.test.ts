@@ -50,8 +50,10 @@ test(
       expect(one.text).toContain(` warning no link to voter 2 at ${at(second)}: `)
       expect(one.text).toContain(` warning no link to voter 3 at ${at(third)}: `)
     }, patience)
+    one.signal('SIGUSR1')
     one.signal('SIGTERM')
 
     expect(await one.ended).toBe(0)
+    expect(one.text).not.toContain('Debugger')
   },
 )
