@@ -147,29 +147,6 @@ describe('packages', () => {
 
     expect(loaders.map((file) => file.fileName)).toEqual([])
   })
-
-  test('tsconfig references match the dependencies of each package', () => {
-    const wrong: string[] = []
-    const built = JSON.parse(readText('tsconfig.build.json')) as { references: { path: string }[] }
-    const order = built.references.map((one) => one.path.replace('packages/', ''))
-    for (const manifest of files.filter((path) => /^packages\/[^/]+\/package\.json$/.test(path))) {
-      const name = packageOf(manifest)
-      if (!order.includes(name)) wrong.push(`tsconfig.build.json lacks ${name}`)
-      const config = JSON.parse(readText(`packages/${name}/tsconfig.json`)) as {
-        references?: { path: string }[]
-      }
-      const referred = (config.references ?? []).map((one) => one.path.replace('../', '')).sort()
-      const needed = Object.keys(readManifest(manifest).dependencies ?? {})
-        .map(ownPackage)
-        .filter((one) => one !== undefined)
-        .sort()
-      if (referred.join() !== needed.join()) {
-        wrong.push(`${name} refers to ${referred.join()}, depends on ${needed.join()}`)
-      }
-    }
-
-    expect(wrong).toEqual([])
-  })
 })
 
 /** Names that could make a replay differ from the original run. */

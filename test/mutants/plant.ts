@@ -2,10 +2,11 @@
  * Plants a mutant in the sources while they are loaded: by esbuild for the simulator, by vite for
  * tests. An edit that does not fit is an error: the mutant is outdated.
  */
-import { readFileSync } from 'node:fs'
+import { mkdirSync, readFileSync } from 'node:fs'
+import { basename, dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build as bundle, type Plugin } from 'esbuild'
-import { withProgram } from '../../packages/conclave/build/bundle-program.ts'
+import { withWorkerScript, writeWorker } from '../../packages/conclave/build/bundle-worker.ts'
 import type { Edit } from './mutant.ts'
 
 export const root = fileURLToPath(new URL('../../', import.meta.url))
@@ -45,6 +46,12 @@ export async function buildProgram(
       })
     },
   }
+  const worker = withWorkerScript(async () => {
+    const file = outfile.replace(/\.mjs$/, '') + '.worker.cjs'
+    mkdirSync(dirname(file), { recursive: true })
+    await writeWorker(file, [planting])
+    return `{ file: decodeURIComponent(new URL(${JSON.stringify(basename(file))}, import.meta.url).pathname) }`
+  })
   await bundle({
     entryPoints: [root + entry],
     outfile,
@@ -54,7 +61,7 @@ export async function buildProgram(
     target: 'node20',
     conditions: ['@conclave/source'],
     external: ['level', 'msgpackr', 'pg'],
-    plugins: [...plugins, planting, withProgram([planting])],
+    plugins: [...plugins, planting, worker],
     logLevel: 'silent',
     sourcemap: true,
   })

@@ -2,7 +2,7 @@
  * Bundles a program of the repository into one file that node can run. With tsx, each process would
  * start seconds later and run a sixth slower.
  */
-import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { buildProgram, root } from '../mutants/plant.ts'
@@ -33,7 +33,9 @@ async function bundle(entry: string): Promise<string> {
   // source maps have relative paths.
   const draft = mkdtempSync(`${folder}-`)
   await buildProgram([], join(draft, name), entry)
-  for (const file of [`${name}.map`, name]) renameSync(join(draft, file), join(folder, file))
+  // The program comes last, after its source map and its worker.
+  const parts = readdirSync(draft).filter((file) => file !== name)
+  for (const file of [...parts, name]) renameSync(join(draft, file), join(folder, file))
   rmSync(draft, { recursive: true })
   return join(folder, name)
 }

@@ -17,7 +17,7 @@ import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, type Plugin } from 'esbuild'
-import { withProgram } from '../../conclave/build/bundle-program.ts'
+import { withWorkerScript, workerOptions } from '../../conclave/build/bundle-worker.ts'
 
 const here = dirname(fileURLToPath(import.meta.url))
 const dist = join(here, '../../../dist')
@@ -37,6 +37,9 @@ const addonAsAsset: Plugin = {
   },
 }
 
+/** The executable has no files, so the program of its threads is an asset. */
+const workerAsAsset = withWorkerScript(() => "{ text: require('node:sea').getAsset('worker', 'utf8') }")
+
 /** Runs a program with Node. Shows its output only if it fails. */
 function run(...args: readonly string[]): void {
   execFileSync(process.execPath, args, { stdio: 'pipe' })
@@ -49,20 +52,10 @@ mkdirSync(dist, { recursive: true })
 const parts = mkdtempSync(join(dist, 'parts-'))
 try {
   const main = join(parts, 'main.cjs')
-  await build({
-    entryPoints: [join(here, '../src/main.ts')],
-    outfile: main,
-    bundle: true,
-    platform: 'node',
-    format: 'cjs',
-    target: 'node20.19',
-    conditions: ['@conclave/source'],
-    plugins: [addonAsAsset, withProgram([addonAsAsset])],
-    // msgpackr's native addon is optional.
-    external: ['msgpackr-extract'],
-    define: { 'process.env.MSGPACKR_NATIVE_ACCELERATION_DISABLED': '"true"' },
-    logLevel: 'warning',
-  })
+  const options = { ...workerOptions, plugins: [addonAsAsset, workerAsAsset] }
+  assets['worker'] = join(parts, 'worker.cjs')
+  await build({ ...options, outfile: assets['worker'] })
+  await build({ ...options, entryPoints: [join(here, '../src/main.ts')], outfile: main })
   const output = join(parts, 'blob')
   const settings = join(parts, 'settings.json')
   writeFileSync(

@@ -17,5 +17,5 @@ function npm(args) {
 // Where npm was started.
 if (process.env.INIT_CWD !== root) {
   if (!existsSync(`${root}/node_modules/tsx`)) npm('ci --include=dev --no-global')
-  npm('run build:package --no-global')
+  npm('run build --no-global')
 }

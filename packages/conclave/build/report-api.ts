@@ -14,7 +14,7 @@ import {
   ExtractorLogLevel,
 } from '@microsoft/api-extractor'
 
-const projectFolder = fileURLToPath(new URL('..', import.meta.url))
+const projectFolder = fileURLToPath(new URL('../../..', import.meta.url))
 const reportFolder = fileURLToPath(new URL('../../../docs/api', import.meta.url))
 
 /** Each entry point in `dist`, by the name of its report. */
@@ -37,15 +37,13 @@ function configOf(report: string, entry: string, reportTempFolder: string): Extr
   return ExtractorConfig.prepare({
     configObject: {
       projectFolder,
-      mainEntryPointFilePath: `<projectFolder>/dist/${entry}.d.ts`,
-      // Their declarations are ours: applications see them through `conclave` only.
-      bundledPackages: ['@conclave/*'],
+      mainEntryPointFilePath: `<projectFolder>/dist/${entry}.d.cts`,
       newlineKind: 'lf',
       compiler: {
         overrideTsconfig: {
-          extends: '../../tsconfig.base.json',
+          extends: './tsconfig.base.json',
           compilerOptions: { customConditions: [], types: ['node'] },
-          include: ['dist'],
+          include: ['dist/*.d.cts'],
         },
       },
       apiReport: { enabled: true, reportFileName: report, reportFolder, reportTempFolder },

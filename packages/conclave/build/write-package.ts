@@ -1,22 +1,21 @@
 /**
- * `npm run build:package`: puts into `dist` what the package `conclave` is to those who install it: the
+ * `npm run build`: puts into `dist` what the package `conclave` is to those who install it: the
  * sources of all packages in a few files, as CommonJS, which both `import` and `require` load, with
  * their types and source maps (ADR 0019).
  */
-import { copyFileSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { decode, encode, type SourceMapSegment } from '@jridgewell/sourcemap-codec'
 import { transform } from 'esbuild'
 import { rollup, type Plugin, type RollupLog } from 'rollup'
 import { dts } from 'rollup-plugin-dts'
-import { programModule } from './bundle-program.ts'
+import { workerScriptModule, workerScriptOf } from './bundle-worker.ts'
 
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 const dist = join(root, 'dist')
 
 interface Manifest {
-  readonly exports: Readonly<Record<string, string | Readonly<Record<string, string>>>>
+  readonly exports: Readonly<Record<string, string | { '@conclave/source': string; import?: unknown }>>
   readonly dependencies: Readonly<Record<string, string>>
   readonly peerDependencies: Readonly<Record<string, string>>
 }
@@ -24,20 +23,22 @@ const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as
 
 /** What the ES modules use of the CommonJS files. It is a file in `dist`, and no export. */
 const parts = { 'nest-parts': join(root, 'packages/conclave/src/adapters/nest-parts.ts') }
-/** The sources of the exports, by the names that they have in `dist`: as CommonJS, and as ES modules (ADR 0022). */
+/** The sources of the exports, by the names that they have in `dist`: all as CommonJS, one also as an ES module (ADR 0022). */
 const entries: Record<string, string> = { ...parts }
 const moduleEntries: Record<string, string> = {}
 for (const target of Object.values(manifest.exports)) {
   const source = typeof target === 'string' ? undefined : target['@conclave/source']
   const name = /([\w-]+)\.ts$/.exec(source ?? '')?.[1]
   if (typeof target === 'string' || source === undefined || name === undefined) continue
-  const isModule = target['default']?.endsWith('.mjs') === true
-  ;(isModule ? moduleEntries : entries)[name] = join(root, source)
+  entries[name] = join(root, source)
+  if (target.import !== undefined) moduleEntries[name] = join(root, source)
 }
 
 const external = [
   /^node:/,
-  ...Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies }),
+  ...Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies }).map(
+    (name) => new RegExp(`^${name}(/|$)`),
+  ),
 ]
 
 /** Leaves our CommonJS files outside the ES modules, so that every class exists once. */
@@ -47,7 +48,7 @@ const outside: Plugin = {
     target.endsWith('/nest-parts.ts') ? { id: './nest-parts.cjs', external: true } : null,
 }
 
-/** Reads our sources: finds the packages, takes the types away, puts the program of a peer's thread in. */
+/** Reads our sources: finds the packages, takes the types away, says where the worker is. */
 const sources: Plugin = {
   name: 'sources',
   resolveId(target, importer) {
@@ -55,14 +56,12 @@ const sources: Plugin = {
       /^(?:@conclave\/([\w-]+)|conclave)(?:\/([\w-]+))?$/.exec(target) ?? []
     if (name !== undefined) return join(root, 'packages', name, 'src', `${entry}.ts`)
     if (target.startsWith('conclave')) return entries[entry]
-    return target.startsWith('.') && importer !== undefined
-      ? join(importer, '..', target)
-      : fileURLToPath(import.meta.resolve(target))
+    return importer === undefined ? null : join(importer, '..', target)
   },
   async transform(code, path) {
-    // What it is made of is not worth a place in the source maps.
-    if (/thread[\\/]program-text\.ts$/.test(path)) {
-      return { code: await programModule(), map: { mappings: '' } }
+    if (workerScriptModule.test(path)) {
+      const code = workerScriptOf("{ file: require('node:path').join(__dirname, 'worker.cjs') }")
+      return { code, map: { mappings: '' } }
     }
     if (!path.endsWith('.ts')) return null
     return transform(code, {
@@ -72,34 +71,6 @@ const sources: Plugin = {
       sourcemap: true,
     })
   },
-}
-
-/**
- * Source maps lead to lines, not to columns: those would be a fifth of the package. They have no names either, because
- * no name is changed.
- */
-const smallMaps: Plugin = {
-  name: 'small-maps',
-  generateBundle(_options, files) {
-    for (const file of Object.values(files)) {
-      if (file.type !== 'asset' || !file.fileName.endsWith('.map')) continue
-      const map = JSON.parse(String(file.source)) as { mappings: string; names: string[] }
-      map.mappings = encode(decode(map.mappings).map(firstOfEachLine))
-      map.names = []
-      file.source = JSON.stringify(map)
-    }
-  },
-}
-
-/** Returns the segments that lead to another line of the sources than the one before. */
-function firstOfEachLine(segments: readonly SourceMapSegment[]): SourceMapSegment[] {
-  const first = segments.filter((segment, index) => {
-    const before = segments[index - 1]
-    return before === undefined || before[1] !== segment[1] || before[2] !== segment[2]
-  })
-  return first.map(
-    (segment) => (segment.length === 5 ? [...segment.slice(0, 4)] : segment) as SourceMapSegment,
-  )
 }
 
 /**
@@ -120,10 +91,14 @@ function failOnWarning(warning: RollupLog): never {
 
 async function writeProgram(): Promise<void> {
   const bundle = await rollup({
-    input: { ...entries, main: join(root, 'packages/cli/src/main.ts') },
+    input: {
+      ...entries,
+      main: join(root, 'packages/cli/src/main.ts'),
+      worker: join(root, 'packages/conclave/src/thread/program.ts'),
+    },
     external,
-    plugins: [sources, smallMaps],
-    treeshake: { moduleSideEffects: (path) => path.includes('node_modules') },
+    plugins: [sources],
+    treeshake: { moduleSideEffects: false },
     // Nothing but a shell may load `main`, which runs a command.
     preserveEntrySignatures: 'strict',
     onwarn: failOnWarning,
@@ -144,7 +119,7 @@ async function writeProgram(): Promise<void> {
   const modules = await rollup({
     input: moduleEntries,
     external,
-    plugins: [outside, sources, smallMaps],
+    plugins: [outside, sources],
     onwarn: failOnWarning,
   })
   await modules.write({ dir: dist, entryFileNames: '[name].mjs', sourcemap: true })
@@ -153,11 +128,10 @@ async function writeProgram(): Promise<void> {
 
 async function writeTypes(): Promise<void> {
   const types = dts({
-    tsconfig: join(root, 'packages/conclave/tsconfig.json'),
+    tsconfig: join(root, 'tsconfig.base.json'),
     compilerOptions: {
-      composite: false,
-      incremental: false,
-      declarationMap: false,
+      stripInternal: true,
+      types: ['node'],
       // Types are checked by `npm run check:types`.
       noCheck: true,
       // Found as packages, they would be read anew, each by itself.
@@ -176,13 +150,23 @@ async function writeTypes(): Promise<void> {
   await modules.close()
 }
 
-const isOurs = /\.[cm]js(\.map)?$|\.d\.[cm]ts$|\.LICENSE$/
+/** Programs outside the repository load `packages/conclave/dist/*.js` and run `packages/cli/dist/main.js`. */
+function writeForwards(): void {
+  const write = (path: string, text: string): void => {
+    mkdirSync(join(root, path, '..'), { recursive: true })
+    writeFileSync(join(root, path), `${text}\n`, { mode: text.startsWith('#!') ? 0o755 : 0o644 })
+  }
+  for (const name of Object.keys(entries).filter((one) => !(one in parts))) {
+    const text = `export * from '../../../dist/${name}.${name in moduleEntries ? 'mjs' : 'cjs'}'`
+    for (const type of ['js', 'd.ts']) write(`packages/conclave/dist/${name}.${type}`, text)
+  }
+  write('packages/cli/dist/main.js', "#!/usr/bin/env node\nimport '../../../dist/main.cjs'")
+}
+
+const isOurs = /\.[cm]js(\.map)?$|\.d\.[cm]ts$/
 // The executable of `npm run build:binary`, which may be there too, stays.
 for (const name of existsSync(dist) ? readdirSync(dist) : []) {
   if (isOurs.test(name)) rmSync(join(dist, name))
 }
 await Promise.all([writeProgram(), writeTypes()])
-// What in these files is not ours.
-for (const name of ['croner', 'msgpackr']) {
-  copyFileSync(join(root, 'node_modules', name, 'LICENSE'), join(dist, `${name}.LICENSE`))
-}
+writeForwards()

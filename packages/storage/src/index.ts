@@ -18,7 +18,7 @@ export { prepareLogThread } from './wal/log-thread.ts'
 export { MemoryLog } from './memory/memory-log.ts'
 export { MemorySnapshot } from './memory/memory-snapshot.ts'
 export { MemoryStore, type MemoryStoreOptions } from './memory/memory-store.ts'
-export { nativeAddonPath } from './files/native-addon.ts'
+export { loadLevel } from './files/native-addon.ts'
 export { serveReader } from './snapshot/reader-program.ts'
 export { pageCodec } from './codec/page-codec.ts'
 export {

@@ -10,7 +10,7 @@ import { openStore, pageCodec } from '@conclave/storage'
 import { systemClock } from '../platform/clock.ts'
 import { storeChannel } from '../platform/diagnostics.ts'
 import { systemEntropy } from '../platform/entropy.ts'
-import { startProgramThread, type ThreadProgram } from '../platform/program-thread.ts'
+import { startProgramThread } from '../platform/program-thread.ts'
 import type { GuestSessions } from '../driver/guest-sessions.ts'
 import type { PeerOptions } from '../options/options.ts'
 import { linkLimitsOf } from '../options/raised-limits.ts'
@@ -25,12 +25,11 @@ const largeSnapshotBytes = 16 * 1024 * 1024
 
 /**
  * Opens a peer, with its socket files and its port for ZooKeeper clients. `adminHandler` answers on
- * `admin.address`. `program` is for the thread that reads a large snapshot. `guests` are the sessions of another thread.
+ * `admin.address`. `guests` are the sessions of another thread.
  */
 export async function openHere(
   options: PeerOptions,
   adminHandler: (peer: Peer) => RequestListener,
-  program: () => Promise<ThreadProgram>,
   guests?: GuestSessions,
 ): Promise<StartedPeer> {
   const { dir, id } = options
@@ -46,7 +45,7 @@ export async function openHere(
         listener,
         clock: systemClock,
         readerThreads: {
-          start: async () => startProgramThread('reader', id, await program()),
+          start: () => startProgramThread('reader', id),
           fromBytes: largeSnapshotBytes,
           onMissing: (reason) => storeChannel.publish({ type: 'reader-thread-missing', reason }),
           onFilesUnused: (reason) =>

@@ -1,11 +1,11 @@
 /** Opens a peer in its own thread. */
 import { MessageChannel, type Worker } from 'node:worker_threads'
 import { CoordinationError, messageOf } from '@conclave/core/internal'
-import { nativeAddonPath } from '@conclave/storage'
+import { loadLevel } from '@conclave/storage'
 import { systemClock } from '../platform/clock.ts'
 import { systemEntropy } from '../platform/entropy.ts'
 import { adviceOnFullHeap } from '../platform/heap-room.ts'
-import { sharedText, startProgramThread, type ThreadProgram } from '../platform/program-thread.ts'
+import { startProgramThread } from '../platform/program-thread.ts'
 import type { OpenOptions, PeerOptions } from '../options/options.ts'
 import type { Peer } from '../peer/peer.ts'
 import { PeerBoard } from './boards.ts'
@@ -14,7 +14,6 @@ import { unpackError } from './packed-errors.ts'
 import { PeerThread } from './peer-thread.ts'
 import { plainOptions } from './plain-copy.ts'
 import type { ProgramData } from './program.ts'
-import { threadProgram } from './program-text.ts'
 import { ThreadPeer } from './thread-peer.ts'
 
 /** Starts the thread, or uses one that is ready. Resolves when the peer in it is open. Rejects like `open()`. */
@@ -67,26 +66,21 @@ export async function openInThread(
 
 /** Starts a thread that loads the peer's program, and then waits for a peer. The caller handles its events. */
 export async function startThread(id: number, job: 'peer' | 'spare'): Promise<Worker> {
-  const program = await ownProgram()
+  // Here, its errors have their advice, and its native part stays loaded after the thread.
+  await loadLevel()
   try {
-    return startProgramThread(job, id, program)
+    return await startProgramThread(job, id)
   } catch (error) {
     throw notStarted(error)
   }
 }
 
-let text: SharedArrayBuffer | undefined
-
-/** Returns the program for threads of this process. */
-export async function ownProgram(): Promise<ThreadProgram> {
-  text ??= sharedText(await threadProgram())
-  return { addon: await nativeAddonPath(), text }
-}
-
 function notStarted(cause: unknown): CoordinationError {
   const advice =
     adviceOnFullHeap(cause) ??
-    `${messageOf(cause)}; try thread: 'inline', which needs no second thread`
+    (/^Cannot find module.*worker\.cjs/.test(messageOf(cause))
+      ? 'its file worker.cjs is missing; keep conclave outside the bundle (esbuild: --external:conclave)'
+      : `${messageOf(cause)}; try thread: 'inline', which needs no second thread`)
   return new CoordinationError('PEER_FAILED', `the peer's thread could not start: ${advice}`, {
     cause,
   })

@@ -14,7 +14,7 @@ import { openHere } from '../peer/open-here.ts'
 import { resolveOptions, type OpenOptions } from '../options/options.ts'
 import type { Peer } from '../peer/peer.ts'
 import { BusyDirectory } from './busy-directory.ts'
-import { openInThread, ownProgram } from './open-in-thread.ts'
+import { openInThread } from './open-in-thread.ts'
 
 /**
  * Starts a peer of an ensemble in this process. Returns it when it has read its data and listens for the other
@@ -41,7 +41,7 @@ export async function openWith(options: OpenOptions, readyThread?: Worker): Prom
   let thread = readyThread
   const openOnce = (): Promise<Peer> => {
     if (resolved.thread !== 'worker') {
-      return openHere(resolved, adminHandler, ownProgram).then(({ peer }) => peer)
+      return openHere(resolved, adminHandler).then(({ peer }) => peer)
     }
     const opening = openInThread(options, resolved, thread)
     // An attempt that fails ends its thread.

@@ -2,7 +2,7 @@
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads'
 import { isError } from '@conclave/core/internal'
 import { prepareLogThread, serveReader } from '@conclave/storage'
-import type { ThreadData } from '../platform/program-thread.ts'
+import type { ThreadJob } from '../platform/program-thread.ts'
 import { BackupTable } from '../peer/backup-table.ts'
 import { adminHandler } from '../http/routing.ts'
 import { openHere } from '../peer/open-here.ts'
@@ -196,7 +196,7 @@ async function serve({ port, urgentPort, memory, options, channels }: ProgramDat
   let started: StartedPeer
   try {
     const resolved = { ...resolveOptions(options), onWait: null }
-    started = await openHere(resolved, adminHandler, async () => threadData, guests)
+    started = await openHere(resolved, adminHandler, guests)
   } catch (error) {
     tell({ type: 'refused', error: packError(error) })
     // Keep the thread running until the application ends it. Otherwise `exit` could arrive before the error.
@@ -224,10 +224,10 @@ async function serve({ port, urgentPort, memory, options, channels }: ProgramDat
   tell({ type: 'closed', reply, status: peer.status() })
 }
 
-const threadData = workerData as ThreadData
-if (threadData.job === 'reader') serveReader(parentPort as MessagePort)
+const job = workerData as ThreadJob
+if (job === 'reader') serveReader(parentPort as MessagePort)
 else parentPort?.once('message', (data: ProgramData) => void serve(data))
-if (threadData.job === 'spare') {
+if (job === 'spare') {
   prepareLogThread()
   parentPort?.postMessage('ready')
 }

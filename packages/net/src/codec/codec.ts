@@ -11,7 +11,7 @@
  */
 import { laneOf, messageOf, type Message, type Page } from '@conclave/core/internal'
 import type { Packr } from 'msgpackr'
-import * as packing from 'msgpackr/pack'
+import { Packr as PackrWithoutAddon } from 'msgpackr/index-no-eval'
 import {
   detach,
   encodeBulkFrame,
@@ -44,8 +44,8 @@ export interface CodecOptions {
 const batchBytes = 512 * 1024
 const chunkPrefixBytes = 5
 
-/** Only packs: token-reader.ts reads. The types of this entry do not resolve. */
-const packr = new (packing as { Packr: typeof Packr }).Packr({
+/** Only packs: token-reader.ts reads. This entry has no types. */
+const packr = new (PackrWithoutAddon as typeof Packr)({
   useRecords: false,
   structuredClone: false,
   moreTypes: false,

@@ -34,14 +34,7 @@ export async function loadLevel(): Promise<typeof level> {
   }
 }
 
-/**
- * Returns the file that this process has loaded with `level`; empty in an executable that contains it.
- */
-export async function nativeAddonPath(): Promise<string> {
-  await loadLevel()
-  return loadedFile()
-}
-
+/** Returns the file that this process has loaded with `level`; empty in an executable that contains it. */
 function loadedFile(): string {
   // Any path works here: all modules share this cache.
   const { cache } = createRequire(process.execPath)
