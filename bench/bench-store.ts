@@ -1,5 +1,6 @@
 /** Opens a peer's store for benches that measure only the store. */
 import { Replica, ReplicaBuilder } from '@conclave/core/internal'
+import { systemClock } from '@conclave/runtime'
 import { openStore, pageCodec, type Files, type Store } from '@conclave/storage'
 
 /** Opens or creates the store. `onSynced` is called after every durable write. */
@@ -24,14 +25,6 @@ export function openBenchStore(
       },
       onPurged() {},
     },
-    clock: {
-      wallMs: () => Date.now(),
-      after(ms, callback) {
-        const timer = setTimeout(callback, ms)
-        return () => {
-          clearTimeout(timer)
-        }
-      },
-    },
+    clock: systemClock,
   })
 }

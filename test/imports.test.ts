@@ -13,15 +13,16 @@ import {
   parseSource,
   placeOf,
   readManifest,
-  readText,
 } from './source-files.ts'
 
 const siblings = ['storage', 'net', 'recipes', 'zookeeper', 'sim']
 /** The packages that a package may import, by folder names. */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
   core: [],
-  ...Object.fromEntries(siblings.map((name) => [name, ['core']])),
-  conclave: ['core', ...siblings],
+  runtime: ['core'],
+  ...Object.fromEntries(siblings.map((name) => [name, ['core', 'runtime']])),
+  sim: ['core'],
+  conclave: ['core', 'runtime', ...siblings],
   cli: ['conclave'],
 }
 /** The external packages that a package may import. Another one needs a decision record. */
@@ -104,6 +105,8 @@ describe('packages', () => {
           return ![`packages/${name}/`, 'test/processes/'].some((one) => resolved.startsWith(one))
         }
         if (target.startsWith('node:') || testTools.includes(target)) return false
+        // Recipes need an ensemble, and are tested as applications use them.
+        if (name === 'recipes' && ownPackage(target) === 'conclave') return false
         return ownPackage(target) !== name && !isAllowed(name, fileName, target)
       })
       strays.push(...strange.map((target) => `${fileName} imports ${target}`))

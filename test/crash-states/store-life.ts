@@ -20,6 +20,7 @@ import {
   type Store,
 } from '@conclave/storage'
 import { History, MapReplica, MapSink, session, Told, znode } from '@conclave/storage/suite'
+import { systemClock } from '@conclave/runtime'
 import type { Fact, LogFact } from './facts.ts'
 
 export interface LifeOptions {
@@ -47,13 +48,7 @@ export function openMapStore(
     emptyReplica: () => new MapReplica(),
     endOf: (replica) => replica.end,
     listener: told,
-    clock: {
-      wallMs: () => Date.now(),
-      after: (ms, callback) => {
-        const timer = setTimeout(callback, ms)
-        return () => clearTimeout(timer)
-      },
-    },
+    clock: systemClock,
     limits,
     ...(files === undefined ? {} : { files }),
   })

@@ -18,10 +18,10 @@ import {
 } from '@conclave/zookeeper'
 import type { Session } from 'conclave'
 import type { TestEnsemble } from 'conclave/testing'
+import type { Clock } from '@conclave/runtime'
 import type { StartedPeer } from '../../packages/conclave/src/peer/start-peer.ts'
 import { openZooKeeperPort } from '../../packages/conclave/src/peer/zookeeper-port.ts'
-import type { Clock } from '../../packages/conclave/src/platform/clock.ts'
-import { RemoteSession } from '../../packages/conclave/src/remote/remote-session.ts'
+import { RemoteSession } from '../../packages/conclave/src/session/remote/remote-session.ts'
 import { ApplicationSession } from '../../packages/conclave/src/session/application-session.ts'
 import { PeerClock } from '../../packages/conclave/src/testing/peer-clock.ts'
 

@@ -31,7 +31,7 @@ export function withWorkerScript(script: () => string | Promise<string>): Plugin
 /** The options of esbuild for the program. */
 export const workerOptions = {
   absWorkingDir: root,
-  entryPoints: ['packages/conclave/src/thread/program.ts'],
+  entryPoints: ['packages/conclave/src/thread/worker-side/program.ts'],
   bundle: true,
   platform: 'node',
   format: 'cjs',

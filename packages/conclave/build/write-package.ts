@@ -15,7 +15,9 @@ const root = fileURLToPath(new URL('../../../', import.meta.url))
 const dist = join(root, 'dist')
 
 interface Manifest {
-  readonly exports: Readonly<Record<string, string | { '@conclave/source': string; import?: unknown }>>
+  readonly exports: Readonly<
+    Record<string, string | { '@conclave/source': string; import?: unknown }>
+  >
   readonly dependencies: Readonly<Record<string, string>>
   readonly peerDependencies: Readonly<Record<string, string>>
 }
@@ -94,7 +96,7 @@ async function writeProgram(): Promise<void> {
     input: {
       ...entries,
       main: join(root, 'packages/cli/src/main.ts'),
-      worker: join(root, 'packages/conclave/src/thread/program.ts'),
+      worker: join(root, 'packages/conclave/src/thread/worker-side/program.ts'),
     },
     external,
     plugins: [sources],

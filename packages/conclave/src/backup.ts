@@ -3,11 +3,11 @@
  *
  * @module conclave/backup
  */
-export type { ByteStream } from './backup/backup-source.ts'
-export { dump, type DumpOptions, type Progress } from './backup/dump.ts'
-export type { Unreadable } from './backup/dumped-parents.ts'
-export { inspectBackup, type BackupInfo } from './backup/inspect-backup.ts'
-export { load, type Loaded, type LoadOptions } from './backup/load.ts'
+export type { ByteStream } from './admin/backup/backup-source.ts'
+export { dump, type DumpOptions, type Progress } from './admin/backup/dump.ts'
+export type { Unreadable } from './admin/backup/dumped-parents.ts'
+export { inspectBackup, type BackupInfo } from './admin/backup/inspect-backup.ts'
+export { load, type Loaded, type LoadOptions } from './admin/backup/load.ts'
 export {
   backupDirectory,
   checkDirectory,
@@ -18,5 +18,5 @@ export {
   type DirectoryInfo,
   type StoppedPeer,
   type StoredZnode,
-} from './backup/read-directory.ts'
-export { restore, type Restored, type RestoreOptions } from './backup/restore.ts'
+} from './admin/backup/read-directory.ts'
+export { restore, type Restored, type RestoreOptions } from './admin/backup/restore.ts'

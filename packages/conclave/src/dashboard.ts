@@ -3,4 +3,4 @@
  *
  * @module conclave/dashboard
  */
-export { dashboard, type Dashboard, type DashboardOptions } from './dashboard/dashboard.ts'
+export { dashboard, type Dashboard, type DashboardOptions } from './admin/dashboard/dashboard.ts'

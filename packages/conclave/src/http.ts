@@ -3,5 +3,5 @@
  *
  * @module conclave/http
  */
-export { connectToPeer } from './http/admin-connection.ts'
-export { httpHandler, type HttpHandler, type HttpHandlerOptions } from './http/routing.ts'
+export { connectToPeer } from './admin/http/admin-connection.ts'
+export { httpHandler, type HttpHandler, type HttpHandlerOptions } from './admin/http/routing.ts'

@@ -4,16 +4,16 @@
  *
  * @module conclave
  */
-export { connect } from './remote/connect.ts'
-export type { ConnectOptions } from './remote/connect-options.ts'
+export { connect } from './session/remote/connect.ts'
+export type { ConnectOptions } from './session/remote/connect-options.ts'
 export {
   share,
   type SharedPeer,
   type SharedSessionOptions,
   type SharedStatus,
-} from './sharing/share.ts'
-export type { PeerPlace } from './sharing/peer-keeper.ts'
-export { open } from './thread/open.ts'
+} from './peer/sharing/share.ts'
+export type { PeerPlace } from './peer/sharing/peer-keeper.ts'
+export { open } from './open.ts'
 export type { OpenOptions } from './options/options.ts'
 export type { EnsembleMember } from './options/member-options.ts'
 export type { LinkTlsOptions, RenewedCertificates, TlsCredentials } from './options/tls-options.ts'

@@ -9,7 +9,7 @@ import {
   type JoinOptions,
   type SessionSource,
 } from '@conclave/recipes'
-import { connect } from './remote/connect.ts'
+import { connect } from './session/remote/connect.ts'
 
 /**
  * Joins the processes that coordinate at `path`, such as `/billing`. Opens a session, and another one whenever it ends.

@@ -11,8 +11,8 @@ import {
 } from '@conclave/core/internal'
 import { DamageError, type Log, type Snapshot } from '@conclave/storage'
 import { describe, expect, test } from 'vitest'
-import { Driver } from '../src/driver/driver.ts'
-import type { DriverListener } from '../src/driver/driver-listener.ts'
+import { Driver } from '../src/peer/driver/driver.ts'
+import type { DriverListener } from '../src/peer/driver/driver-listener.ts'
 import { ManualClock } from './manual-clock.ts'
 
 describe('a log that cannot be read', () => {

@@ -1,5 +1,5 @@
 /** A clock that only a test advances. */
-import type { Clock } from '../src/platform/clock.ts'
+import type { Clock } from '@conclave/runtime'
 
 export class ManualClock implements Clock {
   #nowMs = 1_000

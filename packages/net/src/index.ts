@@ -1,5 +1,4 @@
 /** Exports for the packages that use this one. */
-export { systemClock, type CancelTimer, type Clock } from './clock.ts'
 export { Codec, type CodecOptions, type DataCount } from './codec/codec.ts'
 export { systemEntropy, type RandomBytes } from './entropy.ts'
 export { FrameSplitter, frameHeaderBytes, type Frame, type FrameLimits } from './frame.ts'

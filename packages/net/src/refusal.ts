@@ -4,7 +4,7 @@
  * other's log: each makes its own sentence.
  */
 import type { PeerId } from '@conclave/core/internal'
-import type { Clock } from './clock.ts'
+import type { Clock } from '@conclave/runtime'
 import type { LinkRefusal } from './transport.ts'
 
 /** These numbers are sent to other peers. They are never reused. */

@@ -1,5 +1,5 @@
 /** A clock that only the test advances. */
-import type { CancelTimer, Clock } from '../src/clock.ts'
+import type { CancelTimer, Clock } from '@conclave/runtime'
 
 export class FakeClock implements Clock {
   #nowMs = 1_000
@@ -7,6 +7,14 @@ export class FakeClock implements Clock {
 
   nowMs(): number {
     return this.#nowMs
+  }
+
+  wallMs(): number {
+    return this.#nowMs
+  }
+
+  soon(callback: () => void): void {
+    this.after(0, callback)
   }
 
   after(delayMs: number, task: () => void): CancelTimer {

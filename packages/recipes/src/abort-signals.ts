@@ -1,48 +1,14 @@
 /**
- * Abort signals of recipes: callbacks without leaks, signals that follow others, and the limits of a call.
+ * Abort signals of recipes: signals that follow others, and the limits of a call.
  */
-import { setMaxListeners } from 'node:events'
 import { CoordinationError, type Call } from '@conclave/core'
+import { createAskingController, onAbort } from '@conclave/runtime'
 import type { Clock } from './clock.ts'
 
 // Taken now, because a test environment may replace the globals later.
-const { AbortController, AbortSignal } = globalThis
+const { AbortController } = globalThis
 
 type Callback = () => void
-
-/** The callbacks of each signal, which has one listener for all of them. Node.js warns if there are more than ten. */
-const waiting = new WeakMap<AbortSignal, { readonly callbacks: Set<Callback>; release(): void }>()
-
-/**
- * Calls back once when the signal aborts, unless the returned function is called first. Check `aborted` before: a
- * signal that is already aborted never calls back.
- */
-export function onAbort(signal: AbortSignal, callback: Callback): Callback {
-  const entry = waiting.get(signal) ?? listenTo(signal)
-  // A new function, so that the set keeps both if a caller passes the same callback twice.
-  const once = (): void => callback()
-  entry.callbacks.add(once)
-  return () => {
-    if (entry.callbacks.delete(once) && entry.callbacks.size === 0) entry.release()
-  }
-}
-
-function listenTo(signal: AbortSignal): { callbacks: Set<Callback>; release(): void } {
-  const callbacks = new Set<Callback>()
-  const listener = (): void => {
-    waiting.delete(signal)
-    for (const callback of callbacks) callback()
-    callbacks.clear()
-  }
-  const release = (): void => {
-    signal.removeEventListener('abort', listener)
-    if (waiting.get(signal) === entry) waiting.delete(signal)
-  }
-  const entry = { callbacks, release }
-  signal.addEventListener('abort', listener, { once: true })
-  waiting.set(signal, entry)
-  return entry
-}
 
 /** A signal that aborts with others, or when `abort` is called. */
 export interface FollowingSignal {
@@ -54,20 +20,16 @@ export interface FollowingSignal {
   release(): void
 }
 
-const aborted = Object.getOwnPropertyDescriptor(AbortSignal.prototype, 'aborted')
-
 /**
  * Returns a signal that aborts with the first of `leaders`, and with its reason. A signal of `session.certain()` looks
  * at the clock whenever `aborted` is read; so does the new one. `AbortSignal.any` would not.
  */
 export function follow(...leaders: readonly AbortSignal[]): FollowingSignal {
-  const controller = new AbortController()
+  const controller = createAskingController(() => {
+    const first = releases.length === 0 ? undefined : leaders.find((one) => one.aborted)
+    if (first !== undefined) abort(first.reason)
+  })
   const { signal } = controller
-  try {
-    setMaxListeners(0, signal)
-  } catch {
-    // A signal of jsdom: Node does not count its listeners.
-  }
   const releases: Callback[] = []
   const release = (): void => {
     for (const one of releases.splice(0)) one()
@@ -76,19 +38,6 @@ export function follow(...leaders: readonly AbortSignal[]): FollowingSignal {
     release()
     controller.abort(reason)
   }
-  const isAborted = (): boolean => {
-    if (aborted?.get?.call(signal) === true) return true
-    const first = releases.length === 0 ? undefined : leaders.find((one) => one.aborted)
-    if (first !== undefined) abort(first.reason)
-    return aborted?.get?.call(signal) === true
-  }
-  const throwIfAborted = (): void => {
-    if (isAborted()) throw signal.reason
-  }
-  Object.defineProperties(signal, {
-    aborted: { get: isAborted, configurable: true, enumerable: true },
-    throwIfAborted: { value: throwIfAborted, configurable: true, writable: true },
-  })
   for (const leader of leaders) {
     if (leader.aborted) {
       abort(leader.reason)

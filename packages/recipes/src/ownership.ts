@@ -3,7 +3,8 @@
  * the ownership to another member.
  */
 import { CoordinationError, type Session, type Stat, type Watch } from '@conclave/core'
-import { follow, onAbort, type FollowingSignal } from './abort-signals.ts'
+import { onAbort } from '@conclave/runtime'
+import { follow, type FollowingSignal } from './abort-signals.ts'
 import type { Owner, OwnershipProof } from './owner.ts'
 
 /** Returns the fencing token of a znode: its czxid, which rises with every creation in the ensemble. */

@@ -4,7 +4,7 @@ import { whenAborted } from './abort-signals.ts'
 import type { Clock } from './clock.ts'
 import type { Entropy } from './entropy.ts'
 import { codeOf, isEnding, isOutcomeUnknown } from './error-codes.ts'
-import { GrowingPause } from './growing-pause.ts'
+import { Backoff } from './backoff.ts'
 
 const pauses = { fromMs: 20, upToMs: 2_000 }
 
@@ -20,7 +20,7 @@ export async function repeatWrite(
   { session, clock, entropy }: Surroundings,
   write: () => Promise<unknown>,
 ): Promise<void> {
-  const pause = new GrowingPause(pauses, clock, entropy)
+  const pause = new Backoff(pauses, clock, entropy)
   for (;;) {
     try {
       await write()

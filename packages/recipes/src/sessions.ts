@@ -6,7 +6,7 @@ import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { follow, limitCall, whenAborted } from './abort-signals.ts'
 import type { Clock } from './clock.ts'
 import type { Entropy } from './entropy.ts'
-import { GrowingPause } from './growing-pause.ts'
+import { Backoff } from './backoff.ts'
 import { checkReadOptions } from './option-checks.ts'
 
 /** The pauses after a failure in a session that lives, for example because the peer is too busy. */
@@ -114,7 +114,7 @@ class OneSession implements Sessions {
     work: (session: Session, signal: AbortSignal) => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
-    const pause = new GrowingPause(afterFailure, this.#clock, this.#entropy)
+    const pause = new Backoff(afterFailure, this.#clock, this.#entropy)
     for (;;) {
       try {
         await work(this.#session, signal)

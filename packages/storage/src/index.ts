@@ -29,6 +29,5 @@ export {
   type SnapshotSink,
 } from './snapshot/snapshot.ts'
 export { TransferError } from './snapshot/snapshot-transfer.ts'
-export type { StoreClock } from './files/store-clock.ts'
 export { openStore, type Store, type StoreOptions } from './store/store.ts'
 export { defaultLogLimits, type LogLimits } from './wal/write-ahead-log.ts'

@@ -1,17 +1,25 @@
 /** A clock that only the test advances. */
-import type { StoreClock } from '../src/files/store-clock.ts'
+import type { Clock } from '@conclave/runtime'
 
 interface Timer {
   readonly dueMs: number
   readonly callback: () => void
 }
 
-export class ManualClock implements StoreClock {
+export class ManualClock implements Clock {
   #nowMs = Date.UTC(2026, 0, 2, 3, 4, 5)
   #timers: Timer[] = []
 
   wallMs(): number {
     return this.#nowMs
+  }
+
+  nowMs(): number {
+    return this.#nowMs
+  }
+
+  soon(callback: () => void): void {
+    this.after(0, callback)
   }
 
   after(ms: number, callback: () => void): () => void {

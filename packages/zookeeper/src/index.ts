@@ -181,7 +181,6 @@ export { openEndpoint, type Endpoint, type EndpointOptions } from './endpoint/en
 export type {
   ClientEvent,
   DiskUse,
-  EndpointClock,
   EndpointHost,
   HostedClient,
   HostStanding,
@@ -232,4 +231,4 @@ export {
   type ServerAddress,
 } from './client/server-list.ts'
 export { socketDial } from './client/sockets.ts'
-export type { ClientClock, Dial, Wire, WireListener } from './client/wire.ts'
+export type { Dial, Wire, WireListener } from './client/wire.ts'

@@ -15,7 +15,12 @@ function limited(limits: Partial<EndpointLimits>) {
   const admission = new Admission(
     { ...defaultEndpointLimits, ...limits },
     {
-      clock: { nowMs: () => now.ms, wallMs: () => now.ms, after: () => () => undefined },
+      clock: {
+        nowMs: () => now.ms,
+        wallMs: () => now.ms,
+        after: () => () => undefined,
+        soon: () => undefined,
+      },
       onClientRefused: (_address, reason) => reasons.push(reason),
     },
   )

@@ -45,7 +45,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
     expects: ['Z12'],
     edits: [
       {
-        file: 'packages/conclave/src/driver/driver.ts',
+        file: 'packages/conclave/src/peer/driver/driver.ts',
         from: "onFailed: (error) => this.fail(storageError('the log', error)),",
         to: 'onFailed: () => undefined,',
       },
@@ -272,7 +272,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
     expects: ['C6'],
     edits: [
       {
-        file: 'packages/conclave/src/local/session-reads.ts',
+        file: 'packages/conclave/src/session/local/session-reads.ts',
         from: 'waiting = this.#calls.afterWrites(run)',
         to: 'run()',
       },

@@ -2,7 +2,7 @@
 import { failing, type Mutant } from '../mutant.ts'
 
 const sources = 'packages/recipes/src'
-const tests = 'packages/conclave/test/recipes'
+const tests = 'packages/recipes/test'
 
 export const recipeMutants: readonly Mutant[] = [
   {
@@ -40,7 +40,7 @@ export const recipeMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/lock/place.ts`,
+        file: `${sources}/lock/lock-node.ts`,
         from: 'stat?.czxid === created.czxid && stat.ephemeralOwner === session.id',
         to: 'stat !== undefined',
       },

@@ -11,7 +11,7 @@ export const toldMutants: readonly Mutant[] = [
     expects: ['C1'],
     edits: [
       {
-        file: `${core}/host/kept-answers.ts`,
+        file: `${core}/host/reply-cache.ts`,
         from: 'const refusal = { code, path, operation, limit }',
         to: "const refusal = { code: code === 'NODE_EXISTS' ? 'NO_NODE' : code, path, operation, limit } as const",
       },

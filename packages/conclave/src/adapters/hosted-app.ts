@@ -1,11 +1,11 @@
 /** An `App` with its peer, which begin and end with a web framework. */
 import { join, type App, type JoinOptions, type SessionSource } from '@conclave/recipes'
 import { CoordinationError } from '@conclave/core'
+import { refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import type { OpenOptions } from '../options/options.ts'
-import { refuseUnknownKeys, requireBag } from '../options/option-checks.ts'
 import type { Peer } from '../peer/peer.ts'
-import { connect } from '../remote/connect.ts'
-import { open } from '../thread/open.ts'
+import { connect } from '../session/remote/connect.ts'
+import { open } from '../open.ts'
 
 /** How an application joins the others. Give either `peer` or `source`. */
 export interface HostedAppOptions {

@@ -3,8 +3,8 @@
  * durations are two gauges, as for the delay of Node's event loop: median and 99th percentile since the last export.
  */
 import type { BatchObservableCallback, Meter, MeterProvider, Observable } from '@opentelemetry/api'
-import { bucketBoundsMs, type HistogramReading } from '../driver/histogram.ts'
-import { refuseUnknownKeys, requireBag } from '../options/option-checks.ts'
+import { refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import { bucketBoundsMs, type HistogramReading } from '../peer/driver/histogram.ts'
 import { inspected, readingsOf } from '../peer/inspection.ts'
 import type { Peer } from '../peer/peer.ts'
 import { metricDefinitions, type MetricDefinition } from '../peer/readings.ts'

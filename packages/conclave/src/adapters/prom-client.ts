@@ -6,7 +6,7 @@ import type { Metric, Registry } from 'prom-client'
 import { inspected, readingsOf, type InspectedPeer } from '../peer/inspection.ts'
 import type { Peer } from '../peer/peer.ts'
 import { metricDefinitions, type MetricDefinition, type Readings } from '../peer/readings.ts'
-import { histogramSamples, prometheusName } from '../metrics/prometheus-text.ts'
+import { histogramSamples, prometheusName } from '../admin/metrics/prometheus-text.ts'
 
 /** The peers of a registry, by their ids, which are a label of each value. */
 class RegisteredPeers {

@@ -3,7 +3,7 @@ import { childPath, validatePath } from '@conclave/core/internal'
 import type { Session } from '@conclave/core'
 import type { App } from '@conclave/recipes'
 import type { RunCoordinator } from 'node-cron'
-import { integerOption, refuseUnknownKeys, requireBag } from '../options/option-checks.ts'
+import { integerOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { claimFire } from './fires.ts'
 
 /** Options of `runCoordinator`. */

@@ -7,11 +7,12 @@ import {
   allPermissions,
   anyVersion,
   CoordinationError,
-  showType,
   copyOfData,
+  isBytes,
   maxTtlMs,
   pathFault,
-  isBytes,
+  show,
+  showType,
   type AclEntry,
   type CreateMode,
   type Limits,
@@ -24,10 +25,9 @@ import {
   integerOption,
   refuseUnknownKeys,
   requireBag,
-  show,
   wordOption,
   type Bag,
-} from './option-checks.ts'
+} from '@conclave/runtime'
 
 const utf8 = new TextEncoder()
 

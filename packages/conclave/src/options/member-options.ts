@@ -17,7 +17,7 @@ import {
   requireBag,
   wordOption,
   type Bag,
-} from './option-checks.ts'
+} from '@conclave/runtime'
 
 /** A peer in the list of an ensemble. */
 export interface EnsembleMember {

@@ -4,7 +4,7 @@
  */
 import { epochOf, makeZxid, maxCounter, maxEpoch, type Zxid } from '@conclave/core/internal'
 import { epochsSkipped } from '@conclave/storage'
-import { badOption } from './option-checks.ts'
+import { badOption } from '@conclave/runtime'
 
 /** Leaves room for the epochs that are skipped, and for as many elections after them. */
 const maxMinToken = makeZxid(maxEpoch - 2 * epochsSkipped, maxCounter)

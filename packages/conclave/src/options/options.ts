@@ -13,7 +13,6 @@ import {
 } from '@conclave/core/internal'
 import type { Bytes, Call } from '@conclave/core'
 import type { PeerTls } from '@conclave/net'
-import { warnOfWait, type WaitHandler } from '../platform/wait-reports.ts'
 import {
   badOption,
   checkCall,
@@ -25,7 +24,8 @@ import {
   requireBag,
   wordOption,
   type Bag,
-} from './option-checks.ts'
+} from '@conclave/runtime'
+import { warnOfWait, type WaitHandler } from '../platform/wait-reports.ts'
 import {
   ensembleOption,
   isWildcard,

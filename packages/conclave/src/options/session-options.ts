@@ -1,6 +1,6 @@
 /** Checks the options of `peer.session`, and fills in the defaults. */
 import type { Timing } from '@conclave/core/internal'
-import { checkCall, integerOption, refuseUnknownKeys, requireBag } from './option-checks.ts'
+import { checkCall, integerOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { onWaitOption, type WaitOptions } from './wait-options.ts'
 
 /** Options of `peer.session`. */

@@ -10,7 +10,7 @@ import {
   refuseUnknownKeys,
   requireBag,
   type Bag,
-} from './option-checks.ts'
+} from '@conclave/runtime'
 
 /** A certificate and its key. Give the contents of PEM files, not their paths. */
 export interface TlsCredentials {

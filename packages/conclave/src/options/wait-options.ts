@@ -1,7 +1,7 @@
 /** Checks `onWait`, the option of all calls that wait for a peer or a server. */
 import type { Call } from '@conclave/core'
+import { badOption, checkCall, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import type { WaitHandler } from '../platform/wait-reports.ts'
-import { badOption, checkCall, refuseUnknownKeys, requireBag } from './option-checks.ts'
 
 /** Options of a call that waits for a peer or a server. */
 export interface WaitOptions extends Call {

@@ -1,8 +1,8 @@
 /** Checks the options of `watch`, and fills in the defaults. */
 import { isZxid, type Limits, type Zxid } from '@conclave/core/internal'
 import type { Depth, WatchOptions } from '@conclave/core'
+import { badOption, flagOption, integerOption } from '@conclave/runtime'
 import { checkBag, checkPath, depthOf } from './call-arguments.ts'
-import { badOption, flagOption, integerOption } from './option-checks.ts'
 
 /** `WatchOptions`, checked. */
 export interface CheckedWatch {

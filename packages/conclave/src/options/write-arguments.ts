@@ -4,6 +4,7 @@
  */
 import type { Limits, Operation, TreeRequest } from '@conclave/core/internal'
 import { CoordinationError } from '@conclave/core/internal'
+import { flagOption } from '@conclave/runtime'
 import {
   checkAcl,
   checkBag,
@@ -16,7 +17,6 @@ import {
   requireData,
   setKeys,
 } from './call-arguments.ts'
-import { flagOption } from './option-checks.ts'
 import type { Bytes } from '@conclave/core'
 
 type Request<Type> = Extract<TreeRequest, { readonly type: Type }>

@@ -1,6 +1,6 @@
 /** Checks the option `zookeeper` of `open`, and fills in the defaults. */
 import { defaultEndpointLimits, fourLetterWords, type ListenPlace } from '@conclave/zookeeper'
-import { CoordinationError, type Timing } from '@conclave/core/internal'
+import { CoordinationError, show, type Timing } from '@conclave/core/internal'
 import {
   badOption,
   flagOption,
@@ -9,10 +9,9 @@ import {
   portOption,
   refuseUnknownKeys,
   requireBag,
-  show,
   wordOption,
   type Bag,
-} from './option-checks.ts'
+} from '@conclave/runtime'
 import { credentialKeys, credentialsOption, type TlsCredentials } from './tls-options.ts'
 import { maxSessionTimeoutMs, minSessionTimeoutMs } from './session-options.ts'
 

@@ -11,9 +11,9 @@ import {
 } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import { packBackup, type Snapshot, type SnapshotReader } from '@conclave/storage'
-import type { Driver } from '../driver/driver.ts'
+import type { Clock } from '@conclave/runtime'
+import type { Driver } from './driver/driver.ts'
 import { givenUpBefore, givenUpError, onCancelled } from '../platform/cancellation.ts'
-import type { Clock } from '../platform/clock.ts'
 
 /** The peer, as a backup uses it. */
 interface BackedUpPeer {

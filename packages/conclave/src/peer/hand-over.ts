@@ -1,7 +1,7 @@
 /** Checks the options of `handOver`: whether the peer that is to lead can do it now. */
 import { CoordinationError, maxPeerId, type PeerId } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
-import { integerOption, requireBag } from '../options/option-checks.ts'
+import { integerOption, requireBag } from '@conclave/runtime'
 import type { Status } from './peer.ts'
 
 /** Options of `peer.handOver`. */

@@ -1,5 +1,5 @@
 /** Tells a peer for how many znodes its heap has room. */
-import type { Clock } from '../platform/clock.ts'
+import type { Clock } from '@conclave/runtime'
 import { HeapRoom, heapUse } from '../platform/heap-room.ts'
 import type { StartedPeer } from './start-peer.ts'
 

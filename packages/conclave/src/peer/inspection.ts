@@ -4,8 +4,8 @@
  */
 import { CoordinationError } from '@conclave/core/internal'
 import { answerCommand } from '@conclave/zookeeper'
-import type { Driver } from '../driver/driver.ts'
-import { publicSessionId } from '../local/session-results.ts'
+import type { Driver } from './driver/driver.ts'
+import { publicSessionId } from '../session/local/session-results.ts'
 import type { Peer, Status } from './peer.ts'
 import { countLockWaits, readLockWaits } from './lock-waits.ts'
 import { missing } from './ready-waits.ts'

@@ -3,7 +3,7 @@
  * count belongs to the process. Its peer reports it with its own metrics.
  */
 import { subscribe } from 'node:diagnostics_channel'
-import { Histogram, type HistogramReading } from '../driver/histogram.ts'
+import { Histogram, type HistogramReading } from './driver/histogram.ts'
 
 let waits: Histogram | undefined
 

@@ -7,11 +7,11 @@ import {
   type TransportListener,
 } from '@conclave/net'
 import { openStore, pageCodec } from '@conclave/storage'
-import { systemClock } from '../platform/clock.ts'
+import { systemClock } from '@conclave/runtime'
 import { storeChannel } from '../platform/diagnostics.ts'
 import { systemEntropy } from '../platform/entropy.ts'
 import { startProgramThread } from '../platform/program-thread.ts'
-import type { GuestSessions } from '../driver/guest-sessions.ts'
+import type { GuestSessions } from './driver/guest-sessions.ts'
 import type { PeerOptions } from '../options/options.ts'
 import { linkLimitsOf } from '../options/raised-limits.ts'
 import type { Peer } from './peer.ts'

@@ -1,7 +1,7 @@
 /** The calls that wait until the peer is ready. If one times out, its error says what is missing. */
 import { CoordinationError } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
-import type { Clock } from '../platform/clock.ts'
+import type { Clock } from '@conclave/runtime'
 import { givenUpError, onCancelled } from '../platform/cancellation.ts'
 import type { Status } from './peer.ts'
 

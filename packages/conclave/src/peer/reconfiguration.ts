@@ -7,18 +7,13 @@ import {
   flawOf,
   formatMembers,
   InvariantError,
+  show,
   type Configuration,
   type Member as ListedMember,
 } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
-import type { LocalSession } from '../local/local-session.ts'
-import {
-  badOption,
-  checkCall,
-  refuseUnknownKeys,
-  requireBag,
-  show,
-} from '../options/option-checks.ts'
+import { badOption, checkCall, refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import type { LocalSession } from '../session/local/local-session.ts'
 import { memberOption, type EnsembleMember } from '../options/member-options.ts'
 import { refuseExposure, type PeerOptions } from '../options/options.ts'
 import type { Member } from './peer.ts'

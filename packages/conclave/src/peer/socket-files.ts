@@ -11,7 +11,7 @@ import { createServer, type RequestListener } from 'node:http'
 import { join } from 'node:path'
 import { messageOf } from '@conclave/core/internal'
 import { clientServer, type Endpoint } from '@conclave/zookeeper'
-import type { ClientSessions } from '../driver/client-sessions.ts'
+import type { ClientSessions } from './driver/client-sessions.ts'
 import { adminSocket, clientsSocket, SocketFile } from '../platform/socket-file.ts'
 
 /** Opens the socket files, which are deleted when the peer closes. Never rejects. */

@@ -4,8 +4,7 @@
  */
 import { CoordinationError, type Outcome } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
-import { onAbort } from './abort-signals.ts'
-import type { Clock } from './clock.ts'
+import { onAbort, type Clock } from '@conclave/runtime'
 
 /** Why a call was cancelled. */
 export interface GivingUp {

@@ -4,7 +4,7 @@
  */
 import { emitWarning } from 'node:process'
 import { messageOf } from '@conclave/core/internal'
-import type { Clock } from './clock.ts'
+import { withCaller, type Clock } from '@conclave/runtime'
 
 /** Receives a sentence for people: which call waits, and why. */
 export type WaitHandler = (message: string) => void
@@ -41,7 +41,7 @@ export class WaitReports {
 
   /** Settles like `waiting`, and reports to `onWait` until then. `what` names the call. */
   during<T>(what: string, waiting: Promise<T>, onWait: WaitHandler | null): Promise<T> {
-    if (onWait === null) return waiting
+    if (onWait === null) return withCaller(waiting)
     const reported = this.#handlers.get(onWait) ?? { callCount: 0, keys: new Set<string>() }
     this.#handlers.set(onWait, reported)
     reported.callCount += 1
@@ -71,7 +71,7 @@ export class WaitReports {
       if (reported.callCount === 0) this.#handlers.delete(onWait)
     }
     waiting.then(settle, settle)
-    return waiting
+    return withCaller(waiting)
   }
 }
 

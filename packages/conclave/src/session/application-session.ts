@@ -2,7 +2,7 @@
  * The `Session` that applications hold. It checks the arguments of every call, then leaves the work to its backend:
  * a `LocalSession` or a `RemoteSession`. What each call promises is documented at `Session`.
  */
-import { CoordinationError, isZxid, type Limits, type Zxid } from '@conclave/core/internal'
+import { CoordinationError, isZxid, show, type Limits, type Zxid } from '@conclave/core/internal'
 import type {
   AclLine,
   Bytes,
@@ -34,7 +34,6 @@ import {
   depthOf,
   scanKeys,
 } from '../options/call-arguments.ts'
-import { show } from '../options/option-checks.ts'
 import { checkWatch } from '../options/watch-options.ts'
 import {
   createRequestOf,

@@ -1,7 +1,7 @@
 /** The end of a session: the errors of its calls, and what `close()` waits for. */
 import { CoordinationError } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
-import type { Clock } from '../platform/clock.ts'
+import type { Clock } from '@conclave/runtime'
 import { givenUpError, onCancelled } from '../platform/cancellation.ts'
 import type { SessionLife } from './session-life.ts'
 

@@ -8,9 +8,8 @@
 import type { EventEmitter } from 'node:events'
 import { CoordinationError, type Outcome } from '@conclave/core/internal'
 import type { Call, SessionState } from '@conclave/core'
+import { createAskingController, createController, type Clock } from '@conclave/runtime'
 import { createEmitter } from '../platform/emitter.ts'
-import { createAskingController, createController } from '../platform/certain-signal.ts'
-import type { Clock } from '../platform/clock.ts'
 import { givenUpBefore, givenUpError } from '../platform/cancellation.ts'
 
 /** The events of a session, with the arguments of their listeners. */

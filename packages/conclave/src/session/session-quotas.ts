@@ -17,7 +17,7 @@ import {
   type TreeRequest,
 } from '@conclave/core/internal'
 import type { Call, QuotaAmount, QuotaReading } from '@conclave/core'
-import { integerOption, refuseUnknownKeys, requireBag } from '../options/option-checks.ts'
+import { integerOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { createRequestOf, deleteRequestOf, setRequestOf } from '../options/write-arguments.ts'
 
 interface Writer {

@@ -1,6 +1,6 @@
 /** Checks the options of `ensemble()`, and makes the options of each peer from them. */
 import type { Limits, Timing } from '@conclave/core/internal'
-import { integerOption, refuseUnknownKeys, requireBag } from '../options/option-checks.ts'
+import { integerOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { resolveOptions, type PeerOptions } from '../options/options.ts'
 
 /** Options of `ensemble`. */

@@ -3,7 +3,7 @@
  * event loop were blocked. After a crash there are no more callbacks.
  */
 import type { Random } from '@conclave/sim'
-import type { Clock } from '../platform/clock.ts'
+import type { Clock } from '@conclave/runtime'
 import type { VirtualTime } from './virtual-time.ts'
 
 /** The duration of one turn of a peer's event loop. */

@@ -7,7 +7,7 @@
 import type { Limits } from '@conclave/core/internal'
 import type { Depth, ReadOptions, ReadResult, Scan, SessionId, Watch } from '@conclave/core'
 import type { CallResult } from '@conclave/sim'
-import type { LocalSession } from '../local/local-session.ts'
+import type { LocalSession } from '../session/local/local-session.ts'
 import type { CheckedWatch } from '../options/watch-options.ts'
 import { attempt } from '../session/attempt.ts'
 import type { CallAnswers, SessionBackend, SessionCall } from '../session/session-backend.ts'

@@ -6,8 +6,8 @@ import { Lock, overview } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { fastify } from 'fastify'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { visible } from '../../src/dashboard/markup.ts'
-import { overviewPage } from '../../src/dashboard/overview-page.ts'
+import { visible } from '../../src/admin/dashboard/markup.ts'
+import { overviewPage } from '../../src/admin/dashboard/overview-page.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
 async function standalone(options?: DashboardOptions): Promise<{ peer: Peer; pages: Dashboard }> {

@@ -4,7 +4,7 @@ import {
   sentenceText,
   type Reign,
   type SentenceStatus,
-} from '../../src/dashboard/sentence.ts'
+} from '../../src/admin/dashboard/sentence.ts'
 
 type Place = readonly [weight?: number, group?: number]
 

@@ -1,7 +1,7 @@
-import type { Clock } from '../../src/platform/clock.ts'
 import type { Peer, Session } from 'conclave'
 import { expect, test } from 'vitest'
-import { TreeReader } from '../../src/dashboard/tree-reader.ts'
+import type { Clock } from '@conclave/runtime'
+import { TreeReader } from '../../src/admin/dashboard/tree-reader.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
 /** A clock that only the test moves. */

@@ -3,7 +3,7 @@ import { dashboard, type Dashboard } from 'conclave/dashboard'
 import { Group } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test, vi } from 'vitest'
-import { peerCards } from '../../src/dashboard/peer-cards.ts'
+import { peerCards } from '../../src/admin/dashboard/peer-cards.ts'
 
 function withoutMarkup(page: string): string {
   return page.replace(/<[^>]*>/g, ' ').replace(/\s+/g, ' ')

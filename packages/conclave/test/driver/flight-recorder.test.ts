@@ -1,6 +1,6 @@
 import { makeZxid, type SessionId } from '@conclave/core/internal'
 import { expect, test } from 'vitest'
-import { FlightRecorder } from '../../src/driver/flight-recorder.ts'
+import { FlightRecorder } from '../../src/peer/driver/flight-recorder.ts'
 
 const session = makeZxid(1, 1) as number as SessionId
 

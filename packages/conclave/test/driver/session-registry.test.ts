@@ -1,6 +1,6 @@
 import { makeZxid, type SessionId } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
-import { SessionRegistry } from '../../src/driver/session-registry.ts'
+import { SessionRegistry } from '../../src/peer/driver/session-registry.ts'
 import { ScriptedHost } from '../local/scripted-host.ts'
 
 const idOf = (number: number): SessionId => makeZxid(1, number) as number as SessionId

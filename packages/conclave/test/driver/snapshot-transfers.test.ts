@@ -1,7 +1,7 @@
 import { makeZxid, Replica, type CoordinationError, type Event } from '@conclave/core/internal'
 import { DamageError, TransferError, type Snapshot } from '@conclave/storage'
 import { expect, test } from 'vitest'
-import { SnapshotTransfers } from '../../src/driver/snapshot-transfers.ts'
+import { SnapshotTransfers } from '../../src/peer/driver/snapshot-transfers.ts'
 
 const at = { last: makeZxid(3, 7), crc: 5 }
 const bytes = new Uint8Array([1])

@@ -5,7 +5,7 @@
 import { noPage, PeerCore, Replica, type LogRecord, type Page } from '@conclave/core/internal'
 import type { Transport } from '@conclave/net'
 import { pageCodec, type Log, type Snapshot } from '@conclave/storage'
-import { Driver } from '../../src/driver/driver.ts'
+import { Driver } from '../../src/peer/driver/driver.ts'
 import { systemEntropy } from '../../src/platform/entropy.ts'
 import { LocalPeer } from '../../src/peer/local-peer.ts'
 import { resolveOptions, type OpenOptions } from '../../src/options/options.ts'

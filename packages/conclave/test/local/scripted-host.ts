@@ -17,9 +17,9 @@ import {
   type WatchEvent,
   type Zxid,
 } from '@conclave/core/internal'
-import { ReplicaState } from '../../src/local/applied-state.ts'
-import { LocalSession } from '../../src/local/local-session.ts'
-import type { SessionListener, SessionHost } from '../../src/local/session-host.ts'
+import { ReplicaState } from '../../src/session/local/applied-state.ts'
+import { LocalSession } from '../../src/session/local/local-session.ts'
+import type { SessionListener, SessionHost } from '../../src/session/local/session-host.ts'
 import { ApplicationSession } from '../../src/session/application-session.ts'
 import { ManualClock } from '../manual-clock.ts'
 

@@ -2,7 +2,7 @@
 import { CoordinationError, defaultLimits, makeZxid } from '@conclave/core/internal'
 import type { ScannedZnode } from '@conclave/core'
 import { describe, expect, test } from 'vitest'
-import type { StateScan } from '../../src/local/applied-state.ts'
+import type { StateScan } from '../../src/session/local/applied-state.ts'
 import { isSettled, rejectionOf, ScriptedHost, sessionId, statAt } from './scripted-host.ts'
 
 /** `/a` with children `b` and `c`, and `/a/b/d`. */

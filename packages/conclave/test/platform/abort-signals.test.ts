@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { onAbort } from '../../src/platform/abort-signals.ts'
+import { onAbort } from '@conclave/runtime'
 
 /** Returns a controller, and a function that counts the listeners of its signal. */
 function countingController(): { readonly controller: AbortController; count: () => number } {

@@ -1,7 +1,7 @@
 /** The spellings of the servers in `connect()`. */
 import { describe, expect, test } from 'vitest'
 import { resolve } from 'node:path'
-import { parseConnectString } from '../../src/remote/connect-string.ts'
+import { parseConnectString } from '../../src/session/remote/connect-string.ts'
 
 function parsed(text: string): string {
   const { servers, chroot } = parseConnectString(text)

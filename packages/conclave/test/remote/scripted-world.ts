@@ -23,7 +23,7 @@ import {
   type WireStat,
   writeStat,
 } from '@conclave/zookeeper'
-import { RemoteSession } from '../../src/remote/remote-session.ts'
+import { RemoteSession } from '../../src/session/remote/remote-session.ts'
 import { ApplicationSession } from '../../src/session/application-session.ts'
 import { ManualClock } from '../manual-clock.ts'
 

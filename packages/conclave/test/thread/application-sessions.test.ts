@@ -8,11 +8,11 @@ import {
   type WatchEvent,
 } from '@conclave/core/internal'
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { Driver } from '../../src/driver/driver.ts'
-import { ApplicationSessions } from '../../src/thread/application-sessions.ts'
-import { PeerBoard, SessionBoard } from '../../src/thread/boards.ts'
-import type { ToApplication } from '../../src/thread/messages.ts'
-import { Outbox } from '../../src/thread/outbox.ts'
+import type { Driver } from '../../src/peer/driver/driver.ts'
+import { ApplicationSessions } from '../../src/thread/worker-side/application-sessions.ts'
+import { PeerBoard, SessionBoard } from '../../src/thread/messages/boards.ts'
+import type { ToApplication } from '../../src/thread/messages/messages.ts'
+import { Outbox } from '../../src/thread/messages/outbox.ts'
 
 const id = makeZxid(1, 1) as number as SessionId
 const zxid = makeZxid(1, 2)

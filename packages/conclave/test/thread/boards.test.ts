@@ -1,7 +1,7 @@
 /** The memory that the threads of the peer and the application share. */
 import { makeZxid } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
-import { PeerBoard, SessionBoard } from '../../src/thread/boards.ts'
+import { PeerBoard, SessionBoard } from '../../src/thread/messages/boards.ts'
 
 describe('shared memory', () => {
   test('role, zxid and times are read as they were written', () => {

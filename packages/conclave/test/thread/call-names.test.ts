@@ -1,6 +1,6 @@
 /** Maps the ids that the same call has in the application's thread and in the peer's. */
 import { describe, expect, test } from 'vitest'
-import { CallNames } from '../../src/thread/call-names.ts'
+import { CallNames } from '../../src/thread/worker-side/call-names.ts'
 
 describe('CallNames', () => {
   test('a call is found by either id, even if other calls have ids in between', () => {

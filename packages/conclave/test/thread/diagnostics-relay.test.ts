@@ -2,7 +2,7 @@
 import { channel, subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { DiagnosticsSource, maxUnheard } from '../../src/thread/diagnostics-relay.ts'
+import { DiagnosticsSource, maxUnheard } from '../../src/thread/messages/diagnostics-relay.ts'
 import { freePorts, openPeer, temporaryFolder } from '../workspace.ts'
 
 test('a blocked application receives only a limited number of diagnostics', () => {

@@ -1,7 +1,7 @@
 /** Errors that are sent between the application's thread and the peer's. */
 import { CoordinationError } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
-import { packError, unpackError, unpackOwnError } from '../../src/thread/packed-errors.ts'
+import { packError, unpackError, unpackOwnError } from '../../src/thread/messages/packed-errors.ts'
 
 /** Sends an error to another thread and returns the received one. */
 const sent = (error: unknown): Error => unpackError(structuredClone(packError(error)))

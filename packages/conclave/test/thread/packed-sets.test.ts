@@ -1,14 +1,14 @@
 /** Many `set` calls and their replies, packed into one message between threads. */
 import { makeZxid, type Delivery, type SessionId } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
-import type { ToPeer } from '../../src/thread/messages.ts'
+import type { ToPeer } from '../../src/thread/messages/messages.ts'
 import {
   packMessages,
   packSetReplies,
   unpackSetReplies,
   unpackSets,
   type PackedSets,
-} from '../../src/thread/packed-sets.ts'
+} from '../../src/thread/messages/packed-sets.ts'
 
 const session = makeZxid(3, 7) as number as SessionId
 const values = [null, new Uint8Array(0), new Uint8Array([1, 2, 3]), new Uint8Array(300).fill(9)]

@@ -2,14 +2,14 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { makeZxid } from '@conclave/core/internal'
 import { expect, onTestFinished, test } from 'vitest'
-import type { Clock } from '../../src/platform/clock.ts'
-import { PeerBoard } from '../../src/thread/boards.ts'
-import { PeerThread } from '../../src/thread/peer-thread.ts'
+import type { Clock } from '@conclave/runtime'
+import { PeerBoard } from '../../src/thread/messages/boards.ts'
+import { WorkerChannel } from '../../src/thread/app-side/worker-channel.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 /** Creates the thread of a peer that only sends what the test posts. */
 function silentThread(clock: Clock): {
-  readonly thread: PeerThread
+  readonly thread: WorkerChannel
   readonly board: PeerBoard
   readonly answers: MessagePort
   /** The port for the peer's mail. */
@@ -18,7 +18,7 @@ function silentThread(clock: Clock): {
   const [messages, answers] = [new MessageChannel(), new MessageChannel()]
   const board = new PeerBoard()
   const parts = { worker: { terminate: async () => 0 }, port: messages.port1, board, clock }
-  const thread = new PeerThread({ ...parts, urgentPort: answers.port1 })
+  const thread = new WorkerChannel({ ...parts, urgentPort: answers.port1 })
   onTestFinished(() => thread.end(new Error('the test is over')))
   return { thread, board, answers: answers.port2, mail: messages.port2 }
 }

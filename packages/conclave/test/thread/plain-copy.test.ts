@@ -1,6 +1,6 @@
 /** Options that are copied for the thread of a peer. */
 import { describe, expect, test } from 'vitest'
-import { plainCopy, plainOptions } from '../../src/thread/plain-copy.ts'
+import { plainCopy, plainOptions } from '../../src/thread/app-side/plain-copy.ts'
 
 /** Sends options to another thread and returns the received ones. */
 const sent = (options: object): unknown => structuredClone(plainOptions(options))

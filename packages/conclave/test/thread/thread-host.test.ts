@@ -3,9 +3,9 @@ import { MessageChannel } from 'node:worker_threads'
 import { defaultLimits, makeZxid, type SessionId } from '@conclave/core/internal'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { ApplicationSession } from '../../src/session/application-session.ts'
-import { PeerBoard, SessionBoard } from '../../src/thread/boards.ts'
-import { PeerThread } from '../../src/thread/peer-thread.ts'
-import { ThreadHost } from '../../src/thread/thread-host.ts'
+import { PeerBoard, SessionBoard } from '../../src/thread/messages/boards.ts'
+import { WorkerChannel } from '../../src/thread/app-side/worker-channel.ts'
+import { ThreadHost } from '../../src/thread/app-side/thread-host.ts'
 import { ManualClock } from '../manual-clock.ts'
 import { rejectionOf } from '../local/scripted-host.ts'
 
@@ -22,7 +22,7 @@ async function sessionElsewhere(): Promise<{
   const [messages, answers] = [new MessageChannel(), new MessageChannel()]
   const worker = { terminate: async () => 0 }
   const parts = { worker, port: messages.port1, urgentPort: answers.port1 }
-  const thread = new PeerThread({ ...parts, board: new PeerBoard(), clock })
+  const thread = new WorkerChannel({ ...parts, board: new PeerBoard(), clock })
   onTestFinished(() => thread.end(new Error('the test is over')))
   const host = new ThreadHost(thread, clock, defaultLimits, () => undefined)
   thread.board.wallAheadMs = clock.wallMs() - clock.nowMs()

@@ -2,14 +2,14 @@
 import { MessageChannel } from 'node:worker_threads'
 import { CoordinationError, makeZxid } from '@conclave/core/internal'
 import { expect, onTestFinished, test } from 'vitest'
+import { systemClock } from '@conclave/runtime'
 import { resolveOptions } from '../../src/options/options.ts'
 import type { Status } from '../../src/peer/peer.ts'
-import { PeerBoard } from '../../src/thread/boards.ts'
-import type { Mail, ToApplication } from '../../src/thread/messages.ts'
-import { packError } from '../../src/thread/packed-errors.ts'
-import { PeerThread } from '../../src/thread/peer-thread.ts'
-import { ThreadPeer } from '../../src/thread/thread-peer.ts'
-import { systemClock } from '../../src/platform/clock.ts'
+import { PeerBoard } from '../../src/thread/messages/boards.ts'
+import type { Mail, ToApplication } from '../../src/thread/messages/messages.ts'
+import { packError } from '../../src/thread/messages/packed-errors.ts'
+import { WorkerChannel } from '../../src/thread/app-side/worker-channel.ts'
+import { ThreadPeer } from '../../src/thread/app-side/thread-peer.ts'
 import { systemEntropy } from '../../src/platform/entropy.ts'
 import { rejectionOf } from '../local/scripted-host.ts'
 
@@ -24,7 +24,7 @@ function peerElsewhere(): {
   const parts = { worker: { terminate: async () => 0 }, urgentPort: answers.port1 }
   const board = new PeerBoard()
   board.role = 'leader'
-  const thread = new PeerThread({ ...parts, port: messages.port1, board, clock: systemClock })
+  const thread = new WorkerChannel({ ...parts, port: messages.port1, board, clock: systemClock })
   const options = resolveOptions({ id: 1, dir: '/nowhere', ensemble: 'standalone' })
   const surroundings = { clock: systemClock, entropy: systemEntropy, status: leading }
   const peer = new ThreadPeer(options, thread, surroundings)

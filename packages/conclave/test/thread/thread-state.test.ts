@@ -2,9 +2,9 @@
 import type { Stat } from '@conclave/core'
 import { zeroZxid } from '@conclave/core/internal'
 import { expect, test } from 'vitest'
-import { PeerBoard } from '../../src/thread/boards.ts'
-import type { Question } from '../../src/thread/messages.ts'
-import { ThreadState, type StateSource } from '../../src/thread/thread-state.ts'
+import { PeerBoard } from '../../src/thread/messages/boards.ts'
+import type { Question } from '../../src/thread/messages/messages.ts'
+import { ThreadState, type StateSource } from '../../src/thread/app-side/thread-state.ts'
 
 /** Creates the state for a peer whose thread is this test. */
 function stateElsewhere(changes: Partial<StateSource>): ThreadState {

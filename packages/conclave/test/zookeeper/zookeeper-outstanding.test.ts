@@ -18,7 +18,7 @@ import {
   type SessionAsker,
 } from '@conclave/zookeeper'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { systemClock } from '../../src/platform/clock.ts'
+import { systemClock } from '@conclave/runtime'
 import { WireClient } from './wire-client.ts'
 import { get, patience, set, sync } from './wire-requests.ts'
 

@@ -22,7 +22,7 @@ import { CallQueue } from './call-queue.ts'
 import { Fifo } from '../fifo.ts'
 import { unforwardable } from './forwarding-bounds.ts'
 import { HostedSession, unlink, type Write } from './hosted-session.ts'
-import { KeptAnswers, refusedAnswer, type KeptAnswer } from './kept-answers.ts'
+import { ReplyCache, refusedAnswer, type KeptAnswer } from './reply-cache.ts'
 import type { ForwardedRequest, Refusal, WriteRequest, WriteResult } from '../state/request.ts'
 import { mayRead, readingOf } from '../state/read.ts'
 import type { Replica } from '../state/replica.ts'
@@ -33,7 +33,7 @@ const noPaths: readonly string[] = []
 
 export class ForwardedWrites {
   /** Answers for clients that count their requests. */
-  readonly kept = new KeptAnswers()
+  readonly kept = new ReplyCache()
   readonly #limits: Limits
   readonly #outbox: Outbox
   readonly #applied: (() => Replica) | undefined

@@ -10,8 +10,7 @@
  * of requests, and a page or chunk that fills most of its memory.
  */
 import { laneOf, messageOf, type Message, type Page } from '@conclave/core/internal'
-import type { Packr } from 'msgpackr'
-import { Packr as PackrWithoutAddon } from 'msgpackr/index-no-eval'
+import { Packr } from 'msgpackr/index-no-eval'
 import {
   detach,
   encodeBulkFrame,
@@ -44,8 +43,8 @@ export interface CodecOptions {
 const batchBytes = 512 * 1024
 const chunkPrefixBytes = 5
 
-/** Only packs: token-reader.ts reads. This entry has no types. */
-const packr = new (PackrWithoutAddon as typeof Packr)({
+/** Only packs: token-reader.ts reads. */
+const packr = new Packr({
   useRecords: false,
   structuredClone: false,
   moreTypes: false,

@@ -6,7 +6,7 @@
  * `memory-network.ts` decides which peers can reach each other, and when.
  */
 import { assert, type Message, type Page, type PeerId } from '@conclave/core/internal'
-import { systemClock, type Clock } from '../clock.ts'
+import { systemClock, type Clock } from '@conclave/runtime'
 import { Codec } from '../codec/codec.ts'
 import { systemEntropy, type RandomBytes } from '../entropy.ts'
 import {

@@ -7,7 +7,7 @@
  * knows neither handshake nor messages: `greeting.ts` owns it first, and then `link.ts`.
  */
 import type { Socket } from 'node:net'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '@conclave/runtime'
 import { FrameSplitter, type Frame, type FrameLimits } from '../frame.ts'
 import { ProtocolError } from '../protocol-error.ts'
 

@@ -12,7 +12,7 @@
  */
 import type { PeerId } from '@conclave/core/internal'
 import { connect, type Socket } from 'node:net'
-import type { CancelTimer, Clock } from '../clock.ts'
+import type { CancelTimer, Clock } from '@conclave/runtime'
 import { formatAddress, type Connection } from './connection.ts'
 import { randomFraction, type RandomBytes } from '../entropy.ts'
 import { Greeting, type GreetingEnd } from './greeting.ts'

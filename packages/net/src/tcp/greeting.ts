@@ -4,7 +4,7 @@
  * reaches the codec.
  */
 import type { Socket } from 'node:net'
-import type { CancelTimer, Clock } from '../clock.ts'
+import type { CancelTimer, Clock } from '@conclave/runtime'
 import { Connection, type ConnectionOwner } from './connection.ts'
 import { encodeFrame, type FrameLimits } from '../frame.ts'
 import type {

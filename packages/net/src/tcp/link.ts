@@ -7,7 +7,7 @@
  * arrive (`data-watch.ts`), and a frame that was begun must continue.
  */
 import { laneOf, type Message, type PeerId } from '@conclave/core/internal'
-import type { CancelTimer, Clock } from '../clock.ts'
+import type { CancelTimer, Clock } from '@conclave/runtime'
 import type { Codec } from '../codec/codec.ts'
 import type { Connection, ConnectionOwner } from './connection.ts'
 import { DataWatch, ticksPerDeadline } from './data-watch.ts'

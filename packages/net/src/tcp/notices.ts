@@ -2,7 +2,7 @@
  * Delivers events to the listener: in order, at the end of the tick in which they happen, and never
  * inside a call to the transport.
  */
-import type { Clock } from '../clock.ts'
+import type { Clock } from '@conclave/runtime'
 import { RefusalLog } from '../refusal.ts'
 import type { LinkRefusal, TransportListener } from '../transport.ts'
 

@@ -5,7 +5,7 @@
  */
 import type { PeerId } from '@conclave/core/internal'
 import type { Socket } from 'node:net'
-import type { CancelTimer, Clock } from '../clock.ts'
+import type { CancelTimer, Clock } from '@conclave/runtime'
 import { formatAddress, type Connection } from './connection.ts'
 import type { ProvedConnection } from './dialler.ts'
 import { Greeting, type GreetingEnd } from './greeting.ts'

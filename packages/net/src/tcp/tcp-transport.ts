@@ -8,7 +8,7 @@
  */
 import { assert, type Message, type Page, type PeerId } from '@conclave/core/internal'
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
-import { systemClock, type Clock } from '../clock.ts'
+import { systemClock, type Clock } from '@conclave/runtime'
 import { Codec } from '../codec/codec.ts'
 import type { Connection } from './connection.ts'
 import { Dialler, keepAlive, type PeerAddresses, type ProvedConnection } from './dialler.ts'

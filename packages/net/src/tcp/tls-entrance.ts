@@ -4,7 +4,7 @@
  * connection without TLS is passed on as it is: the handshake there tells it what is missing.
  */
 import type { Socket } from 'node:net'
-import type { CancelTimer, Clock } from '../clock.ts'
+import type { CancelTimer, Clock } from '@conclave/runtime'
 import { formatAddress } from './connection.ts'
 import type { TransportLimits } from '../limits.ts'
 import type { PeerTls } from './peer-tls.ts'

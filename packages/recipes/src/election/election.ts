@@ -5,12 +5,13 @@
  * A reconnection within the session changes nothing in the queue: a leader that was only suspended leads again.
  */
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
+import { checkCall } from '@conclave/runtime'
 import { limitCall, restOfCall } from '../abort-signals.ts'
-import { acquire, type Contest } from '../lock/held-lock.ts'
+import { acquire, type LockRequest } from '../lock/held-lock.ts'
 import { layoutOption, type Layout } from '../lock/layout.ts'
 import { oneAtATime } from '../lock/lock.ts'
 import { ContenderQueue, queueKeys, type QueueOptions } from '../lock/queue.ts'
-import { callKeys, checkCall, checkOptions } from '../option-checks.ts'
+import { callKeys, checkOptions } from '../option-checks.ts'
 import { HeldLeadership, type Leadership } from './leadership.ts'
 import { changesOf, readLeader, type Leader } from './leader-changes.ts'
 
@@ -26,7 +27,7 @@ export interface ElectionOptions extends QueueOptions {
 /** One candidate of an election at a path. It ends with its session. */
 export class Election {
   readonly #queue: ContenderQueue
-  readonly #contest: Contest
+  readonly #contest: LockRequest
   #leadership: HeldLeadership | undefined
   #isCampaigning = false
 

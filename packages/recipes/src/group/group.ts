@@ -1,9 +1,10 @@
 /** Who is there: each member announces itself, and sees the others come and go. */
 import type { Call, ReadOptions, Session } from '@conclave/core'
+import { checkCall } from '@conclave/runtime'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
 import { Feed } from '../feed.ts'
-import { checkCall, checkOptions } from '../option-checks.ts'
+import { checkOptions } from '../option-checks.ts'
 import { inSession, sessionsOf, type Sessions } from '../sessions.ts'
 import { ZnodeView } from '../znode-view.ts'
 import { Discovery, type DiscoveryOptions } from './discovery.ts'

@@ -2,7 +2,8 @@
 import { TextDecoder } from 'node:util'
 import type { ReadResult, Zxid } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import { badOption, checkOptions } from '../option-checks.ts'
+import { badOption } from '@conclave/runtime'
+import { checkOptions } from '../option-checks.ts'
 
 /** What a member tells the others about itself. */
 export interface MemberDetails {

@@ -1,6 +1,6 @@
 /**
  * The processes of one service, as `join` gives them to each of them. Each method is thin: it builds a recipe over the
- * present session. What goes on for longer than a session is in kept-session.ts.
+ * present session. What goes on for longer than a session is in reconnecting-session.ts.
  */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
@@ -33,7 +33,7 @@ import type { When } from '../schedule/planned-times.ts'
 import type { JobFunction } from '../schedule/job-loop.ts'
 import type { JobOptions } from '../schedule/schedule.ts'
 import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
-import type { KeptSession } from './kept-session.ts'
+import type { ReconnectingSession } from './reconnecting-session.ts'
 import { acquireAcross, askBriefly, leadOnce, runOwning, type Ran } from './owned-work.ts'
 import type { SessionWork, SupervisedWork, Work, WorkHealth, WorkOptions } from './work.ts'
 
@@ -64,10 +64,10 @@ export class App implements AsyncDisposable {
   readonly path: string
   /** The name of this process. */
   readonly id: string
-  readonly #kept: KeptSession
+  readonly #kept: ReconnectingSession
 
   /** @internal Call `join`. */
-  constructor(path: string, id: string, kept: KeptSession, details: MemberDetails) {
+  constructor(path: string, id: string, kept: ReconnectingSession, details: MemberDetails) {
     this.path = path
     this.id = id
     this.#kept = kept

@@ -16,7 +16,7 @@ import {
   type JobOptions,
   type JobRecord,
 } from '../schedule/schedule.ts'
-import type { KeptSession } from './kept-session.ts'
+import type { ReconnectingSession } from './reconnecting-session.ts'
 import type { Work } from './work.ts'
 
 /** A job that was given to `schedule`. */
@@ -27,7 +27,7 @@ export interface Job extends Work {
 
 /** The member that runs the functions. */
 export interface JobMember {
-  readonly kept: KeptSession
+  readonly kept: ReconnectingSession
   /** The path that all members have joined. */
   readonly path: string
   readonly id: string

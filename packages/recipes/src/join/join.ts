@@ -1,12 +1,13 @@
 /** `join`: the entrance to all recipes of a group of processes. */
 import type { Call } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
+import { badOption, checkCall, withCaller } from '@conclave/runtime'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
-import { badOption, callKeys, checkCall, checkOptions } from '../option-checks.ts'
+import { callKeys, checkOptions } from '../option-checks.ts'
 import { encodeMember, type MemberDetails } from '../group/member.ts'
 import { App } from './app.ts'
-import { KeptSession } from './kept-session.ts'
+import { ReconnectingSession } from './reconnecting-session.ts'
 import { defaultMemberId, warn } from './process.ts'
 import { reportingOpener } from './reporting-opener.ts'
 import { openerOf, type SessionSource } from './session-source.ts'
@@ -81,7 +82,9 @@ export async function join(
   const id = options.id ?? defaultMemberId(entropy)
   const { member = {} } = options
   encodeMember(member)
-  const first = waitForSession ? await open({ signal, timeoutMs, sessionTimeoutMs }) : undefined
-  const kept = new KeptSession(first, { open, sessionTimeoutMs, clock, entropy, onError })
+  const first = waitForSession
+    ? await withCaller(open({ signal, timeoutMs, sessionTimeoutMs }))
+    : undefined
+  const kept = new ReconnectingSession(first, { open, sessionTimeoutMs, clock, entropy, onError })
   return new App(path, id, kept, member)
 }

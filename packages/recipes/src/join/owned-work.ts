@@ -1,12 +1,13 @@
 /** Runs functions of the application while this process owns something: once, or again and again. */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import { follow, limitCall, onAbort, orAborted, restOfCall } from '../abort-signals.ts'
+import { checkCall, onAbort } from '@conclave/runtime'
+import { follow, limitCall, orAborted, restOfCall } from '../abort-signals.ts'
 import type { Election } from '../election/election.ts'
 import { HeldLeadership, type Leadership } from '../election/leadership.ts'
 import { Holding, type HeldLock } from '../lock/held-lock.ts'
-import { callKeys, checkCall, checkFunction, checkOptions } from '../option-checks.ts'
-import type { KeptSession } from './kept-session.ts'
+import { callKeys, checkFunction, checkOptions } from '../option-checks.ts'
+import type { ReconnectingSession } from './reconnecting-session.ts'
 
 /** The default `timeoutMs` of a call that does not wait for others. An election takes less. */
 const briefTimeoutMs = 4_000
@@ -25,7 +26,7 @@ export interface Ran<T> {
  * settled. Returns `undefined` if `ask` does. `asking` decides for how long it asks.
  */
 export async function runOwning<T>(
-  kept: KeptSession,
+  kept: ReconnectingSession,
   what: string,
   ask: Ask,
   fn: (held: HeldLock) => T | PromiseLike<T>,
@@ -50,7 +51,7 @@ export async function runOwning<T>(
 
 /** Asks for a lock, in a new session if one ends during the wait. The caller releases it. */
 export function acquireAcross(
-  kept: KeptSession,
+  kept: ReconnectingSession,
   what: string,
   ask: Ask,
   call: Call = {},
@@ -97,7 +98,7 @@ function interruptWith(stopping: AbortSignal, held: HeldLock): () => void {
 
 /** Asks for a caller that does not want to wait. Rejects with `TIMEOUT` and the reason if the ensemble does not answer. */
 export async function askBriefly(
-  kept: KeptSession,
+  kept: ReconnectingSession,
   what: string,
   ask: Ask,
   { signal, timeoutMs = briefTimeoutMs }: Call,
@@ -123,7 +124,7 @@ export async function askBriefly(
   }
 }
 
-function reasonForSilence({ present, openingError }: KeptSession): string {
+function reasonForSilence({ present, openingError }: ReconnectingSession): string {
   if (openingError !== undefined) return `no session can be opened (${messageOf(openingError)})`
   const noQuorum = 'the ensemble has no quorum, or this process cannot reach it'
   if (present === undefined) return `there is no session yet, because ${noQuorum}`
@@ -132,7 +133,7 @@ function reasonForSilence({ present, openingError }: KeptSession): string {
 }
 
 async function askAcross(
-  kept: KeptSession,
+  kept: ReconnectingSession,
   what: string,
   ask: Ask,
   { signal, timeoutMs }: Call,

@@ -1,6 +1,6 @@
 /** Where the sessions of an `App` come from: a peer, or a function. */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
-import { show } from '../option-checks.ts'
+import { show } from '@conclave/core/internal'
 
 /** Options of each session that an `App` opens. */
 export interface OpeningOptions extends Call {

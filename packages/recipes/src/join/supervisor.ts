@@ -3,7 +3,7 @@
  * and recognizes one that would wait for its own end.
  */
 import { CoordinationError } from '@conclave/core'
-import { onAbort } from '../abort-signals.ts'
+import { onAbort } from '@conclave/runtime'
 import type { Clock } from '../clock.ts'
 import type { Problem } from '../problem.ts'
 

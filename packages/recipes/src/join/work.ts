@@ -4,7 +4,7 @@ import { follow } from '../abort-signals.ts'
 import type { Clock } from '../clock.ts'
 import type { Entropy } from '../entropy.ts'
 import { isEnding } from '../error-codes.ts'
-import { GrowingPause } from '../growing-pause.ts'
+import { Backoff } from '../backoff.ts'
 import type { Problem, WorkProblem } from '../problem.ts'
 import { Supervisor } from './supervisor.ts'
 
@@ -121,7 +121,7 @@ export class RepeatedWork implements Work {
 
   async #repeat(work: SupervisedWork, isEndless: boolean): Promise<void> {
     const { clock, entropy } = this.#surroundings
-    const pause = new GrowingPause(failurePause, clock, entropy)
+    const pause = new Backoff(failurePause, clock, entropy)
     const stopping = this.#stopping.signal
     try {
       for (;;) {

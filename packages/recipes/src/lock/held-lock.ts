@@ -1,14 +1,15 @@
 /** What a contender holds after its turn has come, and how it gets there. All recipes with a queue use this. */
 import { CoordinationError, type Call } from '@conclave/core'
 import { assert } from '@conclave/core/internal'
+import { checkCall } from '@conclave/runtime'
 import { limitCall, orAborted } from '../abort-signals.ts'
-import { callKeys, checkCall, checkFunction, checkOptions } from '../option-checks.ts'
+import { callKeys, checkFunction, checkOptions } from '../option-checks.ts'
 import type { Owner, OwnershipProof } from '../owner.ts'
 import type { Ownership } from '../ownership.ts'
 import type { ContenderKind } from './layout.ts'
 import type { FindBlocker } from './blocker.ts'
 import { publishAcquired } from './lock-waits.ts'
-import { Place, type Turn } from './place.ts'
+import { LockNode, type Turn } from './lock-node.ts'
 import type { ContenderQueue } from './queue.ts'
 
 /** A lock that this process holds. Release it, or leave the block of `await using`. */
@@ -23,7 +24,7 @@ export interface HeldLock extends Owner, AsyncDisposable {
 }
 
 /** One kind of contender in one queue. */
-export interface Contest {
+export interface LockRequest {
   readonly queue: ContenderQueue
   readonly kind: ContenderKind
   readonly findBlocker: FindBlocker
@@ -35,15 +36,15 @@ export interface Contest {
   readonly onEntered?: () => Promise<void>
 }
 
-type HoldingTurn = Turn & Pick<Contest, 'what'>
+type HoldingTurn = Turn & Pick<LockRequest, 'what'>
 
 export class Holding implements HeldLock {
   readonly #turn: HoldingTurn
-  readonly #place: Place
+  readonly #place: LockNode
   readonly #ownership: Ownership
   #released: Promise<void> | undefined
 
-  constructor(turn: HoldingTurn, place: Place, ownership: Ownership) {
+  constructor(turn: HoldingTurn, place: LockNode, ownership: Ownership) {
     this.#turn = turn
     this.#place = place
     this.#ownership = ownership
@@ -110,7 +111,7 @@ export class Holding implements HeldLock {
 }
 
 /** Enters the queue and waits. Before it rejects, it deletes its znode. */
-export async function acquire(contest: Contest, call: Call | undefined): Promise<Holding> {
+export async function acquire(contest: LockRequest, call: Call | undefined): Promise<Holding> {
   const held = await contend(contest, call, true)
   assert(held !== undefined, 'a contender that waits is never sent away')
   return held
@@ -118,7 +119,7 @@ export async function acquire(contest: Contest, call: Call | undefined): Promise
 
 /** Enters the queue, and leaves it again if others are before it. Returns `undefined` then. */
 export async function tryAcquire(
-  contest: Contest,
+  contest: LockRequest,
   call: Call | undefined,
 ): Promise<Holding | undefined> {
   checkAcquiring(contest, call)
@@ -147,20 +148,20 @@ export async function runHolding<T, H extends HeldLock>(
 }
 
 async function contend(
-  contest: Contest,
+  contest: LockRequest,
   call: Call | undefined,
-  isPatient: boolean,
+  waits: boolean,
 ): Promise<Holding | undefined> {
   checkAcquiring(contest, call)
   const { queue, kind, what, findBlocker, isMarked = false, onEntered } = contest
-  const turn = { what, findBlocker, isMarked, isPatient }
+  const turn = { what, findBlocker, isMarked, waits }
   const limits = limitCall(call, queue.clock, what)
   const { signal } = limits
   const sinceMs = queue.clock.now()
   try {
     for (;;) {
       signal.throwIfAborted()
-      const place = new Place(queue, kind)
+      const place = new LockNode(queue, kind)
       try {
         await place.entered(signal)
         if (onEntered !== undefined) await orAborted(onEntered(), signal)
@@ -183,7 +184,7 @@ async function contend(
   }
 }
 
-function checkAcquiring(contest: Contest, call: Call | undefined): void {
+function checkAcquiring(contest: LockRequest, call: Call | undefined): void {
   checkOptions(call, callKeys, contest.what)
   checkCall(call)
 }

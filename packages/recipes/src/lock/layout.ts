@@ -5,7 +5,7 @@
  * Each name holds the random id of one attempt, then the digits of a sequential znode. The id finds a znode again whose
  * creation was not answered.
  */
-import { wordOption } from '../option-checks.ts'
+import { wordOption } from '@conclave/runtime'
 
 /**
  * Whose znodes a recipe uses. `curator`: `InterProcessMutex` for locks, `LeaderLatch` for elections. `kazoo`: `Lock` and

@@ -1,7 +1,7 @@
 /** `Lock`: one owner at a time, in the order in which they asked. */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { checkOptions } from '../option-checks.ts'
-import { acquire, runHolding, tryAcquire, type Contest, type HeldLock } from './held-lock.ts'
+import { acquire, runHolding, tryAcquire, type LockRequest, type HeldLock } from './held-lock.ts'
 import { layoutOption, type Layout } from './layout.ts'
 import type { FindBlocker } from './blocker.ts'
 import { ContenderQueue, queueKeys, type Contender, type QueueOptions } from './queue.ts'
@@ -28,7 +28,7 @@ export const oneAtATime: FindBlocker = (ahead) => {
  */
 export class Lock {
   readonly #queue: ContenderQueue
-  readonly #contest: Contest
+  readonly #contest: LockRequest
 
   /** Creates no znode yet. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
   constructor(session: Session, path: string, options?: LockOptions) {

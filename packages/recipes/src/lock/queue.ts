@@ -1,6 +1,6 @@
 /**
  * The queue of contenders below one znode, which locks, semaphores and elections share. Each contender is an ephemeral
- * sequential znode; those with lower numbers entered before it. place.ts has the life of one contender.
+ * sequential znode; those with lower numbers entered before it. lock-node.ts has the life of one contender.
  *
  * Deviation: the queue's own znode is a container, so that the ensemble deletes it after the last contender. Names of
  * locks can be as many as invoices. In kazoo's layout it stays, because a lock of kazoo creates it only once.

@@ -1,7 +1,7 @@
 /** `ReadWriteLock`: many readers, or one writer. */
 import type { Call, Session } from '@conclave/core'
 import { checkOptions } from '../option-checks.ts'
-import { acquire, runHolding, tryAcquire, type Contest, type HeldLock } from './held-lock.ts'
+import { acquire, runHolding, tryAcquire, type LockRequest, type HeldLock } from './held-lock.ts'
 import { oneAtATime } from './lock.ts'
 import type { FindBlocker } from './blocker.ts'
 import { ContenderQueue, queueKeys, type QueueOptions } from './queue.ts'
@@ -14,10 +14,10 @@ const afterWriters: FindBlocker = (ahead) => {
 
 /** One side of a `ReadWriteLock`. */
 export class LockSide {
-  readonly #contest: Contest
+  readonly #contest: LockRequest
 
   /** @internal Create a `ReadWriteLock`. */
-  constructor(contest: Contest) {
+  constructor(contest: LockRequest) {
     this.#contest = contest
   }
 

@@ -1,8 +1,9 @@
 /** `Semaphore`: at most `size` owners at a time. */
 import { TextDecoder } from 'node:util'
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
-import { checkOptions, integerOption } from '../option-checks.ts'
-import { acquire, runHolding, tryAcquire, type Contest, type HeldLock } from './held-lock.ts'
+import { integerOption } from '@conclave/runtime'
+import { checkOptions } from '../option-checks.ts'
+import { acquire, runHolding, tryAcquire, type LockRequest, type HeldLock } from './held-lock.ts'
 import type { FindBlocker } from './blocker.ts'
 import { ContenderQueue, queueKeys, type Contender, type QueueOptions } from './queue.ts'
 
@@ -31,7 +32,7 @@ export class Semaphore {
   /** The number of permits. */
   readonly size: number
   readonly #queue: ContenderQueue
-  readonly #contest: Contest
+  readonly #contest: LockRequest
 
   /** `size` is from 1 to 1,000,000. Creates no znode yet. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
   constructor(session: Session, path: string, size: number, options?: QueueOptions) {

@@ -1,6 +1,7 @@
 /** The options of a call of `once`. */
 import type { Call } from '@conclave/core'
-import { callKeys, checkCall, checkOptions, integerOption, wordOption } from '../option-checks.ts'
+import { checkCall, integerOption, wordOption } from '@conclave/runtime'
+import { callKeys, checkOptions } from '../option-checks.ts'
 
 /**
  * Options of a call. `timeoutMs` limits how long it waits for other members in all, also over several sessions, but not

@@ -5,7 +5,8 @@
  * not stored, the next session stores it. That is safe as long as no other member has begun.
  */
 import { CoordinationError, type Session } from '@conclave/core'
-import { follow, onAbort, orAborted, SharedLimits } from '../abort-signals.ts'
+import { onAbort } from '@conclave/runtime'
+import { follow, orAborted, SharedLimits } from '../abort-signals.ts'
 import { codeOf } from '../error-codes.ts'
 import type { Owner } from '../owner.ts'
 import { certainty } from '../ownership.ts'

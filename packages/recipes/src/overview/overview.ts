@@ -6,8 +6,9 @@
  */
 import type { ReadOptions, ZnodeSource, Zxid } from '@conclave/core'
 import { zeroZxid } from '@conclave/core/internal'
+import { checkCall, integerOption } from '@conclave/runtime'
 import { decodeMember, type Member } from '../group/member.ts'
-import { callKeys, checkCall, checkOptions, integerOption } from '../option-checks.ts'
+import { callKeys, checkOptions } from '../option-checks.ts'
 import type { StoredRun } from '../runs/run-record.ts'
 import { recognize } from './contenders.ts'
 import { isRunName, jobAt, maybeRecord, recordAt, type JobState } from './jobs.ts'

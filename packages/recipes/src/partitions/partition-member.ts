@@ -9,7 +9,8 @@
  * partition that fails everywhere does not move the healthy ones, and the last member with a weight stays.
  */
 import type { CoordinationError, Session } from '@conclave/core'
-import { follow, onAbort } from '../abort-signals.ts'
+import { onAbort } from '@conclave/runtime'
+import { follow } from '../abort-signals.ts'
 import type { Clock } from '../clock.ts'
 import type { Entropy } from '../entropy.ts'
 import { codeOf } from '../error-codes.ts'

@@ -1,16 +1,16 @@
 /** Backoff by name: what a member leaves alone for a while, such as a partition whose function has ended by itself. */
 import type { Clock } from '../clock.ts'
 import type { Entropy } from '../entropy.ts'
-import type { PauseBounds } from '../growing-pause.ts'
+import type { BackoffBounds } from '../backoff.ts'
 
 /** Each rest of a name is longer than the one before. At most one entry for each partition of the options. */
 export class Rests {
-  readonly #bounds: PauseBounds
+  readonly #bounds: BackoffBounds
   readonly #clock: Clock
   readonly #entropy: Entropy
   readonly #entries = new Map<string, { readonly untilMs: number; readonly nextMs: number }>()
 
-  constructor(bounds: PauseBounds, clock: Clock, entropy: Entropy) {
+  constructor(bounds: BackoffBounds, clock: Clock, entropy: Entropy) {
     this.#bounds = bounds
     this.#clock = clock
     this.#entropy = entropy

@@ -1,8 +1,7 @@
 /** What a znode says about the last run of a function: who ran it, when, and how it ended. */
 import { TextDecoder } from 'node:util'
 import { CoordinationError } from '@conclave/core'
-import { messageOf, textPropertyOf } from '@conclave/core/internal'
-import { show } from '../option-checks.ts'
+import { messageOf, show, textPropertyOf } from '@conclave/core/internal'
 
 /**
  * How far a run has come. `interrupted`: its process ended, or lost its session, before the function did; or the

@@ -20,7 +20,7 @@ import { childPath } from '@conclave/core/internal'
 import type { Clock } from '../clock.ts'
 import type { Entropy } from '../entropy.ts'
 import { codeOf } from '../error-codes.ts'
-import { GrowingPause } from '../growing-pause.ts'
+import { Backoff } from '../backoff.ts'
 import { endWatch, Ownership } from '../ownership.ts'
 import { isPassing, repeatWrite } from '../repeated-write.ts'
 import { parseRun, type StoredRun } from './run-record.ts'
@@ -158,7 +158,7 @@ export class RunZnode {
   }
 
   async #store(run: Run, stored: StoredRun): Promise<boolean> {
-    const pause = new GrowingPause(retryPause, this.#runner.clock, this.#runner.entropy)
+    const pause = new Backoff(retryPause, this.#runner.clock, this.#runner.entropy)
     const child = this.#childPath(run.name)
     let read: ReadOptions | undefined
     for (;;) {
@@ -194,7 +194,7 @@ export class RunZnode {
 
   async #createChild(name: string, stored: StoredRun, version: number): Promise<Stat | undefined> {
     const path = this.#childPath(name)
-    const pause = new GrowingPause(retryPause, this.#runner.clock, this.#runner.entropy)
+    const pause = new Backoff(retryPause, this.#runner.clock, this.#runner.entropy)
     let wasLost = false
     for (;;) {
       try {

@@ -7,7 +7,7 @@
  * scheduled time that comes during a run counts as missed.
  */
 import { CoordinationError, type Session } from '@conclave/core'
-import { onAbort } from '../abort-signals.ts'
+import { onAbort } from '@conclave/runtime'
 import { isCausedBy } from '../error-codes.ts'
 import type { Owner } from '../owner.ts'
 import { certainty } from '../ownership.ts'

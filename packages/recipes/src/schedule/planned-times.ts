@@ -3,9 +3,9 @@
  * was started. So all members know the same times.
  */
 import { CoordinationError } from '@conclave/core'
-import { messageOf } from '@conclave/core/internal'
+import { messageOf, show } from '@conclave/core/internal'
 import { Cron, CronDate, CronPattern } from 'croner'
-import { badOption, integerOption, show } from '../option-checks.ts'
+import { badOption, integerOption } from '@conclave/runtime'
 
 /**
  * When a job runs: a cron expression with five fields (minute, hour, day of month, month, day of week), or six with

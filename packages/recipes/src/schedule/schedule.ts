@@ -1,10 +1,11 @@
 /** `Schedule`: a job with scheduled times, in one session. job-loop.ts has the steps of a member. */
 import type { ReadOptions, Session } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
+import { integerOption, wordOption } from '@conclave/runtime'
 import { safely } from '../application-callbacks.ts'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
-import { checkFunction, checkOptions, integerOption, wordOption } from '../option-checks.ts'
+import { checkFunction, checkOptions } from '../option-checks.ts'
 import { recordOf, type RunRecord } from '../runs/run-record.ts'
 import { RunZnode } from '../runs/run-znode.ts'
 import { JobLoop, type JobDefinition, type JobFunction } from './job-loop.ts'

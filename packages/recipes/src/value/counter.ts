@@ -1,11 +1,11 @@
 /** A number that all members count up and down. */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
-import { messageOf } from '@conclave/core/internal'
+import { messageOf, show } from '@conclave/core/internal'
 import { orAborted } from '../abort-signals.ts'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
 import { codeOf } from '../error-codes.ts'
-import { checkOptions, show } from '../option-checks.ts'
+import { checkOptions } from '../option-checks.ts'
 import { inSession, sessionsOf, type Sessions } from '../sessions.ts'
 import { ExactWriter, textOf, type TextChange } from './exact-writer.ts'
 

@@ -20,7 +20,7 @@ import { orAborted } from '../abort-signals.ts'
 import type { Clock } from '../clock.ts'
 import type { Entropy } from '../entropy.ts'
 import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
-import { GrowingPause } from '../growing-pause.ts'
+import { Backoff } from '../backoff.ts'
 import { formatWriters, maxWriters, readWriters } from './writers.ts'
 
 /** The pauses after a conflict with another writer. */
@@ -97,7 +97,7 @@ export class ExactWriter {
    * same change and another session.
    */
   async write(session: Session, change: TextChange, signal: AbortSignal): Promise<Written> {
-    const pause = new GrowingPause(afterConflict, this.#clock, this.#entropy)
+    const pause = new Backoff(afterConflict, this.#clock, this.#entropy)
     try {
       for (let isFirst = true; ; isFirst = false) {
         signal.throwIfAborted()

@@ -1,7 +1,7 @@
 /** A value as the text of its znode. */
 import { CoordinationError } from '@conclave/core'
-import { messageOf } from '@conclave/core/internal'
-import { checkFunction, show } from '../option-checks.ts'
+import { messageOf, show } from '@conclave/core/internal'
+import { checkFunction } from '../option-checks.ts'
 
 /** How a value is read and written. */
 export interface ValueFormat<T> {

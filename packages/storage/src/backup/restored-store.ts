@@ -37,12 +37,12 @@ import {
   type Txn,
   type Zxid,
 } from '@conclave/core/internal'
+import type { Clock } from '@conclave/runtime'
 import { pageCodec } from '../codec/page-codec.ts'
 import { takeLock, unlock } from '../directory/directory-lock.ts'
 import { identityName, restoringName } from '../directory/directory.ts'
 import { isSystemFile } from '../directory/system-files.ts'
 import { makeDirectory, pooledFiles, removeDirectory, syncDirectory } from '../files/files.ts'
-import type { StoreClock } from '../files/store-clock.ts'
 import type { DatabaseEntry } from '../snapshot/database.ts'
 import { isRecordKey, readEntry, summaryChange } from '../snapshot/keyspace.ts'
 import type { Snapshot } from '../snapshot/snapshot.ts'
@@ -71,7 +71,7 @@ export interface RestoredStoreOptions {
   readonly attempt: number
   /** The lowest epoch that the new ensemble may begin with. Default: 0. */
   readonly minEpoch?: number
-  readonly clock: StoreClock
+  readonly clock: Clock
 }
 
 /** The result of a restore. */

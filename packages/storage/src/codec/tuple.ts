@@ -24,14 +24,13 @@ import {
   type Reap,
   type Zxid,
 } from '@conclave/core/internal'
-import type { Packr } from 'msgpackr'
-import { Packr as PackrWithoutAddon } from 'msgpackr/index-no-eval'
+import { Packr } from 'msgpackr/index-no-eval'
 import { TupleError, TupleReader } from './tuple-reader.ts'
 
 export { TupleError } from './tuple-reader.ts'
 
-/** msgpackr without its native addon, used only to pack. This entry has no types. */
-const packr = new (PackrWithoutAddon as typeof Packr)({ useRecords: false, structuredClone: false })
+/** msgpackr without its native addon, used only to pack. */
+const packr = new Packr({ useRecords: false, structuredClone: false })
 
 /** msgpackr's RESET_BUFFER_MODE: reuses its scratch memory. We copy the result. */
 const reuseScratch = 1024

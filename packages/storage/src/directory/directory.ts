@@ -14,6 +14,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { CoordinationError, isError, type EnsembleId, type PeerId } from '@conclave/core/internal'
+import type { Clock } from '@conclave/runtime'
 import {
   holderName,
   lockName,
@@ -28,7 +29,6 @@ import { hasEnded, isElsewhere } from './former-owner.ts'
 import { isMissing, makeDirectory, replaceFile } from '../files/files.ts'
 import { movedError, type Place } from '../files/place.ts'
 import { isSystemFile } from './system-files.ts'
-import type { StoreClock } from '../files/store-clock.ts'
 
 /** The format of the whole directory. Newer formats are refused. */
 export const directoryFormatVersion = 1
@@ -59,7 +59,7 @@ export interface DirectoryOptions {
   readonly peerId: PeerId
   /** Rejects the directory of another ensemble; 0 accepts any. */
   readonly ensembleId?: EnsembleId
-  readonly clock: Pick<StoreClock, 'wallMs'>
+  readonly clock: Pick<Clock, 'wallMs'>
 }
 
 /** The file that makes a directory one of Conclave. */

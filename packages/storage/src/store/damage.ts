@@ -7,6 +7,7 @@
  */
 import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { Clock } from '@conclave/runtime'
 import type { Directory } from '../directory/directory.ts'
 import {
   isMissing,
@@ -16,7 +17,6 @@ import {
   replaceFile,
   syncDirectory,
 } from '../files/files.ts'
-import type { StoreClock } from '../files/store-clock.ts'
 
 /** The parts that are moved away and created again. */
 const storeParts = ['log', 'snapshot'] as const
@@ -27,7 +27,7 @@ const storeParts = ['log', 'snapshot'] as const
 export async function setAside(
   directory: Directory,
   reason: string,
-  clock: Pick<StoreClock, 'wallMs'>,
+  clock: Pick<Clock, 'wallMs'>,
 ): Promise<void> {
   const names = await pooledFiles.list(directory.path)
   const to = (await keepsEarlier(directory, names)) ? null : newName(names, clock)
@@ -49,7 +49,7 @@ async function keepsEarlier(directory: Directory, names: readonly string[]): Pro
   return false
 }
 
-function newName(names: readonly string[], clock: Pick<StoreClock, 'wallMs'>): string {
+function newName(names: readonly string[], clock: Pick<Clock, 'wallMs'>): string {
   const time = new Date(clock.wallMs()).toISOString().replaceAll(':', '-')
   let name = `damaged-${time}`
   for (let count = 2; names.includes(name); count += 1) name = `damaged-${time}-${count}`

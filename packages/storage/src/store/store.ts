@@ -22,6 +22,7 @@ import {
   type PeerId,
   type RecoveredState,
 } from '@conclave/core/internal'
+import type { Clock } from '@conclave/runtime'
 import { finishSettingAside, forgetDamage, setAside } from './damage.ts'
 import { assertEnsemble, openDirectory, type Directory } from '../directory/directory.ts'
 import { pooledFiles, type Files } from '../files/files.ts'
@@ -35,7 +36,6 @@ import {
 import type { Log, LogListener } from '../wal/log.ts'
 import { DamageError, type Snapshot, type SnapshotSink } from '../snapshot/snapshot.ts'
 import type { ReaderThreads } from '../snapshot/thread-reader.ts'
-import type { StoreClock } from '../files/store-clock.ts'
 import { recoverStore } from './recovered-store.ts'
 import { StoreLog, type DirectoryNote } from './store-log.ts'
 import { openWriteAheadLog, type LogLimits } from '../wal/write-ahead-log.ts'
@@ -53,7 +53,7 @@ export interface StoreOptions<T> {
   /** Returns the page end that a replica has reached. */
   readonly endOf: (replica: T) => PageEnd
   readonly listener: LogListener
-  readonly clock: StoreClock
+  readonly clock: Clock
   /** Writes the log's files. Default: a thread of the log's own. */
   readonly files?: Files
   /** Default: snapshots of every size are read in this thread. */

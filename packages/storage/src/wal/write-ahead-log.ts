@@ -21,11 +21,11 @@ import {
   type PeerId,
   type Zxid,
 } from '@conclave/core/internal'
+import type { Clock } from '@conclave/runtime'
 import { isMissing, isOfOpening, type Files } from '../files/files.ts'
 import type { Log, LogListener } from './log.ts'
 import { filesInPlace, type Place } from '../files/place.ts'
 import { DamageError } from '../snapshot/snapshot.ts'
-import type { StoreClock } from '../files/store-clock.ts'
 import {
   emptyLogState,
   refusalOf,
@@ -73,7 +73,7 @@ export interface WriteAheadLogOptions {
   readonly peerId: PeerId
   readonly codec: PageCodec
   readonly listener: LogListener
-  readonly clock: Pick<StoreClock, 'after'>
+  readonly clock: Pick<Clock, 'after'>
   /** Writes the log's files. Default: a thread of the log's own, until the log is closed. */
   readonly files?: Files
   /** Fails the log when its directory is no longer in place. */

@@ -1,8 +1,9 @@
 /** What a client needs, and what it reports. */
+import type { Clock } from '@conclave/runtime'
 import type { Proof } from './authentications.ts'
 import type { ClientLimits } from './client-limits.ts'
 import type { Server } from './server-list.ts'
-import type { ClientClock, Dial } from './wire.ts'
+import type { Dial } from './wire.ts'
 
 export interface ClientOptions {
   readonly servers: readonly Server[]
@@ -13,7 +14,7 @@ export interface ClientOptions {
 }
 
 export interface ClientSurroundings {
-  readonly clock: ClientClock
+  readonly clock: Clock
   /** Returns a number from 0 (inclusive) to 1 (exclusive). */
   readonly random: () => number
   readonly dial: Dial

@@ -13,6 +13,7 @@
  * Peers that are reached by a socket file count the writes of a session, and so does the client: see connect.ts.
  */
 import { Fifo, isZxid, type Zxid } from '@conclave/core/internal'
+import type { Clock } from '@conclave/runtime'
 import { FrameSplitter } from '../jute/frame-splitter.ts'
 import type { Long } from '../jute/long.ts'
 import { MalformedError } from '../jute/malformed-error.ts'
@@ -32,7 +33,7 @@ import { xidOfWrite } from '../messages/request-numbers.ts'
 import { readWatcherEvent, type WatcherEvent } from '../messages/watches/watcher-event.ts'
 import type { ClientCall, NoAnswer } from './client-call.ts'
 import type { Server } from './server-list.ts'
-import type { ClientClock, Dial, Wire, WireListener } from './wire.ts'
+import type { Dial, Wire, WireListener } from './wire.ts'
 import { WriteNumbers } from './write-numbers.ts'
 
 /** Receives what a server sends. */
@@ -63,7 +64,7 @@ export class ServerConnection implements WireListener {
   readonly openedMs: number
   /** When the last bytes arrived. */
   heardMs: number
-  readonly #clock: ClientClock
+  readonly #clock: Clock
   readonly #listener: ConnectionListener
   readonly #splitter: FrameSplitter
   readonly #reader = new JuteReader()
@@ -82,7 +83,7 @@ export class ServerConnection implements WireListener {
   constructor(
     server: Server,
     dial: Dial,
-    clock: ClientClock,
+    clock: Clock,
     maxAnswerBytes: number,
     listener: ConnectionListener,
   ) {

@@ -11,12 +11,12 @@
  * Invariant S8: a session is not taken for alive once the ensemble may have expired it.
  */
 import { maxClockNoiseMs } from '@conclave/core/internal'
+import type { Clock } from '@conclave/runtime'
 import type { ConnectResponse } from '../messages/connect.ts'
 import { wireErrors } from '../messages/error-codes.ts'
 import { xids } from '../messages/headers.ts'
 import { ClientCall } from './client-call.ts'
 import { multiRequest } from './requests.ts'
-import type { ClientClock } from './wire.ts'
 
 /** All of these are shares of the session timeout. */
 const shares = {
@@ -56,7 +56,7 @@ interface Contact {
 
 /** All times inside are on the monotonic clock plus the time that the machine has slept. */
 export class SessionLease {
-  readonly #clock: ClientClock
+  readonly #clock: Clock
   #sleptMs = 0
   #wallAheadMs = Infinity
   #untilMs = -Infinity
@@ -70,7 +70,7 @@ export class SessionLease {
   #contacts: Contact[] = []
   #write: ClientCall | undefined
 
-  constructor(clock: ClientClock) {
+  constructor(clock: Clock) {
     this.#clock = clock
   }
 

@@ -18,13 +18,3 @@ export interface WireListener {
 }
 
 export type Dial = (server: Server, listener: WireListener) => Wire
-
-/** The clock of a client. */
-export interface ClientClock {
-  nowMs(): number
-  wallMs(): number
-  /** Calls back once. Returns a function that cancels the call. */
-  after(ms: number, callback: () => void): () => void
-  /** Calls back in the next turn of the event loop, after the data that has arrived by then. */
-  soon(callback: () => void): void
-}

@@ -8,6 +8,7 @@
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import type { Identity, Zxid } from '@conclave/core/internal'
+import type { Clock } from '@conclave/runtime'
 import { FrameSplitter } from '../jute/frame-splitter.ts'
 import { MalformedError } from '../jute/malformed-error.ts'
 import type { JuteReader } from '../jute/reader.ts'
@@ -15,7 +16,6 @@ import type { JuteWriter } from '../jute/writer.ts'
 import { wireErrors } from '../messages/error-codes.ts'
 import { writeReplyHeader, xids } from '../messages/headers.ts'
 import { writeWatcherEvent } from '../messages/watches/watcher-event.ts'
-import type { EndpointClock } from './words/endpoint-host.ts'
 import type { ConnectionView } from './words/endpoint-view.ts'
 import type { EndpointLimits } from './endpoint-limits.ts'
 import type { Output, OutputOwner } from './output.ts'
@@ -63,7 +63,7 @@ export class ClientConnection implements OutputOwner {
   countsWrites = false
   readonly #socket: Socket
   readonly #limits: EndpointLimits
-  readonly #clock: EndpointClock
+  readonly #clock: Clock
   readonly #listener: ConnectionListener
   readonly #output: Output
   readonly #reader: JuteReader
@@ -87,7 +87,7 @@ export class ClientConnection implements OutputOwner {
       readonly statistics: Statistics
     },
     limits: EndpointLimits,
-    clock: EndpointClock,
+    clock: Clock,
     listener: ConnectionListener,
     identity: Identity | null,
   ) {

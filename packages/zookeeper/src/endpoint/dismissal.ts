@@ -8,10 +8,10 @@
  * Only clients of socket files get this message, because other programs may not know it.
  */
 import { zeroZxid } from '@conclave/core/internal'
+import type { Clock } from '@conclave/runtime'
 import { xids } from '../messages/headers.ts'
 import { localAddress, type ClientConnection } from './client-connection.ts'
 import type { ClientSession } from './client-session.ts'
-import type { EndpointClock } from './words/endpoint-host.ts'
 
 /** How often to look whether all requests are answered. */
 const lookAfterMs = 5
@@ -21,7 +21,7 @@ const leaveMs = 200
 /** Resolves when the clients of socket files have left. The caller accepts no new ones, and limits the wait. */
 export async function dismissLocal(
   connections: ReadonlyMap<ClientConnection, ClientSession | null>,
-  clock: EndpointClock,
+  clock: Clock,
 ): Promise<void> {
   const local = [...connections].filter(([{ address }]) => address === localAddress)
   await Promise.all(local.map(([connection, session]) => dismiss(connection, session, clock)))
@@ -30,7 +30,7 @@ export async function dismissLocal(
 async function dismiss(
   connection: ClientConnection,
   session: ClientSession | null,
-  clock: EndpointClock,
+  clock: Clock,
 ): Promise<void> {
   if (session === null) {
     // Otherwise its handshake could still succeed, and requests would follow that nobody reads. None is sent yet.

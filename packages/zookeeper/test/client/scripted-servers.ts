@@ -3,7 +3,6 @@ import {
   Client,
   defaultClientLimits,
   type ClientCall,
-  type ClientClock,
   type ClientLimits,
   type Dial,
   FrameSplitter,
@@ -27,8 +26,9 @@ import {
   type ConnectRequest,
   type ConnectResponse,
 } from '@conclave/zookeeper'
+import type { Clock } from '@conclave/runtime'
 
-export class VirtualClock implements ClientClock {
+export class VirtualClock implements Clock {
   #nowMs = 1_000
   #lastTimer = 0
   /** The time in which only the wall clock has advanced. */

@@ -13,6 +13,7 @@ import type {
   WireWatches,
   Zxid,
 } from '@conclave/core/internal'
+import type { Clock } from '@conclave/runtime'
 
 /** The events that an endpoint submits for its sessions. */
 export type ClientEvent = Extract<
@@ -29,13 +30,6 @@ export type ClientEvent = Extract<
       | 'wire-watches-dropped'
   }
 >
-
-export interface EndpointClock {
-  nowMs(): number
-  wallMs(): number
-  /** Calls back once. Returns a function that cancels the call. */
-  after(ms: number, callback: () => void): () => void
-}
 
 /** A client's session on this peer. The peer calls these methods synchronously; they must not throw. */
 export interface HostedClient {
@@ -78,7 +72,7 @@ export interface DiskUse {
 
 export interface EndpointHost {
   readonly limits: Limits
-  readonly clock: EndpointClock
+  readonly clock: Clock
   /** The digest of the superuser, `super:` and a hash; `null` for no superuser. */
   readonly superDigest: string | null
   /** Checks new members for `reconfig`; `null` if clients may not reconfigure the ensemble. */

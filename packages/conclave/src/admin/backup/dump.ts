@@ -1,0 +1,147 @@
+/**
+ * Writes znodes as lines of JSON, from any session or a stopped peer. A dump is for people and for moves between
+ * ensembles. Unlike a backup, it has no versions and zxids.
+ */
+import { CoordinationError, parseQuota } from '@conclave/core/internal'
+import type { AclLine, Call, ScannedZnode, ZnodeSource } from '@conclave/core'
+import { refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import { resolveCall } from '../../options/options.ts'
+import { quotaReading } from '../../session/session-quotas.ts'
+import { DumpedParents, type Unreadable } from './dumped-parents.ts'
+import { dumpedData, type DumpedZnode } from './dumped-znode.ts'
+
+/** How far a `dump` or a `load` is. */
+export interface Progress {
+  /** Number of znodes so far. */
+  readonly znodes: number
+  /** Size of their data so far, in bytes. */
+  readonly bytes: number
+}
+
+/** Options of `dump`. */
+export interface DumpOptions extends Call {
+  /** Called often with what was written so far. Default: none. */
+  readonly onProgress?: ((progress: Progress) => void) | undefined
+  /**
+   * Allows a dump without the znodes that the session may not read, and is called for each of their parents. Default:
+   * `dump` rejects with `NO_AUTH`.
+   */
+  readonly onUnreadable?: ((unreadable: Unreadable) => void) | undefined
+}
+
+/** A batch of znodes is asked for its ACLs, and written, at once. */
+const maxBatchCount = 256
+const maxBatchBytes = 1024 * 1024
+
+/**
+ * Yields a znode and all znodes below it, as they are at one zxid, with a line of JSON for each: `path`, the data as
+ * `text` or as `base64`, the `acl` unless it is open, and `ephemeralOwner`. Sequence numbers and quotas follow at the end.
+ *
+ * Leaves out the znodes below `/zookeeper`, and those that are deleted meanwhile. Rejects with `NO_NODE`, and with
+ * `NO_AUTH` if the session may not read a znode, or a password hash in an ACL. Then the lines so far are incomplete.
+ */
+export async function* dump(
+  session: ZnodeSource,
+  path = '/',
+  options: DumpOptions = {},
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const bag = requireBag(options, 'the last argument of dump()')
+  const { onProgress, onUnreadable = refuseUnreadable, ...call } = options
+  refuseUnknownKeys(bag, ['onProgress', 'onUnreadable', 'signal', 'timeoutMs'])
+  resolveCall(call)
+  const parents = new DumpedParents()
+  let batch: ScannedZnode[] = []
+  let batchBytes = 0
+  let progress: Progress = { znodes: 0, bytes: 0 }
+  const take = async (): Promise<Uint8Array> => {
+    const lines = await Promise.all(batch.map((znode) => lineOf(session, znode, call)))
+    const found = lines.filter((line) => line !== undefined)
+    progress = { znodes: progress.znodes + found.length, bytes: progress.bytes + batchBytes }
+    batch = []
+    batchBytes = 0
+    onProgress?.(progress)
+    return Buffer.from(found.join(''))
+  }
+  for await (const znode of session.scan(path, { depth: 'subtree', ...call })) {
+    parents.add(znode)
+    if (isSystem(znode.path)) continue
+    batch.push(znode)
+    batchBytes += znode.data.length
+    if (batch.length >= maxBatchCount || batchBytes >= maxBatchBytes) yield await take()
+  }
+  if (batch.length > 0) yield await take()
+  for (const one of parents.unreadable()) if (!isSystem(one.path)) onUnreadable(one)
+  const isWithin = (of: string): boolean => path === '/' || of === path || of.startsWith(`${path}/`)
+  const quotas = (await quotasIn(session, call)).filter((line) => isWithin(line.path))
+  const last = [...[...parents.sequences()].map(written), ...quotas.map(written).sort()]
+  if (last.length > 0) yield Buffer.from(last.join(''))
+}
+
+function refuseUnreadable({ path, count }: Unreadable): never {
+  throw new CoordinationError(
+    'NO_AUTH',
+    `the dump is incomplete, because the session may not read ${String(count)} of the children of ${path}: authenticate() it, or give onUnreadable to leave them out`,
+    { path },
+  )
+}
+
+/** True for the znodes that each ensemble has of its own. */
+export function isSystem(path: string): boolean {
+  return path === '/zookeeper' || path.startsWith('/zookeeper/')
+}
+
+/** Returns `undefined` for a znode that was deleted after the scan had read it. */
+async function lineOf(
+  session: ZnodeSource,
+  { path, data, stat }: ScannedZnode,
+  call: Call,
+): Promise<string | undefined> {
+  let acl: readonly AclLine[]
+  try {
+    acl = (await session.getAcl(path, call)).acl
+  } catch (error) {
+    if (error instanceof CoordinationError && error.code === 'NO_NODE') return undefined
+    throw error
+  }
+  if (acl.some(({ scheme, id }) => scheme === 'digest' && id.endsWith(':x'))) {
+    throw new CoordinationError(
+      'NO_AUTH',
+      `the session may not see the password hashes in the ACL of ${path}: authenticate() it as one that may change that ACL`,
+      { path },
+    )
+  }
+  const { ephemeralOwner } = stat
+  return written({
+    path,
+    ...dumpedData(data),
+    ...(isOpen(acl) ? {} : { acl }),
+    ...(ephemeralOwner === undefined ? {} : { ephemeralOwner }),
+  })
+}
+
+function written(line: DumpedZnode): string {
+  return `${JSON.stringify(line)}\n`
+}
+
+function isOpen([first, ...others]: readonly AclLine[]): boolean {
+  if (first === undefined) return true
+  const isFull = first.permissions === 'all' || first.permissions.length === 5
+  return others.length === 0 && isFull && first.scheme === 'world'
+}
+
+const quotaRoot = '/zookeeper/quota'
+const limitsName = '/zookeeper_limits'
+const nothingUsed = { count: 0, bytes: 0 }
+
+/** Returns a line for each quota of the ensemble. */
+export async function quotasIn(session: ZnodeSource, call: Call): Promise<readonly DumpedZnode[]> {
+  const lines: DumpedZnode[] = []
+  if ((await session.exists(quotaRoot, call)) === undefined) return lines
+  for await (const znode of session.scan(quotaRoot, { depth: 'subtree', ...call })) {
+    if (!znode.path.endsWith(limitsName)) continue
+    const of = znode.path.slice(quotaRoot.length, -limitsName.length)
+    const { soft, hard } = quotaReading(parseQuota(znode.data), nothingUsed)
+    lines.push({ path: of, quota: { soft, hard } })
+  }
+  return lines
+}

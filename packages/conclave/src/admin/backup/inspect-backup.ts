@@ -1,0 +1,62 @@
+/** Checks a backup from beginning to end, and tells what is in it. Needs little memory, whatever its size. */
+import type { Member as StoredMember } from '@conclave/core/internal'
+import type { Call, Zxid } from '@conclave/core'
+import { BackupReader } from '@conclave/storage'
+import { resolveCall } from '../../options/options.ts'
+import type { Member } from '../../peer/peer.ts'
+import { bytesOf, checkSource, type ByteStream } from './backup-source.ts'
+
+/** What a backup contains. */
+export interface BackupInfo {
+  /** The id of the ensemble that the data is from. */
+  readonly ensembleId: number
+  /** The members of the ensemble at that time. */
+  readonly members: readonly Member[]
+  /** The id of the peer that made the backup. */
+  readonly peerId: number
+  /** When the backup was begun. */
+  readonly takenAt: Date
+  /** The last write that the backup contains. */
+  readonly zxid: Zxid
+  /** Number of znodes, including `/` and those below `/zookeeper`. */
+  readonly znodeCount: number
+  /** Number of sessions. A restored ensemble has none of them. */
+  readonly sessionCount: number
+  /** The hash of all data at `zxid`, as `status()` shows it. */
+  readonly digest: string
+  /** The size of the file, in bytes. */
+  readonly bytes: number
+  /** The SHA-256 of the file, as `sha256sum` prints it. */
+  readonly sha256: string
+}
+
+/**
+ * Reads a whole backup, checks every byte of it, and returns what it contains. Rejects with `BAD_BACKUP` if it is
+ * damaged, cut short, or no backup. The message names the place of the damage.
+ */
+export async function inspectBackup(source: ByteStream, call?: Call): Promise<BackupInfo> {
+  checkSource(source)
+  const backup = await BackupReader.open(bytesOf(source, 'inspectBackup()', resolveCall(call)))
+  await backup.check()
+  const { ensembleId, members, peerId, takenMs, zxid, znodeCount, sessionCount, digest } =
+    backup.header
+  return {
+    ensembleId,
+    members: members.map(shownMember),
+    peerId,
+    takenAt: new Date(takenMs),
+    zxid,
+    znodeCount,
+    sessionCount,
+    digest,
+    bytes: backup.bytes,
+    sha256: backup.sha256.toString('hex'),
+  }
+}
+
+/** Returns a member as `status()` shows it. */
+export function shownMember(member: StoredMember): Member {
+  const { id, role, weight = 1, group, address, clientAddress } = member
+  const counts = { weight: role === 'voter' ? weight : undefined, group }
+  return { id, role, ...counts, host: address?.host, port: address?.port, clientAddress }
+}

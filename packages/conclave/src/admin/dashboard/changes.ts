@@ -1,0 +1,71 @@
+/** Changes a znode for somebody who has used a form. Each change has a session of its own. */
+import { CoordinationError } from '@conclave/core'
+import { childPath } from '@conclave/core/internal'
+import type { Peer } from '../../peer/peer.ts'
+import { bytesOf } from './znode-value.ts'
+
+const timeoutMs = 10_000
+
+/** Performs the change and returns the path of the znode to show next. Rejects if it is refused. */
+export async function change(peer: Peer, form: URLSearchParams): Promise<string> {
+  const field = (name: string): string => {
+    const value = form.get(name)
+    if (value !== null) return value
+    throw new CoordinationError(
+      'BAD_ARGUMENT',
+      `the form has no field ${name}: load the page again`,
+    )
+  }
+  const path = field('znode')
+  const call = { timeoutMs }
+  const value = (): Uint8Array =>
+    bytesOf(field('value'), form.get('format') === 'hex' ? 'hex' : 'text')
+  const version = (): number => {
+    const given = field('version')
+    // Any other text would become a version that matches every znode.
+    if (/^\d+$/.test(given)) return Number(given)
+    throw new CoordinationError('BAD_ARGUMENT', 'the version is no number: load the page again')
+  }
+  await using session = await peer.session(call)
+  switch (field('action')) {
+    case 'set':
+      await session.set(path, value(), { ...call, version: version() })
+      return path
+    case 'create': {
+      const name = field('name')
+      if (name.includes('/')) {
+        throw new CoordinationError(
+          'BAD_ARGUMENT',
+          'the name has a slash: create one znode at a time',
+        )
+      }
+      const created = await session.create(childPath(path, name), value(), call)
+      return created.path
+    }
+    case 'delete':
+      await session.delete(path, { ...call, version: version() })
+      return path.slice(0, path.lastIndexOf('/')) || '/'
+    default:
+      throw new CoordinationError(
+        'BAD_ARGUMENT',
+        'the form has no known action: load the page again',
+      )
+  }
+}
+
+/** Returns what went wrong, for the person who has used the form. */
+export function changeProblem(error: unknown): string {
+  if (!(error instanceof CoordinationError)) return String(error)
+  switch (error.code) {
+    case 'BAD_VERSION':
+      return 'Somebody else has changed this znode. Load the page again to see the new value.'
+    case 'NO_NODE':
+      return 'This znode no longer exists.'
+    case 'NODE_EXISTS':
+      return 'A znode with this name exists already.'
+    case 'NOT_EMPTY':
+      return 'This znode has children. Delete them first.'
+    default:
+      return error.message
+  }
+}

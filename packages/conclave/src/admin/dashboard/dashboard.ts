@@ -1,0 +1,196 @@
+/**
+ * `dashboard`: pages that show a peer, its ensemble, and who has what. Every address has only a query, so the pages need
+ * not know at which path they are.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Overview } from '@conclave/recipes'
+import { messageOf } from '@conclave/core/internal'
+import {
+  flagOption,
+  refuseUnknownKeys,
+  requireBag,
+  systemClock,
+  type Clock,
+} from '@conclave/runtime'
+import { foreignChange } from '../http/foreign-change.ts'
+import type { Peer } from '../../peer/peer.ts'
+import { change, changeProblem } from './changes.ts'
+import { askedByFetch, askedByNode, responseOf, send, type Answer, type Asked } from './exchange.ts'
+import { contentSecurityPolicy, mainPart, wholePage } from './frame.ts'
+import { znodeHref } from './links.ts'
+import type { Markup } from './markup.ts'
+import { eventSection, overviewPage } from './overview-page.ts'
+import { RecentEvents } from './recent-events.ts'
+import { TreeReader } from './tree-reader.ts'
+import { missingZnode, znodePage } from './znode-page.ts'
+
+/** Options of `dashboard`. */
+export interface DashboardOptions {
+  /** Allows everybody who can open the pages to create, change and delete znodes. Default: false. */
+  readonly writable?: boolean | undefined
+}
+
+/** Handles the requests for the pages. Call it with the request and the response of Node, at any path. */
+export interface Dashboard {
+  (request: IncomingMessage, response: ServerResponse): void
+  /** The same for frameworks with the `Request` and `Response` of the Fetch API. */
+  readonly fetch: (request: Request) => Promise<Response>
+}
+
+/**
+ * Returns a handler with pages that show the peer and its ensemble: who leads, who has which lock, when jobs have run,
+ * and the tree. It has no login: put that of your application before it.
+ *
+ * Create it right after the peer, so that it sees all elections. It needs no closing.
+ */
+export function dashboard(peer: Peer, options: DashboardOptions = {}): Dashboard {
+  const bag = requireBag(options, 'the second argument of dashboard()')
+  refuseUnknownKeys(bag, ['writable'])
+  const pages = new Pages(peer, flagOption(bag['writable'], 'writable'), systemClock)
+  const handle = (request: IncomingMessage, response: ServerResponse): void => {
+    pages
+      .answer(askedByNode(request))
+      .then((answer) => send(request, response, answer))
+      // Something before this handler has changed the response so that it cannot be sent.
+      .catch(() => response.destroy())
+  }
+  return Object.assign(handle, {
+    fetch: async (request: Request) => responseOf(await pages.answer(askedByFetch(request))),
+  })
+}
+
+/** A large tree takes longer than somebody should look at an empty page. */
+const firstScreenMs = 100
+
+function plain(status: number, body: string): Answer {
+  return { status, type: 'text/plain', body }
+}
+
+class Pages {
+  readonly #peer: Peer
+  readonly #isWritable: boolean
+  readonly #clock: Clock
+  readonly #tree: TreeReader
+  readonly #events: RecentEvents
+  #isClosed = false
+
+  constructor(peer: Peer, isWritable: boolean, clock: Clock) {
+    this.#peer = peer
+    this.#isWritable = isWritable
+    this.#clock = clock
+    this.#tree = new TreeReader(peer, clock, (path, changes) => this.#events.follow(path, changes))
+    this.#events = new RecentEvents(peer, clock)
+    // The first overview begins to follow the members. It fails if the peer closes before it is ready.
+    peer
+      .ready()
+      .then(
+        () => this.#tree.overview(),
+        () => undefined,
+      )
+      .catch(() => undefined)
+    void peer.closed.then(() => {
+      this.#isClosed = true
+    })
+  }
+
+  /** Never rejects. */
+  async answer(asked: Asked): Promise<Answer> {
+    try {
+      if (asked.method === 'POST') return await this.#change(asked)
+      if (asked.method !== 'GET' && asked.method !== 'HEAD') return plain(405, 'Use GET or POST.')
+      return await this.#page(asked.query)
+    } catch (error) {
+      return plain(500, messageOf(error))
+    }
+  }
+
+  async #page(query: URLSearchParams): Promise<Answer> {
+    const path = query.get('znode')
+    const isPart = query.get('part') === 'main'
+    const body = await this.#body(path, query, isPart)
+    const main = mainPart(
+      {
+        status: this.#peer.status(),
+        reign: this.#events.reign,
+        isClosed: this.#isClosed,
+        place: path === null ? 'overview' : 'tree',
+      },
+      body,
+    )
+    return {
+      status: 200,
+      type: 'text/html',
+      body: isPart ? main.text : wholePage(main),
+      headers: { 'content-security-policy': contentSecurityPolicy },
+    }
+  }
+
+  async #body(path: string | null, query: URLSearchParams, isPart: boolean): Promise<Markup> {
+    // It knows nothing of the present: neither of other peers nor of locks.
+    if (this.#isClosed) return eventSection(this.#events.with(this.#peer.status().lostSessions))
+    return path === null ? this.#overview(query, isPart) : this.#znode(path, query)
+  }
+
+  /** A whole page does not wait long for the tree: its script asks for the rest at once. */
+  async #overview(query: URLSearchParams, waits: boolean): Promise<Markup> {
+    let overview: Overview | undefined
+    let problem: string | undefined
+    const last = waits ? undefined : this.#tree.lastIfSlow(firstScreenMs)
+    try {
+      overview = last?.overview ?? (await this.#newOverview(waits))
+    } catch (error) {
+      problem = messageOf(error)
+    }
+    const status = this.#peer.status()
+    return overviewPage({
+      status,
+      overview,
+      readMs: last?.wallMs,
+      problem,
+      events: this.#events.with(status.lostSessions),
+      nowMs: this.#clock.wallMs(),
+      filter: query.get('find') ?? '',
+    })
+  }
+
+  #newOverview(waits: boolean): Promise<Overview | undefined> {
+    const reading = this.#tree.overview()
+    return waits ? reading : Promise.race([reading, this.#after(firstScreenMs)])
+  }
+
+  #after(ms: number): Promise<undefined> {
+    return new Promise((resolve) => this.#clock.after(ms, () => resolve(undefined)))
+  }
+
+  async #znode(path: string, query: URLSearchParams): Promise<Markup> {
+    const page = Math.max(1, Math.floor(Number(query.get('page') ?? 1)) || 1)
+    const given = query.get('as')
+    const format = given === 'hex' || given === 'text' ? given : undefined
+    try {
+      const session = await this.#tree.session()
+      return await znodePage(session, { path, page, format, isWritable: this.#isWritable })
+    } catch (error) {
+      return missingZnode(path, error)
+    }
+  }
+
+  /**
+   * Performs a change. A page of another site cannot cause one: it cannot send our header without the permission of this
+   * server, and browsers say where a request comes from. Some applications give that permission to all sites.
+   */
+  async #change(asked: Asked): Promise<Answer> {
+    if (!this.#isWritable) {
+      return plain(403, 'This dashboard only reads. Its option writable allows changes.')
+    }
+    if (asked.header('conclave-dashboard') !== 'change') {
+      return plain(403, 'This change does not come from the dashboard.')
+    }
+    const problem = foreignChange((name) => asked.header(name))
+    if (problem !== undefined) return plain(403, `This change is refused: ${problem}.`)
+    try {
+      return plain(200, znodeHref(await change(this.#peer, await asked.form())))
+    } catch (error) {
+      return plain(409, changeProblem(error))
+    }
+  }
+}

@@ -1,0 +1,54 @@
+/** The first rows of the overview: each peer with its role, its lag behind the leader, and the delay of its event loop. */
+import type { Member, PeerReport, Status } from '../../peer/peer.ts'
+import { html, type Markup } from './markup.ts'
+import { counted, duration } from './words.ts'
+
+/** A process that is blocked for this long can lose sessions. */
+const longDelayMs = 1_000
+
+const doing = {
+  leader: 'leads',
+  follower: 'follows',
+  observer: 'observes',
+  looking: 'looks for a leader',
+} as const
+
+/** Returns a card for each member. */
+export function peerCards(status: Status): Markup {
+  return html`<section class="peers" aria-label="Peers">
+    ${status.members.map((member) => peerCard(member, status))}
+  </section>`
+}
+
+function peerCard({ id, host, port }: Member, { peers, leader }: Status): Markup {
+  const report = peers.find((one) => one.id === id)
+  const isLeader = id === leader
+  return html`<article class="card ${isLeader && 'leader'}">
+    <h3>
+      <span class="dot ${toneOf(report)}"></span> Peer ${id} <em>${stateOf(report, isLeader)}</em>
+    </h3>
+    <p class="dim">${host === undefined ? 'standalone' : `${host}:${port ?? ''}`}</p>
+    <p class="dim">${report?.linked === true && factsOf(report)}</p>
+  </article>`
+}
+
+function toneOf(report: PeerReport | undefined): string {
+  if (report?.linked !== true || report.role === 'looking') return 'bad'
+  return (report.loopDelayMs ?? 0) >= longDelayMs ? 'warning' : 'good'
+}
+
+function stateOf(report: PeerReport | undefined, isLeader: boolean): string {
+  if (report?.linked !== true) return 'does not answer'
+  // A peer of an older version does not say its role, but everybody knows who leads.
+  const role = report.role ?? (isLeader ? 'leader' : undefined)
+  return role === undefined ? 'answers' : doing[role]
+}
+
+function factsOf({ role, behind, loopDelayMs }: PeerReport): string {
+  if (loopDelayMs === undefined) return 'lag and loop delay not known'
+  const delay = `loop delay ${duration(loopDelayMs)}`
+  if (role === 'leader') return delay
+  if (role === 'looking') return `may be out of date, ${delay}`
+  const lag = behind === undefined ? 'lag not known' : `${counted(behind, 'txn')} behind`
+  return `${behind === 0 ? 'up to date' : lag}, ${delay}`
+}

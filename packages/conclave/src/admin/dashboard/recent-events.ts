@@ -1,0 +1,142 @@
+/**
+ * The last elections that a peer has seen, the processes that came and went, and the sessions that the ensemble has lost,
+ * in a short list. It begins with the dashboard, and goes on while nobody looks at it.
+ */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { MemberChange } from '@conclave/recipes'
+import type { Clock } from '@conclave/runtime'
+import { electionChannel } from '../../platform/diagnostics.ts'
+import type { LostSession, Peer } from '../../peer/peer.ts'
+import type { Reign } from './sentence.ts'
+import { capitalized, duration } from './words.ts'
+
+/** Something that has happened. */
+export interface RecentEvent {
+  readonly type: 'election' | 'process'
+  readonly atMs: number
+  readonly tone: 'good' | 'bad'
+  readonly text: string
+  /** Why it happened, if the peer knows. */
+  readonly cause?: string
+}
+
+interface RoleMessage {
+  readonly id: number
+  readonly role: string
+  readonly phase: string
+  readonly leader: number | undefined
+  readonly epoch: number
+  readonly reason: string
+}
+
+/** For each type, so that many lost processes do not hide the elections. */
+const maxEvents = 20
+/** A leader that follows the last one within this time has begun when this peer saw it. */
+const electionMs = 10_000
+/** The number of processes whose names are known after they have left. */
+const maxNames = 10_000
+
+export class RecentEvents {
+  readonly #peer: Peer
+  readonly #clock: Clock
+  /** The names of processes by their sessions, the latest last. */
+  readonly #names = new Map<string, string>()
+  #events: readonly RecentEvent[] = []
+  #reign: Reign | undefined
+  #lostMs = -Infinity
+
+  constructor(peer: Peer, clock: Clock) {
+    this.#peer = peer
+    this.#clock = clock
+    const { ready, leader, epoch } = peer.status()
+    if (ready && leader !== undefined) {
+      this.#reign = { leader, epoch, sinceMs: clock.wallMs(), isExact: false }
+    }
+    const listener = (message: unknown): void => this.#onRole(message as RoleMessage)
+    subscribe(electionChannel.name, listener)
+    void peer.closed.then(() => unsubscribe(electionChannel.name, listener))
+  }
+
+  /** Returns the events with these lost sessions, the latest first. */
+  with(lostSessions: readonly LostSession[]): readonly RecentEvent[] {
+    const lost = lostSessions.map((session) => lossOf(session, this.#names.get(session.id)))
+    return [...lost, ...this.#events].sort((a, b) => b.atMs - a.atMs)
+  }
+
+  /** The present leader; `undefined` if there is none. */
+  get reign(): Reign | undefined {
+    return this.#reign
+  }
+
+  /** Notes who joins and who leaves, until the loop over the changes ends. */
+  async follow(path: string, changes: AsyncIterable<MemberChange>): Promise<void> {
+    const beganMs = this.#clock.wallMs()
+    for await (const { type, member } of changes) {
+      if (member.name !== undefined) this.#learn(member.session, member.name)
+      // The changes begin with those who are there.
+      if (type === 'changed' || (type === 'joined' && member.joinedMs < beganMs)) continue
+      const tone = type === 'joined' ? 'good' : 'bad'
+      const text = `${member.name ?? member.id} has ${type} ${path}`
+      this.#add({ type: 'process', atMs: this.#clock.wallMs(), tone, text })
+    }
+  }
+
+  #onRole({ id, role, phase, leader, epoch, reason }: RoleMessage): void {
+    if (id !== this.#peer.id) return
+    const nowMs = this.#clock.wallMs()
+    if (phase === 'broadcast' && leader !== undefined && leader !== 0) {
+      if (this.#reign?.epoch === epoch) return
+      const isExact = role === 'leader' || nowMs - this.#lostMs < electionMs
+      this.#reign = { leader, epoch, sinceMs: nowMs, isExact }
+      this.#add({
+        type: 'election',
+        atMs: nowMs,
+        tone: 'good',
+        text: `Peer ${leader} leads, epoch ${epoch}`,
+      })
+    } else if (this.#reign !== undefined) {
+      const text = `Peer ${this.#reign.leader} no longer leads`
+      this.#reign = undefined
+      this.#lostMs = nowMs
+      this.#add({ type: 'election', atMs: nowMs, tone: 'bad', text, cause: causeIn(reason) })
+    }
+  }
+
+  #learn(session: string, name: string): void {
+    this.#names.delete(session)
+    this.#names.set(session, name)
+    const [oldest] = this.#names.keys()
+    if (this.#names.size > maxNames && oldest !== undefined) this.#names.delete(oldest)
+  }
+
+  #add(event: RecentEvent): void {
+    const { type } = event
+    let count = 0
+    this.#events = [event, ...this.#events].filter(
+      (one) => one.type !== type || (count += 1) <= maxEvents,
+    )
+  }
+}
+
+function lossOf(
+  { id, host, timeoutMs, atMs, cause }: LostSession,
+  name: string | undefined,
+): RecentEvent {
+  const causes = {
+    expired: `Nothing was heard of its process for ${duration(timeoutMs)}.`,
+    restarted: 'Its process was killed, and started again.',
+    restored: 'It was open when the backup was taken that is restored here.',
+  }
+  return {
+    type: 'process',
+    atMs,
+    tone: 'bad',
+    text: name === undefined ? `Session ${id} was lost` : `${name} lost its session`,
+    cause: `${causes[cause]} It used peer ${host}.`,
+  }
+}
+
+/** Returns the cause of an election, which is in brackets after its details; otherwise the whole reason. */
+function causeIn(reason: string): string {
+  return capitalized(/\((.+)\)$/.exec(reason)?.[1] ?? reason)
+}

@@ -1,0 +1,117 @@
+/** The state of the ensemble in one sentence, from what one peer knows. */
+import { quorumOf, type PeerId, type Quorum } from '@conclave/core/internal'
+import type { Member, Status } from '../../peer/peer.ts'
+import { capitalized, numberWord, peers } from './words.ts'
+
+/** The time in office of the present leader, as this peer has seen it. */
+export interface Reign {
+  readonly leader: number
+  readonly epoch: number
+  readonly sinceMs: number
+  /** False if the leader may have begun earlier, before this peer followed it. */
+  readonly isExact: boolean
+}
+
+/** A sentence. Numbers in it are moments, in ms since 1970. */
+export interface Sentence {
+  /** `good`: everybody is there. `warning`: it works, but less may fail. `bad`: nothing can be written. */
+  readonly tone: 'good' | 'warning' | 'bad'
+  readonly parts: readonly (string | number)[]
+}
+
+/** The facts of a status that the sentence uses. */
+export type SentenceStatus = Pick<Status, 'id' | 'leader' | 'ready' | 'members' | 'silentVoters'>
+
+/** Says who leads, who is missing, and how many more voters may fail. */
+export function sentenceOf(status: SentenceStatus, reign?: Reign): Sentence {
+  const { leader, ready, silentVoters: silent } = status
+  const voters = status.members.filter(({ role }) => role === 'voter')
+  const present = voters.map(({ id }) => id).filter((id) => !silent.includes(id))
+  const quorum = quorumFor(voters)
+  const count = `${present.length} of ${voters.length} ${voters.length === 1 ? 'voter' : 'voters'}`
+  if (!ready || leader === undefined) return withoutLeader(count, quorum, present, silent)
+  const isSince = reign !== undefined && reign.leader === leader
+  const since = isSince ? [' since ', reign.sinceMs, reign.isExact ? '' : ' or earlier'] : []
+  const leads = [`peer ${leader} leads`, ...since]
+  const spare = mayFail(quorum, present)
+  if (silent.length === 0) {
+    const tone = 'good'
+    return { tone, parts: [`${count}, `, ...leads, `, ${numberWord(spare)} may fail`] }
+  }
+  const rest = spare === 0 ? 'no other may fail' : `${numberWord(spare)} more may fail`
+  return { tone: 'warning', parts: [`${count}: ${doNotAnswer(silent)}, `, ...leads, `, ${rest}`] }
+}
+
+function withoutLeader(
+  count: string,
+  quorum: Quorum,
+  present: readonly number[],
+  silent: readonly number[],
+): Sentence {
+  if (quorum.includes(present)) {
+    const but = silent.length === 0 ? '' : `, without ${peers(silent)}`
+    return { tone: 'bad', parts: [`No leader yet: ${count} elect one${but}`] }
+  }
+  const missing = missingCount(quorum, present, silent)
+  const some = `${numberWord(missing)} of them ${missing === 1 ? 'is' : 'are'}`
+  const all = silent.length === 1 ? 'it is' : 'they are'
+  const back = missing < silent.length ? some : all
+  const parts = [`No quorum: ${doNotAnswer(silent)}. Writes wait until ${back} back`]
+  return { tone: 'bad', parts }
+}
+
+function doNotAnswer(silent: readonly number[]): string {
+  return `${peers(silent)} ${silent.length === 1 ? 'does' : 'do'} not answer`
+}
+
+/** Returns the number of silent voters that is sufficient for a quorum, if the most useful ones come back. */
+function missingCount(
+  quorum: Quorum,
+  present: readonly number[],
+  silent: readonly number[],
+): number {
+  for (let count = 1; count < Math.min(silent.length, maxTried + 1); count += 1) {
+    for (const some of subsets(silent, count)) {
+      if (quorum.includes([...present, ...some] as PeerId[])) return count
+    }
+  }
+  return silent.length
+}
+
+/** Larger sets are not tried: with weights, there are too many of them. */
+const maxTried = 3
+
+/** Returns how many voters may fail, whichever they are. */
+function mayFail(quorum: Quorum, present: readonly number[]): number {
+  if ('size' in quorum && typeof quorum.size === 'number') return present.length - quorum.size
+  for (let count = 1; count <= maxTried; count += 1) {
+    for (const failed of subsets(present, count)) {
+      const left = present.filter((id) => !failed.includes(id))
+      if (!quorum.includes(left)) return count - 1
+    }
+  }
+  return maxTried
+}
+
+function* subsets(items: readonly number[], count: number, from = 0): Generator<number[]> {
+  if (count === 0) yield []
+  for (let at = from; count > 0 && at < items.length; at += 1) {
+    for (const rest of subsets(items, count - 1, at + 1)) yield [items[at] ?? 0, ...rest]
+  }
+}
+
+function quorumFor(voters: readonly Member[]): Quorum {
+  return quorumOf(
+    voters.map(({ id, weight, group }) => ({
+      id: id,
+      role: 'voter' as const,
+      ...(weight === undefined ? {} : { weight }),
+      ...(group === undefined ? {} : { group }),
+    })),
+  )
+}
+
+/** Returns the sentence as text. */
+export function sentenceText({ parts }: Sentence, time: (ms: number) => string): string {
+  return capitalized(parts.map((part) => (typeof part === 'number' ? time(part) : part)).join(''))
+}

@@ -1,0 +1,115 @@
+/**
+ * Reads the tree for all who look at the dashboard. They share one read-only session, which also works without a
+ * quorum, and one overview, which is read again only after a change.
+ */
+import type { Session } from '@conclave/core'
+import { Group, overview, type MemberChange, type Overview } from '@conclave/recipes'
+import type { Clock } from '@conclave/runtime'
+import type { Peer } from '../../peer/peer.ts'
+
+const freshMs = 1_000
+const timeoutMs = 5_000
+const laterMs = 500
+/** The number of groups whose members are followed. */
+const maxFollowed = 20
+
+/** Receives the changes of a group. Resolves or rejects when they end. */
+export type FollowGroup = (path: string, changes: AsyncIterable<MemberChange>) => Promise<void>
+
+/** An overview, and when it was read. */
+export interface LastOverview {
+  readonly overview: Overview
+  readonly wallMs: number
+}
+
+export class TreeReader {
+  readonly #peer: Peer
+  readonly #clock: Clock
+  #session: Promise<Session> | undefined
+  #reading: Promise<Overview> | undefined
+  #last: LastOverview | undefined
+  #isBusy = false
+  /** When the last reading ended, and how long it took. */
+  #readMs = -Infinity
+  #tookMs = 0
+  /** The zxid at which it began. */
+  #readAt = -1
+  readonly #followed = new Set<string>()
+  readonly #follow: FollowGroup
+
+  /** Calls `follow` for each group that an overview finds. */
+  constructor(peer: Peer, clock: Clock, follow: FollowGroup) {
+    this.#follow = follow
+    this.#peer = peer
+    this.#clock = clock
+  }
+
+  /** Returns the shared session. Do not close it. */
+  async session(): Promise<Session> {
+    const opening = (this.#session ??= this.#peer.session({ readOnly: true, timeoutMs }))
+    const forget = (): void => {
+      if (this.#session === opening) this.#session = undefined
+    }
+    const session = await opening.catch((error: unknown) => {
+      forget()
+      throw error
+    })
+    if (!session.alive.aborted) return session
+    forget()
+    return this.session()
+  }
+
+  /**
+   * Returns what the recipes have written, not older than a second. A large tree is read less often, so that it takes at
+   * most a tenth of the time, however many people look at it.
+   */
+  overview(): Promise<Overview> {
+    if (this.#reading !== undefined && (this.#isBusy || this.#isFresh())) return this.#reading
+    this.#isBusy = true
+    const beganMs = this.#clock.nowMs()
+    this.#readAt = this.#peer.lastApplied
+    const reading = this.#read().finally(() => {
+      this.#isBusy = false
+      this.#readMs = this.#clock.nowMs()
+      this.#tookMs = this.#readMs - beganMs
+    })
+    reading.then(
+      (overview) => (this.#last = { overview, wallMs: this.#clock.wallMs() }),
+      // The next request tries again.
+      () => (this.#reading = undefined),
+    )
+    this.#reading = reading
+    return reading
+  }
+
+  /**
+   * Returns the last overview if a new one would take long, and reads that a little later. Returns `undefined` if there is
+   * none yet, or if a new one is a matter of `quickMs`.
+   */
+  lastIfSlow(quickMs: number): LastOverview | undefined {
+    if (this.#tookMs < quickMs || (!this.#isBusy && this.#isFresh())) return undefined
+    // Not now: it would delay the page with the last one. Its script asks earlier, once it has painted that.
+    this.#clock.after(laterMs, () => void this.overview().catch(() => undefined))
+    return this.#last
+  }
+
+  #isFresh(): boolean {
+    const ageMs = this.#clock.nowMs() - this.#readMs
+    return this.#peer.lastApplied === this.#readAt || ageMs < Math.max(freshMs, 9 * this.#tookMs)
+  }
+
+  async #read(): Promise<Overview> {
+    const session = await this.session()
+    const found = await overview(session, { timeoutMs })
+    for (const { path, folder } of found.groups) this.#followGroup(session, path, folder)
+    return found
+  }
+
+  #followGroup(session: Session, path: string, folder: string): void {
+    if (this.#followed.has(folder) || this.#followed.size >= maxFollowed) return
+    this.#followed.add(folder)
+    // When the session ends, the next overview finds the group again.
+    const forget = (): boolean => this.#followed.delete(folder)
+    this.#follow(path, new Group(session, folder).changes()).then(forget, forget)
+  }
+}

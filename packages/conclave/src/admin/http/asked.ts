@@ -1,0 +1,14 @@
+/** What the routes get: the peer, and what the handler allows. */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { InspectedPeer } from '../../peer/inspection.ts'
+import type { Peer } from '../../peer/peer.ts'
+
+export interface Asked {
+  readonly peer: Peer & InspectedPeer
+  readonly isWritable: boolean
+  readonly request: IncomingMessage
+  /** For a route that sends its answer itself. */
+  readonly response: ServerResponse
+  /** The path in the URL, without the query. */
+  readonly path: string
+}

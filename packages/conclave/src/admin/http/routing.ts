@@ -1,0 +1,128 @@
+/**
+ * A peer over HTTP: a `(req, res)` handler for any framework. It finds the route; the other files of this
+ * folder answer.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { flagOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import { inspected, readingsOf } from '../../peer/inspection.ts'
+import type { Peer } from '../../peer/peer.ts'
+import { errorAnswer, json, send, text, type Answer } from './answers.ts'
+import type { Asked } from './asked.ts'
+import { sendBackup } from './backup-route.ts'
+import { listCommands, runCommand } from './commands.ts'
+import { foreignChange } from './foreign-change.ts'
+import { basePathOption, pathOf, routePath } from './paths.ts'
+import { live, ready } from './probes.ts'
+import { prometheusText, prometheusType } from '../metrics/prometheus-text.ts'
+import { changeMembers, handOver, showSessions, showStatus } from './tool-routes.ts'
+
+/** Options of `httpHandler`. */
+export interface HttpHandlerOptions {
+  /**
+   * The path before the routes, for example `/conclave`. Needed if the framework leaves it in `req.url`, as
+   * Fastify and Koa do. Default: none.
+   */
+  readonly basePath?: string | undefined
+  /**
+   * Allows the routes that change something, and backups, which contain the passwords of sessions. Otherwise
+   * they answer 403. Default: false.
+   */
+  readonly writable?: boolean | undefined
+}
+
+/** Handles a request. Frameworks like Express pass `next`, which is called if the path is none of our routes. */
+export type HttpHandler = (req: IncomingMessage, res: ServerResponse, next?: () => void) => void
+
+interface Route {
+  readonly method: 'GET' | 'POST'
+  /** True if only a writable handler has the route. */
+  readonly isPrivileged?: boolean
+  /** Returns `undefined` if it has sent the answer itself. */
+  answer(asked: Asked): Promise<Answer | undefined> | Answer
+}
+
+const routes: ReadonlyMap<string, Route> = new Map<string, Route>([
+  ['/livez', { method: 'GET', answer: live }],
+  ['/readyz', { method: 'GET', answer: ready }],
+  ['/metrics', { method: 'GET', answer: showMetrics }],
+  ['/commands', { method: 'GET', answer: listCommands }],
+  ['/v1/status', { method: 'GET', answer: showStatus }],
+  ['/v1/sessions', { method: 'GET', answer: showSessions }],
+  ['/v1/backup', { method: 'GET', isPrivileged: true, answer: sendBackup }],
+  ['/v1/handover', { method: 'POST', isPrivileged: true, answer: handOver }],
+  ['/v1/members', { method: 'POST', isPrivileged: true, answer: changeMembers }],
+])
+
+/** Returns the handler for the socket file `admin.address`, which only the user of the peer's process can reach. It may change things. */
+export function adminHandler(peer: Peer): HttpHandler {
+  return httpHandler(peer, { writable: true })
+}
+
+/**
+ * Returns a handler with the probes, metrics and commands of a peer. Mount it in any framework, or pass it to
+ * `http.createServer()`. It has no login: let only operators reach it.
+ */
+export function httpHandler(peer: Peer, options: HttpHandlerOptions = {}): HttpHandler {
+  const bag = requireBag(options, 'the second argument of httpHandler()')
+  refuseUnknownKeys(bag, ['basePath', 'writable'])
+  const basePath = basePathOption(bag['basePath'])
+  const isWritable = flagOption(bag['writable'], 'writable')
+  const known = inspected(peer)
+  return (request, response, next) => {
+    const path = pathOf(request.url)
+    const route = routeAt(routePath(path, basePath))
+    if (route === undefined) {
+      if (next !== undefined) return next()
+      return send(request, response, text(404, 'there is no such route'))
+    }
+    const refusal = refusalOf(route, request, isWritable)
+    if (refusal !== undefined) return send(request, response, refusal)
+    answerTo(route, { peer: known, isWritable, request, response, path })
+      .catch(errorAnswer)
+      .then((answer) => answer && send(request, response, answer))
+      // Something before this handler has changed the response so that it cannot be sent.
+      .catch(() => response.destroy())
+  }
+}
+
+function routeAt(path: string): Route | undefined {
+  const [, command] = /^\/commands\/([^/]+)$/.exec(path) ?? []
+  if (command === undefined) return routes.get(path)
+  return { method: 'GET', answer: (asked) => runCommand(asked, command) }
+}
+
+/** Also turns an error that is thrown at once into a rejection. */
+async function answerTo(route: Route, asked: Asked): Promise<Answer | undefined> {
+  return route.answer(asked)
+}
+
+/** Returns the answer to a request that must not run; `undefined` if it may. */
+function refusalOf(
+  { method, isPrivileged }: Route,
+  request: IncomingMessage,
+  isWritable: boolean,
+): Answer | undefined {
+  const allowed = method === 'GET' ? ['GET', 'HEAD'] : ['POST']
+  if (!allowed.includes(request.method ?? '')) {
+    const allow = allowed.join(', ')
+    return { ...text(405, `use ${allow}`), headers: { allow } }
+  }
+  if (isPrivileged === true && !isWritable) {
+    const message =
+      'only tools of operators may do this: the option writable of the handler is not set'
+    return json({ error: { message } }, 403)
+  }
+  if (method === 'GET') return undefined
+  // Other sites can make a browser send a form, but not this type, unless the application allows it to all sites.
+  if (!/^application\/json\b/i.test(request.headers['content-type'] ?? '')) {
+    return json({ error: { message: 'send the content-type application/json' } }, 415)
+  }
+  const problem = foreignChange((name) => [request.headers[name]].flat()[0])
+  if (problem === undefined) return undefined
+  return json({ error: { message: `this request is refused: ${problem}` } }, 403)
+}
+
+async function showMetrics({ peer }: Asked): Promise<Answer> {
+  const body = prometheusText(await readingsOf(peer))
+  return { status: 200, type: prometheusType, body }
+}

@@ -1,0 +1,80 @@
+/** Opens a peer, in its own thread or on the application's event loop. */
+import type { Worker } from 'node:worker_threads'
+import type { CoordinationError } from '@conclave/core'
+import { systemClock, withCaller } from '@conclave/runtime'
+import { givenUpBefore, givenUpError, onCancelled, type GivingUp } from './platform/cancellation.ts'
+import { WaitReports } from './platform/wait-reports.ts'
+import { adminHandler } from './admin/http/routing.ts'
+import { openHere } from './peer/open-here.ts'
+import { resolveOptions, type OpenOptions } from './options/options.ts'
+import type { Peer } from './peer/peer.ts'
+import { BusyDirectory } from './peer/busy-directory.ts'
+import { openInThread } from './thread/app-side/open-in-thread.ts'
+
+/**
+ * Starts a peer of an ensemble in this process. Returns it when it has read its data and listens for the other
+ * peers; `peer.ready()` then waits for a leader.
+ *
+ * If it rejects, nothing stays open:
+ *
+ * - `BAD_OPTION`: an option is invalid.
+ * - `DIR_LOCKED`, `DIR_FOREIGN`, `DIR_FORMAT`, `STORAGE_FAILED`: the directory cannot be used.
+ *   While another peer uses it, `open` tries again until `timeoutMs` is over, if that is given.
+ * - `CONFIG_MISMATCH`: the ensemble was founded with other members than `ensemble` lists.
+ * - `LISTEN_FAILED`: the address cannot be used.
+ */
+export function open(options: OpenOptions): Promise<Peer> {
+  return withCaller(openWith(options))
+}
+
+/** Does the same as `open`, in a thread of `startThread` if one is given. */
+export async function openWith(options: OpenOptions, readyThread?: Worker): Promise<Peer> {
+  const resolved = resolveOptions(options)
+  const { call, dir } = resolved
+  const early = givenUpBefore(call)
+  if (early !== undefined) throw openingGivenUp(early, dir)
+  let thread = readyThread
+  const openOnce = (): Promise<Peer> => {
+    if (resolved.thread !== 'worker') {
+      return openHere(resolved, adminHandler).then(({ peer }) => peer)
+    }
+    const opening = openInThread(options, resolved, thread)
+    // An attempt that fails ends its thread.
+    thread = undefined
+    return opening
+  }
+  return new Promise((resolve, reject: (error: Error) => void) => {
+    const { timeoutMs } = call
+    const directory = new BusyDirectory(systemClock)
+    let isGivenUp = false
+    const release = onCancelled(call, systemClock, (givingUp) => {
+      isGivenUp = true
+      directory.giveUp()
+      const isLate = givingUp.code === 'TIMEOUT' && timeoutMs !== undefined
+      const busy = isLate ? directory.timeoutError(timeoutMs) : null
+      reject(busy ?? openingGivenUp(givingUp, dir))
+    })
+    const reports = new WaitReports(systemClock, () => directory.reasons)
+    const opening =
+      timeoutMs === undefined
+        ? openOnce()
+        : reports.during(`open ${dir}`, directory.retry(openOnce), resolved.onWait)
+    opening.then(
+      (peer) => {
+        release?.()
+        resolve(peer)
+        // Ignore an error from closing: the next `open` of the directory reports it.
+        if (isGivenUp) peer.close().catch(() => undefined)
+      },
+      (error: unknown) => {
+        release?.()
+        reject(error as Error)
+      },
+    )
+  })
+}
+
+function openingGivenUp(givingUp: GivingUp, dir: string): CoordinationError {
+  const so = 'everything that was opened is closed again'
+  return givenUpError(givingUp, `open ${dir}`, { outcome: 'not-applied', so })
+}

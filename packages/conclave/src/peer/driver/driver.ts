@@ -1,0 +1,400 @@
+/**
+ * The driver: the loop of a peer. It collects events, passes them to the core in one step per turn of the
+ * event loop, and performs the effects of the step on disk, links and sessions.
+ *
+ * Any error in here stops the peer, but not the process: the driver rejects the unanswered calls, leaves the
+ * data as it is, and reports the failure. It never throws into the application, prints or exits.
+ */
+import {
+  CoordinationError,
+  messageOf,
+  type CallId,
+  type Effect,
+  type Event,
+  type Limits,
+  type PeerCore,
+  type RecentChanges,
+  type Replica,
+  type SessionEvent,
+  type SessionId,
+  type Timing,
+} from '@conclave/core/internal'
+import type { Call } from '@conclave/core'
+import type { Transport, TransportListener } from '@conclave/net'
+import type { Log, LogListener, Snapshot } from '@conclave/storage'
+import { sleptMs, type Clock } from '@conclave/runtime'
+import { ApplicationCallbacks } from '../../platform/application-callbacks.ts'
+import { ReplicaState } from '../../session/local/applied-state.ts'
+import type { ClientSessions } from './client-sessions.ts'
+import { storeChannel } from '../../platform/diagnostics.ts'
+import type { DriverListener } from './driver-listener.ts'
+import { EventLanes } from '../../platform/event-lanes.ts'
+import { brokenPeer, neverForwarded, storageError } from './failures.ts'
+import { FlightRecorder } from './flight-recorder.ts'
+import type { GuestSessions } from './guest-sessions.ts'
+import { Measurements } from './measurements.ts'
+import { SessionRegistry } from './session-registry.ts'
+import type { LocalSession } from '../../session/local/local-session.ts'
+import type { SessionListener, SessionHost } from '../../session/local/session-host.ts'
+import { LoopPulse } from '../../platform/loop-pulse.ts'
+import { SnapshotTransfers } from './snapshot-transfers.ts'
+import { StoreWork } from './store-work.ts'
+
+/** Number of `tick` events per heartbeat. */
+const ticksPerHeartbeat = 4
+
+/** The core, and the parts on which the driver performs its effects. */
+export interface DriverWorld {
+  readonly core: PeerCore
+  readonly log: Log
+  readonly snapshot: Snapshot<Replica>
+  /** `null` for a standalone peer. */
+  readonly transport: Transport | null
+}
+
+export class Driver implements SessionHost {
+  readonly clock: Clock
+  readonly limits: Limits
+  readonly #tickMs: number
+  readonly #listener: DriverListener
+  readonly #recorder = new FlightRecorder()
+  readonly measured = new Measurements()
+  #world: DriverWorld | undefined
+  #storeWork: StoreWork | undefined
+  #transfers: SnapshotTransfers | undefined
+  #isStopped = false
+  #earlyFailure: { readonly cause: unknown } | undefined
+  /** Events for the next steps. */
+  readonly events = new EventLanes()
+  #isScheduled = false
+  #cancelTick: (() => void) | undefined
+  #wallAheadMs: number | undefined
+  readonly #pulse: LoopPulse
+  #lastCall: CallId = 0
+  readonly state = new ReplicaState(this)
+  readonly #guests: GuestSessions | undefined
+  readonly #sessions: SessionRegistry
+  readonly #callbacks: ApplicationCallbacks
+  #onHandedOver: (() => void) | undefined
+
+  constructor(
+    clock: Clock,
+    limits: Limits,
+    timing: Timing,
+    listener: DriverListener,
+    guests?: GuestSessions,
+  ) {
+    this.clock = clock
+    this.limits = limits
+    this.#tickMs = timing.heartbeatMs / ticksPerHeartbeat
+    this.#listener = listener
+    this.#guests = guests
+    this.#pulse = new LoopPulse(clock.nowMs())
+    this.#sessions = new SessionRegistry(this, guests)
+    this.#callbacks = new ApplicationCallbacks((callback) => clock.soon(callback))
+  }
+
+  get clients(): ClientSessions {
+    return this.#sessions.clients
+  }
+
+  /** The log may call this before `start()`. */
+  readonly logListener: LogListener = {
+    onSynced: (seq) => {
+      if (storeChannel.hasSubscribers) storeChannel.publish({ type: 'synced', seq })
+      this.measured.onSynced(seq, this.clock)
+      this.#enqueue({ type: 'log-synced', seq })
+    },
+    onFailed: (error) => this.fail(storageError('the log', error)),
+    onPurged: (failure) => {
+      const reason = failure === null ? undefined : messageOf(failure)
+      if (reason !== undefined) storeChannel.publish({ type: 'purge-failed', reason })
+      this.#listener.onPurged(reason)
+    },
+    onThreadMissing: (reason) => storeChannel.publish({ type: 'log-thread-missing', reason }),
+  }
+
+  /** The transport may call this before `start()`. */
+  readonly transportListener: TransportListener = {
+    onLinkUp: (peer) => {
+      this.#listener.onLink(peer, true)
+      this.#enqueue({ type: 'link-up', peer })
+    },
+    onLinkDown: (peer, reason) => {
+      this.#listener.onLink(peer, false)
+      this.#enqueue({ type: 'link-down', peer, reason })
+    },
+    onMessages: (from, messages) => {
+      for (const message of messages) {
+        if (message.type === 'report') this.#listener.onReport(from, message)
+        else this.#enqueue({ type: 'message-received', from, message })
+      }
+    },
+    onRefused: (refusal) => this.#listener.onRefused(refusal),
+  }
+
+  /** Starts the loop. The first step runs in the next turn. */
+  start(world: DriverWorld): void {
+    this.#world = world
+    const { clock, measured } = this
+    const onEvent = (event: Event): void => this.#enqueue(event)
+    const onFailed = (cause: unknown): void => this.fail(cause)
+    this.#storeWork = new StoreWork({ ...world, clock, measured, onEvent, onFailed })
+    this.#transfers = new SnapshotTransfers(world.snapshot, onEvent, onFailed)
+    this.#schedule()
+    this.#armTick()
+    const early = this.#earlyFailure
+    if (early !== undefined) this.clock.soon(() => this.fail(early.cause))
+  }
+
+  /** Reports progress of a long task of the store. Does nothing before `start()`. */
+  onStoreProgress(): void {
+    if (this.#world !== undefined) this.#enqueue({ type: 'store-progressed' })
+  }
+
+  get core(): PeerCore {
+    return this.#started().core
+  }
+
+  get replica(): Replica {
+    return this.core.replica
+  }
+
+  get recent(): RecentChanges {
+    return this.core.recent
+  }
+
+  nextCall(): CallId {
+    return (this.#lastCall += 1)
+  }
+
+  submit(event: SessionEvent): void {
+    this.#enqueue(event, 'session')
+  }
+
+  deadlineMs(session: SessionId): number {
+    const deadlineMs = this.#world?.core.sessionDeadlineMs(session) ?? -Infinity
+    return deadlineMs - sleptMs(this.clock, this.#wallAheadMs)
+  }
+
+  stalledMs(): number {
+    return this.#pulse.stalledMs(this.clock.nowMs())
+  }
+
+  awaitApplied(session: SessionListener): void {
+    this.#sessions.awaitApplied(session)
+  }
+
+  afterDelivery(callback: () => void): void {
+    this.#callbacks.run(callback)
+  }
+
+  requestSession(timeoutMs: number, password: Uint8Array, call: Call): Promise<LocalSession> {
+    return this.#sessions.ask(timeoutMs, password, call)
+  }
+
+  /** Opens a read-only session, which only this peer knows. */
+  openReadOnlySession(): LocalSession {
+    return this.#sessions.openReadOnly()
+  }
+
+  /** The application's sessions on this peer. */
+  get sessions(): readonly LocalSession[] {
+    return this.#sessions.all()
+  }
+
+  /** Asks the core to hand the leadership over to another peer, or to write a checkpoint. */
+  request(event: Extract<Event, { type: 'hand-over-requested' | 'checkpoint-requested' }>): void {
+    this.#enqueue(event, 'session')
+  }
+
+  /** Prepares to close: resolves once the core has handed over its leadership and does nothing more. */
+  handOver(): Promise<void> {
+    if (this.#isStopped) return Promise.resolve()
+    return new Promise((resolve) => {
+      this.#onHandedOver = resolve
+      this.#enqueue({ type: 'close-requested' }, 'session')
+    })
+  }
+
+  /** Ends the loop and rejects the unanswered calls with `error`. The caller closes store and transport. */
+  stop(error: CoordinationError): void {
+    if (this.#isStopped) return
+    this.#isStopped = true
+    this.#cancelTick?.()
+    const unsent = neverForwarded(this.#world?.core, this.events.calls, error)
+    this.events.clear()
+    this.#sessions.endAll(error, unsent)
+    this.#guests?.onGone(error, unsent)
+    this.#onHandedOver?.()
+  }
+
+  /** Stops the peer permanently, leaves its data as it is, and reports the failure. */
+  fail(cause: unknown): void {
+    if (this.#isStopped) return
+    if (this.#world === undefined) {
+      // The disk can fail while the peer is still opening. `start()` reports that.
+      this.#earlyFailure ??= { cause }
+      return
+    }
+    const error = cause instanceof CoordinationError ? cause : brokenPeer(cause)
+    this.stop(
+      new CoordinationError('PEER_FAILED', `the peer has failed and stopped: ${error.message}`, {
+        outcome: 'unknown',
+        cause: error,
+      }),
+    )
+    this.#listener.onFailed(error, this.#recorder.lines())
+  }
+
+  /** Frees the resources of snapshot transfers. The caller closes everything else. Never rejects. */
+  async release(): Promise<void> {
+    await this.#transfers?.closeAll()
+  }
+
+  #started(): DriverWorld {
+    if (this.#world === undefined) throw new Error('the driver is not started')
+    return this.#world
+  }
+
+  #enqueue(event: Event, from: 'world' | 'session' = 'world'): void {
+    if (this.#isStopped) return
+    this.events.add(event, from)
+    if (this.#world !== undefined) this.#schedule()
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    this.clock.soon(() => {
+      this.#isScheduled = false
+      this.#turn()
+    })
+  }
+
+  #armTick(): void {
+    const dueMs = this.clock.nowMs() + this.#tickMs
+    this.#cancelTick = this.clock.after(this.#tickMs, () => {
+      this.measured.onTick(dueMs, this.clock, this.#guests)
+      // Not directly: after a pause of the loop, `soon` lets the messages in that arrived meanwhile.
+      this.#schedule()
+      this.#armTick()
+    })
+  }
+
+  /** Runs one step. Callbacks of the application wait until it is complete. */
+  #turn(): void {
+    if (this.#isStopped) return
+    this.#callbacks.hold()
+    try {
+      this.#step()
+    } catch (error) {
+      this.fail(error)
+    }
+    this.#callbacks.release()
+  }
+
+  #step(): void {
+    const { core } = this.#started()
+    const nowMs = this.clock.nowMs()
+    const wallMs = this.clock.wallMs()
+    const appAliveMs = this.#guests?.aliveMs(nowMs) ?? nowMs
+    const tick: Event = { type: 'tick', nowMs, wallMs, appAliveMs }
+    // Before the step, because it can extend deadlines: a session must notice one that has passed (S8).
+    this.#sessions.onTime()
+    this.#guests?.onTime(nowMs, wallMs)
+    const hasSlept = sleptMs(this.clock, this.#wallAheadMs) > 0
+    this.#wallAheadMs = wallMs - nowMs
+    this.#pulse.beat(nowMs)
+    if (hasSlept) {
+      // The machine slept. This step only tells the core, which shortens the deadlines; then the sessions
+      // check them again. The other events wait for the next turn, because the core judges in its second
+      // step after a pause which peers were silent. By then, everything that arrived must be read.
+      const effects = core.step([tick])
+      this.#recorder.record(nowMs, [tick], effects)
+      this.#perform(effects)
+      this.#sessions.onTimeMoved()
+      this.#schedule()
+      return
+    }
+
+    const events = this.events.take(tick)
+    if (!this.events.isEmpty) this.#schedule()
+
+    const effects = core.step(events)
+    this.#recorder.record(nowMs, events, effects)
+    this.#perform(effects)
+    this.#sessions.onApplied(core.replica.lastApplied)
+    this.measured.onApplied(core.replica.lastApplied, this.clock)
+    this.#listener.onStepped(core.replica)
+  }
+
+  /** Performs deliveries first, so that an application in another thread continues during the writes. */
+  #perform(effects: readonly Effect[]): void {
+    // A step can open a session and already deliver to it.
+    for (const effect of effects)
+      if (effect.type === 'open-session') this.#sessions.onOpened(effect)
+    for (const effect of effects)
+      if (effect.type === 'deliver') this.#sessions.deliver(effect.to, effect.items)
+    this.#guests?.onDelivered(this.replica)
+    for (const effect of effects) {
+      this.#performOne(effect)
+      if (this.#isStopped) return
+    }
+  }
+
+  #performOne(effect: Effect): void {
+    const { transport } = this.#started()
+    const store = this.#storeWork
+    const transfers = this.#transfers
+    switch (effect.type) {
+      case 'append-log':
+        store?.append(effect.seq, effect.records)
+        return
+      case 'purge-log':
+        store?.purge(effect.upTo)
+        return
+      case 'read-log':
+        store?.readLog(effect)
+        return
+      case 'write-checkpoint':
+        store?.writeCheckpoint(effect.checkpoint)
+        return
+      case 'open-snapshot':
+        transfers?.open(effect.transfer)
+        return
+      case 'read-snapshot':
+        transfers?.read(effect.transfer)
+        return
+      case 'write-snapshot':
+        transfers?.write(effect.transfer, effect.number, effect.bytes, effect.last)
+        return
+      case 'close-snapshot':
+        transfers?.close(effect.transfer)
+        return
+      case 'send':
+        transport?.send(effect.to, effect.messages)
+        return
+      case 'disconnect':
+        transport?.disconnect(effect.peer, effect.reason)
+        return
+      case 'deliver':
+      case 'open-session':
+        return
+      case 'fail-session':
+        this.#sessions.onFailed(effect)
+        return
+      case 'report':
+        this.#listener.onStanding(effect.standing)
+        return
+      case 'step-again':
+        this.#schedule()
+        return
+      case 'finish-close':
+        this.#onHandedOver?.()
+        return
+      case 'fail':
+        this.fail(new CoordinationError(effect.code, effect.detail, { outcome: 'unknown' }))
+    }
+  }
+}

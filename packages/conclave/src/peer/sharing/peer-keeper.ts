@@ -1,0 +1,219 @@
+/**
+ * Keeps one peer of a data directory open on this machine: in this process, unless another one has it. The lock of the
+ * directory decides which process that is. The others hold a connection to its socket file. The system closes that when
+ * the process ends in any way. Then one of them opens the peer: the next in line, which has the turn and a thread ready.
+ */
+import type { Socket } from 'node:net'
+import { join } from 'node:path'
+import { CoordinationError, messageOf } from '@conclave/core/internal'
+import type { Call } from '@conclave/core'
+import { isInUse } from '@conclave/storage'
+import type { Clock } from '@conclave/runtime'
+import type { OpenOptions } from '../../options/options.ts'
+import type { Peer } from '../peer.ts'
+import { adminSocket, connectToFile } from '../../platform/socket-file.ts'
+import { openWith } from '../../open.ts'
+import { SpareThread } from './spare-thread.ts'
+import { endTurn, isNextOld, replaceTurn, takeTurn } from './turn.ts'
+
+/** Where the peer runs: in this process, in another one of this machine, or in none that can be reached. */
+export type PeerPlace = 'here' | 'elsewhere' | 'nowhere'
+
+/** Pause between two looks for the next in line, while another process has the peer. */
+const queueAfterMs = 1_000
+/** First pause before the next look for a process that is opening the peer. */
+const lookAfterMs = 20
+/** The pause doubles up to here, because the looks of many processes delay the one that opens the peer. */
+const maxLookAfterMs = 100
+/** After so many looks, the directory is tried in any case: the files that say who has it can be wrong. */
+const maxLooks = 100
+/** Maximum pause after an attempt to open the peer has failed. It doubles up to here. */
+const maxPauseMs = 5_000
+
+export interface KeeperListener {
+  /** The peer was found or opened for the first time. */
+  onFound(): void
+  /** The first attempt to open the peer has failed for a reason that stays. Nothing is open. */
+  onRefused(error: unknown): void
+}
+
+export class PeerKeeper {
+  readonly #options: OpenOptions
+  readonly #dir: string
+  readonly #clock: Clock
+  readonly #listener: KeeperListener
+  readonly #stop = new AbortController()
+  readonly #ended: Promise<void>
+  #place: PeerPlace = 'nowhere'
+  #peer: Peer | undefined
+  /** Set while this process is the next in line. */
+  #spare: SpareThread | undefined
+  #failure: string | undefined
+  #isFound = false
+  #pauseMs = lookAfterMs
+
+  /** Starts at once. */
+  constructor(options: OpenOptions, dir: string, clock: Clock, listener: KeeperListener) {
+    this.#options = options
+    this.#dir = dir
+    this.#clock = clock
+    this.#listener = listener
+    this.#ended = this.#keep()
+  }
+
+  get place(): PeerPlace {
+    return this.#place
+  }
+
+  /** The peer, if it runs in this process. */
+  get peer(): Peer | undefined {
+    return this.#peer
+  }
+
+  /** Why the peer could not be reached or opened the last time; `undefined` if it could. */
+  get failure(): string | undefined {
+    return this.#failure
+  }
+
+  /** Closes the peer if it runs here. Another process opens it then. */
+  async close(call?: Call): Promise<void> {
+    this.#stop.abort()
+    this.#endSpare()
+    await this.#peer?.close(call)
+    await this.#ended
+    await endTurn(this.#dir)
+  }
+
+  get #isStopped(): boolean {
+    return this.#stop.signal.aborted
+  }
+
+  async #keep(): Promise<void> {
+    let looks = 0
+    while (!this.#isStopped) {
+      const connection = await this.#reach()
+      if (connection !== undefined) {
+        looks = 0
+        this.#onFound('elsewhere')
+        void this.#queue(connection)
+        await this.#untilClosed(connection)
+        if (this.#spare === undefined) await this.#pause(lookAfterMs)
+        continue
+      }
+      this.#place = 'nowhere'
+      const isFree = !(await isInUse(this.#dir)) && (await takeTurn(this.#dir))
+      if (isFree || looks >= maxLooks) {
+        looks = 0
+        await this.#open()
+      } else {
+        await this.#pause(Math.min(lookAfterMs * 2 ** looks, maxLookAfterMs))
+        looks += 1
+      }
+    }
+  }
+
+  /** Returns a connection to the process that has the peer, or `undefined` if none can be reached. */
+  #reach(): Promise<Socket | undefined> {
+    return new Promise((resolve) => {
+      const socket = connectToFile(join(this.#dir, adminSocket))
+      socket.once('connect', () => resolve(socket))
+      socket.on('error', (error) => {
+        this.#failure = error.message
+        resolve(undefined)
+      })
+    })
+  }
+
+  /** Becomes the next in line if it can, and has a thread ready as long as it is that. Ends with the connection. */
+  async #queue(connection: Socket): Promise<void> {
+    if (this.#options.thread === 'inline') return
+    const isOver = (): boolean => this.#isStopped || connection.destroyed
+    for (;;) {
+      await this.#pause(queueAfterMs)
+      if (isOver()) return
+      const isNext = await takeTurn(this.#dir)
+      const isBetter = !isNext && (await isNextOld(this.#dir))
+      if (isOver()) return
+      if (isNext || isBetter) this.#spare ??= new SpareThread(this.#options.id)
+      else this.#endSpare()
+      // Only now, so that at any time one process has a thread that is ready.
+      if (isBetter && this.#spare?.isReady === true) await replaceTurn(this.#dir)
+    }
+  }
+
+  #endSpare(): void {
+    this.#spare?.end()
+    this.#spare = undefined
+  }
+
+  #untilClosed(connection: Socket): Promise<void> {
+    const stop = (): void => void connection.destroy()
+    if (this.#isStopped) stop()
+    this.#stop.signal.addEventListener('abort', stop)
+    return new Promise((resolve) => {
+      connection.resume().once('close', () => {
+        this.#stop.signal.removeEventListener('abort', stop)
+        resolve()
+      })
+    })
+  }
+
+  /** Opens the peer, then ends the turn, and waits until the peer is closed. */
+  async #open(): Promise<void> {
+    try {
+      const { signal } = this.#stop
+      const options = { ...this.#options, signal, timeoutMs: undefined }
+      const opening = openWith(options, this.#spare?.take())
+      this.#spare = undefined
+      this.#peer = await opening.finally(() => endTurn(this.#dir))
+      await this.#refuseUnreachable(this.#peer)
+      // `close()` may have been called in the meantime.
+      if (this.#isStopped) await this.#peer.close()
+      else this.#onFound('here')
+      const error = await this.#peer.closed
+      this.#failure = error?.message
+    } catch (error) {
+      this.#failure = messageOf(error)
+      const isBusy = error instanceof CoordinationError && error.code === 'DIR_LOCKED'
+      if (!this.#isFound && !isBusy && !this.#isStopped) {
+        this.#stop.abort()
+        this.#listener.onRefused(error)
+      }
+    }
+    this.#peer = undefined
+    this.#place = 'nowhere'
+    await this.#pause(this.#pauseMs)
+    this.#pauseMs = Math.min(2 * this.#pauseMs, maxPauseMs)
+  }
+
+  /** Closes the peer and throws if it has no sockets: no session could reach it, not even those of this process. */
+  async #refuseUnreachable(peer: Peer): Promise<void> {
+    const { socketFailure } = peer.status()
+    if (socketFailure === undefined) return
+    await peer.close()
+    const message = `the peer in ${this.#dir} can have no socket, which its sessions need: ${socketFailure}`
+    throw new CoordinationError('LISTEN_FAILED', message, { path: this.#dir })
+  }
+
+  #onFound(place: PeerPlace): void {
+    this.#place = place
+    this.#failure = undefined
+    this.#pauseMs = lookAfterMs
+    if (this.#isFound) return
+    this.#isFound = true
+    this.#listener.onFound()
+  }
+
+  #pause(ms: number): Promise<void> {
+    if (this.#isStopped) return Promise.resolve()
+    return new Promise((resolve) => {
+      const end = (): void => {
+        cancel()
+        this.#stop.signal.removeEventListener('abort', end)
+        resolve()
+      }
+      const cancel = this.#clock.after(ms, end)
+      this.#stop.signal.addEventListener('abort', end)
+    })
+  }
+}

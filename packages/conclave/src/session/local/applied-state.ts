@@ -1,0 +1,199 @@
+/**
+ * The applied state, as sessions read it. Reads are data, not functions, so that the state can be in another
+ * thread: then each answer is a promise.
+ */
+import {
+  findStat,
+  findZnode,
+  getAcl,
+  getChildren,
+  getZnode,
+  isAncestor,
+  mayRead,
+  statOf,
+  TreeScan,
+  type Identity,
+  type Limits,
+  type RecentChanges,
+  type Replica,
+  type ScannedZnode,
+  type SessionId,
+  type Zxid,
+} from '@conclave/core/internal'
+import type { Change, CoordinationError, Depth, ReadResult } from '@conclave/core'
+import { publicAcl } from '../../options/call-arguments.ts'
+import type { ReadAnswers } from '../session-backend.ts'
+import { readQuota } from '../session-quotas.ts'
+import { copiedReading, publicStat, sharedReading } from './session-results.ts'
+import { beginningOf } from './watch-beginning.ts'
+
+/** The reads of applications, and those that sessions need themselves. */
+export interface StateAnswers extends ReadAnswers {
+  /** The path of a quota above or below. */
+  readonly 'related-quota': string | undefined
+}
+
+export type ReadType = keyof StateAnswers
+
+export interface StateRead<Type extends ReadType = ReadType> {
+  readonly type: Type
+  readonly path: string
+  /** All paths of `findAll`. */
+  readonly paths?: readonly string[]
+  /** The owner of `ephemerals`. */
+  readonly session?: SessionId
+}
+
+/** A walk over a subtree, in the state in which the walk began. */
+export interface StateScan {
+  readonly at: Zxid
+  /** True if too much has changed since then (maxScanBytes): the scan must fail. */
+  readonly isOverrun: boolean
+  /** Returns the next znode, or `null` after the last one. */
+  next(): ScannedZnode | null | Promise<ScannedZnode | null>
+  /** Frees the old state that the scan keeps. Idempotent. */
+  close(): void
+}
+
+/**
+ * The beginning of a watch: with the existing znodes, after a zxid, or after everything that the application
+ * can have read by now (W4).
+ */
+export type BeginningFrom = 'initial' | Zxid | 'now'
+
+/** The first changes of a watch, before those of the host. `later`: another thread sends them. */
+export type Beginning =
+  { readonly now: Iterator<Change, undefined> } | { readonly later: LaterBeginning }
+
+/** Passes on the beginning part by part, each before anything that arrives later. */
+export interface LaterBeginning {
+  start(watch: {
+    begin(changes: Iterator<Change, undefined>, more?: () => void): void
+    fail(error: CoordinationError): void
+  }): void
+  /** Cancels the rest. */
+  end(): void
+}
+
+export interface AppliedState {
+  readonly lastApplied: Zxid
+  /** Returns a znode that can be read at once by these identities. Its bytes are shared. */
+  known(path: string, identities: readonly Identity[]): ReadResult | undefined
+  /** Answers a read. Throws or rejects as documented at `Session`. */
+  answer<Type extends ReadType>(
+    read: StateRead<Type>,
+    identities: readonly Identity[],
+  ): StateAnswers[Type] | Promise<StateAnswers[Type]>
+  /** The same, synchronously. */
+  answerNow<Type extends ReadType>(
+    read: StateRead<Type>,
+    identities: readonly Identity[],
+  ): StateAnswers[Type]
+  /** Begins a scan. Throws or rejects with `NO_NODE` and `NO_AUTH`. */
+  scan(path: string, depth: Depth, identities: readonly Identity[]): StateScan | Promise<StateScan>
+  /** Returns the beginning of a watch, or `undefined` if it has none. */
+  beginning(
+    from: BeginningFrom,
+    path: string,
+    depth: Depth,
+    identities: readonly Identity[],
+  ): Beginning | undefined
+}
+
+type Answer<Type extends ReadType> = (
+  replica: Replica,
+  read: StateRead,
+  identities: readonly Identity[],
+) => StateAnswers[Type]
+
+const answers: { readonly [Type in ReadType]: Answer<Type> } = {
+  get: (replica, { path }, identities) => copiedReading(getZnode(replica, path, identities)),
+  find: (replica, { path }, identities) => find(replica, path, identities),
+  findAll: (replica, { paths = [] }, identities) =>
+    paths.map((path) => find(replica, path, identities)),
+  exists: (replica, { path }, identities) => {
+    const stat = findStat(replica, path, identities)
+    return stat && publicStat(stat)
+  },
+  children: (replica, { path }, identities) => [...getChildren(replica, path, identities).children],
+  getAcl: (replica, { path }, identities) => {
+    const { acl, stat } = getAcl(replica, path, identities)
+    return { acl: publicAcl(acl), stat: publicStat(stat) }
+  },
+  getQuota: (replica, { path }, identities) => readQuota(replica, path, identities),
+  'related-quota': (replica, { path }) => replica.tree.quotas.related(path)?.path,
+  ephemerals: (replica, { path, session }) =>
+    session === undefined
+      ? []
+      : [...replica.sessions.ephemeralsOf(session)]
+          .filter((one) => one === path || isAncestor(path, one))
+          .sort(),
+}
+
+function find(
+  replica: Replica,
+  path: string,
+  identities: readonly Identity[],
+): ReadResult | undefined {
+  const reading = findZnode(replica, path, identities)
+  return reading && copiedReading(reading)
+}
+
+/** Gives access to the replica. Each read asks again, since a snapshot replaces the replica. */
+export interface ReplicaSource {
+  readonly replica: Replica
+  readonly recent: RecentChanges
+  readonly limits: Limits
+}
+
+/** The state of a peer in this thread. */
+export class ReplicaState implements AppliedState {
+  readonly #source: ReplicaSource
+
+  constructor(source: ReplicaSource) {
+    this.#source = source
+  }
+
+  get lastApplied(): Zxid {
+    return this.#source.replica.lastApplied
+  }
+
+  known(path: string, identities: readonly Identity[]): ReadResult | undefined {
+    const znode = this.#source.replica.tree.get(path)
+    if (znode === undefined || !mayRead(znode, identities)) return undefined
+    return sharedReading({ data: znode.data, stat: statOf(znode) })
+  }
+
+  answer<Type extends ReadType>(
+    read: StateRead<Type>,
+    identities: readonly Identity[],
+  ): StateAnswers[Type] {
+    return this.answerNow(read, identities)
+  }
+
+  answerNow<Type extends ReadType>(
+    read: StateRead<Type>,
+    identities: readonly Identity[],
+  ): StateAnswers[Type] {
+    const answer: Answer<Type> = answers[read.type]
+    return answer(this.#source.replica, read, identities)
+  }
+
+  scan(path: string, depth: Depth, identities: readonly Identity[]): StateScan {
+    const { replica, limits } = this.#source
+    getZnode(replica, path, identities)
+    return new TreeScan(replica.tree, path, depth, replica.lastApplied, limits.maxScanBytes)
+  }
+
+  beginning(
+    since: BeginningFrom,
+    path: string,
+    depth: Depth,
+    identities: readonly Identity[],
+  ): { readonly now: Iterator<Change, undefined> } | undefined {
+    // No beginning is needed: no change is applied before the host has the watch.
+    if (since === 'now') return undefined
+    const { replica, recent } = this.#source
+    return { now: beginningOf({ replica, recent, since, path, depth, identities }) }
+  }
+}

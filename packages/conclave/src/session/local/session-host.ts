@@ -1,0 +1,59 @@
+/**
+ * The interface between a session and the peer that hosts it. A session submits events, reads the applied state
+ * and receives deliveries. It knows neither driver nor log nor links, so the peer may run in another thread:
+ * then thread/thread-host.ts is the host.
+ */
+import type {
+  CallId,
+  Delivery,
+  Limits,
+  SessionEvent,
+  SessionId,
+  Zxid,
+} from '@conclave/core/internal'
+import type { CoordinationError } from '@conclave/core'
+import type { Clock } from '@conclave/runtime'
+import type { AppliedState } from './applied-state.ts'
+import type { UnseenEvents } from '../session-life.ts'
+
+export interface SessionHost {
+  readonly limits: Limits
+  readonly clock: Clock
+  readonly state: AppliedState
+  /** Returns the id of a new call, greater than all before. */
+  nextCall(): CallId
+  /**
+   * Queues an event for the next step. A `watch-added` comes first in its step, so no change slips between a
+   * read and its watch (W4). Every call gets a delivery in the end, a `call-aborted` in its own step.
+   */
+  submit(event: SessionEvent): void
+  /**
+   * Returns the time on `clock.nowMs()` until which the ensemble keeps the session. It is in the past if that
+   * is no longer certain.
+   */
+  deadlineMs(session: SessionId): number
+  /**
+   * Calls `onApplied` after steps that apply a page, until it returns false. It is called at the latest when
+   * `zxid` is applied.
+   */
+  awaitApplied(session: SessionListener, zxid: Zxid): void
+  /** Returns events that the application's thread may not have received yet. */
+  unseen?(session: SessionId): UnseenEvents
+  /** Returns for how long the application's event loop was blocked just now, or 0. */
+  stalledMs(): number
+  /** Runs a callback of the application after all deliveries of this step. */
+  afterDelivery(callback: () => void): void
+}
+
+/** Calls from the host to a session. They are synchronous and never throw. */
+export interface SessionListener {
+  readonly sessionId: SessionId
+  /** Receives the deliveries of one step, in their order. */
+  onDeliveries(items: readonly Delivery[]): void
+  /** Returns true to be called again. */
+  onApplied(lastApplied: Zxid): boolean
+  /** Checks the deadline. */
+  onTime(): void
+  /** Ends the session because the peer is closed or has failed. The calls in `unsent` never left the peer. */
+  onHostGone(error: CoordinationError, unsent: ReadonlySet<CallId>): void
+}

@@ -1,0 +1,38 @@
+/**
+ * The identities that a session has proved, for ACLs. Reads are checked here; the host sends them along with
+ * writes.
+ */
+import type { Identity, SessionId } from '@conclave/core/internal'
+import { digestOf, proofBytes, tooManyProofs, unknownScheme } from '../session-proofs.ts'
+import type { SessionHost } from './session-host.ts'
+
+export class SessionIdentities {
+  readonly #host: SessionHost
+  readonly #session: SessionId
+  #list: readonly Identity[] = []
+
+  constructor(host: SessionHost, session: SessionId) {
+    this.#host = host
+    this.#session = session
+  }
+
+  get list(): readonly Identity[] {
+    return this.#list
+  }
+
+  /** Adds the identity that a proof shows. Throws `AUTH_FAILED` and `BAD_ARGUMENT`. */
+  prove(scheme: unknown, proof: unknown): void {
+    if (scheme !== 'digest') throw unknownScheme(scheme)
+    this.add(digestOf(proofBytes(proof, this.#host.limits.maxProofBytes)))
+  }
+
+  add(identity: Identity): void {
+    const { scheme, id } = identity
+    if (this.#list.some((one) => one.scheme === scheme && one.id === id)) return
+    const { maxSessionIdentities } = this.#host.limits
+    if (this.#list.length >= maxSessionIdentities) throw tooManyProofs(maxSessionIdentities)
+    this.#list = [...this.#list, identity]
+    const session = this.#session
+    this.#host.submit({ type: 'session-authenticated', session, identities: this.#list })
+  }
+}

@@ -1,0 +1,223 @@
+/**
+ * The calls of one session that wait for the ensemble, by their call ids, and the reads that wait for earlier
+ * writes of the session. Deliveries of the host settle them.
+ *
+ * Invariants: C1 a failed write tells its caller whether it was not applied or is unknown; C5, C6 a read runs
+ * after all writes that the session began before it.
+ */
+import {
+  CallQueue,
+  CoordinationError,
+  type CallId,
+  type Delivery,
+  type Outcome,
+  type WriteRequest,
+  type Zxid,
+} from '@conclave/core/internal'
+import type { Call } from '@conclave/core'
+import type { Clock } from '@conclave/runtime'
+import { givenUpError, onCancelled, type GivingUp } from '../../platform/cancellation.ts'
+import { describeWrite, refusalError } from '../refusals.ts'
+import { answerTo } from './session-results.ts'
+
+/** There are thousands of these at a time, so they hold nothing that can be derived. */
+interface UnansweredCall {
+  readonly call: CallId
+  /** The write, or the name of a call that needs a quorum round: `sync`, `get /a`. */
+  readonly subject: WriteRequest | string
+  readonly resolve: (value: unknown) => void
+  readonly reject: (error: CoordinationError) => void
+  /** `null` if the call has neither signal nor timeout. */
+  patience: Patience | null
+}
+
+interface Patience {
+  /** Removes the listener of the signal and the timer. */
+  readonly release: () => void
+  /** Set from the `call-aborted` until the core's answer. */
+  givingUp: GivingUp | undefined
+}
+
+/** A read that waits for writes. */
+export interface WaitingRead {
+  /** The last write before the read. The read runs once this write and all earlier ones are settled. */
+  readonly after: CallId
+  /** `undefined` if the caller has cancelled. */
+  run: (() => void) | undefined
+}
+
+/** The deliveries that settle a call. */
+type Settling = Exclude<
+  Extract<Delivery, { readonly call: CallId }>,
+  { readonly type: 'wire-watches' | 'wire-readings' }
+>
+
+export class UnansweredCalls {
+  readonly #clock: Clock
+  readonly #onGivenUp: (call: CallId) => void
+  readonly #writes = new CallQueue<UnansweredCall>()
+  readonly #syncs = new CallQueue<UnansweredCall>()
+  readonly #reads: WaitingRead[] = []
+  #lastWrite: CallId = 0
+
+  /** `onGivenUp` informs the core that a caller has cancelled. */
+  constructor(clock: Clock, onGivenUp: (call: CallId) => void) {
+    this.#clock = clock
+    this.#onGivenUp = onGivenUp
+  }
+
+  /** True while a write is unanswered. */
+  get hasWrites(): boolean {
+    return this.#writes.size > 0
+  }
+
+  /** Number of reads that wait for writes. */
+  get readCount(): number {
+    return this.#reads.length
+  }
+
+  /** Adds a write that is submitted next. Resolves with its answer. */
+  addWrite<T>(call: CallId, request: WriteRequest, options: Call | undefined): Promise<T> {
+    this.#lastWrite = call
+    return this.#add(this.#writes, call, request, options)
+  }
+
+  /** Adds a sync that is submitted next. Resolves after its quorum round. `what` names the call in messages. */
+  addSync(call: CallId, what: string, options: Call | undefined): Promise<Zxid> {
+    return this.#add(this.#syncs, call, what, options)
+  }
+
+  /** Runs a read after all earlier writes are settled: at once, if none is unanswered. */
+  afterWrites(run: () => void): WaitingRead | undefined {
+    if (this.#writes.size === 0) {
+      run()
+      return undefined
+    }
+    const read: WaitingRead = { after: this.#lastWrite, run }
+    this.#reads.push(read)
+    return read
+  }
+
+  /** Settles a call, and then runs the reads that waited for it. Ignores calls that are no longer waiting. */
+  settle(item: Settling): void {
+    const unanswered = this.#writes.take(item.call) ?? this.#syncs.take(item.call)
+    if (unanswered === undefined) return
+    const { subject, patience, resolve, reject } = unanswered
+    patience?.release()
+    switch (item.type) {
+      case 'reply':
+        resolve(answerTo(subject, item.result, item.zxid))
+        break
+      case 'synced':
+        resolve(item.zxid)
+        break
+      case 'refused':
+        reject(
+          typeof subject === 'string'
+            ? failure(subject, item.refusal.code, 'not-applied', 'it was refused')
+            : refusalError(item.refusal, subject, item.version),
+        )
+        break
+      case 'failed': {
+        const givingUp = item.code === 'ABORTED' ? patience?.givingUp : undefined
+        reject(
+          givingUp === undefined
+            ? failure(subject, item.code, item.outcome, item.detail)
+            : givenUp(subject, givingUp, item.outcome),
+        )
+        break
+      }
+    }
+    this.#runReads()
+  }
+
+  /** Rejects all calls: no more answers will come. The calls in `unsent` never left the peer. */
+  rejectAll(
+    unsent: ReadonlySet<CallId>,
+    errorOf: (what: string, outcome: Outcome) => CoordinationError,
+  ): void {
+    const waiting = [...this.#writes, ...this.#syncs]
+    this.#writes.clear()
+    this.#syncs.clear()
+    for (const { call, subject, patience, reject } of waiting) {
+      patience?.release()
+      const isUnknown = typeof subject !== 'string' && !unsent.has(call)
+      reject(errorOf(describe(subject), isUnknown ? 'unknown' : 'not-applied'))
+    }
+    this.#runReads()
+  }
+
+  /** Removes a cancelled sync. Returns whether it was unanswered. */
+  forgetSync(call: CallId): boolean {
+    const unanswered = this.#syncs.take(call)
+    unanswered?.patience?.release()
+    return unanswered !== undefined
+  }
+
+  #add<T>(
+    queue: CallQueue<UnansweredCall>,
+    call: CallId,
+    subject: WriteRequest | string,
+    options: Call | undefined,
+  ): Promise<T> {
+    return new Promise<unknown>((resolve, reject) => {
+      const unanswered = { call, subject, resolve, reject, patience: null }
+      queue.push(unanswered)
+      if (options !== undefined) this.#bound(unanswered, options)
+    }) as Promise<T>
+  }
+
+  /** Informs the core if the caller cancels. */
+  #bound(unanswered: UnansweredCall, options: Call): void {
+    const release = onCancelled(options, this.#clock, (givingUp) => {
+      if (unanswered.patience !== null) unanswered.patience.givingUp = givingUp
+      this.#onGivenUp(unanswered.call)
+    })
+    if (release !== undefined) unanswered.patience = { release, givingUp: undefined }
+  }
+
+  #runReads(): void {
+    if (this.#reads.length === 0) return
+    const oldest = this.#writes.first?.call ?? Infinity
+    let count = 0
+    for (const read of this.#reads) {
+      if (read.after >= oldest) break
+      count += 1
+    }
+    for (const read of this.#reads.splice(0, count)) read.run?.()
+  }
+}
+
+function describe(subject: WriteRequest | string): string {
+  return typeof subject === 'string' ? subject : describeWrite(subject)
+}
+
+function failure(
+  subject: WriteRequest | string,
+  code: CoordinationError['code'],
+  outcome: Outcome,
+  detail: string,
+): CoordinationError {
+  const message = `${describe(subject)} failed: ${detail}`
+  return new CoordinationError(code, message, { outcome, ...pathOf(subject) })
+}
+
+function givenUp(
+  subject: WriteRequest | string,
+  givingUp: GivingUp,
+  outcome: Outcome,
+): CoordinationError {
+  const isUnknown = outcome === 'unknown' && typeof subject !== 'string'
+  const so = isUnknown
+    ? 'it was sent before, so it may be applied or not; read to know'
+    : 'nothing was applied'
+  return givenUpError(givingUp, describe(subject), {
+    outcome: isUnknown ? 'unknown' : 'not-applied',
+    so,
+    ...pathOf(subject),
+  })
+}
+
+function pathOf(subject: WriteRequest | string): { readonly path?: string } {
+  return typeof subject !== 'string' && 'path' in subject ? { path: subject.path } : {}
+}

@@ -1,0 +1,141 @@
+/** Checks the options of `connect`, and fills in the defaults. */
+import { defaultLimits } from '@conclave/core/internal'
+import type { Bytes } from '@conclave/core'
+import { defaultClientLimits, type Proof } from '@conclave/zookeeper'
+import type { ConnectionOptions } from 'node:tls'
+import {
+  badOption,
+  badSecretOption,
+  checkCall,
+  integerOption,
+  refuseUnknownKeys,
+  requireBag,
+} from '@conclave/runtime'
+import { requireUsable } from '../../options/tls-options.ts'
+import { onWaitOption, type WaitOptions } from '../../options/wait-options.ts'
+import { warnOfWait, type WaitHandler } from '../../platform/wait-reports.ts'
+import { digestOf, proofBytes } from '../session-proofs.ts'
+import { parseConnectString, type Ensemble } from './connect-string.ts'
+
+/** Options of `connect`. */
+export interface ConnectOptions extends WaitOptions {
+  /**
+   * Time without a heartbeat until the session expires, in ms; from 1 to 2,147,483,647. The servers can grant
+   * another time: see `session.timeoutMs`. Default: 10,000.
+   */
+  readonly sessionTimeoutMs?: number | undefined
+  /**
+   * Time for an owner to stop, in ms: `certain()` and the signals of locks abort this much earlier than they must. At most
+   * a fifth of the granted session timeout is used. Default: 0.
+   */
+  readonly graceMs?: number | undefined
+  /** Identities of the session, for ACLs that name them. Default: none. */
+  readonly auth?:
+    | readonly {
+        /** The scheme, such as `digest`. */
+        readonly scheme: string
+        /** The proof; for `digest`, `user:password`. */
+        readonly proof: Bytes
+      }[]
+    | undefined
+  /** Connects with TLS: `true`, or options of `tls.connect` in `node:tls`. Default: no TLS. */
+  readonly tls?: true | ConnectionOptions | undefined
+  /**
+   * Maximum size of a request, in bytes; from 1,024 to 1,073,741,824. Use the value of the servers'
+   * `jute.maxbuffer`. Default: 1,048,575, as in ZooKeeper.
+   */
+  readonly maxFrameBytes?: number | undefined
+}
+
+/** The servers and the checked options, with all defaults. */
+export interface ResolvedConnect extends Ensemble {
+  readonly sessionTimeoutMs: number
+  readonly graceMs: number
+  readonly proofs: readonly Proof[]
+  readonly tls: ConnectionOptions | undefined
+  readonly maxFrameBytes: number
+  /** Maximum pause between two attempts to connect. */
+  readonly maxPauseMs: number
+  readonly onWait: WaitHandler
+}
+
+/** An attempt without a network costs little, and the peer can be back at any moment. */
+const maxLocalPauseMs = 50
+const defaultSessionTimeoutMs = 10_000
+const maxSessionTimeoutMs = 2 ** 31 - 1
+const leastFrameBytes = 1_024
+const mostFrameBytes = 2 ** 30
+
+/** Checks the arguments of `connect`. Throws `BAD_OPTION`, or `BAD_ARGUMENT` for an invalid proof. */
+export function resolveConnect(servers: unknown, options: unknown): ResolvedConnect {
+  const bag = options === undefined ? {} : requireBag(options, 'the second argument of connect()')
+  const known = [
+    'sessionTimeoutMs',
+    'graceMs',
+    'auth',
+    'tls',
+    'maxFrameBytes',
+    'signal',
+    'timeoutMs',
+    'onWait',
+  ]
+  refuseUnknownKeys(bag, known)
+  checkCall(bag)
+  const { sessionTimeoutMs, graceMs = 0, maxFrameBytes } = bag
+  const ensemble = parseConnectString(servers)
+  const isLocal = ensemble.servers.some((server) => 'name' in server)
+  if (isLocal && bag['tls'] !== undefined) {
+    throw badSecretOption('tls', bag['tls'], 'leave it out: the bytes do not leave this machine')
+  }
+  return {
+    ...ensemble,
+    maxPauseMs: isLocal ? maxLocalPauseMs : defaultClientLimits.maxPauseMs,
+    sessionTimeoutMs:
+      sessionTimeoutMs === undefined
+        ? defaultSessionTimeoutMs
+        : integerOption(sessionTimeoutMs, 'sessionTimeoutMs', {
+            min: 1,
+            max: maxSessionTimeoutMs,
+            what: 'ms',
+          }),
+    graceMs: integerOption(graceMs, 'graceMs', { min: 0, max: maxSessionTimeoutMs, what: 'ms' }),
+    onWait: onWaitOption(bag['onWait']) ?? warnOfWait,
+    proofs: proofsOption(bag['auth']),
+    tls: tlsOption(bag['tls']),
+    maxFrameBytes:
+      maxFrameBytes === undefined
+        ? defaultClientLimits.maxFrameBytes
+        : integerOption(maxFrameBytes, 'maxFrameBytes', {
+            min: leastFrameBytes,
+            max: mostFrameBytes,
+            what: 'bytes',
+          }),
+  }
+}
+
+function proofsOption(value: unknown): readonly Proof[] {
+  if (value === undefined) return []
+  if (!Array.isArray(value))
+    throw badSecretOption('auth', value, 'give an array of { scheme, proof }')
+  return value.map((one: unknown) => {
+    const bag = requireBag(one, 'an item of option auth')
+    refuseUnknownKeys(bag, ['scheme', 'proof'], 'auth.')
+    const { scheme, proof } = bag
+    if (typeof scheme !== 'string' || scheme === '') {
+      throw badOption('auth.scheme', scheme, "give a scheme, like 'digest'")
+    }
+    const bytes = proofBytes(proof, defaultLimits.maxProofBytes)
+    if (scheme === 'digest') digestOf(bytes)
+    return { scheme, proof: bytes }
+  })
+}
+
+function tlsOption(value: unknown): ConnectionOptions | undefined {
+  if (value === undefined) return undefined
+  if (value === true) return {}
+  if (typeof value === 'object' && value !== null) {
+    requireUsable(value, 'tls')
+    return value
+  }
+  throw badSecretOption('tls', value, 'give true or options of tls.connect, or leave it out')
+}

@@ -1,0 +1,111 @@
+/**
+ * Reads the address of an ensemble: `zk://host:port,host:port/chroot`. Takes the spellings of ZooKeeper's Java
+ * client and of kazoo: spaces around servers, a comma after the last one, a missing port, an IPv6 address in
+ * brackets.
+ *
+ * `unix:directory:/chroot` is a running peer on this machine. The colon is that of nginx: a directory has slashes, too.
+ */
+import type { Socket } from 'node:net'
+import { join, resolve } from 'node:path'
+import { pathFault } from '@conclave/core/internal'
+import { Chroot, type Server, type ServerAddress } from '@conclave/zookeeper'
+import { badOption, hostOption, portOption } from '@conclave/runtime'
+import { clientsSocket, connectToFile } from '../../platform/socket-file.ts'
+
+export interface Ensemble {
+  readonly servers: readonly Server[]
+  readonly chroot: Chroot
+}
+
+const defaultPort = 2181
+
+/** Returns the servers and the chroot. Throws `BAD_OPTION`. */
+export function parseConnectString(given: unknown): Ensemble {
+  const text = typeof given === 'string' ? given : ''
+  const [, place] = /^\s*unix:(.*?)\s*$/is.exec(text) ?? []
+  if (place !== undefined) return localPeer(place, given)
+  try {
+    return remoteServers(text, given)
+  } catch (error) {
+    // Only a path may have an @. Any part before it can be a part of a password, so none is shown.
+    if (!text.includes('@')) throw error
+    const mend = 'remove the user and password before the @, and give them as option auth'
+    throw badOption('servers', 'zk://…@…', mend)
+  }
+}
+
+function remoteServers(text: string, given: unknown): Ensemble {
+  const [, list] = /^\s*zk:\/\/(.*?)[\s,]*$/is.exec(text) ?? []
+  if (list === undefined || list === '' || list.startsWith('/')) {
+    throw badOption('servers', given, "give 'zk://host:2181,host2:2181'; a path can follow")
+  }
+  const parts = list.split(',').map(splitPath)
+  return { servers: parts.map(({ server }) => serverOf(server)), chroot: chrootOf(parts, given) }
+}
+
+/** Returns the peer of a directory. The path is resolved now: the working directory can change. */
+function localPeer(place: string, given: unknown): Ensemble {
+  // On Windows, `C:/data` has a drive, and no chroot.
+  const [, found, path = '/'] = /^(.{2,}|[^a-z]):(\/.*)$/is.exec(place) ?? [undefined, place]
+  if (found === '') {
+    throw badOption(
+      'servers',
+      given,
+      "give the directory of a running peer, like 'unix:/data/peer-1'",
+    )
+  }
+  const dir = resolve(found)
+  const connect = (): Socket => connectToFile(join(dir, clientsSocket))
+  return { servers: [{ name: dir, connect }], chroot: chrootAt(withoutLastSlash(path), given) }
+}
+
+interface Part {
+  readonly server: string
+  /** Undefined if no slash follows the server. */
+  readonly path: string | undefined
+}
+
+function splitPath(part: string): Part {
+  const text = part.trim()
+  const slash = text.indexOf('/')
+  if (slash < 0) return { server: text, path: undefined }
+  return { server: text.slice(0, slash).trimEnd(), path: withoutLastSlash(text.slice(slash)) }
+}
+
+/** A single slash at the end has no meaning. */
+function withoutLastSlash(path: string): string {
+  return path.replace(/([^/])\/$/, '$1')
+}
+
+/** Returns the path after the last server, or the one that all servers have. */
+function chrootOf(parts: readonly Part[], given: unknown): Chroot {
+  const path = parts.at(-1)?.path ?? '/'
+  const isOne =
+    parts.slice(0, -1).every((part) => part.path === undefined) ||
+    parts.every((part) => (part.path ?? '/') === path)
+  if (!isOne) {
+    const mend = 'give one path without a comma, after the last server'
+    throw badOption('servers', given, mend)
+  }
+  return chrootAt(path, given)
+}
+
+function chrootAt(path: string, given: unknown): Chroot {
+  const fault = pathFault(path)
+  if (fault !== null) throw badOption('servers', given, `correct its path: ${fault}`)
+  return new Chroot(path)
+}
+
+/** Parses `host` or `host:port`. An IPv6 address is in brackets. */
+function serverOf(text: string): ServerAddress {
+  const [, bracketed, plain, port] = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d*))?$/.exec(text) ?? []
+  const host = bracketed ?? plain
+  if (host === undefined) {
+    const mend = 'give each as host:port, with an IPv6 address in brackets, like [::1]:2181'
+    throw badOption('servers', text, mend)
+  }
+  return {
+    host: hostOption(host, 'servers'),
+    port: port === undefined || port === '' ? defaultPort : portOption(Number(port), 'servers'),
+  }
+}

@@ -1,0 +1,93 @@
+/** Connects to servers with the ZooKeeper protocol, by real sockets and the system's clock. */
+import { defaultLimits } from '@conclave/core/internal'
+import { CoordinationError, type Session } from '@conclave/core'
+import { Client, defaultClientLimits, socketDial, type SessionEnding } from '@conclave/zookeeper'
+import { systemClock } from '@conclave/runtime'
+import { systemEntropy } from '../../platform/entropy.ts'
+import { givenUpBefore, givenUpError, onCancelled } from '../../platform/cancellation.ts'
+import { WaitReports, type WaitReason } from '../../platform/wait-reports.ts'
+import { resolveConnect, type ConnectOptions } from './connect-options.ts'
+import { ApplicationSession } from '../application-session.ts'
+import { RemoteSession } from './remote-session.ts'
+
+/**
+ * Opens a session on an ensemble outside of this process: Apache ZooKeeper from 3.5, or Conclave peers.
+ *
+ * `servers` is `zk://host:2181,host2:2181`. A path can follow, which becomes the root of the session:
+ * `zk://host:2181/app`. The default port is 2181, and an IPv6 address is in brackets. If a host name has several
+ * addresses, all of them are tried.
+ *
+ * `unix:/data/peer-1` is a peer that runs on this machine with this directory, also if it has no port. It must belong to
+ * the same user. A path can follow after a colon: `unix:/data/peer-1:/app`. The session continues when a process opens
+ * the peer again.
+ *
+ * Tries the servers until one answers, or until `timeoutMs` or `signal` end the call; the error then says what
+ * went wrong last, and so does `onWait` after 5 s. Rejects with `BAD_OPTION`, or with `AUTH_FAILED` if a server rejects `auth`. The process
+ * keeps running until the session is closed.
+ */
+export async function connect(servers: string, options?: ConnectOptions): Promise<Session> {
+  const resolved = resolveConnect(servers, options)
+  const early = givenUpBefore(options)
+  if (early !== undefined) {
+    const so = 'no server was tried'
+    throw givenUpError(early, `connect ${servers}`, { outcome: 'not-applied', so })
+  }
+  const { chroot, graceMs, maxFrameBytes, maxPauseMs, proofs, sessionTimeoutMs, tls } = resolved
+  const limits = { ...defaultClientLimits, maxFrameBytes, maxPauseMs }
+  const clock = systemClock
+  let troubleOf: () => string
+  const opening = new Promise<Session>((resolve, reject: (error: Error) => void) => {
+    let session: RemoteSession | undefined
+    const client = new Client(
+      { servers: resolved.servers, sessionTimeoutMs, proofs, limits },
+      { clock, random: () => systemEntropy.seed() / seedSpan, dial: socketDial(tls) },
+      {
+        onOpened: () => {
+          release?.()
+          session = new RemoteSession(client, {
+            clock,
+            limits: defaultLimits,
+            maxFrameBytes,
+            chroot,
+            graceMs,
+          })
+          resolve(new ApplicationSession(session))
+        },
+        onTime: () => session?.onTime(),
+        onEnded: (ending) => {
+          release?.()
+          if (session === undefined) reject(failureOf(ending, servers))
+          else session.onEnding(ending)
+        },
+      },
+    )
+    troubleOf = () => client.trouble ?? 'no server has answered yet'
+    const release = onCancelled(options, clock, (givingUp) => {
+      reject(
+        givenUpError(givingUp, `connect ${servers}`, { outcome: 'not-applied', so: troubleOf() }),
+      )
+      client.end({ reason: 'closed' })
+    })
+    client.start()
+  })
+  const reports = new WaitReports(clock, () => reasonsOf(troubleOf()))
+  return reports.during(`connect ${servers}`, opening, resolved.onWait)
+}
+
+/** `trouble` is the name of a server, and after a colon what went wrong there. */
+function reasonsOf(trouble: string): readonly WaitReason[] {
+  const advice = 'check the address, and with `conclave status` that a quorum of the servers runs'
+  return [
+    { key: trouble.replace(/: .*/s, (why) => why.replace(/\d+/g, '')), text: trouble },
+    { key: advice, text: advice },
+  ]
+}
+
+/** All seeds are smaller. */
+const seedSpan = 2 ** 48
+
+function failureOf(ending: SessionEnding, servers: string): Error {
+  if ('cause' in ending && ending.cause instanceof CoordinationError) return ending.cause
+  const message = `connect ${servers} failed: the session ended before it was open`
+  return new CoordinationError('SESSION_CLOSED', message, 'cause' in ending ? ending : {})
+}

@@ -1,0 +1,177 @@
+/**
+ * The requests of a session over the wire, as promises. Their number and bytes are bounded, and a signal or a
+ * timeout cancels them.
+ *
+ * Invariant C1: a failed write tells its caller whether it was not applied or is unknown.
+ */
+import { CoordinationError, type Limits, type Zxid } from '@conclave/core/internal'
+import type { ReadOptions } from '@conclave/core'
+import {
+  ClientCall,
+  syncRequest,
+  wireErrors,
+  type Client,
+  type ClientRequest,
+  type NoAnswer,
+} from '@conclave/zookeeper'
+import type { Clock } from '@conclave/runtime'
+import { givenUpError, onCancelled } from '../../platform/cancellation.ts'
+import type { SessionLife } from '../session-life.ts'
+import { attempt } from '../attempt.ts'
+import type { InOrder } from './in-order.ts'
+import { noAnswer } from './remote-errors.ts'
+
+/** The answer of a server. The caller decides which errors it reports. */
+export type Reply<T> =
+  | { readonly type: 'done'; readonly value: T; readonly zxid: Zxid }
+  | { readonly type: 'refused'; readonly error: number; readonly zxid: Zxid }
+
+/** Names a call in messages. */
+export interface Subject {
+  readonly what: string
+  readonly path?: string
+}
+
+/** The options of reads and writes. */
+export type CallOptions = ReadOptions | undefined
+
+export class RemoteCalls {
+  readonly clock: Clock
+  readonly limits: Limits
+  readonly order: InOrder
+  readonly #client: Client
+  readonly #life: SessionLife
+  readonly #maxFrameBytes: number
+  #writeCount = 0
+  #readCount = 0
+  #hasAsked = false
+
+  constructor(
+    client: Client,
+    life: SessionLife,
+    order: InOrder,
+    { clock, limits, maxFrameBytes }: { clock: Clock; limits: Limits; maxFrameBytes: number },
+  ) {
+    this.#client = client
+    this.#life = life
+    this.order = order
+    this.clock = clock
+    this.limits = limits
+    this.#maxFrameBytes = maxFrameBytes
+  }
+
+  /** True after the first call of `ask`. */
+  get hasAsked(): boolean {
+    return this.#hasAsked
+  }
+
+  /** Sends a request after all earlier ones. A linearizable read gets a `sync` before it. */
+  ask<T>(request: ClientRequest<T>, subject: Subject, options: CallOptions): Promise<Reply<T>> {
+    return attempt(() => {
+      const { what, path } = subject
+      if (this.#life.refuses(options)) throw this.#life.refusalOf(what, options, path)
+      this.#refuseMany(request.isWrite, subject)
+      return new Promise((resolve, reject: (error: Error) => void) => {
+        let syncError: number = wireErrors.ok
+        const call = new ClientCall(request, {
+          onAnswer: ({ error: ownError, zxid, body }) => {
+            const error = syncError === wireErrors.ok ? errorOf(ownError, zxid) : syncError
+            const reply: Reply<T> =
+              error === wireErrors.ok
+                ? { type: 'done', value: request.read(body, zxid), zxid }
+                : { type: 'refused', error, zxid }
+            settled()
+            this.order.run(() => resolve(reply))
+          },
+          onNoAnswer: (why, wasSent) => {
+            settled()
+            this.order.run(() => reject(this.#failure(why, wasSent, request.isWrite, subject)))
+          },
+        })
+        this.#refuseLong(call, subject)
+        const release = onCancelled(options, this.clock, (givingUp) => {
+          this.#client.giveUp(call)
+          this.#count(request.isWrite, -1)
+          const isUnknown = request.isWrite && call.wasSent
+          const so = isUnknown
+            ? 'it was sent before, so it may be applied or not; read to know'
+            : 'nothing came of it'
+          const outcome = isUnknown ? 'unknown' : 'not-applied'
+          reject(givenUpError(givingUp, what, { outcome, path, so }))
+        })
+        const settled = (): void => {
+          release?.()
+          this.#count(request.isWrite, -1)
+        }
+        this.#count(request.isWrite, 1)
+        this.#hasAsked = true
+        if (options?.read === 'linearizable') {
+          this.#client.submit(syncCall((refusal) => (syncError = refusal)))
+        }
+        this.#client.submit(call)
+      })
+    })
+  }
+
+  #failure(
+    why: NoAnswer,
+    wasSent: boolean,
+    isWrite: boolean,
+    { what, path }: Subject,
+  ): CoordinationError {
+    if (why !== 'over') return noAnswer(why, what, isWrite, path)
+    return this.#life.errorFor(what, isWrite && wasSent ? 'unknown' : 'not-applied', path)
+  }
+
+  #count(isWrite: boolean, by: 1 | -1): void {
+    if (isWrite) this.#writeCount += by
+    else this.#readCount += by
+  }
+
+  /** Throws `BUSY` if the session has too many unanswered reads or writes. */
+  #refuseMany(isWrite: boolean, { what, path }: Subject): void {
+    const limit = isWrite ? 'maxSessionRequests' : 'maxSessionReads'
+    const count = isWrite ? this.#writeCount : this.#readCount
+    if (count >= this.limits[limit]) {
+      throw busy(
+        `${String(count)} ${isWrite ? 'writes' : 'reads'} wait already (${limit})`,
+        what,
+        path,
+      )
+    }
+  }
+
+  /** Throws if the request is too long for servers, or if too many bytes wait to be sent. */
+  #refuseLong(call: ClientCall, { what, path }: Subject): void {
+    const { payloadBytes } = call
+    if (payloadBytes > this.#maxFrameBytes) {
+      const message = `${what} failed: the request has ${String(payloadBytes)} bytes, and maxFrameBytes is ${String(this.#maxFrameBytes)}: write less at a time, or raise it here and jute.maxbuffer there`
+      throw new CoordinationError('LIMIT_EXCEEDED', message, path === undefined ? {} : { path })
+    }
+    const { maxWaitingBytes } = this.limits
+    if (this.#client.unsentBytes + payloadBytes > maxWaitingBytes) {
+      throw busy(`${String(maxWaitingBytes)} bytes wait already (maxWaitingBytes)`, what, path)
+    }
+  }
+}
+
+/**
+ * Returns the error of an answer. Conclave peers send `operationTimeout` with a zxid for a request that they have
+ * refused because too many wait, which is `throttledOp` here. Apache ZooKeeper never sends it.
+ */
+function errorOf(error: number, zxid: Zxid): number {
+  return error === wireErrors.operationTimeout && zxid > 0 ? wireErrors.throttledOp : error
+}
+
+function busy(why: string, what: string, path: string | undefined): CoordinationError {
+  const message = `${what} failed: ${why}: wait for some`
+  return new CoordinationError('BUSY', message, path === undefined ? {} : { path })
+}
+
+/** Returns a `sync`. `onError` gets the error of its answer before later requests are answered. */
+function syncCall(onError: (error: number) => void): ClientCall {
+  return new ClientCall(syncRequest(), {
+    onAnswer: ({ error }) => onError(error),
+    onNoAnswer: () => onError(wireErrors.systemError),
+  })
+}

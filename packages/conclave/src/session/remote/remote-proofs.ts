@@ -1,0 +1,53 @@
+/** Sends the proofs of a session to the server, which accepts or refuses them. */
+import type { Call } from '@conclave/core'
+import type { Client } from '@conclave/zookeeper'
+import { givenUpError, onCancelled } from '../../platform/cancellation.ts'
+import type { SessionLife } from '../session-life.ts'
+import { digestOf, proofBytes, tooManyProofs, unknownScheme } from '../session-proofs.ts'
+import type { RemoteCalls } from './remote-calls.ts'
+
+export class RemoteProofs {
+  readonly #client: Client
+  readonly #life: SessionLife
+  readonly #calls: RemoteCalls
+
+  constructor(client: Client, life: SessionLife, calls: RemoteCalls) {
+    this.#client = client
+    this.#life = life
+    this.#calls = calls
+  }
+
+  /** Resolves once the server has accepted the proof. Throws for proofs that no server accepts. */
+  prove(scheme: unknown, proof: unknown, call: Call | undefined): Promise<void> {
+    const { limits, clock } = this.#calls
+    if (this.#life.refuses(call)) throw this.#life.refusalOf('authenticate', call)
+    if (typeof scheme !== 'string' || scheme === '') throw unknownScheme(scheme)
+    const bytes = proofBytes(proof, limits.maxProofBytes)
+    if (scheme === 'digest') digestOf(bytes)
+    const { maxSessionIdentities } = limits
+    if (this.#client.proofCount >= maxSessionIdentities) throw tooManyProofs(maxSessionIdentities)
+    return new Promise((resolve, reject: (error: Error) => void) => {
+      const release = onCancelled(call, clock, (givingUp) => {
+        const so = 'it goes on to prove it, whenever there is a server'
+        reject(givenUpError(givingUp, 'authenticate', { outcome: 'unknown', so }))
+      })
+      this.#client.authenticate(
+        { scheme, proof: bytes },
+        {
+          onProved: () => {
+            release?.()
+            resolve()
+          },
+          onRefused: (error) => {
+            release?.()
+            reject(error)
+          },
+          onOver: () => {
+            release?.()
+            reject(this.#life.errorFor('authenticate'))
+          },
+        },
+      )
+    })
+  }
+}

@@ -1,0 +1,192 @@
+/**
+ * A session on servers that speak ZooKeeper's protocol: Apache ZooKeeper, or the ports of our own peers. It carries
+ * out the calls of an `ApplicationSession` with the same errors and results as a session in this process. The client
+ * in @conclave/zookeeper finds servers and keeps the session alive. docs/zookeeper-parity.md lists what cannot be kept
+ * over the wire.
+ *
+ * Invariants: C1 a write that fails says whether it was applied; S8 past its deadline the session is `suspended`; W4 a
+ * change is delivered before anything that shows it.
+ */
+import { CoordinationError, type Limits } from '@conclave/core/internal'
+import type { Call, Depth, ReadOptions, Scan, SessionId, Watch } from '@conclave/core'
+import { sessionIdText, type Chroot, type Client, type SessionEnding } from '@conclave/zookeeper'
+import type { Clock } from '@conclave/runtime'
+import { checkPath } from '../../options/call-arguments.ts'
+import type { CheckedWatch } from '../../options/watch-options.ts'
+import type { CallAnswers, SessionBackend, SessionCall } from '../session-backend.ts'
+import { closedByApplication, endingFor, sessionEnd } from '../session-end.ts'
+import { SessionLife } from '../session-life.ts'
+import { InOrder } from './in-order.ts'
+import { RemoteCalls } from './remote-calls.ts'
+import { RemoteProofs } from './remote-proofs.ts'
+import { RemoteQuotas } from './remote-quotas.ts'
+import { RemoteReads } from './remote-reads.ts'
+import { RemoteScans } from './remote-scans.ts'
+import { RemoteWatches } from './remote-watches.ts'
+import { RemoteWrites } from './remote-writes.ts'
+
+export interface RemoteSessionOptions {
+  readonly clock: Clock
+  readonly limits: Limits
+  readonly maxFrameBytes: number
+  readonly chroot: Chroot
+  /** See `ConnectOptions`. */
+  readonly graceMs?: number
+}
+
+/** With more, the lease would often end between two heartbeats. */
+const maxGraceShare = 1 / 5
+
+export class RemoteSession implements SessionBackend {
+  readonly id: SessionId
+  readonly readOnly = false
+  readonly limits: Limits
+  readonly life: SessionLife
+  readonly #client: Client
+  readonly #clock: Clock
+  readonly #proofs: RemoteProofs
+  readonly #reads: RemoteReads
+  readonly #writes: RemoteWrites
+  readonly #quotas: RemoteQuotas
+  readonly #scans: RemoteScans
+  readonly #watches: RemoteWatches
+  readonly #ended: Promise<void>
+  #onEnded: () => void = () => undefined
+
+  /** Takes over a session that the ensemble has just granted to this client. */
+  constructor(client: Client, options: RemoteSessionOptions) {
+    const { clock, limits, maxFrameBytes, chroot, graceMs = 0 } = options
+    const deadlineMs = (): number =>
+      client.deadlineMs - Math.min(graceMs, maxGraceShare * client.timeoutMs)
+    this.#client = client
+    this.#clock = clock
+    // The server has its own limit for data. Here, only the size of the request counts.
+    this.limits = { ...limits, maxDataBytes: Math.max(limits.maxDataBytes, maxFrameBytes) }
+    this.id = sessionIdText(client.sessionId)
+    this.life = new SessionLife(
+      { clock, deadlineMs, afterDelivery: queueMicrotask },
+      `session ${this.id}`,
+    )
+    const order = new InOrder(() => client.lastZxid)
+    const calls = new RemoteCalls(client, this.life, order, { clock, limits, maxFrameBytes })
+    this.#proofs = new RemoteProofs(client, this.life, calls)
+    this.#reads = new RemoteReads(calls, chroot)
+    this.#writes = new RemoteWrites(calls, chroot)
+    this.#quotas = new RemoteQuotas(calls, chroot)
+    this.#scans = new RemoteScans(client, calls, this.#reads, this.life, chroot)
+    this.#watches = new RemoteWatches(client, calls, this.life, order, chroot)
+    this.#ended = new Promise((resolve) => {
+      this.#onEnded = resolve
+    })
+  }
+
+  /** The timeout that the current server has granted. */
+  get timeoutMs(): number {
+    return this.#client.timeoutMs
+  }
+
+  /** Nothing: there is no copy of the tree on this side of the wire. */
+  known(): undefined {
+    return undefined
+  }
+
+  peek(path: string): never {
+    checkPath(path, this.limits)
+    const message = `peek ${path} failed: a session over the wire has no copy of the tree; use get or find, or a session that a peer hosts`
+    throw new CoordinationError('UNIMPLEMENTED', message, { path })
+  }
+
+  perform<Asked extends SessionCall>(
+    call: Asked,
+    options: ReadOptions | undefined,
+  ): Promise<CallAnswers[Asked['type']]>
+  perform(call: SessionCall, options: ReadOptions | undefined): Promise<unknown> {
+    switch (call.type) {
+      case 'get':
+        return this.#reads.get(call.path, options)
+      case 'find':
+        return this.#reads.find(call.path, options)
+      case 'findAll':
+        return this.#reads.findAll(call.paths ?? [], options)
+      case 'exists':
+        return this.#reads.exists(call.path, options)
+      case 'children':
+        return this.#reads.children(call.path, options)
+      case 'countDescendants':
+        return this.#reads.countDescendants(call.path, options)
+      case 'getAcl':
+        return this.#reads.acl(call.path, options)
+      case 'ephemerals':
+        return this.#reads.ephemerals(call.path, options)
+      case 'sync':
+        return this.#reads.sync(options)
+      case 'reached':
+        return this.#reads.reached(call.zxid, options, () => this.#client.lastZxid)
+      case 'getQuota':
+        return this.#quotas.get(call.path, options)
+      case 'setQuota':
+        return this.#quotas.set(call.path, call.limits, options)
+      case 'authenticate':
+        return this.#proofs.prove(call.scheme, call.proof, options)
+      case 'close-session':
+        return this.life.close(() => this.#close(options))
+      default:
+        return this.#writes.perform(call, options)
+    }
+  }
+
+  scan(path: string, depth: Depth, options: ReadOptions): Scan {
+    return this.#scans.scan(path, depth, options)
+  }
+
+  watch(path: string, options: CheckedWatch): Watch {
+    return this.#watches.begin(path, options)
+  }
+
+  /** The client calls this when time has passed. */
+  onTime(): void {
+    this.life.onTime()
+  }
+
+  /** The client calls this when the session is over. */
+  onEnding(ending: SessionEnding): void {
+    this.life.end(...lifeEnding(ending, this.timeoutMs))
+    this.#watches.endAll((path) => this.life.errorFor(`watch ${path}`))
+    this.#onEnded()
+  }
+
+  #close(call: Call | undefined): Promise<void> {
+    this.#client.close()
+    // Now, not once it is answered: by then, others may act on the session's end.
+    this.life.end(...closedByApplication)
+    this.#watches.endAll()
+    const bounds = { signal: call?.signal, timeoutMs: call?.timeoutMs ?? this.timeoutMs }
+    const closed = sessionEnd(this.#ended, `close session ${this.id}`, bounds, this.#clock)
+    // The client looks for a server even if the caller no longer waits, but no longer than servers keep the session.
+    const patienceMs = Math.max(bounds.timeoutMs, this.timeoutMs)
+    const cancel = this.#clock.after(patienceMs, () => this.#client.end({ reason: 'closed' }))
+    void this.#ended.then(cancel)
+    return closed
+  }
+}
+
+function lifeEnding(ending: SessionEnding, timeoutMs: number): Parameters<SessionLife['end']> {
+  switch (ending.reason) {
+    case 'expired':
+    case 'closed':
+      return endingFor(ending.reason, timeoutMs)
+    case 'silent': {
+      const message = `no server has answered for longer than any keeps the session, which has a timeout of ${String(timeoutMs)} ms; open a new one`
+      return ['expired', { code: 'SESSION_EXPIRED', message }]
+    }
+    case 'refused': {
+      const message =
+        'the server does not take what the session has proved; mend that, and open a new one'
+      return ['closed', { code: 'SESSION_CLOSED', message, cause: ending.cause }]
+    }
+    case 'defect': {
+      const message = 'something is wrong with the client; open a new one, and report the cause'
+      return ['closed', { code: 'SESSION_CLOSED', message, cause: ending.cause }]
+    }
+  }
+}

@@ -1,0 +1,270 @@
+/**
+ * One watch of a session over the wire. A server reports only the path of a change, so each event is completed
+ * by a read, and everything after the event waits for that read (W4). If a znode changes faster than it can be
+ * read, its last state is reported once; its version shows the number of sets.
+ *
+ * Changes without a connection are lost: the watch then reports a `gap`.
+ *
+ * Servers before ZooKeeper 3.6 have no persistent watches: see one-shot-subtree.ts.
+ */
+import { parentOf, type CoordinationError, type Zxid } from '@conclave/core/internal'
+import type { Change, Depth, ReadResult } from '@conclave/core'
+import {
+  ClientCall,
+  getRequest,
+  wireErrors,
+  type Chroot,
+  type Client,
+  type NoAnswer,
+  type Watcher,
+  type ZnodeEvent,
+} from '@conclave/zookeeper'
+import type { SessionWatch } from '../session-watch.ts'
+import type { InOrder, Place } from './in-order.ts'
+import { OneShotSubtree } from './one-shot-subtree.ts'
+import { isAbsence } from './remote-errors.ts'
+import { SubtreeReading, type Subtree } from './subtree-reading.ts'
+
+/** All changes except gaps. */
+export type RemoteChange = Exclude<Change, { readonly type: 'gap' }>
+
+export interface RemoteWatchOptions {
+  /** The path without the chroot. */
+  readonly path: string
+  readonly depth: Depth
+  readonly from: 'initial' | Zxid | undefined
+  /**
+   * True if the session has not read, written or learned anything yet. Then nothing that it knows can be out of date when
+   * the server begins to watch.
+   */
+  readonly hasSeenNothing: boolean
+  /** Maximum number of events that wait for their reads. */
+  readonly maxPending: number
+  /** Maximum size of the existing znodes that the watch begins with. */
+  readonly maxInitialBytes: number
+}
+
+export interface RemoteWatchSurroundings {
+  readonly client: Client
+  readonly chroot: Chroot
+  readonly order: InOrder
+  /** Ends the watch, because it was refused. */
+  onRefused(why: number | NoAnswer | CoordinationError): void
+}
+
+/** Events of one path that wait for their reads. */
+interface PendingPath {
+  count: number
+  deletedCount: number
+  /** The `mzxid` that was reported last. */
+  told: Zxid | undefined
+}
+
+export class RemoteWatch implements Watcher {
+  readonly path: string
+  readonly isRecursive: boolean
+  readonly #options: RemoteWatchOptions
+  readonly #surroundings: RemoteWatchSurroundings
+  readonly #watch: SessionWatch<RemoteChange>
+  /** The last zxid that the session had seen when the watch began, or after its last gap. */
+  #seen: Zxid
+  /** What `client.breakCount` was then. */
+  #breakCount: number
+  readonly #pending = new Map<string, PendingPath>()
+  readonly #asked = new Map<ClientCall, Place>()
+  /** False if the last event was dropped. */
+  #hasRoom = true
+  /** False until the existing znodes were read, if the watch begins with them. */
+  #hasBegun: boolean
+  #beginning: SubtreeReading | undefined
+  #oneShots: OneShotSubtree | undefined
+
+  constructor(
+    watch: SessionWatch<RemoteChange>,
+    options: RemoteWatchOptions,
+    surroundings: RemoteWatchSurroundings,
+  ) {
+    this.#watch = watch
+    this.#options = options
+    this.#surroundings = surroundings
+    this.path = surroundings.chroot.whole(options.path)
+    this.isRecursive = options.depth !== 'node'
+    const { from } = options
+    const { lastZxid, breakCount } = surroundings.client
+    this.#hasBegun = from !== 'initial'
+    this.#seen = typeof from === 'number' ? from : lastZxid
+    this.#breakCount = breakCount
+  }
+
+  /** Frees everything after the end of the watch. */
+  end(): void {
+    this.#beginning?.cancel()
+    this.#oneShots?.cancel()
+    this.#giveUpAsked()
+  }
+
+  onArmed(zxid: Zxid | undefined): void {
+    const { from, path, depth, maxInitialBytes } = this.#options
+    const { client, chroot } = this.#surroundings
+    if (from !== 'initial') {
+      this.#onWatchedFrom(zxid ?? (from === undefined ? this.#seen : client.lastZxid))
+      return
+    }
+    this.#beginning = new SubtreeReading(
+      client,
+      { path, depth, chroot, maxBytes: maxInitialBytes },
+      {
+        onRead: (subtree, readAt) => this.#begin(subtree, readAt),
+        onFailed: (error) => this.#surroundings.onRefused(error),
+      },
+    )
+  }
+
+  onEvent(event: ZnodeEvent, whole: string, zxid: Zxid | undefined): void {
+    const path = this.#surroundings.chroot.own(whole)
+    if (path === undefined) return
+    if (this.#beginning !== undefined) this.#beginning.onEvent(event, path)
+    else if (this.#sees(path)) this.#tellLater(event, path, whole, zxid)
+  }
+
+  onBroken(): void {
+    this.#giveUpAsked()
+    this.#pending.clear()
+    if (this.#beginning !== undefined) {
+      this.#beginning.restart()
+      return
+    }
+    this.#seen = this.#surroundings.client.lastZxid
+    this.#surroundings.order.run(() => this.#watch.pushGap('reconnected'))
+  }
+
+  onRefused(why: number | NoAnswer): void {
+    const surroundings = this.#surroundings
+    if (why !== wireErrors.unimplemented) {
+      surroundings.onRefused(why)
+      return
+    }
+    const { client, order, chroot } = surroundings
+    const { path, depth, maxPending, maxInitialBytes } = this.#options
+    // The first such refusal closes the connection. Other breaks still count.
+    this.#breakCount = Math.min(client.breakCount, this.#breakCount + 1)
+    this.#beginning?.cancel()
+    this.#beginning = undefined
+    this.#oneShots = new OneShotSubtree(
+      client,
+      order,
+      { path, depth, chroot, maxBytes: maxInitialBytes },
+      {
+        onRead: (subtree, readAt) => this.#begin(subtree, readAt),
+        onFailed: (error) => surroundings.onRefused(error),
+      },
+      {
+        wantsAll: !this.#hasBegun,
+        maxPending,
+        onArmed: (zxid) => this.#onWatchedFrom(zxid),
+        onChange: (change) => this.#watch.push(change),
+        onOverflow: () => this.#watch.pushGap('overflow'),
+        onBroken: () => this.onBroken(),
+      },
+    )
+  }
+
+  /** Reports a gap if there were changes before the server began to watch. */
+  #onWatchedFrom(zxid: Zxid): void {
+    const { from, hasSeenNothing } = this.#options
+    // After a break, the server got the request late: the application may wait for a change that came before it.
+    const isPrompt = this.#surroundings.client.breakCount === this.#breakCount
+    if (typeof from !== 'number' && hasSeenNothing && isPrompt) return
+    const reason = from === this.#seen ? 'forgotten' : 'reconnected'
+    if (zxid > this.#seen) this.#watch.pushGap(reason)
+  }
+
+  #begin(subtree: Subtree, readAt: Zxid): void {
+    this.#beginning = undefined
+    this.#hasBegun = true
+    this.#surroundings.order.run(() => this.#watch.begin(snapshotsOf(subtree, readAt)))
+  }
+
+  #sees(path: string): boolean {
+    const { depth, path: root } = this.#options
+    if (depth !== 'children' || path === root) return true
+    return path.length > 1 && parentOf(path) === root
+  }
+
+  #tellLater(event: ZnodeEvent, path: string, whole: string, zxid: Zxid | undefined): void {
+    const { order, client } = this.#surroundings
+    const hadRoom = this.#hasRoom
+    this.#hasRoom = this.#asked.size < this.#options.maxPending
+    if (!this.#hasRoom) {
+      if (hadRoom) order.run(() => this.#watch.pushGap('overflow'))
+      return
+    }
+    const pending = this.#pending.get(path) ?? { count: 0, deletedCount: 0, told: undefined }
+    this.#pending.set(path, pending)
+    pending.count += 1
+    if (event === 'deleted') pending.deletedCount += 1
+    const place = order.hold()
+    if (event === 'deleted' && zxid !== undefined) {
+      place.fill(() => this.#tell(event, path, pending, undefined, zxid))
+      return
+    }
+    const request = getRequest(whole)
+    const call = new ClientCall(request, {
+      onAnswer: ({ error, zxid: readAt, body }) => {
+        const reading = error === wireErrors.ok ? request.read(body, readAt) : undefined
+        this.#asked.delete(call)
+        place.fill(() => {
+          this.#tell(event, path, pending, reading, readAt)
+          // The server was too busy to answer.
+          if (reading === undefined && !isAbsence(error)) this.#watch.pushGap('overflow')
+        })
+      },
+      onNoAnswer: () => {
+        this.#asked.delete(call)
+        // The connection is lost, and that causes a gap.
+        place.fill(() => undefined)
+      },
+    })
+    this.#asked.set(call, place)
+    client.submit(call)
+  }
+
+  /**
+   * Reports one event, unless a later event of the path will report more, or an earlier one has reported the
+   * same.
+   */
+  #tell(
+    event: ZnodeEvent,
+    path: string,
+    pending: PendingPath,
+    reading: ReadResult | undefined,
+    zxid: Zxid,
+  ): void {
+    pending.count -= 1
+    if (pending.count === 0 && this.#pending.get(path) === pending) this.#pending.delete(path)
+    if (event === 'deleted') {
+      pending.deletedCount -= 1
+      pending.told = undefined
+      this.#watch.push({ type: 'deleted', path, zxid })
+      return
+    }
+    if (pending.deletedCount > 0 || reading === undefined) return
+    const { mzxid } = reading.stat
+    if (pending.told === mzxid) return
+    pending.told = mzxid
+    this.#watch.push({ type: event, path, zxid: mzxid, ...reading })
+  }
+
+  #giveUpAsked(): void {
+    const asked = [...this.#asked]
+    this.#asked.clear()
+    for (const [call, place] of asked) {
+      this.#surroundings.client.giveUp(call)
+      place.fill(() => undefined)
+    }
+  }
+}
+
+function* snapshotsOf(subtree: Subtree, zxid: Zxid): Generator<Change> {
+  for (const [path, { data, stat }] of subtree) yield { type: 'snapshot', path, zxid, data, stat }
+}

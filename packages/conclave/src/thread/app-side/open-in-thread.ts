@@ -1,0 +1,87 @@
+/** Opens a peer in its own thread. */
+import { MessageChannel, type Worker } from 'node:worker_threads'
+import { CoordinationError, messageOf } from '@conclave/core/internal'
+import { loadLevel } from '@conclave/storage'
+import { systemClock } from '@conclave/runtime'
+import { systemEntropy } from '../../platform/entropy.ts'
+import { adviceOnFullHeap } from '../../platform/heap-room.ts'
+import { startProgramThread } from '../../platform/program-thread.ts'
+import type { OpenOptions, PeerOptions } from '../../options/options.ts'
+import type { Peer } from '../../peer/peer.ts'
+import { PeerBoard } from '../messages/boards.ts'
+import { publishRelayed, wantedChannels } from '../messages/diagnostics-relay.ts'
+import { unpackError } from '../messages/packed-errors.ts'
+import { WorkerChannel } from './worker-channel.ts'
+import { plainOptions } from './plain-copy.ts'
+import type { ProgramData } from '../worker-side/program.ts'
+import { ThreadPeer } from './thread-peer.ts'
+
+/** Starts the thread, or uses one that is ready. Resolves when the peer in it is open. Rejects like `open()`. */
+export async function openInThread(
+  given: OpenOptions,
+  options: PeerOptions,
+  readyThread?: Worker,
+): Promise<Peer> {
+  const worker = readyThread ?? (await startThread(options.id, 'peer'))
+  const { port1: port, port2 } = new MessageChannel()
+  const urgent = new MessageChannel()
+  const board = new PeerBoard()
+  board.appSeenMs = systemClock.nowMs()
+  const data: ProgramData = {
+    port: port2,
+    urgentPort: urgent.port2,
+    memory: board.memory,
+    // `open()` handles the timeout in this thread, and `ThreadPeer` reports the waits.
+    options: { ...plainOptions(given), dir: options.dir, timeoutMs: undefined, onWait: undefined },
+    channels: wantedChannels(),
+  }
+  worker.postMessage(data, [data.port, data.urgentPort])
+  const thread = new WorkerChannel({
+    worker,
+    port,
+    urgentPort: urgent.port1,
+    board,
+    clock: systemClock,
+  })
+  return new Promise((resolve, reject: (error: Error) => void) => {
+    let onEnded = (cause: unknown): void => reject(notStarted(cause))
+    worker.once('error', (cause) => onEnded(cause))
+    worker.once('exit', (code) => onEnded(`it ended with code ${String(code)}`))
+    thread.listen((message) => {
+      if (message.type === 'diagnostics') {
+        publishRelayed(message.channel, message.message)
+      } else if (message.type === 'opened') {
+        const surroundings = { clock: systemClock, entropy: systemEntropy, status: message.status }
+        const peer = new ThreadPeer(options, thread, surroundings)
+        onEnded = (cause) => peer.onCrashed(cause)
+        resolve(peer)
+      } else if (message.type === 'refused') {
+        const error = unpackError(message.error)
+        onEnded = () => reject(error)
+        void thread.end(error)
+      }
+    })
+  })
+}
+
+/** Starts a thread that loads the peer's program, and then waits for a peer. The caller handles its events. */
+export async function startThread(id: number, job: 'peer' | 'spare'): Promise<Worker> {
+  // Here, its errors have their advice, and its native part stays loaded after the thread.
+  await loadLevel()
+  try {
+    return await startProgramThread(job, id)
+  } catch (error) {
+    throw notStarted(error)
+  }
+}
+
+function notStarted(cause: unknown): CoordinationError {
+  const advice =
+    adviceOnFullHeap(cause) ??
+    (/^Cannot find module.*worker\.cjs/.test(messageOf(cause))
+      ? 'its file worker.cjs is missing; keep conclave outside the bundle (esbuild: --external:conclave)'
+      : `${messageOf(cause)}; try thread: 'inline', which needs no second thread`)
+  return new CoordinationError('PEER_FAILED', `the peer's thread could not start: ${advice}`, {
+    cause,
+  })
+}

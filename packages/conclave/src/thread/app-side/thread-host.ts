@@ -1,0 +1,151 @@
+/**
+ * Hosts the application's sessions if the peer runs in another thread. Sends their events to the peer's
+ * thread, and hands its messages to the sessions.
+ */
+import type { CallId, Limits, SessionEvent, SessionId, Zxid } from '@conclave/core/internal'
+import type { Call, CoordinationError } from '@conclave/core'
+import { sleptMs, type Clock } from '@conclave/runtime'
+import { ApplicationCallbacks } from '../../platform/application-callbacks.ts'
+import type { AppliedState } from '../../session/local/applied-state.ts'
+import { SessionRegistry } from '../../peer/driver/session-registry.ts'
+import type { LocalSession } from '../../session/local/local-session.ts'
+import { LoopPulse } from '../../platform/loop-pulse.ts'
+import type { SessionListener, SessionHost } from '../../session/local/session-host.ts'
+import type { UnseenEvents } from '../../session/session-life.ts'
+import { pulseMs, SessionBoard } from '../messages/boards.ts'
+import { costOf } from '../messages/messages.ts'
+import { unpackSetReplies } from '../messages/packed-sets.ts'
+import type { PeerMessage, WorkerChannel } from './worker-channel.ts'
+import { ThreadState } from './thread-state.ts'
+import { endingIn } from '../../session/local/ending.ts'
+
+export class ThreadHost implements SessionHost {
+  readonly limits: Limits
+  readonly clock: Clock
+  readonly state: AppliedState
+  readonly #thread: WorkerChannel
+  readonly #sessions: SessionRegistry
+  readonly #boards = new Map<SessionId, SessionBoard>()
+  readonly #pulse: LoopPulse
+  readonly #onBeat: () => void
+  #cancelPulse: (() => void) | undefined
+  #lastCall: CallId = 0
+  readonly #callbacks: ApplicationCallbacks
+  #isOver = false
+
+  /** `onBeat` is called about ten times a second. */
+  constructor(thread: WorkerChannel, clock: Clock, limits: Limits, onBeat: () => void) {
+    this.limits = limits
+    this.clock = clock
+    this.state = new ThreadState(thread)
+    this.#thread = thread
+    this.#onBeat = onBeat
+    this.#callbacks = new ApplicationCallbacks((callback) => clock.soon(callback))
+    this.#pulse = new LoopPulse(clock.nowMs())
+    this.#sessions = new SessionRegistry(this, undefined, 'odd')
+    this.#beat()
+  }
+
+  get sessions(): readonly LocalSession[] {
+    return this.#sessions.all()
+  }
+
+  nextCall(): CallId {
+    return (this.#lastCall += 1)
+  }
+
+  submit(event: SessionEvent): void {
+    if (!this.#isOver) this.#thread.send({ type: 'submit', event })
+  }
+
+  deadlineMs(session: SessionId): number {
+    const { board } = this.#thread
+    const deadlineMs = this.#boards.get(session)?.deadlineMs ?? (session < 0 ? Infinity : -Infinity)
+    return deadlineMs - sleptMs(this.clock, board.wallAheadMs)
+  }
+
+  unseen(session: SessionId): UnseenEvents {
+    return this.#boards.get(session) ?? { lapseCount: 0, hasEnded: false }
+  }
+
+  stalledMs(): number {
+    return this.#pulse.stalledMs(this.clock.nowMs())
+  }
+
+  awaitApplied(session: SessionListener, zxid: Zxid): void {
+    this.#sessions.awaitApplied(session)
+    this.#thread.send({ type: 'await-applied', zxid })
+  }
+
+  afterDelivery(callback: () => void): void {
+    this.#callbacks.run(callback)
+  }
+
+  requestSession(timeoutMs: number, password: Uint8Array, call: Call): Promise<LocalSession> {
+    return this.#sessions.ask(timeoutMs, password, call)
+  }
+
+  openReadOnlySession(): LocalSession {
+    return this.#sessions.openReadOnly()
+  }
+
+  /** Hands a message of the peer's thread to the sessions. Callbacks wait for `afterTurn()`. */
+  onMessage(message: PeerMessage): void {
+    this.#callbacks.hold()
+    switch (message.type) {
+      case 'session-opened':
+        this.#boards.set(message.effect.session, new SessionBoard(message.board))
+        this.#sessions.onOpened(message.effect)
+        break
+      case 'session-failed':
+        this.#sessions.onFailed(message.effect)
+        break
+      case 'deliver':
+        this.#deliver(message)
+        break
+      case 'set-replies':
+        this.#sessions.deliver(message.to, unpackSetReplies(message.numbers))
+        break
+      case 'lapsed':
+        this.#sessions.onTimeMoved()
+        break
+      case 'applied':
+        this.#sessions.onApplied(message.zxid)
+        break
+      default:
+        break
+    }
+  }
+
+  /** Runs the callbacks that have waited. */
+  afterTurn(): void {
+    this.#callbacks.release()
+  }
+
+  /** Ends all sessions, because the peer gives no more answers. `unsent` calls never left it. */
+  end(error: CoordinationError, unsent: ReadonlySet<CallId>): void {
+    if (this.#isOver) return
+    this.#isOver = true
+    this.#cancelPulse?.()
+    this.#sessions.endAll(error, unsent)
+    this.#boards.clear()
+  }
+
+  #deliver({ to, items }: PeerMessage & { readonly type: 'deliver' }): void {
+    let cost = 0
+    for (const item of items) if (item.type === 'watch-event') cost += costOf(item.event)
+    if (cost > 0) this.#thread.board.noteTaken(cost)
+    this.#sessions.deliver(to, items)
+    if (endingIn(items) !== undefined) this.#boards.delete(to)
+  }
+
+  /** Tells the peer's thread that the application's event loop runs, which keeps the sessions alive. */
+  #beat(): void {
+    const nowMs = this.clock.nowMs()
+    this.#pulse.beat(nowMs)
+    this.#thread.board.appSeenMs = nowMs
+    this.#sessions.onTime()
+    this.#onBeat()
+    this.#cancelPulse = this.clock.after(pulseMs, () => this.#beat())
+  }
+}

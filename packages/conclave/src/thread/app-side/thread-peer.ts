@@ -1,0 +1,327 @@
+/** The application's view of a peer that runs in another thread. */
+import { CoordinationError, isError } from '@conclave/core/internal'
+import type { Call, Session, Zxid } from '@conclave/core'
+import type { Clock } from '@conclave/runtime'
+import { createEmitter } from '../../platform/emitter.ts'
+import { peerChannel } from '../../platform/diagnostics.ts'
+import { adviceOnFullHeap } from '../../platform/heap-room.ts'
+import type { Entropy } from '../../platform/entropy.ts'
+import { onCancelled, refuseAborted } from '../../platform/cancellation.ts'
+import { resolveCall, type PeerOptions } from '../../options/options.ts'
+import {
+  healthOfEnded,
+  type Findings,
+  type InspectedPeer,
+  type Inquiry,
+} from '../../peer/inspection.ts'
+import { assertWanted } from '../../peer/backups.ts'
+import { splitHandOver, type HandOverOptions } from '../../peer/hand-over.ts'
+import type { Peer, PeerEvents, Role, Status } from '../../peer/peer.ts'
+import {
+  checkReconfigureOptions,
+  type Reconfigured,
+  type ReconfigureOptions,
+} from '../../peer/reconfiguration.ts'
+import { openSession } from '../../session/local/session-opening.ts'
+import type { SessionOptions } from '../../options/session-options.ts'
+import type { RenewedCertificates } from '../../options/tls-options.ts'
+import { splitWait, type WaitOptions } from '../../options/wait-options.ts'
+import { WaitReports, type WaitHandler } from '../../platform/wait-reports.ts'
+import { waitReasonsOf } from '../../peer/wait-reasons.ts'
+import { ApplicationSession } from '../../session/application-session.ts'
+import { publishRelayed, wantedChannels } from '../messages/diagnostics-relay.ts'
+import { isPackedError, unpackError, unpackOwnError } from '../messages/packed-errors.ts'
+import type { PeerMessage, WorkerChannel } from './worker-channel.ts'
+import { plainCopy, plainOptions } from './plain-copy.ts'
+import { ThreadHost } from './thread-host.ts'
+
+export class ThreadPeer implements Peer, InspectedPeer {
+  readonly id: number
+  readonly closed: Promise<CoordinationError | undefined>
+  readonly #options: PeerOptions
+  readonly #thread: WorkerChannel
+  readonly #host: ThreadHost
+  readonly #waitReports: WaitReports
+  #backupCount = 0
+  readonly #clock: Clock
+  readonly #entropy: Entropy
+  readonly #events = createEmitter<PeerEvents>()
+  /** The last known status. After the end it no longer changes. */
+  #status: Status
+  /** The diagnostics channels that the peer's thread relays. */
+  #channels = wantedChannels().join()
+  /** Set when sessions get no more answers. The peer may still be closing its files. */
+  #gone: CoordinationError | undefined
+  /** Set when the peer is closed or has failed. All calls throw this. */
+  #over: CoordinationError | undefined
+  #closing: Promise<void> | undefined
+  #settleClosed: (error: CoordinationError | undefined) => void = () => undefined
+
+  constructor(
+    options: PeerOptions,
+    thread: WorkerChannel,
+    surroundings: { readonly clock: Clock; readonly entropy: Entropy; readonly status: Status },
+  ) {
+    this.id = options.id
+    this.#options = options
+    this.#thread = thread
+    this.#clock = surroundings.clock
+    this.#entropy = surroundings.entropy
+    this.#status = surroundings.status
+    this.#waitReports = new WaitReports(this.#clock, async () =>
+      waitReasonsOf(await this.inspect({ about: 'status' })),
+    )
+    this.closed = new Promise((resolve) => {
+      this.#settleClosed = resolve
+    })
+    this.#host = new ThreadHost(thread, this.#clock, options.limits, () => this.#listen())
+    thread.listen(
+      (message) => this.#onMessage(message),
+      () => this.#host.afterTurn(),
+    )
+  }
+
+  get role(): Role {
+    return (this.#over ?? this.#gone) === undefined ? this.#thread.board.role : 'looking'
+  }
+
+  get lastApplied(): Zxid {
+    return this.#thread.see()
+  }
+
+  async ready(options?: WaitOptions): Promise<void> {
+    const { call, onWait } = splitWait(options)
+    const { timeoutMs, signal } = this.#begin('ready()', call)
+    await this.#reported('ready()', this.#thread.ask({ type: 'ready', timeoutMs }, signal), onWait)
+  }
+
+  status(): Status {
+    if (this.#over !== undefined) return this.#status
+    try {
+      this.#status = this.#thread.askNow({ type: 'status' }) as Status
+    } catch (error) {
+      // The peer's thread is overloaded: the last known status is better than none.
+      if (!(error instanceof CoordinationError) || error.code !== 'TIMEOUT') throw error
+    }
+    return this.#status
+  }
+
+  inspect<I extends Inquiry>(inquiry: I): Promise<Findings[I['about']]>
+  async inspect(inquiry: Inquiry): Promise<unknown> {
+    const tooLate = this.#tooLate()
+    if (inquiry.about === 'health' && tooLate !== undefined) return healthOfEnded(tooLate)
+    if (inquiry.about === 'status' && this.#over !== undefined) return this.#status
+    return this.#thread.ask({ type: 'inspect', inquiry })
+  }
+
+  async session(options?: SessionOptions): Promise<Session> {
+    const opening = openSession(options, {
+      timing: this.#options.timing,
+      entropy: this.#entropy,
+      tooLate: this.#tooLate(),
+      opener: () => this.#host,
+    })
+    return new ApplicationSession(await this.#reported('session()', opening, options?.onWait))
+  }
+
+  async reconfigure(given: ReconfigureOptions): Promise<Reconfigured> {
+    checkReconfigureOptions(given, this.#options)
+    this.#refuseWhenOver()
+    refuseAborted(given, `reconfigure() of peer ${String(this.id)}`)
+    const options = plainOptions(given)
+    const changing = this.#thread.ask({ type: 'reconfigure', options }, given.signal)
+    return (await this.#reported('reconfigure()', changing)) as Reconfigured
+  }
+
+  async handOver(options?: HandOverOptions): Promise<void> {
+    const { to, call } = splitHandOver(options)
+    const { timeoutMs, signal } = this.#begin('handOver()', call)
+    await this.#reported(
+      'handOver()',
+      this.#thread.ask({ type: 'handOver', to, timeoutMs }, signal),
+    )
+  }
+
+  async *backup(call?: Call): AsyncGenerator<Uint8Array, void, undefined> {
+    const checked = this.#begin('backup()', call)
+    yield* relayedBackup(this.#thread, (this.#backupCount += 1), checked, (asked) =>
+      this.#reported('backup()', asked),
+    )
+  }
+
+  renewCertificates(renewed: RenewedCertificates): void {
+    this.#refuseWhenOver()
+    this.#thread.askNow({ type: 'renewCertificates', renewed: plainCopy(renewed) })
+  }
+
+  async close(call?: Call): Promise<void> {
+    const checked = resolveCall(call)
+    this.#closing ??= this.#close(checked)
+    return this.#closing
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  on<E extends keyof PeerEvents>(event: E, listener: (...args: PeerEvents[E]) => void): this {
+    this.#events.on(event, listener as never)
+    return this
+  }
+
+  once<E extends keyof PeerEvents>(event: E, listener: (...args: PeerEvents[E]) => void): this {
+    this.#events.once(event, listener as never)
+    return this
+  }
+
+  off<E extends keyof PeerEvents>(event: E, listener: (...args: PeerEvents[E]) => void): this {
+    this.#events.off(event, listener as never)
+    return this
+  }
+
+  /** Reports that the peer's thread has ended unexpectedly. The process continues. */
+  onCrashed(cause: unknown): void {
+    if (this.#over !== undefined) return
+    const why = isError(cause) ? `${cause.name}: ${cause.message}` : String(cause)
+    const advice =
+      adviceOnFullHeap(cause) ??
+      `${why}; the data directory is unchanged: open the peer again, and report this bug`
+    const error = new CoordinationError(
+      'PEER_FAILED',
+      `the thread of peer ${String(this.id)} has ended: ${advice}`,
+      { outcome: 'unknown', cause },
+    )
+    this.#status = {
+      ...this.#status,
+      role: 'looking',
+      leader: undefined,
+      phase: 'election',
+      ready: false,
+      reason: error.message,
+    }
+    this.#end(error, error)
+    if (peerChannel.hasSubscribers) {
+      peerChannel.publish({ type: 'failed', id: this.id, error, flightRecord: [] })
+    }
+    this.#events.emit('failed', error, [])
+  }
+
+  async #close(call: Call): Promise<void> {
+    const timeoutMs = call.timeoutMs ?? 2 * this.#options.timing.silentPeerMs
+    const endMs = this.#clock.nowMs() + timeoutMs
+    await this.#closeSessions({ signal: call.signal, timeoutMs })
+    const leftMs = Math.max(1, endMs - this.#clock.nowMs())
+    try {
+      if (this.#over === undefined) {
+        await this.#thread.ask({ type: 'close', timeoutMs: leftMs }, call.signal)
+      }
+    } finally {
+      await this.closed
+    }
+  }
+
+  /** Closes the sessions. Resolves when they are closed, or when the call is cancelled. */
+  #closeSessions(call: Call): Promise<void> {
+    // Without a leader, sessions cannot be closed. They expire, as after a crash.
+    if (call.signal?.aborted === true || this.role === 'looking') return Promise.resolve()
+    return new Promise((resolve) => {
+      const release = onCancelled(call, this.#clock, () => resolve())
+      void Promise.allSettled(this.#host.sessions.map((session) => session.close())).then(() => {
+        release?.()
+        resolve()
+      })
+    })
+  }
+
+  #onMessage(message: PeerMessage): void {
+    switch (message.type) {
+      case 'event': {
+        const values = message.args.map((one) => (isPackedError(one) ? unpackError(one) : one))
+        this.#host.afterDelivery(() => {
+          this.#events.emit<keyof PeerEvents>(message.name, ...(values as never))
+        })
+        return
+      }
+      case 'diagnostics':
+        return publishRelayed(message.channel, message.message)
+      case 'sessions-gone':
+        // Set this first: an application that loses a session may open another one at once.
+        this.#gone = unpackOwnError(message.error)
+        return this.#host.end(this.#gone, message.unsent)
+      case 'closed': {
+        const { reply } = message
+        this.#status = message.status
+        const error = reply.error === undefined ? undefined : unpackOwnError(reply.error)
+        this.#end(error, error ?? this.#closedError())
+        return
+      }
+      default:
+        this.#host.onMessage(message)
+    }
+  }
+
+  /** Ends the thread. Later calls throw `over`, and `closed` resolves with `error`. */
+  #end(error: CoordinationError | undefined, over: CoordinationError): void {
+    if (this.#over !== undefined) return
+    this.#over = over
+    this.#host.end(this.#over, new Set())
+    const settle = (): void => this.#settleClosed(error)
+    this.#thread.end(over).then(settle, settle)
+  }
+
+  /** Tells the peer's thread which diagnostics channels have subscribers, if that has changed. */
+  #listen(): void {
+    const channels = wantedChannels()
+    if (channels.join() === this.#channels) return
+    this.#channels = channels.join()
+    this.#thread.send({ type: 'listen', channels })
+  }
+
+  /** Settles like `waiting`, and reports why if that takes long. */
+  #reported<T>(name: string, waiting: Promise<T>, onWait?: WaitHandler): Promise<T> {
+    const what = `${name} of peer ${String(this.id)}`
+    return this.#waitReports.during(what, waiting, onWait ?? this.#options.onWait)
+  }
+
+  /** Checks the options of a call. Throws if the peer is closed or the signal is already aborted. */
+  #begin(name: string, call: Call | undefined): Call {
+    const checked = resolveCall(call)
+    this.#refuseWhenOver()
+    refuseAborted(checked, `${name} of peer ${String(this.id)}`)
+    return checked
+  }
+
+  #refuseWhenOver(): void {
+    const tooLate = this.#tooLate()
+    if (tooLate !== undefined) throw tooLate
+  }
+
+  #tooLate(): CoordinationError | undefined {
+    const closed = this.#closing === undefined ? undefined : this.#closedError()
+    return this.#over ?? this.#gone ?? closed
+  }
+
+  #closedError(): CoordinationError {
+    return new CoordinationError('PEER_CLOSED', `peer ${String(this.id)} is closed: open it again`)
+  }
+}
+
+/** Yields a backup in the application's thread. `backup` is a number that no other one of this peer has. */
+async function* relayedBackup(
+  thread: WorkerChannel,
+  backup: number,
+  { signal, timeoutMs }: Call,
+  reported: (asked: Promise<unknown>) => Promise<unknown>,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  try {
+    for (;;) {
+      const bytes = await reported(thread.ask({ type: 'backup', backup, timeoutMs }, signal))
+      if (bytes === undefined) return
+      assertWanted({ signal }, 'backup()')
+      yield bytes as Uint8Array
+    }
+  } finally {
+    // The thread may have ended, and the backup with it.
+    await thread.ask({ type: 'end-backup', backup }).catch(() => undefined)
+  }
+}

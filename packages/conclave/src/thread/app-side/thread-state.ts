@@ -1,0 +1,197 @@
+/**
+ * Reads the applied state from the application's thread, although the replica is in the peer's thread.
+ * ADR 0018 explains how these reads keep C4, C6 and W4.
+ */
+import type { Identity, ScannedZnode, Zxid } from '@conclave/core/internal'
+import type { Depth, ReadResult } from '@conclave/core'
+import type {
+  AppliedState,
+  BeginningFrom,
+  LaterBeginning,
+  ReadType,
+  StateAnswers,
+  StateRead,
+  StateScan,
+} from '../../session/local/applied-state.ts'
+import { ReadCache } from './read-cache.ts'
+import type { PeerBoard } from '../messages/boards.ts'
+import { ownError } from '../messages/packed-errors.ts'
+import type { Question, SeriesPart, SeriesRequest, UrgentQuestion } from '../messages/messages.ts'
+
+/** Sends reads to the peer's thread. */
+export interface StateSource {
+  readonly board: PeerBoard
+  /** Must be called before a read. Returns the zxid of the state that the application sees in this turn. */
+  see(): Zxid
+  ask(question: Question): Promise<unknown>
+  askNow(question: UrgentQuestion): unknown
+  begin(request: SeriesRequest): SeriesReader
+  /** Starts a series, and calls `reading` with each part in the turn in which it arrives. */
+  follow(request: SeriesRequest, reading: Reading): FollowedSeries
+}
+
+/** Receives the next part of a series. */
+export interface Reading {
+  readonly resolve: (part: SeriesPart) => void
+  readonly reject: (error: Error) => void
+}
+
+export interface FollowedSeries {
+  /** Asks for the next part. */
+  continue(): void
+  end(): void
+}
+
+/** Reads one series, part by part. */
+export interface SeriesReader {
+  /** Returns the next part. Rejects if the read failed. After `end` it returns an empty last part. */
+  next(): Promise<SeriesPart>
+  end(): void
+}
+
+export class ThreadState implements AppliedState {
+  readonly #source: StateSource
+  readonly #kept: ReadCache
+  /**
+   * Kept only for `peek`. These znodes can be newer than the changes that watches have reported, and other
+   * reads must not show a change before its watch event (W4).
+   */
+  readonly #peeked: ReadCache
+  /**
+   * Number of reads that the peer's thread has not answered yet. Later reads must not show an older state
+   * (C4), so they are sent to the peer's thread too.
+   */
+  #unansweredCount = 0
+
+  constructor(source: StateSource) {
+    this.#source = source
+    this.#kept = new ReadCache(source.board)
+    this.#peeked = new ReadCache(source.board)
+  }
+
+  get lastApplied(): Zxid {
+    return this.#source.see()
+  }
+
+  known(path: string, identities: readonly Identity[]): ReadResult | undefined {
+    if (!isCommon(identities) || this.#unansweredCount > 0) return undefined
+    this.#source.see()
+    return this.#kept.znode(path)
+  }
+
+  answer<Type extends ReadType>(
+    read: StateRead<Type>,
+    identities: readonly Identity[],
+  ): StateAnswers[Type] | Promise<StateAnswers[Type]> {
+    this.#source.see()
+    if (!isCommon(identities)) {
+      return this.#source.ask({ type: 'read', read, identities }) as Promise<StateAnswers[Type]>
+    }
+    const known = this.#unansweredCount === 0 ? this.#kept.answerTo(read) : undefined
+    return known === undefined ? this.#askAndKeep(read) : known.value
+  }
+
+  answerNow<Type extends ReadType>(
+    read: StateRead<Type>,
+    identities: readonly Identity[],
+  ): StateAnswers[Type] {
+    this.#source.see()
+    const known = isCommon(identities)
+      ? (this.#kept.answerTo(read) ?? this.#peeked.answerTo(read))
+      : undefined
+    if (known !== undefined) return known.value
+    const version = this.#source.board.versionOf(read.path)
+    const value = this.#source.askNow({ type: 'read', read, identities }) as StateAnswers[Type]
+    if (isCommon(identities)) this.#peeked.keep(read, version, value)
+    return value
+  }
+
+  async scan(path: string, depth: Depth, identities: readonly Identity[]): Promise<StateScan> {
+    const reader = this.#source.begin({ type: 'scan', path, depth, identities })
+    this.#unansweredCount += 1
+    try {
+      return new ThreadScan(reader, await reader.next())
+    } finally {
+      this.#unansweredCount -= 1
+    }
+  }
+
+  beginning(
+    from: BeginningFrom,
+    path: string,
+    depth: Depth,
+    identities: readonly Identity[],
+  ): { readonly later: LaterBeginning } {
+    const since = from === 'now' ? this.#source.see() : from
+    let watch: Parameters<LaterBeginning['start']>[0] | undefined
+    const series = this.#source.follow(
+      { type: 'beginning', since, path, depth, identities },
+      {
+        resolve: ({ changes = [], isLast }) => {
+          watch?.begin(changes.values(), isLast ? undefined : () => series.continue())
+        },
+        reject: (error) => watch?.fail(ownError(error)),
+      },
+    )
+    const start = (given: typeof watch): void => {
+      watch = given
+    }
+    return { later: { start, end: () => series.end() } }
+  }
+
+  async #askAndKeep<Type extends ReadType>(read: StateRead<Type>): Promise<StateAnswers[Type]> {
+    const question = { type: 'read', read, identities: [] } as const
+    const version = this.#source.board.versionOf(read.path)
+    this.#unansweredCount += 1
+    try {
+      const value = (await this.#source.ask(question)) as StateAnswers[Type]
+      this.#kept.keep(read, version, value)
+      return value
+    } finally {
+      this.#unansweredCount -= 1
+    }
+  }
+}
+
+/** Returns true for sessions without identities. They all may read the same, so they share kept answers. */
+function isCommon(identities: readonly Identity[]): boolean {
+  return identities.length === 0
+}
+
+/** A scan whose znodes arrive in parts. */
+class ThreadScan implements StateScan {
+  readonly at: Zxid
+  readonly #reader: SeriesReader
+  #part: SeriesPart
+  #taken = 0
+
+  constructor(reader: SeriesReader, first: SeriesPart) {
+    this.at = first.at as Zxid
+    this.#reader = reader
+    this.#part = first
+  }
+
+  get isOverrun(): boolean {
+    return this.#part.isOverrun === true && this.#taken >= (this.#part.znodes?.length ?? 0)
+  }
+
+  next(): ScannedZnode | null | Promise<ScannedZnode | null> {
+    const found = this.#part.znodes?.[this.#taken]
+    if (found !== undefined) {
+      this.#taken += 1
+      // No ACL is needed: the peer's thread has left out znodes that the session may not read.
+      return { ...found, acl: null }
+    }
+    return this.#part.isLast ? null : this.#nextPart()
+  }
+
+  close(): void {
+    this.#reader.end()
+  }
+
+  async #nextPart(): Promise<ScannedZnode | null> {
+    this.#part = await this.#reader.next()
+    this.#taken = 0
+    return this.next()
+  }
+}

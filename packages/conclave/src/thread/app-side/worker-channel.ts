@@ -1,0 +1,338 @@
+/**
+ * The connection from the application's thread to the peer's thread: sends messages, receives them in order,
+ * and matches answers to questions. If the peer's thread ends, the process continues.
+ */
+import { receiveMessageOnPort, type MessagePort, type Worker } from 'node:worker_threads'
+import { CoordinationError, zeroZxid, type Zxid } from '@conclave/core/internal'
+import type { Call } from '@conclave/core'
+import { onAbort, type Clock } from '@conclave/runtime'
+import type { PeerBoard } from '../messages/boards.ts'
+import type {
+  Mail,
+  Question,
+  Reply,
+  SeriesPart,
+  SeriesRequest,
+  ToApplication,
+  ToPeer,
+  UrgentAnswer,
+  UrgentQuestion,
+} from '../messages/messages.ts'
+import { Outbox } from '../messages/outbox.ts'
+import { unpackError } from '../messages/packed-errors.ts'
+import { packMessages } from '../messages/packed-sets.ts'
+import type { FollowedSeries, Reading, SeriesReader } from './thread-state.ts'
+
+/** Maximum time for reading messages in one turn of the application's event loop. */
+const maxTurnMs = 2
+/** Number of messages between two checks of the clock. */
+const messagesPerLook = 64
+/** Maximum time for which a question blocks the application's thread. */
+const maxUrgentMs = 5_000
+
+interface Asked {
+  readonly resolve: (value: unknown) => void
+  readonly reject: (error: Error) => void
+  readonly release: (() => void) | undefined
+  readonly signal: AbortSignal | undefined
+}
+
+/** Answers `next()` after the last part of a series. */
+const nothingMore: SeriesPart = { type: 'part', series: 0, isLast: true }
+
+/** Messages that are not answers. They go to the listener. */
+export type PeerMessage = Exclude<ToApplication, { readonly type: 'reply' | 'part' }>
+
+/** The worker, and the channels to it. */
+export interface ThreadParts {
+  readonly worker: Pick<Worker, 'terminate'>
+  readonly port: MessagePort
+  /** Only for answers that block this thread. All other messages stay in `port` until a later turn. */
+  readonly urgentPort: MessagePort
+  readonly board: PeerBoard
+  readonly clock: Clock
+}
+
+export class WorkerChannel {
+  readonly board: PeerBoard
+  readonly #parts: ThreadParts
+  readonly #clock: Clock
+  readonly #outbox: Outbox<ToPeer>
+  readonly #asked = new Map<number, Asked>()
+  readonly #reading = new Map<number, Reading>()
+  #onMessage: (message: PeerMessage) => void = () => undefined
+  #afterTurn: () => void = () => undefined
+  #lastNumber = 0
+  /** True if an urgent question timed out and no answer has arrived since. */
+  #isOverdue = false
+  readonly #inbox: Mail[] = []
+  /** Number of messages that were read from the first mail. */
+  #taken = 0
+  #isScheduled = false
+  /** Number of mails that were read completely, modulo 2 ** 32. */
+  #mailCount = 0
+  /** The zxid of the newest state that the application may have read. */
+  #lastSeen = zeroZxid
+  /** The same, if it was fixed for the current turn. */
+  #seen: Zxid | undefined
+  #over: Error | undefined
+
+  constructor(parts: ThreadParts) {
+    const { port, board, clock } = parts
+    this.#parts = parts
+    this.board = board
+    this.#clock = clock
+    this.#outbox = new Outbox(
+      (messages) => {
+        if (this.#over !== undefined) return
+        const { packed, transferred } = packMessages(messages)
+        port.postMessage(packed, transferred)
+      },
+      (callback) => clock.soon(callback),
+    )
+    port.on('message', (mail: Mail) => {
+      this.#inbox.push(mail)
+      if (!this.#isScheduled) this.#takeTurn()
+    })
+  }
+
+  /**
+   * Must be called before a read. Returns the zxid of the state that the application sees in this turn of its
+   * event loop. The peer may already have applied more. But while mail with older answers is still unread, the
+   * application must not see more, or later reads would go back in time (C6).
+   */
+  see(): Zxid {
+    if (this.#seen !== undefined) return this.#seen
+    const applied = this.board.lastApplied
+    // The peer sends mail before it updates `lastApplied`, so `#lastSeen` can be newer.
+    const isNewer = applied > this.#lastSeen && this.board.mailCount === this.#mailCount
+    return this.#sees(isNewer ? applied : this.#lastSeen)
+  }
+
+  /** Sets the listener for messages, and a callback for the end of each turn that had some. */
+  listen(onMessage: (message: PeerMessage) => void, afterTurn: () => void = () => undefined): void {
+    this.#onMessage = onMessage
+    this.#afterTurn = afterTurn
+  }
+
+  send(message: ToPeer): void {
+    this.#outbox.add(message)
+  }
+
+  /** Asks a question, and resolves with the answer. If `signal` aborts, the peer's thread still answers. */
+  ask(question: Question, signal?: Call['signal']): Promise<unknown> {
+    if (this.#over !== undefined) return Promise.reject(this.#over)
+    const number = (this.#lastNumber += 1)
+    return new Promise((resolve, reject) => {
+      this.send({ type: 'ask', number, question })
+      const giveUp = (): void => this.send({ type: 'give-up', number })
+      const release = signal && onAbort(signal, giveUp)
+      if (signal?.aborted === true) giveUp()
+      this.#asked.set(number, { resolve, reject, release, signal })
+    })
+  }
+
+  /**
+   * Asks a question, and blocks this thread until the answer is there. Throws the peer's error, or `TIMEOUT`.
+   * Other messages wait for the next turn, so that nothing else changes within a statement.
+   *
+   * After a timeout, later questions do not wait until the peer's thread has answered again. It may have
+   * crashed, and this thread learns that only in its next turn.
+   */
+  askNow(question: UrgentQuestion): unknown {
+    if (this.#over !== undefined) throw this.#over
+    const number = (this.#lastNumber += 1)
+    this.send({ type: 'ask-now', number, question })
+    this.#outbox.flush()
+    const askedMs = this.#clock.nowMs()
+    for (;;) {
+      const { answerCount } = this.board
+      const received = receiveMessageOnPort(this.#parts.urgentPort) as
+        { readonly message: UrgentAnswer } | undefined
+      if (received !== undefined) this.#isOverdue = false
+      // This can also be the late answer to a question that timed out.
+      if (received?.message.number === number) return valueOf(received.message.reply)
+      if (received !== undefined) continue
+      const leftMs = this.#isOverdue ? 0 : askedMs + maxUrgentMs - this.#clock.nowMs()
+      if (leftMs <= 0) {
+        this.#isOverdue = true
+        throw unanswered()
+      }
+      this.board.waitForAnswer(answerCount, leftMs)
+    }
+  }
+
+  /** Starts a series, and returns a reader for its parts. The first part is requested at once. */
+  begin(request: SeriesRequest): SeriesReader {
+    let waiting: Reading | undefined
+    let isOver = false
+    const reading: Reading = {
+      resolve: (part) => {
+        isOver ||= part.isLast
+        waiting?.resolve(part)
+      },
+      reject: (error) => waiting?.reject(error),
+    }
+    const next = (): Promise<SeriesPart> =>
+      new Promise((resolve, reject) => {
+        waiting = { resolve, reject }
+      })
+    let first: Promise<SeriesPart> | undefined = next()
+    // `next()` returns this promise later; until then, its rejection must not count as unhandled.
+    first.catch(() => undefined)
+    const series = this.follow(request, reading)
+    return {
+      next: () => {
+        const part = first ?? (isOver ? Promise.resolve(nothingMore) : next())
+        if (first === undefined && !isOver) series.continue()
+        first = undefined
+        return part
+      },
+      end: () => {
+        isOver = true
+        series.end()
+        waiting?.resolve(nothingMore)
+      },
+    }
+  }
+
+  follow(request: SeriesRequest, reading: Reading): FollowedSeries {
+    const series = (this.#lastNumber += 1)
+    let isOver = false
+    const wait = (): void => {
+      if (this.#over === undefined) this.#reading.set(series, ownReading)
+      else this.#clock.soon(() => reading.reject(this.#over as Error))
+    }
+    const ownReading: Reading = {
+      resolve: (part) => {
+        isOver ||= part.isLast
+        reading.resolve(part)
+      },
+      reject: reading.reject,
+    }
+    this.send({ type: 'begin', series, request })
+    wait()
+    return {
+      continue: () => {
+        this.send({ type: 'continue', series })
+        wait()
+      },
+      end: () => {
+        if (!isOver) this.send({ type: 'end', series })
+        isOver = true
+        this.#reading.delete(series)
+      },
+    }
+  }
+
+  /** Ends the thread, and rejects everything unanswered with `error`. Idempotent. */
+  async end(error: Error): Promise<void> {
+    if (this.#over === undefined) {
+      this.#over = error
+      for (const { reject, release } of this.#asked.values()) {
+        release?.()
+        reject(error)
+      }
+      this.#asked.clear()
+      for (const { reject } of this.#reading.values()) reject(error)
+      this.#reading.clear()
+      this.#parts.port.close()
+      this.#parts.urgentPort.close()
+    }
+    await this.#parts.worker.terminate()
+  }
+
+  /**
+   * Reads at most one mail, or a part of it, per turn. So all reads of a turn see the same state, and a watch
+   * that begins in this turn does not report changes that could already be read.
+   */
+  #takeTurn(): void {
+    const [mail] = this.#inbox
+    if (mail === undefined) return
+    this.#sees(mail.at)
+    const endMs = this.#clock.nowMs() + maxTurnMs
+    do {
+      for (let count = 0; count < messagesPerLook; count += 1) this.#takeOne(mail)
+    } while (this.#taken < mail.messages.length && this.#clock.nowMs() < endMs)
+    if (this.#taken === mail.messages.length) {
+      this.#inbox.shift()
+      this.#taken = 0
+      this.#mailCount = (this.#mailCount + 1) | 0
+    }
+    if (this.#inbox.length > 0) this.#schedule()
+    this.#afterTurn()
+  }
+
+  #schedule(): void {
+    this.#isScheduled = true
+    this.#clock.soon(() => {
+      this.#isScheduled = false
+      this.#takeTurn()
+    })
+  }
+
+  /** Fixes the state that the application sees until the end of this turn. Returns its zxid. */
+  #sees(zxid: Zxid): Zxid {
+    this.#lastSeen = zxid
+    this.#seen = zxid
+    this.#clock.soon(this.#endTurn)
+    return zxid
+  }
+
+  readonly #endTurn = (): void => {
+    this.#seen = undefined
+  }
+
+  #takeOne({ messages }: Mail): void {
+    const message = messages[this.#taken]
+    if (message === undefined) return
+    this.#taken += 1
+    switch (message.type) {
+      case 'reply':
+        return this.#settle(message.number, message.reply)
+      case 'part': {
+        const reading = this.#reading.get(message.series)
+        this.#reading.delete(message.series)
+        if (message.error === undefined) reading?.resolve(message)
+        else reading?.reject(unpackError(message.error))
+        return
+      }
+      default:
+        this.#onMessage(message)
+    }
+  }
+
+  #settle(number: number, reply: Reply): void {
+    const asked = this.#asked.get(number)
+    if (asked === undefined) return
+    this.#asked.delete(number)
+    const { resolve, reject, release, signal } = asked
+    release?.()
+    if (reply.error === undefined) resolve(reply.value)
+    else reject(withReason(unpackError(reply.error), signal))
+  }
+}
+
+/** Adds the signal's reason to an `ABORTED` error. The reason itself was not sent to the peer's thread. */
+function withReason(error: Error, signal: AbortSignal | undefined): Error {
+  if (!(error instanceof CoordinationError) || error.code !== 'ABORTED') return error
+  const { code, message, outcome, path } = error
+  const details = {
+    outcome,
+    cause: signal?.reason as unknown,
+    ...(path === undefined ? {} : { path }),
+  }
+  return new CoordinationError(code, message, details)
+}
+
+function valueOf(reply: Reply): unknown {
+  if (reply.error !== undefined) throw unpackError(reply.error)
+  return reply.value
+}
+
+function unanswered(): CoordinationError {
+  return new CoordinationError(
+    'TIMEOUT',
+    `the peer's thread did not answer within ${String(maxUrgentMs)} ms: the machine or the peer is overloaded; call again later`,
+  )
+}

@@ -1,0 +1,144 @@
+/**
+ * The messages between the application's thread and the peer's thread. `postMessage` can clone all of them;
+ * errors are packed (packed-errors.ts). Each thread sends its messages as one list per turn of its loop.
+ */
+import type {
+  CallId,
+  Delivery,
+  Effect,
+  Identity,
+  ScannedZnode,
+  SessionEvent,
+  SessionId,
+  WatchEvent,
+  Zxid,
+} from '@conclave/core/internal'
+import type { Change, Depth } from '@conclave/core'
+import type { StateRead } from '../../session/local/applied-state.ts'
+import type { Inquiry } from '../../peer/inspection.ts'
+import type { PeerEvents, Status } from '../../peer/peer.ts'
+import type { PackedError } from './packed-errors.ts'
+
+/** A question that is answered later. Its abort signal cannot be sent; `give-up` is sent when it aborts. */
+export type Question =
+  | { readonly type: 'ready'; readonly timeoutMs: number | undefined }
+  | {
+      readonly type: 'handOver'
+      readonly to: number | undefined
+      readonly timeoutMs: number | undefined
+    }
+  | { readonly type: 'reconfigure'; readonly options: unknown }
+  | { readonly type: 'close'; readonly timeoutMs: number | undefined }
+  | { readonly type: 'inspect'; readonly inquiry: Inquiry }
+  /** Asks for the next bytes of a backup, and begins it with the first question. */
+  | { readonly type: 'backup'; readonly backup: number; readonly timeoutMs: number | undefined }
+  | { readonly type: 'end-backup'; readonly backup: number }
+  | { readonly type: 'read'; readonly read: StateRead; readonly identities: readonly Identity[] }
+
+/** A question that blocks the application's thread until the answer is there. */
+export type UrgentQuestion =
+  | Extract<Question, { readonly type: 'read' }>
+  | { readonly type: 'status' }
+  | { readonly type: 'renewCertificates'; readonly renewed: unknown }
+
+/** Asks for znodes or changes that arrive in parts. `beginning` has the first changes of a watch. */
+export type SeriesRequest =
+  | {
+      readonly type: 'scan'
+      readonly path: string
+      readonly depth: Depth
+      readonly identities: readonly Identity[]
+    }
+  | {
+      readonly type: 'beginning'
+      readonly since: Zxid | 'initial'
+      readonly path: string
+      readonly depth: Depth
+      readonly identities: readonly Identity[]
+    }
+
+export type ToPeer =
+  | { readonly type: 'submit'; readonly event: SessionEvent }
+  | { readonly type: 'ask'; readonly number: number; readonly question: Question }
+  | { readonly type: 'give-up'; readonly number: number }
+  | { readonly type: 'ask-now'; readonly number: number; readonly question: UrgentQuestion }
+  | { readonly type: 'begin'; readonly series: number; readonly request: SeriesRequest }
+  /** Asks for the next part. */
+  | { readonly type: 'continue'; readonly series: number }
+  | { readonly type: 'end'; readonly series: number }
+  /** Relay exactly these diagnostics channels from now on. */
+  | { readonly type: 'listen'; readonly channels: readonly string[] }
+  /** Send `applied` as soon as the peer has applied this zxid. */
+  | { readonly type: 'await-applied'; readonly zxid: Zxid }
+
+/** A znode of a scan that the session may read, as it was at the scan's zxid. */
+export type FoundZnode = Pick<ScannedZnode, 'path' | 'data' | 'stat'>
+
+/** A part of a series. */
+export interface SeriesPart {
+  readonly type: 'part'
+  readonly series: number
+  readonly znodes?: readonly FoundZnode[]
+  readonly changes?: readonly Change[]
+  /** For a scan: the zxid of the state that it shows. */
+  readonly at?: Zxid
+  readonly isLast: boolean
+  readonly isOverrun?: boolean
+  readonly error?: PackedError
+}
+
+/** The answer to a question, or its error. */
+export type Reply =
+  { readonly value: unknown; readonly error?: undefined } | { readonly error: PackedError }
+
+export type ToApplication =
+  | { readonly type: 'opened'; readonly status: Status }
+  | { readonly type: 'refused'; readonly error: PackedError }
+  | {
+      readonly type: 'session-opened'
+      readonly effect: Effect & { readonly type: 'open-session' }
+      readonly board: SharedArrayBuffer
+    }
+  | {
+      readonly type: 'session-failed'
+      readonly effect: Effect & { readonly type: 'fail-session' }
+    }
+  | { readonly type: 'deliver'; readonly to: SessionId; readonly items: readonly Delivery[] }
+  /** Replies to `set` requests, packed by packed-sets.ts. */
+  | { readonly type: 'set-replies'; readonly to: SessionId; readonly numbers: Float64Array }
+  /** The deadline of a session has passed. */
+  | { readonly type: 'lapsed' }
+  | { readonly type: 'applied'; readonly zxid: Zxid }
+  | { readonly type: 'reply'; readonly number: number; readonly reply: Reply }
+  | SeriesPart
+  | {
+      readonly type: 'event'
+      readonly name: keyof PeerEvents
+      readonly args: readonly unknown[]
+    }
+  | { readonly type: 'diagnostics'; readonly channel: string; readonly message: unknown }
+  /** The driver has stopped, and sessions get no more answers. `unsent` calls never left the peer. */
+  | {
+      readonly type: 'sessions-gone'
+      readonly error: PackedError
+      readonly unsent: ReadonlySet<CallId>
+    }
+  /** The peer is closed, or has failed. Nothing follows, and the thread ends. */
+  | { readonly type: 'closed'; readonly reply: Reply; readonly status: Status }
+
+/** The messages of the peer's thread in one turn, and the applied zxid after it. */
+export interface Mail {
+  readonly at: Zxid
+  readonly messages: readonly ToApplication[]
+}
+
+/** The answer to an urgent question. It is sent on a separate port. */
+export interface UrgentAnswer {
+  readonly number: number
+  readonly reply: Reply
+}
+
+/** Returns the approximate size of a watch event in a message. */
+export function costOf({ data }: WatchEvent): number {
+  return 256 + (data?.length ?? 0)
+}

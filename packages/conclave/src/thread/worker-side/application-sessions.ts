@@ -1,0 +1,290 @@
+/**
+ * The application's sessions, as the peer's thread sees them. Passes their events to the driver, and the
+ * driver's deliveries to the application's thread.
+ *
+ * An application whose event loop is blocked reads no messages. The session limits bound its unanswered
+ * calls. This file bounds its watch events: if too many are unread, each watch gets one gap instead.
+ */
+import {
+  maxClockNoiseMs,
+  zeroZxid,
+  type CallId,
+  type Delivery,
+  type Effect,
+  type Replica,
+  type SessionEvent,
+  type SessionId,
+  type Zxid,
+} from '@conclave/core/internal'
+import type { CoordinationError } from '@conclave/core'
+import type { Driver } from '../../peer/driver/driver.ts'
+import type { GuestSessions } from '../../peer/driver/guest-sessions.ts'
+import { pulseMs, SessionBoard, type PeerBoard } from '../messages/boards.ts'
+import { CallNames } from './call-names.ts'
+import type { Outbox } from '../messages/outbox.ts'
+import { costOf, type ToApplication } from '../messages/messages.ts'
+import { packError } from '../messages/packed-errors.ts'
+import { packSetReplies, unpackSets, type PackedSets } from '../messages/packed-sets.ts'
+import { endingIn } from '../../session/local/ending.ts'
+
+/** How often deadlines are written to the boards. They are extended by a tenth of a timeout at a time. */
+const refreshMs = 50
+
+interface Guest {
+  readonly board: SessionBoard
+  isLate: boolean
+  /** Watches that have missed changes. */
+  readonly overflown: Set<number>
+}
+
+export class ApplicationSessions implements GuestSessions {
+  readonly #board: PeerBoard
+  readonly #outbox: Outbox<ToApplication>
+  readonly #keepsStalled: boolean
+  readonly #guests = new Map<SessionId, Guest>()
+  readonly #names = new CallNames()
+  #driver: Driver | undefined
+  #nextLookMs = 0
+  /** Bytes of all watch events that were sent, modulo 2 ** 32 like `taken` of the board. */
+  #sentBytes = 0
+  #hasOverflown = false
+  /** True if too many watch events were unread before this step. The events of one step always fit. */
+  #isFull = false
+  /** The zxids that sessions wait for. */
+  #awaited: Zxid[] = []
+  #replica: Replica | undefined
+  #lastApplied = zeroZxid
+
+  /** With `keepsStalled`, sessions stay alive while the application's event loop is blocked. */
+  constructor(
+    board: PeerBoard,
+    outbox: Outbox<ToApplication>,
+    { keepsStalled }: { readonly keepsStalled: boolean },
+  ) {
+    this.#board = board
+    this.#outbox = outbox
+    this.#keepsStalled = keepsStalled
+  }
+
+  /** Starts to pass events to the driver. Events before this are ignored. */
+  start(driver: Driver): void {
+    this.#driver = driver
+    this.#lastApplied = driver.replica.lastApplied
+    this.#board.lastApplied = this.#lastApplied
+  }
+
+  /** Passes an event of a session to the driver, with the driver's id for the call. */
+  submit(event: SessionEvent): void {
+    const driver = this.#driver
+    if (driver === undefined) return
+    if (event.type === 'call-aborted') {
+      const call = this.#names.hereOf(event.call)
+      if (call !== undefined) driver.submit({ ...event, call })
+    } else if ('call' in event) {
+      const call = driver.nextCall()
+      this.#names.add(event.call, call)
+      driver.submit({ ...event, call })
+    } else {
+      if (event.type === 'read-only-session-opened') this.#add(event.session, Infinity)
+      driver.submit(event)
+    }
+  }
+
+  submitSets(sets: PackedSets): void {
+    const driver = this.#driver
+    if (driver === undefined) return
+    unpackSets(sets, (session, application, request) => {
+      const call = driver.nextCall()
+      this.#names.add(application, call)
+      driver.submit({ type: 'request-received', session, call, request })
+    })
+  }
+
+  /** The zxid up to which the application has been sent all changes. */
+  get lastApplied(): Zxid {
+    return this.#lastApplied
+  }
+
+  awaitApplied(zxid: Zxid): void {
+    this.#awaited.push(zxid)
+    this.#tellApplied()
+  }
+
+  aliveMs(nowMs: number): number {
+    return this.#keepsStalled ? nowMs : Math.min(nowMs, this.#board.appSeenMs)
+  }
+
+  stalledMs(nowMs: number): number {
+    return Math.max(0, nowMs - this.#board.appSeenMs - pulseMs)
+  }
+
+  onOpened(effect: Effect & { readonly type: 'open-session' }): boolean {
+    const call = this.#names.take(effect.call)
+    if (call === undefined) return false
+    const { board } = this.#add(effect.session, this.#deadlineOf(effect.session))
+    this.#outbox.add({ type: 'session-opened', effect: { ...effect, call }, board: board.memory })
+    return true
+  }
+
+  onFailed(effect: Effect & { readonly type: 'fail-session' }): boolean {
+    const call = this.#names.take(effect.call)
+    if (call === undefined) return false
+    this.#outbox.add({ type: 'session-failed', effect: { ...effect, call } })
+    return true
+  }
+
+  deliver(to: SessionId, items: readonly Delivery[]): boolean {
+    const guest = this.#guests.get(to)
+    if (guest === undefined) return false
+    const numbers = packSetReplies(items, this.#nameOf)
+    if (numbers === undefined) {
+      this.#deliverAll(guest, to, items)
+    } else {
+      this.#tellGaps(to, guest)
+      this.#outbox.add({ type: 'set-replies', to, numbers })
+    }
+    if (endingIn(items) !== undefined) {
+      guest.board.noteEnd()
+      this.#guests.delete(to)
+    }
+    return true
+  }
+
+  /** Runs before each step, because it can extend deadlines: one that has passed must be counted (S8). */
+  onTime(nowMs: number, wallMs: number): void {
+    const aheadMs = wallMs - nowMs
+    const hasSlept = aheadMs - this.#board.wallAheadMs > maxClockNoiseMs
+    this.#isFull = this.#untaken > this.#maxUntaken
+    const isDue = nowMs >= this.#nextLookMs || hasSlept
+    if (isDue) this.#look(nowMs)
+    // Written after the deadlines. If the machine has slept, these are earlier now, and the application
+    // must not combine the old ones with the new offset.
+    this.#board.wallAheadMs = aheadMs
+    if (isDue && this.#untaken < this.#maxUntaken / 2) this.tellAllGaps()
+  }
+
+  onDelivered(replica: Replica): void {
+    if (replica !== this.#replica) {
+      this.#replica = replica
+      replica.tree.onChange = (path) => this.#board.noteChange(path)
+      this.#board.noteChanges()
+    }
+    if (replica.lastApplied === this.#lastApplied) {
+      this.#outbox.flush()
+      return
+    }
+    this.#lastApplied = replica.lastApplied
+    this.#tellApplied()
+    // Send the changes before the application can read them (W4).
+    this.#outbox.flush()
+    this.#board.lastApplied = replica.lastApplied
+  }
+
+  onGone(error: CoordinationError, unsent: ReadonlySet<CallId>): void {
+    const names = new Set<CallId>()
+    for (const call of unsent) {
+      const name = this.#names.take(call)
+      if (name !== undefined) names.add(name)
+    }
+    this.tellAllGaps()
+    this.#outbox.add({ type: 'sessions-gone', error: packError(error), unsent: names })
+  }
+
+  /** Sends a gap to each watch that has missed changes. Must run before a read that may show them (W4). */
+  tellAllGaps(): void {
+    if (!this.#hasOverflown) return
+    this.#hasOverflown = false
+    for (const [to, guest] of this.#guests) this.#tellGaps(to, guest)
+  }
+
+  readonly #nameOf = (call: CallId): CallId | undefined => this.#names.take(call)
+
+  #deliverAll(guest: Guest, to: SessionId, items: readonly Delivery[]): void {
+    const sent: Delivery[] = []
+    for (const item of items) {
+      if (item.type === 'watch-event') {
+        if (this.#fits(guest, item.watch, costOf(item.event))) sent.push(item)
+      } else if ('call' in item) {
+        const call = this.#names.take(item.call)
+        if (call !== undefined) sent.push(...takeGaps(guest), { ...item, call })
+      } else {
+        if (item.type === 'ended') sent.push(...takeGaps(guest))
+        sent.push(item)
+      }
+    }
+    if (sent.length > 0) this.#outbox.add({ type: 'deliver', to, items: sent })
+  }
+
+  get #untaken(): number {
+    return (this.#sentBytes - this.#board.taken) | 0
+  }
+
+  get #maxUntaken(): number {
+    return this.#driver?.limits.maxWatchBytes ?? 0
+  }
+
+  #add(session: SessionId, deadlineMs: number): Guest {
+    const board = new SessionBoard()
+    board.deadlineMs = deadlineMs
+    const guest = { board, isLate: false, overflown: new Set<number>() }
+    this.#guests.set(session, guest)
+    this.#nextLookMs = 0
+    return guest
+  }
+
+  #deadlineOf(session: SessionId): number {
+    return this.#driver?.deadlineMs(session) ?? -Infinity
+  }
+
+  #look(nowMs: number): void {
+    let nextMs = nowMs + refreshMs
+    let hasLapsed = false
+    for (const [session, guest] of this.#guests) {
+      const deadlineMs = this.#deadlineOf(session)
+      guest.board.deadlineMs = deadlineMs
+      const isLate = deadlineMs <= nowMs
+      if (isLate && !guest.isLate) {
+        guest.board.noteLapse()
+        hasLapsed = true
+      }
+      guest.isLate = isLate
+      if (!isLate) nextMs = Math.min(nextMs, deadlineMs)
+    }
+    this.#nextLookMs = nextMs
+    if (hasLapsed) this.#outbox.add({ type: 'lapsed' })
+  }
+
+  /** Returns true if the application can receive this change. Otherwise its watch will get a gap. */
+  #fits(guest: Guest, watch: number, bytes: number): boolean {
+    if (guest.overflown.has(watch) || this.#isFull) {
+      guest.overflown.add(watch)
+      this.#hasOverflown = true
+      return false
+    }
+    this.#sentBytes = (this.#sentBytes + bytes) | 0
+    return true
+  }
+
+  #tellGaps(to: SessionId, guest: Guest): void {
+    const items = takeGaps(guest)
+    if (items.length > 0) this.#outbox.add({ type: 'deliver', to, items })
+  }
+
+  #tellApplied(): void {
+    if (this.#awaited.length === 0) return
+    const zxid = this.#lastApplied
+    const left = this.#awaited.filter((awaited) => awaited > zxid)
+    if (left.length === this.#awaited.length) return
+    this.#awaited = left
+    this.#outbox.add({ type: 'applied', zxid })
+  }
+}
+
+/** Returns a gap for each watch that has missed changes. After it, the watch receives changes again. */
+function takeGaps({ overflown }: Guest): Delivery[] {
+  const gaps = Array.from(overflown, (watch) => {
+    return { type: 'watch-gap', watch, reason: 'overflow' } as const
+  })
+  overflown.clear()
+  return gaps
+}

@@ -1,0 +1,233 @@
+/** The program of a peer's thread. Opens the peer, and answers the application's thread until it is closed. */
+import { parentPort, workerData, type MessagePort } from 'node:worker_threads'
+import { isError } from '@conclave/core/internal'
+import { prepareLogThread, serveReader } from '@conclave/storage'
+import type { ThreadJob } from '../../platform/program-thread.ts'
+import { BackupTable } from '../../peer/backup-table.ts'
+import { adminHandler } from '../../admin/http/routing.ts'
+import { openHere } from '../../peer/open-here.ts'
+import { resolveOptions, type OpenOptions } from '../../options/options.ts'
+import type { PeerEvents } from '../../peer/peer.ts'
+import type { StartedPeer } from '../../peer/start-peer.ts'
+import { ApplicationSessions } from './application-sessions.ts'
+import { PeerBoard } from '../messages/boards.ts'
+import { DiagnosticsSource } from '../messages/diagnostics-relay.ts'
+import type {
+  Mail,
+  Question,
+  Reply,
+  ToApplication,
+  ToPeer,
+  UrgentAnswer,
+  UrgentQuestion,
+} from '../messages/messages.ts'
+import { Outbox } from '../messages/outbox.ts'
+import { packError } from '../messages/packed-errors.ts'
+import type { PackedSets } from '../messages/packed-sets.ts'
+import { SeriesTable } from './series.ts'
+
+/** The first message to this program if it is for a peer. */
+export interface ProgramData {
+  readonly port: MessagePort
+  readonly urgentPort: MessagePort
+  readonly memory: SharedArrayBuffer
+  readonly options: OpenOptions
+  /** The diagnostics channels to relay. */
+  readonly channels: readonly string[]
+}
+
+class PeerService {
+  readonly #started: StartedPeer
+  readonly #guests: ApplicationSessions
+  readonly #series: SeriesTable
+  readonly #backups: BackupTable
+  readonly #board: PeerBoard
+  readonly #urgentPort: MessagePort
+  readonly #outbox: Outbox<ToApplication>
+  readonly #diagnostics: DiagnosticsSource
+  /** Cancels unanswered questions, by their number. */
+  readonly #controllers = new Map<number, AbortController>()
+
+  constructor(
+    started: StartedPeer,
+    guests: ApplicationSessions,
+    surroundings: {
+      readonly board: PeerBoard
+      readonly urgentPort: MessagePort
+      readonly outbox: Outbox<ToApplication>
+      readonly diagnostics: DiagnosticsSource
+    },
+  ) {
+    this.#started = started
+    this.#guests = guests
+    this.#backups = new BackupTable(started.peer)
+    this.#board = surroundings.board
+    this.#urgentPort = surroundings.urgentPort
+    this.#outbox = surroundings.outbox
+    this.#diagnostics = surroundings.diagnostics
+    this.#series = new SeriesTable(started.driver.state, (part) => this.#outbox.add(part))
+  }
+
+  onMessage(message: ToPeer): void {
+    switch (message.type) {
+      case 'submit':
+        return this.#guests.submit(message.event)
+      case 'ask':
+        this.#guests.tellAllGaps()
+        void this.#answer(message.number, message.question)
+        return
+      case 'give-up':
+        this.#controllers.get(message.number)?.abort()
+        return
+      case 'ask-now':
+        return this.#answerNow(message.number, message.question)
+      case 'begin':
+        this.#guests.tellAllGaps()
+        return this.#series.begin(message.series, message.request)
+      case 'continue':
+        return this.#series.continue(message.series)
+      case 'end':
+        return this.#series.end(message.series)
+      case 'listen':
+        return this.#diagnostics.listen(message.channels)
+      case 'await-applied':
+        return this.#guests.awaitApplied(message.zxid)
+    }
+  }
+
+  #answerNow(number: number, question: UrgentQuestion): void {
+    const answer: UrgentAnswer = { number, reply: this.#replyNow(question) }
+    this.#urgentPort.postMessage(answer)
+    this.#board.answered()
+  }
+
+  async #answer(number: number, question: Question): Promise<void> {
+    let reply: Reply
+    try {
+      const value = question.type === 'read' ? this.#read(question) : this.#begin(number, question)
+      reply = { value: value instanceof Promise ? await value : value }
+    } catch (error) {
+      reply = { error: packError(error) }
+    }
+    this.#controllers.delete(number)
+    this.#outbox.add({ type: 'reply', number, reply })
+  }
+
+  #begin(number: number, question: Exclude<Question, { readonly type: 'read' }>): Promise<unknown> {
+    const { peer } = this.#started
+    const controller = new AbortController()
+    this.#controllers.set(number, controller)
+    const { signal } = controller
+    switch (question.type) {
+      case 'ready':
+        return peer.ready({ signal, timeoutMs: question.timeoutMs })
+      case 'handOver':
+        return peer.handOver({ to: question.to, signal, timeoutMs: question.timeoutMs })
+      case 'reconfigure':
+        return peer.reconfigure({ ...(question.options as object), signal })
+      case 'close':
+        return peer.close({ signal, timeoutMs: question.timeoutMs })
+      case 'inspect':
+        return peer.inspect(question.inquiry)
+      case 'backup':
+        return this.#backups.next(question.backup, { signal, timeoutMs: question.timeoutMs })
+      case 'end-backup':
+        return this.#backups.end(question.backup)
+    }
+  }
+
+  #replyNow(question: UrgentQuestion): Reply {
+    const { peer } = this.#started
+    try {
+      switch (question.type) {
+        case 'read':
+          return { value: this.#read(question) }
+        case 'status':
+          return { value: peer.status() }
+        case 'renewCertificates':
+          peer.renewCertificates(question.renewed as object)
+          return { value: undefined }
+      }
+    } catch (error) {
+      return { error: packError(error) }
+    }
+  }
+
+  #read({ read, identities }: Question & { readonly type: 'read' }): unknown {
+    return this.#started.driver.state.answerNow(read, identities)
+  }
+}
+
+/** Sends the peer's events to the application's thread. */
+function relayEvents(
+  { peer }: StartedPeer,
+  board: PeerBoard,
+  tell: (message: ToApplication) => void,
+): void {
+  const relay = (name: keyof PeerEvents, onEvent?: () => void): void => {
+    peer.on(name, (...args: readonly unknown[]) => {
+      onEvent?.()
+      const packed = args.map((value) => (isError(value) ? packError(value) : value))
+      tell({ type: 'event', name, args: packed })
+    })
+  }
+  relay('role', () => {
+    board.role = peer.role
+  })
+  relay('ready')
+  relay('membership')
+  relay('failed')
+}
+
+async function serve({ port, urgentPort, memory, options, channels }: ProgramData): Promise<void> {
+  const board = new PeerBoard(memory)
+  const outbox = new Outbox<ToApplication>((messages) => {
+    board.noteMail()
+    port.postMessage({ at: guests.lastApplied, messages } satisfies Mail)
+  }, queueMicrotask)
+  const tell = (message: ToApplication): void => outbox.add(message)
+  const diagnostics = new DiagnosticsSource(
+    (channel, message) => tell({ type: 'diagnostics', channel, message }),
+    board,
+  )
+  diagnostics.listen(channels)
+  const keepsStalled = options.onAppStall === 'keep'
+  const guests = new ApplicationSessions(board, outbox, { keepsStalled })
+  let started: StartedPeer
+  try {
+    const resolved = { ...resolveOptions(options), onWait: null }
+    started = await openHere(resolved, adminHandler, guests)
+  } catch (error) {
+    tell({ type: 'refused', error: packError(error) })
+    // Keep the thread running until the application ends it. Otherwise `exit` could arrive before the error.
+    port.on('message', () => undefined)
+    return
+  }
+  const { peer, driver } = started
+  guests.start(driver)
+  relayEvents(started, board, tell)
+  const service = new PeerService(started, guests, { board, urgentPort, outbox, diagnostics })
+  port.on('message', (messages: readonly (ToPeer | PackedSets)[]) => {
+    for (const message of messages) {
+      if (message.type === 'sets') guests.submitSets(message)
+      else service.onMessage(message)
+    }
+  })
+  // The peer may already lead: opening the port for clients can take long, for example for a DNS lookup.
+  board.role = peer.role
+  tell({ type: 'opened', status: peer.status() })
+  const error = await peer.closed
+  // Let the answer to `close` go out first.
+  await new Promise(setImmediate)
+  board.role = 'looking'
+  const reply = error === undefined ? { value: undefined } : { error: packError(error) }
+  tell({ type: 'closed', reply, status: peer.status() })
+}
+
+const job = workerData as ThreadJob
+if (job === 'reader') serveReader(parentPort as MessagePort)
+else parentPort?.once('message', (data: ProgramData) => void serve(data))
+if (job === 'spare') {
+  prepareLogThread()
+  parentPort?.postMessage('ready')
+}

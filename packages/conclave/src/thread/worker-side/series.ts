@@ -1,0 +1,101 @@
+/**
+ * Runs scans and the first reads of watches in the peer's thread. The application fetches the results in
+ * parts, so that a million znodes neither block an event loop nor need the memory for one large message.
+ */
+import { mayRead } from '@conclave/core/internal'
+import type { Change } from '@conclave/core'
+import type { ReplicaState, StateScan } from '../../session/local/applied-state.ts'
+import { packError } from '../messages/packed-errors.ts'
+import type { FoundZnode, SeriesPart, SeriesRequest } from '../messages/messages.ts'
+
+/** A part ends when it reaches one of these. */
+const maxPartCount = 1_000
+const maxPartBytes = 256 * 1_024
+
+type Contents = Omit<SeriesPart, 'type' | 'series'>
+
+interface Series {
+  next(): Contents
+  close(): void
+}
+
+export class SeriesTable {
+  readonly #state: ReplicaState
+  readonly #tell: (part: SeriesPart) => void
+  readonly #underway = new Map<number, Series>()
+
+  constructor(state: ReplicaState, tell: (part: SeriesPart) => void) {
+    this.#state = state
+    this.#tell = tell
+  }
+
+  /** Starts a series on the current state, and sends its first part. */
+  begin(series: number, request: SeriesRequest): void {
+    try {
+      this.#underway.set(series, this.#open(request))
+    } catch (error) {
+      this.#tell({ type: 'part', series, isLast: true, error: packError(error) })
+      return
+    }
+    this.continue(series)
+  }
+
+  continue(series: number): void {
+    const underway = this.#underway.get(series)
+    if (underway === undefined) return
+    const contents = underway.next()
+    if (contents.isLast) this.end(series)
+    this.#tell({ type: 'part', series, ...contents })
+  }
+
+  end(series: number): void {
+    this.#underway.get(series)?.close()
+    this.#underway.delete(series)
+  }
+
+  #open(request: SeriesRequest): Series {
+    const { path, depth, identities } = request
+    if (request.type === 'scan') return scanned(this.#state.scan(path, depth, identities), request)
+    const beginning = this.#state.beginning(request.since, path, depth, identities)
+    return begun(beginning?.now ?? [].values())
+  }
+}
+
+function scanned(scan: StateScan, { identities }: SeriesRequest): Series {
+  return {
+    next() {
+      const znodes: FoundZnode[] = []
+      let bytes = 0
+      for (let count = 0; count < maxPartCount && bytes < maxPartBytes; count += 1) {
+        // Never a promise, because the replica is in this thread.
+        const found = scan.next() as Exclude<ReturnType<StateScan['next']>, Promise<unknown>>
+        if (found === null) {
+          return { znodes, at: scan.at, isLast: true, isOverrun: scan.isOverrun }
+        }
+        const { path, data, stat } = found
+        if (!mayRead(found, identities)) continue
+        znodes.push({ path, data, stat })
+        bytes += data?.length ?? 0
+      }
+      return { znodes, at: scan.at, isLast: false }
+    },
+    close: () => scan.close(),
+  }
+}
+
+function begun(beginning: Iterator<Change, undefined>): Series {
+  return {
+    next() {
+      const changes: Change[] = []
+      let bytes = 0
+      while (changes.length < maxPartCount && bytes < maxPartBytes) {
+        const { value, done } = beginning.next()
+        if (done === true) return { changes, isLast: true }
+        changes.push(value)
+        bytes += 'data' in value ? (value.data?.length ?? 0) : 0
+      }
+      return { changes, isLast: false }
+    },
+    close: () => undefined,
+  }
+}

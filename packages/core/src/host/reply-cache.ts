@@ -1,0 +1,80 @@
+/**
+ * The latest answers to clients that count their requests. Such a client sends its unanswered requests again after its
+ * connection broke, and gets the answers from here (R4).
+ *
+ * While a peer applies its log after a restart, it also keeps the answers of all sessions that it hosted before. So the
+ * clients of a killed process get them from the next one.
+ */
+import { Fifo } from '../fifo.ts'
+import type { RequestId, SessionId } from '../ids.ts'
+import type { Refusal } from '../state/request.ts'
+import type { Delivery } from '../step/effects.ts'
+import type { CallId } from '../step/events.ts'
+import type { Zxid } from '../zxid.ts'
+
+/** An answer of the leader. Its `call` is replaced when it is given again. */
+export type KeptAnswer = Extract<Delivery, { readonly type: 'reply' | 'refused' }>
+
+/** Returns the answer to a refused write. `version` is that of the refused znode. */
+export function refusedAnswer(
+  call: CallId,
+  zxid: Zxid,
+  { code, path, operation, limit }: Refusal,
+  version: number | null,
+): KeptAnswer {
+  const refusal = { code, path, operation, limit }
+  return { type: 'refused', call, zxid, refusal, version }
+}
+
+interface SessionAnswers {
+  readonly session: SessionId
+  /** By increasing request id. */
+  readonly answers: Fifo<{ readonly requestId: RequestId; readonly answer: KeptAnswer }>
+}
+
+/** Maximum number of answers of all sessions together. A client has at most 1,024 unanswered requests. */
+const maxAnswers = 16_384
+
+export class ReplyCache {
+  readonly #sessions = new Map<SessionId, SessionAnswers>()
+  /** One entry per answer, oldest first. Those of sessions that have ended stay until their turn. */
+  readonly #oldest = new Fifo<SessionAnswers>()
+
+  /** Keeps an answer. Forgets the oldest one of all sessions if there are too many. */
+  keep(session: SessionId, requestId: RequestId, answer: KeptAnswer): void {
+    let kept = this.#sessions.get(session)
+    if (kept === undefined) {
+      kept = { session, answers: new Fifo() }
+      this.#sessions.set(session, kept)
+    }
+    kept.answers.push({ requestId, answer })
+    this.#oldest.push(kept)
+    if (this.#oldest.size > maxAnswers) this.#forgetOldest()
+  }
+
+  /** Returns the answer to a request, or `undefined` if it is not kept. */
+  find(session: SessionId, requestId: RequestId): KeptAnswer | undefined {
+    const answers = this.#sessions.get(session)?.answers
+    const first = answers?.first
+    if (answers === undefined || first === undefined || requestId < first.requestId)
+      return undefined
+    const found = answers.at(requestId - first.requestId)
+    // A snapshot can skip some requests. Then the later ones are not found here, and count as lost.
+    return found?.requestId === requestId ? found.answer : undefined
+  }
+
+  /** Forgets the answers of a session that has ended or moved to another peer. */
+  forget(session: SessionId): void {
+    this.#sessions.get(session)?.answers.clear()
+    this.#sessions.delete(session)
+  }
+
+  #forgetOldest(): void {
+    const kept = this.#oldest.shift()
+    if (kept === undefined) return
+    kept.answers.shift()
+    if (kept.answers.size === 0 && this.#sessions.get(kept.session) === kept) {
+      this.#sessions.delete(kept.session)
+    }
+  }
+}

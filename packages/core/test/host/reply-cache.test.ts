@@ -1,0 +1,141 @@
+/** Clients that count their requests, and send unanswered ones again after their connection broke. */
+import { describe, expect, test } from 'vitest'
+import type { Delivery, SessionId, WriteRequest, Zxid } from '../../src/internal.ts'
+import { ReplyCache, type KeptAnswer } from '../../src/host/reply-cache.ts'
+import { create, set } from '../leader/requests.ts'
+import { TestPeers, wordsOf, type TestPeer } from './test-peers.ts'
+
+/** Three peers, led by the first; the second hosts a session. */
+function withSession(): { readonly peers: TestPeers; readonly session: SessionId } {
+  const peers = new TestPeers(3)
+  peers.elect(1)
+  return { peers, session: peers.session(2) }
+}
+
+/** Sends a request with the number that its client counts. The call is ten times that, plus the attempt. */
+function send(
+  peer: TestPeer,
+  session: SessionId,
+  requestId: number,
+  request: WriteRequest,
+  attempt = 0,
+): void {
+  const call = 10 * requestId + 1_000 * attempt
+  peer.server.handle({ type: 'request-received', session, call, request, requestId })
+}
+
+/** Restarts the host of a session, which moves to it again. */
+function restart(peers: TestPeers, session: SessionId): TestPeer {
+  const peer = peers.restart(2)
+  peers.elect(1)
+  peer.requestMove(session, 9)
+  peers.settle()
+  expect(peer.arrivalOf(9)).toBe(String(session))
+  return peer
+}
+
+const resultOf = (item: Delivery | undefined): unknown => item && { ...item, call: undefined }
+
+describe('R4: a counted write that is sent again', () => {
+  test('is applied once, and answered as before', () => {
+    const { peers, session } = withSession()
+    const host = peers.peer(2)
+    const sequential = create('/a-', { sequential: true })
+    send(host, session, 1, sequential)
+    peers.settle()
+    send(host, session, 1, sequential, 1)
+    send(host, session, 2, create('/b'), 1)
+    peers.settle()
+
+    const told = host.toldTo(session)
+    expect(wordsOf(told)).toEqual(['10 create', '1010 create', '1020 create'])
+    expect(resultOf(told[1])).toEqual(resultOf(told[0]))
+    expect(host.server.replica.tree.get('/')?.numChildren).toBe(3)
+  })
+
+  test('is answered after a restart of its host, which finds the answers in the log', () => {
+    const { peers, session } = withSession()
+    const former = peers.peer(2)
+    send(former, session, 1, create('/a-', { sequential: true }))
+    send(former, session, 2, set('/missing'))
+    peers.settle()
+    const host = restart(peers, session)
+    send(host, session, 1, create('/a-', { sequential: true }), 1)
+    send(host, session, 2, set('/missing'), 1)
+    send(host, session, 3, create('/b'), 1)
+    peers.settle()
+
+    const told = host.toldTo(session)
+    expect(wordsOf(told)).toEqual(['1010 create', '1020 NO_NODE', '1030 create'])
+    expect(told.slice(0, 2).map(resultOf)).toEqual(former.toldTo(session).map(resultOf))
+  })
+
+  test('is new if the leader has not judged it before its host was restarted', () => {
+    const { peers, session } = withSession()
+    send(peers.peer(2), session, 1, create('/a'))
+    peers.settle()
+    send(peers.peer(2), session, 2, create('/b'))
+    const host = restart(peers, session)
+    send(host, session, 2, create('/b'), 1)
+    peers.settle()
+
+    expect(wordsOf(host.toldTo(session))).toEqual(['1020 create'])
+  })
+
+  test('C1: is lost if the answer is no longer known', () => {
+    const { peers, session } = withSession()
+    peers.peer(2).request(session, 1, create('/a'))
+    peers.settle()
+    send(peers.peer(2), session, 1, create('/a'), 1)
+    peers.settle()
+
+    expect(wordsOf(peers.peer(2).toldTo(session))).toEqual(['1 create', '1010 RESULT_LOST unknown'])
+  })
+})
+
+test('R2: a write behind one that its host refused is not forwarded, because it was counted wrongly', () => {
+  const peers = new TestPeers(3, { maxTxnBytes: 1_000 })
+  peers.elect(1)
+  const session = peers.session(2)
+  const host = peers.peer(2)
+  send(host, session, 1, create('/a', { data: new Uint8Array(2_000) }))
+  send(host, session, 2, create('/b'))
+  send(host, session, 1, create('/b'), 1)
+  peers.settle()
+
+  expect(wordsOf(host.toldTo(session))).toEqual([
+    '10 LIMIT_EXCEEDED not-applied',
+    '20 ABORTED not-applied',
+    '1010 create',
+  ])
+})
+
+describe('kept answers', () => {
+  const answer = (zxid: number): KeptAnswer => {
+    return { type: 'reply', call: 0, zxid: zxid as Zxid, result: { type: 'delete' } }
+  }
+
+  test('the oldest of all sessions are forgotten', () => {
+    const kept = new ReplyCache()
+    const [quiet, busy] = [1 as SessionId, 2 as SessionId]
+    kept.keep(quiet, 7, answer(1))
+    for (let id = 1; id < 16_384; id += 1) kept.keep(busy, id, answer(id + 1))
+    expect(kept.find(quiet, 7)).toEqual(answer(1))
+    kept.keep(busy, 16_384, answer(16_385))
+
+    expect(kept.find(quiet, 7)).toBeUndefined()
+    expect(kept.find(busy, 1)).toEqual(answer(2))
+    expect(kept.find(busy, 16_384)).toEqual(answer(16_385))
+    expect(kept.find(busy, 16_385)).toBeUndefined()
+  })
+
+  test('a session that has ended leaves none', () => {
+    const kept = new ReplyCache()
+    kept.keep(1 as SessionId, 1, answer(1))
+    kept.forget(1 as SessionId)
+    kept.keep(1 as SessionId, 5, answer(5))
+
+    expect(kept.find(1 as SessionId, 1)).toBeUndefined()
+    expect(kept.find(1 as SessionId, 5)).toEqual(answer(5))
+  })
+})

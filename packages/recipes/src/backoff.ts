@@ -1,0 +1,38 @@
+/** Pauses between attempts: each is longer than the one before, and random, so that members do not act together. */
+import type { Clock } from './clock.ts'
+import type { Entropy } from './entropy.ts'
+
+/** The bounds of the pauses. */
+export interface BackoffBounds {
+  /** The first pause, in ms. */
+  readonly fromMs: number
+  /** The longest pause, in ms. */
+  readonly upToMs: number
+}
+
+/** Waits longer after each failure. */
+export class Backoff {
+  readonly #bounds: BackoffBounds
+  readonly #clock: Clock
+  readonly #entropy: Entropy
+  #nextMs: number
+
+  constructor(bounds: BackoffBounds, clock: Clock, entropy: Entropy) {
+    this.#bounds = bounds
+    this.#clock = clock
+    this.#entropy = entropy
+    this.#nextMs = bounds.fromMs
+  }
+
+  /** Waits for half of the pause, and a random part of the other half. Rejects if the signal aborts. */
+  async wait(signal: AbortSignal): Promise<void> {
+    const ms = (this.#nextMs * (1 + this.#entropy.fraction())) / 2
+    this.#nextMs = Math.min(this.#nextMs * 2, this.#bounds.upToMs)
+    await this.#clock.sleep(ms, signal)
+  }
+
+  /** Makes the next pause the shortest one again. */
+  reset(): void {
+    this.#nextMs = this.#bounds.fromMs
+  }
+}

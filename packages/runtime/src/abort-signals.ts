@@ -1,0 +1,91 @@
+/**
+ * Callbacks for the application's abort signals. Each signal has at most one listener, for any number of
+ * calls, and none after these are settled. Signals often live as long as the service: more listeners would
+ * be a memory leak, and Node.js prints a warning if there are more than ten.
+ */
+import { setMaxListeners } from 'node:events'
+
+type Callback = () => void
+
+const waiting = new WeakMap<AbortSignal, SignalCallbacks>()
+
+class SignalCallbacks {
+  readonly #signal: AbortSignal
+  readonly #callbacks = new Set<Callback>()
+  readonly #onAbort = (): void => {
+    waiting.delete(this.#signal)
+    for (const callback of this.#callbacks) callback()
+    this.#callbacks.clear()
+  }
+
+  constructor(signal: AbortSignal) {
+    this.#signal = signal
+    signal.addEventListener('abort', this.#onAbort, { once: true })
+  }
+
+  add(callback: Callback): void {
+    this.#callbacks.add(callback)
+  }
+
+  delete(callback: Callback): void {
+    if (!this.#callbacks.delete(callback) || this.#callbacks.size > 0) return
+    this.#signal.removeEventListener('abort', this.#onAbort)
+    if (waiting.get(this.#signal) === this) waiting.delete(this.#signal)
+  }
+}
+
+/**
+ * Calls back once when the signal aborts, unless the returned function is called first. Check `aborted`
+ * before: a signal that is already aborted never calls back.
+ */
+export function onAbort(signal: AbortSignal, callback: () => void): () => void {
+  let callbacks = waiting.get(signal)
+  if (callbacks === undefined) {
+    callbacks = new SignalCallbacks(signal)
+    waiting.set(signal, callbacks)
+  }
+  // A new function, so that the set keeps both if a caller passes the same callback twice.
+  const once = (): void => callback()
+  callbacks.add(once)
+  return () => callbacks.delete(once)
+}
+
+// Taken now, because a test environment may replace the globals later.
+const { AbortController, AbortSignal } = globalThis
+const inherited = Object.getOwnPropertyDescriptor(AbortSignal.prototype, 'aborted')
+
+/** Returns a controller whose signal may have any number of listeners without a warning. */
+export function createController(): AbortController {
+  const controller = new AbortController()
+  try {
+    setMaxListeners(0, controller.signal)
+  } catch {
+    // A signal of jsdom: Node does not count its listeners.
+  }
+  return controller
+}
+
+/**
+ * Returns a controller whose signal calls `ask` before it returns `aborted`. `ask` may abort it. So a signal can check the
+ * clock: after a blocked event loop it is aborted in the next statement, while the `abort` event comes a turn later.
+ */
+export function createAskingController(ask: () => void): AbortController {
+  const controller = createController()
+  const { signal } = controller
+  const readAborted = (): boolean => inherited?.get?.call(signal) === true
+  const isAborted = (): boolean => {
+    if (!readAborted()) ask()
+    return readAborted()
+  }
+  Object.defineProperties(signal, {
+    aborted: { get: isAborted, configurable: true, enumerable: true },
+    throwIfAborted: {
+      value: (): void => {
+        if (isAborted()) throw signal.reason
+      },
+      configurable: true,
+      writable: true,
+    },
+  })
+  return controller
+}

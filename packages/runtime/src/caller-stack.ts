@@ -1,0 +1,25 @@
+/**
+ * Shows who made a call that has failed. Its error is created when an answer arrives or a timer fires, so its own stack
+ * has only frames of Conclave.
+ */
+import { CoordinationError } from '@conclave/core/internal'
+
+/** Settles like `call`. A `CoordinationError` also gets the frames of the functions that await the result. */
+export function withCaller<T>(call: Promise<T>): Promise<T> {
+  return call.catch(addCaller)
+}
+
+/** V8 finds the awaiting functions through the promise, so nothing has to be captured for a call that succeeds. */
+function addCaller(error: unknown): never {
+  if (error instanceof CoordinationError && typeof error.stack === 'string') {
+    const { stack } = error
+    const here: { stack?: unknown } = {}
+    Error.captureStackTrace(here, addCaller)
+    // An error can pass through several calls, or reject several.
+    const frames = String(here.stack)
+      .split('\n')
+      .filter((line) => /^\s+at /.test(line) && !line.includes('(node:') && !stack.includes(line))
+    Reflect.set(error, 'stack', [stack, ...frames].join('\n'))
+  }
+  throw error
+}

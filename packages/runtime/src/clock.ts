@@ -1,0 +1,48 @@
+/**
+ * The clock of a peer, its store, its links and its sessions. They do not read the time from the platform, but
+ * get a `Clock`, so that tests can control the time.
+ */
+import { setImmediate } from 'node:timers'
+import { maxClockNoiseMs } from '@conclave/core/internal'
+
+export interface Clock {
+  /** Milliseconds on a monotonic clock. It may stop while the machine sleeps. */
+  nowMs(): number
+  /** Milliseconds since 1970 on the wall clock, which can jump. */
+  wallMs(): number
+  /** Calls back once, after `ms` or a little later. The returned function cancels that. */
+  after(ms: number, callback: () => void): CancelTimer
+  /** Calls back once, in the next turn of the event loop, after the I/O that is ready by then. */
+  soon(callback: () => void): void
+}
+
+export type CancelTimer = () => void
+
+/**
+ * Returns how long the machine has slept since the wall clock was `wallAheadMs` ahead of the monotonic one,
+ * which stops during sleep.
+ */
+export function sleptMs(clock: Clock, wallAheadMs: number | undefined): number {
+  if (wallAheadMs === undefined) return 0
+  const gainedMs = clock.wallMs() - clock.nowMs() - wallAheadMs
+  return gainedMs > maxClockNoiseMs ? gainedMs : 0
+}
+
+/** The longest time for `setTimeout`. It treats longer times as 1 ms. */
+const maxTimerMs = 2 ** 31 - 1
+
+/** `performance.now()` starts at 0 in each thread. With this offset, all threads of a process agree. */
+const threadStartMs = Number(process.hrtime.bigint()) / 1e6 - performance.now()
+
+/** The clock of the machine. Its timers keep the process running until the peer is closed. */
+export const systemClock: Clock = {
+  nowMs: () => threadStartMs + performance.now(),
+  wallMs: () => Date.now(),
+  after(ms, callback) {
+    const timer = setTimeout(callback, Math.min(Math.ceil(ms), maxTimerMs))
+    return () => clearTimeout(timer)
+  },
+  soon(callback) {
+    setImmediate(callback)
+  },
+}

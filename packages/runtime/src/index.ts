@@ -1,0 +1,17 @@
+/** What the packages around the core share. */
+export { createAskingController, createController, onAbort } from './abort-signals.ts'
+export { withCaller } from './caller-stack.ts'
+export { sleptMs, systemClock, type Clock, type CancelTimer } from './clock.ts'
+export {
+  badOption,
+  badSecretOption,
+  checkCall,
+  flagOption,
+  hostOption,
+  integerOption,
+  portOption,
+  refuseUnknownKeys,
+  requireBag,
+  wordOption,
+  type Bag,
+} from './option-checks.ts'

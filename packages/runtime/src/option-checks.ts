@@ -1,0 +1,142 @@
+/**
+ * Checks for all options. Their errors have one form: the name of the option, the given value, and what to
+ * give instead. A value that can be a secret is left out.
+ */
+import { CoordinationError, show, showType } from '@conclave/core/internal'
+
+export type Bag = Readonly<Record<string, unknown>>
+
+/** Returns a `BAD_OPTION` error. `advice` says what to give instead. */
+export function badOption(key: string, value: unknown, advice: string): CoordinationError {
+  return new CoordinationError('BAD_OPTION', `option ${key} is ${show(value)}: ${advice}`)
+}
+
+/** Returns a `BAD_OPTION` error that shows only the type of the value, which can be a secret. */
+export function badSecretOption(key: string, value: unknown, advice: string): CoordinationError {
+  return new CoordinationError('BAD_OPTION', `option ${key} is ${showType(value)}: ${advice}`)
+}
+
+/** Returns the value if it is an object, or throws `BAD_OPTION`. `where` names it in the error. */
+export function requireBag(value: unknown, where: string): Bag {
+  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Bag
+  throw new CoordinationError('BAD_OPTION', `${where} is ${showType(value)}: give an object`)
+}
+
+/** Throws `BAD_OPTION` for unknown keys, so that a misspelt option is never ignored silently. */
+export function refuseUnknownKeys(bag: Bag, known: readonly string[], prefix = ''): void {
+  for (const key in bag) {
+    if (known.includes(key) || bag[key] === undefined) continue
+    const near = nearest(key, known)
+    const advice =
+      near === undefined
+        ? `there is no such option, leave it out; known are ${known.join(', ')}`
+        : `there is no such option, did you mean ${prefix}${near}?`
+    throw badSecretOption(`${prefix}${key}`, bag[key], advice)
+  }
+}
+
+/** Returns the value if it is an integer within the bounds, or throws `BAD_OPTION`. */
+export function integerOption(
+  value: unknown,
+  key: string,
+  bounds: { readonly min: number; readonly max: number; readonly what: string },
+): number {
+  const { min, max, what } = bounds
+  if (Number.isInteger(value) && (value as number) >= min && (value as number) <= max) {
+    return value as number
+  }
+  throw badOption(key, value, `give ${what}, an integer from ${String(min)} to ${String(max)}`)
+}
+
+/** Returns one of the words, or `undefined` if the option is missing. */
+export function wordOption<W extends string>(value: string, key: string, words: readonly W[]): W
+export function wordOption<W extends string>(
+  value: unknown,
+  key: string,
+  words: readonly W[],
+): W | undefined
+export function wordOption<W extends string>(
+  value: unknown,
+  key: string,
+  words: readonly W[],
+): W | undefined {
+  if (value === undefined) return undefined
+  const word = words.find((one) => one === value)
+  if (word !== undefined) return word
+  throw badOption(key, value, `give ${words.map((one) => `'${one}'`).join(' or ')}`)
+}
+
+/** Returns a boolean: false if the option is missing. */
+export function flagOption(value: unknown, key: string): boolean {
+  if (value === undefined) return false
+  if (typeof value === 'boolean') return value
+  throw badOption(key, value, 'give true or false')
+}
+
+/** Checks the members: the class `AbortSignal` of jsdom differs from the platform's. */
+function isSignal(value: unknown): value is AbortSignal {
+  const signal = value as Partial<AbortSignal> | null
+  return typeof signal?.aborted === 'boolean' && typeof signal.addEventListener === 'function'
+}
+
+/** Checks `signal` and `timeoutMs`, which all calls accept. */
+export function checkCall(call: object | undefined): void {
+  const { signal, timeoutMs } = (call ?? {}) as { signal?: unknown; timeoutMs?: unknown }
+  if (signal !== undefined && !isSignal(signal)) {
+    throw badOption('signal', signal, 'give an AbortSignal')
+  }
+  if (timeoutMs === undefined) return
+  if (typeof timeoutMs !== 'number' || !(timeoutMs > 0)) {
+    throw badOption('timeoutMs', timeoutMs, 'give a number of ms above 0, or leave it out to wait')
+  }
+}
+
+/** Returns the known key that a misspelt one probably means, if there is one. */
+function nearest(key: string, known: readonly string[]): string | undefined {
+  const wanted = key.toLowerCase()
+  let best: string | undefined
+  // A third of the letters may be wrong, or two neighbours swapped. Beyond that, it is another word.
+  let bestDistance = Math.max(key.length < 4 ? 1 : 2, Math.floor(key.length / 3)) + 1
+  for (const candidate of known) {
+    const name = candidate.toLowerCase()
+    // A missing or extra part counts as one mistake: `timeout` for `timeoutMs`.
+    const isPart = wanted.length > 3 && (name.includes(wanted) || wanted.includes(name))
+    const distance = isPart ? 1 : editDistance(wanted, name)
+    if (distance < bestDistance) {
+      best = candidate
+      bestDistance = distance
+    }
+  }
+  return best
+}
+
+/** Returns how many letters must be added, removed or replaced to turn one word into the other. */
+function editDistance(a: string, b: string): number {
+  let row = Array.from({ length: b.length + 1 }, (_, index) => index)
+  for (let i = 1; i <= a.length; i += 1) {
+    const next = [i]
+    for (let j = 1; j <= b.length; j += 1) {
+      const replaced = (row[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1)
+      next.push(Math.min(replaced, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1))
+    }
+    row = next
+  }
+  return row[b.length] ?? 0
+}
+
+const maxPort = 65_535
+
+/** Checks a host name or an IP address. Returns it without the brackets that IPv6 addresses can have. */
+export function hostOption(value: unknown, key: string): string {
+  const [, bracketed, plain] =
+    (typeof value === 'string' && /^(?:\[([\w.:%-]*:[\w.:%-]*)\]|([\w.:%-]+))$/.exec(value)) || []
+  const host = bracketed ?? plain
+  if (host !== undefined) return host
+  throw badOption(key, value, "give a host name or an IP address, like '10.0.0.1', without a port")
+}
+
+/** Checks a port. With `min` 0, port 0 is valid too: the system then picks a free port. */
+export function portOption(value: unknown, key: string, min: 0 | 1 = 1): number {
+  const what = min === 0 ? 'a TCP port, 0 for a free one' : 'a TCP port'
+  return integerOption(value, key, { min, max: maxPort, what })
+}

@@ -1,0 +1,4 @@
+/** This entry of msgpackr does not load its native addon. It has no types of its own. */
+declare module 'msgpackr/index-no-eval' {
+  export { Packr } from 'msgpackr'
+}
