@@ -1,4 +1,5 @@
 /** The last run of each job of `schedule` and `once`. */
+import { TextEncoder } from 'node:util'
 import { parseRun, type RecordedError, type RunState, type StoredRun } from '../runs/run-record.ts'
 import { lastOf, parentOf, placeOf, type Place } from './places.ts'
 

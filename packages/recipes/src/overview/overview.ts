@@ -4,6 +4,7 @@
  *
  * It recognizes znodes by their names and data, and leaves out what could be something else.
  */
+import { TextDecoder } from 'node:util'
 import type { ReadOptions, ZnodeSource, Zxid } from '@conclave/core'
 import { zeroZxid } from '@conclave/core/internal'
 import { checkCall, integerOption } from '@conclave/runtime'

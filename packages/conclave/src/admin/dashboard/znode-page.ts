@@ -1,4 +1,5 @@
 /** The page of one znode: its value, its children page by page, and forms to change it. */
+import { TextDecoder } from 'node:util'
 import { CoordinationError, formatZxid, type ReadResult, type Session } from '@conclave/core'
 import { childPath, messageOf } from '@conclave/core/internal'
 import { znodeHref, znodeLink } from './links.ts'

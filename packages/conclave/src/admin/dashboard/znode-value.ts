@@ -1,4 +1,5 @@
 /** The data of a znode as text or hexadecimal digits, and back. */
+import { TextDecoder, TextEncoder } from 'node:util'
 import { CoordinationError } from '@conclave/core'
 
 /** How data is written. */
