@@ -1,14 +1,15 @@
 /** Starts threads that run thread/program.ts: for a peer, or for reading a large snapshot. */
+import { createRequire } from 'node:module'
 import { Worker } from 'node:worker_threads'
 import { heapFlags, heapFlagsVariable } from './heap-limit.ts'
-import { workerScript } from './worker-script.ts'
+import { workerScript, type WorkerScript } from './worker-script.ts'
 
 /** The `workerData` of the program: it opens a peer at once, or waits for one, or reads a snapshot. */
 export type ThreadJob = 'peer' | 'spare' | 'reader'
 
 /** Starts a thread. The caller handles its events. */
 export async function startProgramThread(job: ThreadJob, id: number): Promise<Worker> {
-  const script = await workerScript()
+  const script = withPlugAndPlay(await workerScript())
   return new Worker('file' in script ? script.file : script.text, {
     eval: 'text' in script,
     name: job === 'reader' ? `conclave ${String(id)} reader` : `conclave ${String(id)}`,
@@ -19,8 +20,22 @@ export async function startProgramThread(job: ThreadJob, id: number): Promise<Wo
   })
 }
 
+/**
+ * Under Yarn's Plug'n'Play, the thread finds no package without Yarn's loader. That loader also replaces the functions
+ * of `fs/promises`, and its file handles cannot sync, so the thread gets Node's own back.
+ */
+function withPlugAndPlay(script: WorkerScript): WorkerScript {
+  if (!('pnp' in process.versions && 'file' in script)) return script
+  const loader = createRequire(script.file).resolve('pnpapi')
+  const text = `
+    const { promises } = require('node:fs')
+    const original = { ...promises }
+    require(${JSON.stringify(loader)}).setup()
+    Object.assign(promises, original)
+    require(${JSON.stringify(script.file)})`
+  return { text }
+}
+
 function environment(): NodeJS.ProcessEnv {
-  // Without the loader of Yarn's Plug'n'Play, the thread would find no package.
-  if ('pnp' in process.versions) return process.env
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => name !== 'NODE_OPTIONS'))
 }
