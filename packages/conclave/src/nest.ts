@@ -1,5 +1,5 @@
 /**
- * For NestJS 12: a module that joins the other processes, and jobs of `@nestjs/schedule` that run in one of them.
+ * For NestJS 10 to 12: a module that joins the other processes, and jobs of `@nestjs/schedule` that run in one of them.
  *
  * @module conclave/nest
  */

@@ -39,5 +39,5 @@ export const conclave: FastifyPluginAsync<ConclavePluginOptions> = async (fastif
 Object.assign(conclave, {
   [Symbol.for('skip-override')]: true,
   [Symbol.for('fastify.display-name')]: 'conclave',
-  [Symbol.for('plugin-meta')]: { name: 'conclave', fastify: '5.x' },
+  [Symbol.for('plugin-meta')]: { name: 'conclave', fastify: '4.x || 5.x' },
 })
