@@ -4,10 +4,10 @@
  * their types and source maps (ADR 0019).
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { transform } from 'esbuild'
-import { rollup, type Plugin, type RollupLog } from 'rollup'
+import { rollup, type Plugin, type RollupLog, type RollupOutput } from 'rollup'
 import { dts } from 'rollup-plugin-dts'
 import { workerScriptModule, workerScriptOf } from './bundle-worker.ts'
 
@@ -19,7 +19,8 @@ interface Manifest {
     Record<string, string | { '@conclave/source': string; import?: unknown }>
   >
   readonly dependencies: Readonly<Record<string, string>>
-  readonly peerDependencies: Readonly<Record<string, string>>
+  /** Also has node-cron, for which the package states no range (ADR 0022). */
+  readonly peerDependenciesMeta: Readonly<Record<string, unknown>>
 }
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Manifest
 
@@ -38,7 +39,7 @@ for (const target of Object.values(manifest.exports)) {
 
 const external = [
   /^node:/,
-  ...Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies }).map(
+  ...Object.keys({ ...manifest.dependencies, ...manifest.peerDependenciesMeta }).map(
     (name) => new RegExp(`^${name}(/|$)`),
   ),
 ]
@@ -86,12 +87,15 @@ const bundleCheck = `try {
 }
 `
 
+/** The package has the sources as files, so that a mapped stack frame names a file that exists. */
+const withMaps = { sourcemap: true, sourcemapExcludeSources: true }
+
 /** An import that leads nowhere would be found by whoever installs the package. */
 function failOnWarning(warning: RollupLog): never {
   throw new Error(warning.message)
 }
 
-async function writeProgram(): Promise<void> {
+async function bundleProgram(): Promise<readonly RollupOutput[]> {
   const bundle = await rollup({
     input: {
       ...entries,
@@ -106,12 +110,12 @@ async function writeProgram(): Promise<void> {
     onwarn: failOnWarning,
   })
   const names = '[name].cjs'
-  await bundle.write({
+  const common = await bundle.generate({
     dir: dist,
     format: 'cjs',
     entryFileNames: names,
     chunkFileNames: names,
-    sourcemap: true,
+    ...withMaps,
     intro: bundleCheck,
     hoistTransitiveImports: false,
     // Jest can require, and not import.
@@ -124,11 +128,12 @@ async function writeProgram(): Promise<void> {
     plugins: [outside, sources],
     onwarn: failOnWarning,
   })
-  await modules.write({ dir: dist, entryFileNames: '[name].mjs', sourcemap: true })
+  const imported = await modules.generate({ dir: dist, entryFileNames: '[name].mjs', ...withMaps })
   await modules.close()
+  return [common, imported]
 }
 
-async function writeTypes(): Promise<void> {
+async function bundleTypes(): Promise<readonly RollupOutput[]> {
   const types = dts({
     tsconfig: join(root, 'tsconfig.base.json'),
     compilerOptions: {
@@ -145,30 +150,47 @@ async function writeTypes(): Promise<void> {
   })
   const bundle = await rollup({ input: entries, external, plugins: [types] })
   const names = '[name].d.cts'
-  await bundle.write({ dir: dist, entryFileNames: names, chunkFileNames: names })
+  const common = await bundle.generate({ dir: dist, entryFileNames: names, chunkFileNames: names })
   await bundle.close()
   const modules = await rollup({ input: moduleEntries, external, plugins: [outside, types] })
-  await modules.write({ dir: dist, entryFileNames: '[name].d.mts' })
+  const imported = await modules.generate({ dir: dist, entryFileNames: '[name].d.mts' })
   await modules.close()
+  return [common, imported]
+}
+
+/**
+ * Leaves a file alone that would not change: `npm pack` and an installation from this folder build again, while other
+ * processes may be running the package.
+ */
+function write(path: string, text: string): void {
+  if (existsSync(path) && readFileSync(path, 'utf8') === text) return
+  mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(path, text, { mode: text.startsWith('#!') ? 0o755 : 0o644 })
+}
+
+function writeDist(outputs: readonly RollupOutput[]): void {
+  const files = outputs.flatMap(({ output }) => output)
+  for (const file of files) {
+    write(join(dist, file.fileName), file.type === 'chunk' ? file.code : String(file.source))
+  }
+  const names = new Set(files.map((file) => file.fileName))
+  // The executable of `npm run build:binary`, which may be there too, stays.
+  const isOurs = /\.[cm]js(\.map)?$|\.d\.[cm]ts$/
+  for (const name of readdirSync(dist)) {
+    if (isOurs.test(name) && !names.has(name)) rmSync(join(dist, name))
+  }
 }
 
 /** Programs outside the repository load `packages/conclave/dist/*.js` and run `packages/cli/dist/main.js`. */
 function writeForwards(): void {
-  const write = (path: string, text: string): void => {
-    mkdirSync(join(root, path, '..'), { recursive: true })
-    writeFileSync(join(root, path), `${text}\n`, { mode: text.startsWith('#!') ? 0o755 : 0o644 })
-  }
   for (const name of Object.keys(entries).filter((one) => !(one in parts))) {
-    const text = `export * from '../../../dist/${name}.${name in moduleEntries ? 'mjs' : 'cjs'}'`
-    for (const type of ['js', 'd.ts']) write(`packages/conclave/dist/${name}.${type}`, text)
+    const text = `export * from '../../../dist/${name}.${name in moduleEntries ? 'mjs' : 'cjs'}'\n`
+    for (const type of ['js', 'd.ts'])
+      write(join(root, `packages/conclave/dist/${name}.${type}`), text)
   }
-  write('packages/cli/dist/main.js', "#!/usr/bin/env node\nimport '../../../dist/main.cjs'")
+  const main = "#!/usr/bin/env node\nimport '../../../dist/main.cjs'\n"
+  write(join(root, 'packages/cli/dist/main.js'), main)
 }
 
-const isOurs = /\.[cm]js(\.map)?$|\.d\.[cm]ts$/
-// The executable of `npm run build:binary`, which may be there too, stays.
-for (const name of existsSync(dist) ? readdirSync(dist) : []) {
-  if (isOurs.test(name)) rmSync(join(dist, name))
-}
-await Promise.all([writeProgram(), writeTypes()])
+writeDist((await Promise.all([bundleProgram(), bundleTypes()])).flat())
 writeForwards()
