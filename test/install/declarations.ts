@@ -1,9 +1,10 @@
 /** The declared types of the installed package, as several versions of TypeScript read them. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import { entries } from './entries.ts'
 import { run, type Project } from './project.ts'
 
-/** The first one that is supported, and one that is written in another language. */
+/** The first one that is supported, and one that is written in another language and has no `node10`. */
 export const typeScripts = ['oldest-ts@npm:typescript@5.0.4', 'newest-ts@npm:typescript@7.1.2']
 
 const modules = [
@@ -41,5 +42,25 @@ export async function checkTypes(project: Project, program: string): Promise<voi
       await run('node', [compiler, ...always, ...kind, ...files], { cwd: project.folder })
     }
   }
+  await checkNode10(project)
   assert.notEqual(await project.runFresh('', 'compiled/first.mjs'), '')
+}
+
+/** `node10` reads no `exports`. With `--strict`, an entry without types is an error. */
+async function checkNode10(project: Project): Promise<void> {
+  const imports = entries.map((entry, index) => `export * as entry${index} from '${entry}'\n`)
+  project.write('entries.ts', `${uses}${imports.join('')}`)
+  const compiler = 'node_modules/oldest-ts/bin/tsc'
+  // Not all declarations of the hosts compile with this version.
+  const options = [
+    '--strict',
+    '--target',
+    'es2022',
+    '--types',
+    'node',
+    '--noEmit',
+    '--skipLibCheck',
+  ]
+  const kind = ['--module', 'commonjs', '--moduleResolution', 'node10']
+  await run('node', [compiler, ...options, ...kind, 'entries.ts'], { cwd: project.folder })
 }

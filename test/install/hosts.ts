@@ -1,6 +1,6 @@
 /**
  * The examples of docs/adapters.md with the installed package: two processes of each service, and the third peer here.
- * Checks that no fire runs twice, and that the processes leave in order.
+ * Checks that no fire runs twice, and that the processes leave in order. And the adapters for metrics.
  */
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
@@ -15,10 +15,48 @@ import { readManifest, readText } from '../source-files.ts'
 import type { Project } from './project.ts'
 
 const examples = ['node-cron', 'nest', 'fastify']
-const packages = [
-  ...['node-cron', 'fastify', 'reflect-metadata', 'rxjs'],
-  ...['@nestjs/common', '@nestjs/core', '@nestjs/schedule'],
+const { devDependencies = {} } = readManifest('package.json')
+const { peerDependencies = {} } = readManifest('packages/conclave/package.json')
+const hosts = Object.keys(peerDependencies)
+
+/** The versions of the other tests. */
+export const newestHosts = [...hosts, '@opentelemetry/sdk-metrics', 'reflect-metadata', 'rxjs'].map(
+  (name) => `${name}@${devDependencies[name] ?? ''}`,
+)
+
+/** The first version of each range, and what those need. This NestJS is CommonJS. */
+export const oldestHosts = [
+  ...hosts.map((name) => `${name}@${/[\d.]+/.exec(peerDependencies[name] ?? '')?.[0] ?? ''}`),
+  ...['@opentelemetry/sdk-metrics@1.8.0', 'reflect-metadata@0.1.13', 'rxjs@7.8.2'],
 ]
+
+const ofMetrics = `
+import assert from 'node:assert/strict'
+import { metrics } from '@opentelemetry/api'
+import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics'
+import { open } from 'conclave'
+import { instrument, register } from 'conclave/metrics'
+import { Registry } from 'prom-client'
+
+const peer = await open({ id: 1, dir: 'data', ensemble: 'standalone' })
+await peer.ready()
+await peer.session()
+
+const registry = new Registry()
+register(peer, registry)
+assert.match(await registry.metrics(), /^conclave_\\w+_bucket\\{le="\\+Inf",peer="1"\\} [1-9]/m)
+
+const reader = new MetricReader()
+const provider = new MeterProvider({ readers: [reader] })
+// The first versions have this method instead of the option.
+provider.addMetricReader?.(reader)
+metrics.setGlobalMeterProvider(provider)
+await instrument(peer)
+const { resourceMetrics, errors } = await reader.collect()
+assert.deepEqual(errors, [])
+assert.ok(resourceMetrics.scopeMetrics[0].metrics.some((metric) => metric.dataPoints.length > 0))
+await peer.close()
+`
 
 /** A process of a service, with everything that it prints. */
 interface Service {
@@ -27,11 +65,14 @@ interface Service {
   errors: string
 }
 
+/** The project must have the hosts. */
 export async function checkHosts(project: Project, node: string): Promise<void> {
-  const { devDependencies = {} } = readManifest('package.json')
-  await project.install(packages.map((name) => `${name}@${devDependencies[name] ?? ''}`))
   for (const name of ['peer', ...examples]) await writeExample(project, name)
-  await Promise.all(examples.map((name) => checkHost(project, node, name)))
+  project.write('metrics.mjs', ofMetrics)
+  await Promise.all([
+    ...examples.map((name) => checkHost(project, node, name)),
+    project.runFresh(node, 'metrics.mjs'),
+  ])
 }
 
 /** Writes an example as JavaScript. Its job runs every second. */
@@ -39,6 +80,11 @@ async function writeExample(project: Project, name: string): Promise<void> {
   const source = readText(`examples/adapters/${name}.ts`)
     .replace("'./peer.ts'", "'./peer.mjs'")
     .replace("'0 3 * * *'", "'* * * * * *'")
+    // node-cron has `shutdown` since 4.6.
+    .replace(
+      'cron.shutdown(5_000)',
+      '(cron.shutdown?.(5_000) ?? cron.getTasks().forEach((task) => task.stop()))',
+    )
     // The first fires could come before the peers have found each other.
     .replace(', peer })]', ', peer, join: { waitForSession: true } })]')
   const tsconfigRaw = { compilerOptions: { experimentalDecorators: true } }
@@ -65,7 +111,7 @@ async function checkHost(project: Project, node: string, name: string): Promise<
     const ends = await Promise.all(exits)
     const errors = services.map((service) => service.errors).join('')
     // On a busy machine, the hosts also warn that a fire is late.
-    assert.doesNotMatch(errors, /error/i, `${name} has printed errors`)
+    assert.doesNotMatch(errors, /error/i, `${name} has printed ${errors}`)
     // NestJS ends its process by the same signal.
     for (const end of ends) assert.deepEqual(end, name === 'nest' ? [null, 'SIGTERM'] : [0, null])
     // Without an orderly end, they would stay until their sessions expire.

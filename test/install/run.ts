@@ -6,15 +6,17 @@
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, posix } from 'node:path'
 import { nowMs } from '../processes/waiting.ts'
 import { root } from '../source-files.ts'
 import { checkBundles } from './bundles.ts'
 import { checkTestRunners } from './test-runners.ts'
-import { checkHosts } from './hosts.ts'
+import { checkEntries } from './entries.ts'
+import { checkHosts, newestHosts, oldestHosts } from './hosts.ts'
 import { checkTypes, typeScripts } from './declarations.ts'
 import { asCommonJs, Project, run } from './project.ts'
 import { checkReportJob } from './report-job.ts'
+import { checkStacks } from './stacks.ts'
 
 const scratch = mkdtempSync(join(tmpdir(), 'conclave-install-'))
 const begunMs = nowMs()
@@ -40,21 +42,26 @@ async function pack(): Promise<string> {
   const paths = packed.files.map((file) => file.path)
   const strange = paths.filter(
     (path) =>
-      !/^(package\.json|README\.md|LICENSE|CHANGELOG\.md|dist\/[\w-]+\.([cm]js|[cm]js\.map|d\.[cm]ts|LICENSE))$/.test(
+      !/^(package\.json|README\.md|LICENSE|CHANGELOG\.md|dist\/[\w-]+\.([cm]js|[cm]js\.map|d\.[cm]ts)|packages\/[\w-]+\/src\/.+\.ts)$/.test(
         path,
       ),
   )
   assert.deepEqual(strange, [], 'tests or leftovers of the build in the package')
-  for (const path of ['README.md', 'LICENSE', 'dist/index.cjs', 'dist/index.d.cts']) {
+  for (const path of [
+    'README.md',
+    'LICENSE',
+    'dist/index.cjs',
+    'dist/index.d.cts',
+    'dist/worker.cjs',
+  ]) {
     assert.ok(paths.includes(path), `${path} is missing`)
   }
   for (const path of paths.filter((one) => one.endsWith('.map'))) {
-    const { sources, sourcesContent } = JSON.parse(readFileSync(join(root, path), 'utf8')) as {
+    const { sources } = JSON.parse(readFileSync(join(root, path), 'utf8')) as {
       readonly sources: readonly string[]
-      readonly sourcesContent: readonly (string | null)[]
     }
-    const empty = sources.filter((_source, index) => (sourcesContent[index] ?? '') === '')
-    assert.deepEqual(empty, [], `${path} leads to sources that it does not have`)
+    const missing = sources.filter((source) => !paths.includes(posix.join('dist', source)))
+    assert.deepEqual(missing, [], `${path} leads to sources that the package does not have`)
   }
   say(`packed: ${paths.length} files, ${(packed.unpackedSize / 1e6).toFixed(1)} MB unpacked`)
   return join(scratch, packed.filename)
@@ -85,31 +92,39 @@ async function checkPrograms(project: Project, nodes: readonly string[]): Promis
   assert.notEqual([...outputs][0], '')
 }
 
-/** What programs outside the repository use after `npm run build`. */
+/** The files that forward to `dist`, for programs outside the repository. */
 async function checkBuiltPackages(): Promise<void> {
   const project = new Project(join(scratch, 'built'))
   const entry = JSON.stringify(join(root, 'packages/conclave/dist/index.js'))
   project.write('first.mjs', firstProgram.replace("'conclave'", entry))
   assert.notEqual(await project.runFresh('', 'first.mjs'), '')
   await run('node', [join(root, 'packages/cli/dist/main.js'), '--version'])
-  say('packages/*/dist: works')
+  say('packages/*/dist: forwards to the package')
 }
 
 async function checkTarball(tarball: string, nodes: readonly string[]): Promise<void> {
   const project = new Project(join(scratch, 'tarball'))
-  await project.install([tarball])
-  say('tarball: installed')
+  // The adapter does not work with this version, which must not keep the package out.
+  await project.install([tarball, 'node-cron@3.0.3'])
+  const tree = await run('npm', ['ls', '--all'], { cwd: project.folder })
+  for (const name of ['level', 'msgpackr', 'croner']) assert.ok(tree.includes(` ${name}@`), tree)
+  say('tarball: installed beside node-cron 3, with level, msgpackr and croner')
   // The job mostly waits for the next second.
   await Promise.all([checkPrograms(project, nodes), checkReportJob(project, nodes[0] ?? '')])
   say("tarball: works, and runs the README's job in three processes")
+  await project.install(newestHosts)
+  await Promise.all([checkHosts(project, nodes[0] ?? ''), checkEntries(project, nodes)])
+  say('tarball: every entry loads, and works with the newest hosts')
+  await checkStacks(project, nodes[0] ?? '')
+  say('tarball: stacks show the caller, and files that exist')
+}
+
+async function checkWithTools(tarball: string, nodes: readonly string[]): Promise<void> {
+  const project = new Project(join(scratch, 'tools'))
+  const jest = ['jest@30.5.2', 'jest-environment-jsdom@30.5.2']
+  await project.install([tarball, ...oldestHosts, ...typeScripts, '@types/node@20.19.43', ...jest])
   await checkHosts(project, nodes[0] ?? '')
-  say('tarball: works with node-cron, NestJS and Fastify')
-  await project.install([
-    ...typeScripts,
-    '@types/node@20.19.43',
-    'jest@30.5.2',
-    'jest-environment-jsdom@30.5.2',
-  ])
+  say('tarball: works with the oldest hosts')
   await checkTypes(project, firstProgram)
   say('tarball: its types are right')
   await checkTestRunners(project)
@@ -131,6 +146,7 @@ try {
   const [tarball, nodes] = await Promise.all([pack(), getNodes()])
   const checks = await Promise.allSettled([
     checkTarball(tarball, nodes).then(checkBuiltPackages),
+    checkWithTools(tarball, nodes),
     // One after the other: the git URL needs as much of the machine as all else.
     checkInstalled('git', `git+file://${root}`, nodes).then(() =>
       checkInstalled('folder', root, nodes),

@@ -1,6 +1,7 @@
 /** A service's tests with the installed package: under Jest, Vitest and node:test. */
 import { join } from 'node:path'
 import { root } from '../source-files.ts'
+import { entries } from './entries.ts'
 import { asCommonJs, run, type Project } from './project.ts'
 
 /** Peers of both kinds, in a directory that is to be made, with what a test environment may have replaced. */
@@ -25,6 +26,27 @@ for (const thread of ['worker', 'inline']) {
     }
   })
 }
+`
+
+/** Needs a NestJS that is CommonJS. */
+const ofEntries = `
+import { Module } from '@nestjs/common'
+import { NestFactory } from '@nestjs/core'
+
+test.each(${JSON.stringify(entries)})('%s loads', (entry) => {
+  expect(Object.keys(require(entry))).not.toEqual([])
+})
+
+test('the module for NestJS provides the App', async () => {
+  const { ConclaveModule } = require('conclave/nest')
+  const { App } = require('conclave/recipes')
+  const peer = { id: 1, dir: mkdtempSync(join(process.cwd(), 'run-')), ensemble: 'standalone' }
+  class Billing {}
+  Module({ imports: [ConclaveModule.forRoot({ path: '/billing', peer })] })(Billing)
+  const service = await NestFactory.createApplicationContext(Billing, { logger: false, abortOnError: false })
+  expect(await service.get(App).lock('a', () => 'held')).toBe('held')
+  await service.close()
+})
 `
 
 /** Of the kit, in what Node itself runs. */
@@ -53,7 +75,7 @@ export async function checkTestRunners(project: Project): Promise<void> {
   project.write('kit.test.mjs', ofKit)
   await run('node', ['--test', 'kit.test.mjs'], { cwd })
 
-  project.write('peers.test.cjs', asCommonJs(ofPeers))
+  project.write('peers.test.cjs', asCommonJs(ofPeers + ofEntries))
   for (const environment of ['node', 'jsdom']) {
     const options = ['--env', environment, patience, '--testMatch', '**/peers.test.cjs']
     await run('node', ['node_modules/jest/bin/jest.js', ...options], { cwd })
