@@ -76,5 +76,3 @@ export const maxFarewellBytes = kib
  */
 export const maxFrameElements = 524_288
 export const maxListLength = 131_072
-/** Maximum nesting of a decoded frame. The deepest message needs six levels. */
-export const maxFrameDepth = 16

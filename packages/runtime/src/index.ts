@@ -15,3 +15,5 @@ export {
   wordOption,
   type Bag,
 } from './option-checks.ts'
+export { MessagePackReader, type Dialect } from './message-pack-reader.ts'
+export { shortAscii } from './short-ascii.ts'

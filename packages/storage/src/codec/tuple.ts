@@ -25,7 +25,7 @@ import {
   type Zxid,
 } from '@conclave/core/internal'
 import { Packr } from 'msgpackr/index-no-eval'
-import { TupleError, TupleReader } from './tuple-reader.ts'
+import { TupleError, tupleReader } from './tuple-reader.ts'
 
 export { TupleError } from './tuple-reader.ts'
 
@@ -47,20 +47,20 @@ export function packTuple(tuple: readonly unknown[], before = 0, after = 0): Uin
   return new Uint8Array(room.buffer, room.byteOffset, room.length)
 }
 
-const reader = new TupleReader()
-const lendingReader = new TupleReader(lendData)
+const reader = tupleReader()
+const lendingReader = tupleReader(lendData)
 
 /**
  * Unpacks the tuple between two offsets. Its values are unchecked, and share no memory with `bytes`.
  * Throws `TupleError`.
  */
 export function unpackTuple(bytes: Uint8Array, start = 0, end = bytes.length): readonly unknown[] {
-  return reader.whole(bytes, start, end)
+  return readTuple(reader.whole(bytes, start, end))
 }
 
 /** Does the same, but lends long bytes: they are views of `bytes`. */
 export function unpackLent(bytes: Uint8Array, start: number, end: number): readonly unknown[] {
-  return lendingReader.whole(bytes, start, end)
+  return readTuple(lendingReader.whole(bytes, start, end))
 }
 
 export function readTuple(value: unknown, length?: number): readonly unknown[] {

@@ -25,7 +25,7 @@ import {
   type ZnodeRecord,
 } from '@conclave/core/internal'
 import { shortCrc32 } from '../codec/crc.ts'
-import { shortAscii } from '../codec/short-ascii.ts'
+import { shortAscii } from '@conclave/runtime'
 import {
   aclTuple,
   configurationTuple,
@@ -41,7 +41,7 @@ import {
   TupleError,
   unpackTuple,
 } from '../codec/tuple.ts'
-import { TupleReader } from '../codec/tuple-reader.ts'
+import { tupleReader } from '../codec/tuple-reader.ts'
 
 /** Format version of the snapshot's keys and values. */
 export const snapshotFormatVersion = 1
@@ -308,7 +308,7 @@ export function readLentZnode(
   znode.acl = reader.endsWithNull ? null : readAcl(unpackTuple(bytes, reader.at, end))
 }
 
-const reader = new TupleReader(
+const reader = tupleReader(
   (bytes, start = 0, end = bytes.length) =>
     new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start),
 )

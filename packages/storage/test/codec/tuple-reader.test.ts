@@ -1,6 +1,7 @@
+import type { MessagePackReader } from '@conclave/runtime'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { TupleReader } from '../../src/codec/tuple-reader.ts'
+import { tupleReader } from '../../src/codec/tuple-reader.ts'
 import { packTuple, TupleError } from '../../src/codec/tuple.ts'
 
 const anyInteger = fc.oneof(
@@ -15,9 +16,9 @@ const anyData = fc.option(
 )
 
 /** Returns a reader at the beginning of the tuple, with other bytes around it. */
-function readerOf(tuple: readonly unknown[], length = tuple.length): TupleReader {
+function readerOf(tuple: readonly unknown[], length = tuple.length): MessagePackReader {
   const packed = packTuple(tuple, 3, 2)
-  const reader = new TupleReader()
+  const reader = tupleReader()
   reader.begin(packed, 3, packed.length - 2, length)
   return reader
 }
@@ -37,7 +38,7 @@ describe('tuple reader', () => {
     fc.assert(
       fc.property(anyData, anyInteger, (data, integer) => {
         const packed = packTuple([data, integer])
-        const reader = new TupleReader()
+        const reader = tupleReader()
         reader.begin(packed, 0, packed.length, 2)
         const read = reader.data()
         expect(reader.integer()).toBe(integer)
@@ -77,7 +78,7 @@ describe('tuple reader', () => {
     const packed = packTuple([new Uint8Array(300), 2 ** 40, 70_000, -70_000, 300])
     for (let end = 0; end < packed.length; end += 1) {
       const read = (): void => {
-        const reader = new TupleReader()
+        const reader = tupleReader()
         reader.begin(packed, 0, end, 5)
         reader.data()
         for (let field = 1; field < 5; field += 1) reader.integer()
