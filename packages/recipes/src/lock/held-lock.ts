@@ -125,7 +125,7 @@ export async function tryAcquire(
   checkAcquiring(contest, call)
   const { queue, findBlocker } = contest
   // Most attempts at a lock that is held end here, without a write.
-  const isHeld = findBlocker(await queue.names()) !== undefined
+  const isHeld = findBlocker(await queue.names(call)) !== undefined
   if (isHeld && findBlocker(await queue.names({ ...call, read: 'linearizable' })) !== undefined) {
     return undefined
   }

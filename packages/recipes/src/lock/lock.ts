@@ -48,7 +48,10 @@ export class Lock {
     return acquire(this.#contest, call)
   }
 
-  /** Takes the lock if it is free. Returns `undefined` if somebody has it. */
+  /**
+   * Takes the lock if it is free. Returns `undefined` if somebody has it. Like the calls of a session, it waits for a
+   * quorum unless `call` limits that.
+   */
   tryAcquire(call?: Call): Promise<HeldLock | undefined> {
     return tryAcquire(this.#contest, call)
   }
