@@ -55,8 +55,8 @@ export default defineConfig({
   test: {
     pool: 'forks',
     maxWorkers: 2,
-    // Ends a test that hangs. Five seconds, the default, are too short for peers on a busy machine.
-    testTimeout: 20_000,
+    // Only ends a test that hangs: one that computes for some seconds takes ten times as long on a busy machine.
+    testTimeout: 90_000,
     // Loading the sources again for each test file took a third of the time. So a test file must
     // not leave a listener, a timer or a changed global.
     isolate: false,
