@@ -125,6 +125,24 @@ describe('states', () => {
     expect(certain.aborted).toBe(true)
   })
 
+  test.each(['the header', 'an operation'])(
+    'a session has ended when %s of a reply says that it has expired',
+    async (where) => {
+      const world = new ScriptedWorld()
+      const { session } = world
+      const seen = session
+        .txn()
+        .check('/a', 1)
+        .commit()
+        .catch((error: unknown) => [(error as CoordinationError).code, session.alive.aborted])
+      const error = wireErrors.sessionExpired
+      if (where === 'the header') world.reply(1, 1, error)
+      else world.reply(1, 1, 0, (writer) => writeMultiResponse(writer, [{ opcode: -1, error }]))
+
+      expect(await seen).toEqual(['SESSION_EXPIRED', true])
+    },
+  )
+
   test('a session expires here if no server answers for longer than servers keep it', async () => {
     const world = new ScriptedWorld()
     const { session } = world

@@ -13,7 +13,8 @@ import { ensembleOptions, freePorts, openPeer } from '../workspace.ts'
 /** Starts three peers, and connects a client to a follower. */
 async function followed(): Promise<{ peer: Peer; client: WireClient }> {
   const ports = await freePorts(3)
-  const options = await ensembleOptions(3)
+  // Only a closed link may cost the follower its leader, not a busy machine.
+  const options = await ensembleOptions(3, { timing: { silentPeerMs: 10_000 } })
   const peers = await Promise.all(
     options.map((one, index) => openPeer({ ...one, zookeeper: { port: ports[index] ?? 0 } })),
   )

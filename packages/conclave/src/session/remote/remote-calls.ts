@@ -82,6 +82,7 @@ export class RemoteCalls {
                 : { type: 'refused', error, zxid }
             settled()
             this.order.run(() => resolve(reply))
+            this.noteRefusal(error)
           },
           onNoAnswer: (why, wasSent) => {
             settled()
@@ -111,6 +112,11 @@ export class RemoteCalls {
         this.#client.submit(call)
       })
     })
+  }
+
+  /** Ends the session if a server says that it has expired, so that `alive` has aborted when the caller sees that error. */
+  noteRefusal(error: number): void {
+    if (error === wireErrors.sessionExpired) this.#client.end({ reason: 'expired' })
   }
 
   #failure(

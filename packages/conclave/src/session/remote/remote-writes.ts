@@ -112,6 +112,7 @@ export class RemoteWrites {
     const outcome = await this.#single(multiRequest(whole), request, call)
     if (outcome.type === 'refused') {
       const { index, error } = outcome
+      this.#calls.noteRefusal(error)
       throw writeRefusal(error, request, request.operations[index]?.path ?? '/', index)
     }
     const { zxid, results } = outcome
@@ -169,6 +170,7 @@ export class RemoteWrites {
         )
       }
       const { index, error } = outcome
+      this.#calls.noteRefusal(error)
       const at = ancestors[index]?.path ?? whole.path
       if (!isRace(error, index, ancestors.length)) throw writeRefusal(error, request, this.#own(at))
     }
