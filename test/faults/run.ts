@@ -99,6 +99,6 @@ function secondsSince(begun: number): string {
 /** Parses a duration: `90s`, `15m`, `1h`. */
 function millisecondsOf(text: string): number {
   const [, count, unit] = /^(\d+)([smh])$/.exec(text) ?? []
-  if (count === undefined) throw new Error(`--soak ${text}: give a duration like 90s, 15m, 1h`)
+  if (count === undefined) throw new Error(`--soak ${text}: expected a duration like 90s, 15m, 1h`)
   return Number(count) * { s: 1_000, m: 60_000, h: 3_600_000 }[unit as 's' | 'm' | 'h']
 }

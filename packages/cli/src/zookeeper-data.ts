@@ -18,7 +18,7 @@ export async function checkZooKeeperData({
     if (!names.some((name) => /^(log|snapshot)\./.test(name))) continue
     const fact = `${folder} has data of Apache ZooKeeper, which Conclave does not read`
     if (existsSync(join(dir, 'conclave.json'))) {
-      return `${fact}; move it away once it is loaded, or give --ignore-zookeeper-data`
+      return `${fact}; move it away once it is loaded, or pass --ignore-zookeeper-data`
     }
     throw new UsageError(
       `${fact}, so clients would find an empty tree. Save it with conclave dump while ZooKeeper runs, start this peer with --ignore-zookeeper-data, then run conclave load`,

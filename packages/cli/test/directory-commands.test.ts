@@ -132,7 +132,7 @@ test('handover takes the id of the next leader', async () => {
 
   expect([moved.code, moved.out]).toEqual([0, `peer ${String(wanted)} leads now\n`])
   expect([elsewhere.code, elsewhere.out]).toEqual([1, `peer ${String(wanted)} leads already\n`])
-  expect(elsewhere.notes).toContain(`give the directory of peer ${String(wanted)}`)
+  expect(elsewhere.notes).toContain(`pass the directory of peer ${String(wanted)}`)
   expect([itself.code, itself.notes]).toEqual([2, expect.stringContaining('leads already')])
   expect([unknown.code, unknown.notes]).toEqual([2, expect.stringContaining('not a member')])
 })

@@ -47,8 +47,11 @@ test.each([
   [['set', '/a', 'x', '--version', '-1'], '--version needs a value: --version=N'],
   [['get', '/a', '--json=yes'], '--json takes no value'],
   [['get'], 'get needs more; usage: conclave get PATH'],
-  [['get', '/a', '/b'], '/b is too much for get; usage: conclave get PATH'],
-  [['lock', '/a', 'date'], 'date is too much for lock; usage: conclave lock PATH -- PROGRAM …'],
+  [['get', '/a', '/b'], 'unexpected argument /b for get; usage: conclave get PATH'],
+  [
+    ['lock', '/a', 'date'],
+    'unexpected argument date for lock; usage: conclave lock PATH -- PROGRAM …',
+  ],
 ])('%j is answered with what is wrong', async (args, message) => {
   const { code, notes } = await run(args)
 

@@ -46,7 +46,9 @@ describe('a properties file', () => {
   test('names the first line of a continued setting in errors', async () => {
     const cfg = await read('# a\n\ntickTime=\\\n  2s\nsyncLimit=x')
 
-    expect(() => cfg.integer('tickTime', 1)).toThrow('zoo.cfg:3: tickTime is 2s: give an integer')
+    expect(() => cfg.integer('tickTime', 1)).toThrow(
+      'zoo.cfg:3: tickTime is 2s: expected an integer',
+    )
     expect(() => cfg.integer('syncLimit', 1)).toThrow('zoo.cfg:5: syncLimit is x')
   })
 
@@ -98,7 +100,7 @@ describe('a warning names the line of', () => {
 
   test('the error for an invalid value includes the warning, because it names the cause', async () => {
     await expect(notesFor('tickTime=2000 # ms\ndataDir=.')).rejects.toThrow(
-      /:2: tickTime is 2000 # ms: give an integer .*; the value has a #, .*: write a comment on its own line$/,
+      /:2: tickTime is 2000 # ms: expected an integer .*; the value has a #, .*: write a comment on its own line$/,
     )
     await expect(notesFor('dataDir="data"\nserver.1=a:1:2\nserver.2=b:1:2')).rejects.toThrow(
       /:2: dataDir is "data": .*myid cannot be read: .*; the value has quotation marks, .*: remove them$/,

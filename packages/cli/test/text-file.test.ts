@@ -116,7 +116,7 @@ test('a certificate may have comments in any encoding, but must be text', async 
   const read = async (name: string) => (await readFlags(['--tls-ca', join(folder, name)])).tls?.()
 
   expect(await read('pem')).toEqual({ ca: 'friendlyName: clé\n-----BEGIN' })
-  await expect(read('der')).rejects.toThrow('or give the name of a readable PEM file')
+  await expect(read('der')).rejects.toThrow('or specify a readable PEM file')
 })
 
 test('a key store may have spaces between its parts, and its passphrase in a file', async () => {

@@ -60,7 +60,7 @@ describe('create, set and rm', () => {
     expect((await ask('set', '/v', 'b', '--version', '3')).code).toBe(1)
     expect((await ask('rm', '/v', '--version', '3')).code).toBe(1)
     expect((await ask('set', '/v', 'b', '--version', '0')).code).toBe(0)
-    expect((await ask('set', '/v')).notes).toMatch(/^conclave: give a value/)
+    expect((await ask('set', '/v')).notes).toMatch(/^conclave: pass a value/)
     expect((await ask('set', '/v')).code).toBe(2)
     expect((await ask('set', 'v', 'x')).code).toBe(2)
     expect((await ask('rm', '/')).code).toBe(2)

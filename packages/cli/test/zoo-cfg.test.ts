@@ -250,19 +250,19 @@ describe('a zoo.cfg', () => {
     [
       'an invalid number',
       ['dataDir=.', 'tickTime=2s'],
-      'zoo.cfg:2: tickTime is 2s: give an integer',
+      'zoo.cfg:2: tickTime is 2s: expected an integer',
     ],
     ['no dataDir', ['tickTime=2000'], 'zoo.cfg: dataDir is missing'],
     ['no port', ['dataDir=.'], 'zoo.cfg: clientPort is missing'],
     [
       'an invalid port',
       ['dataDir=.', 'clientPort=70000'],
-      'zoo.cfg:2: clientPort is 70000: give an integer from 0 to 65535',
+      'zoo.cfg:2: clientPort is 70000: expected an integer from 0 to 65535',
     ],
     [
       'an invalid flag',
       ['dataDir=.', 'clientPort=1', 'reconfigEnabled=yes'],
-      'zoo.cfg:3: reconfigEnabled is yes: give true or false',
+      'zoo.cfg:3: reconfigEnabled is yes: expected true or false',
     ],
     [
       'a server without ports',
@@ -292,7 +292,7 @@ describe('a zoo.cfg', () => {
     [
       'session timeouts that are too short',
       ['dataDir=.', 'clientPort=1', 'minSessionTimeout=50'],
-      'zoo.cfg:3: minSessionTimeout is 50: give more',
+      'zoo.cfg:3: minSessionTimeout is 50: increase it',
     ],
     [
       'a key store that is not PEM',

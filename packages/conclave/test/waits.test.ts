@@ -101,7 +101,7 @@ test('an onWait that is no function is refused', async () => {
     group.peer(1).ready({ onWait }),
     group.peer(1).session({ onWait }),
     join(group.peer(1), '/shop', { onWait }),
-  ].map((call) => expect(call).rejects.toThrow('option onWait is "log": give a function'))
+  ].map((call) => expect(call).rejects.toThrow('option onWait is "log": expected a function'))
   await Promise.all(calls)
 })
 

@@ -224,7 +224,7 @@ export class FrameSplitter {
       throw new ProtocolError(
         'FRAME_CORRUPT',
         `the CRC-32 of a ${name} frame of ${String(body.length)} bytes does not match: it was ` +
-          'damaged in transit; check the network, or use TLS',
+          'corrupted in transit; check the network, or use TLS',
       )
     }
     this.#name = null

@@ -88,7 +88,7 @@ const stopOne = 'stop one of the two, or give it an id of its own'
 const sameTls = 'give every peer the option `tls`, or none'
 const renewIt = 'renew it, and check the clocks of both peers'
 const sameAuthority =
-  'have one authority sign the certificates of all peers, for servers and clients alike, and give it as `tls.ca`'
+  'have one authority sign the certificates of all peers, for servers and clients alike, and pass it as `tls.ca`'
 const nameHost =
   'have it issued for the host that `ensemble` lists for this peer, or turn `tls.hostnameVerification` off'
 

@@ -71,14 +71,14 @@ export function limitCall(
   let timer: AbortController | undefined
   const { signal, timeoutMs } = call ?? {}
   const onAborted = (): void => {
-    const message = `${what} was given up: its signal aborted`
+    const message = `${what} was cancelled: its signal aborted`
     limits.abort(new CoordinationError('ABORTED', message, { cause: signal?.reason }))
   }
   let release: Callback = () => undefined
   if (signal?.aborted === true) onAborted()
   else if (signal !== undefined) release = onAbort(signal, onAborted)
   if (Number.isFinite(leftMs)) {
-    const message = `${what} was given up after ${String(timeoutMs)} ms (timeoutMs); try again, or wait longer`
+    const message = `${what} was cancelled after ${String(timeoutMs)} ms (timeoutMs); try again, or wait longer`
     timer = new AbortController()
     clock.sleep(leftMs, timer.signal).then(
       () => limits.abort(new CoordinationError('TIMEOUT', message)),

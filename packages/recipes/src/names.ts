@@ -20,7 +20,7 @@ const encoded =
 export function encodeName(name: string, what: string): string {
   if (typeof name !== 'string' || name.length === 0 || !isWellFormed(name)) {
     const given = typeof name === 'string' ? JSON.stringify(name) : typeof name
-    const message = `the name of ${what} is ${given}: give a string with at least one character, in valid Unicode`
+    const message = `the name of ${what} is ${given}: expected a string with at least one character, in valid Unicode`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
   // Elements of dots only are relative paths elsewhere, and ZooKeeper refuses them.

@@ -11,7 +11,7 @@ export function checkOptions(options: unknown, known: readonly string[], where: 
   if (typeof options !== 'object' || options === null || Array.isArray(options)) {
     throw new CoordinationError(
       'BAD_OPTION',
-      `the options of ${where} are ${showType(options)}: give an object`,
+      `the options of ${where} are ${showType(options)}: expected an object`,
     )
   }
   for (const [key, value] of Object.entries(options)) {
@@ -35,5 +35,5 @@ export function checkReadOptions(options: Call | undefined, where: string): void
 /** Throws `BAD_ARGUMENT` unless the value is a function. `what` says what needs it. */
 export function checkFunction(value: unknown, what: string): void {
   if (typeof value === 'function') return
-  throw new CoordinationError('BAD_ARGUMENT', `${what} got ${show(value)}: give a function`)
+  throw new CoordinationError('BAD_ARGUMENT', `${what} got ${show(value)}: expected a function`)
 }

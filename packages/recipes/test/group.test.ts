@@ -71,8 +71,10 @@ describe('Group', { timeout: 30_000 }, () => {
     await using group = await ensemble({ peers: 1 })
     const members = new Group(await group.peer(1).session(), path)
 
-    await expect(members.join({ weight: -1 })).rejects.toThrow('option weight is -1: give a number')
-    await expect(members.join({ data: 1n })).rejects.toThrow('give a value that JSON can have')
+    await expect(members.join({ weight: -1 })).rejects.toThrow(
+      'option weight is -1: expected a number',
+    )
+    await expect(members.join({ data: 1n })).rejects.toThrow('expected a value that JSON can have')
     await expect(members.join({ adress: 'x' } as object)).rejects.toThrow('known are name, address')
   })
 })

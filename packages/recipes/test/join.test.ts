@@ -228,7 +228,7 @@ test('join refuses invalid arguments', async () => {
   await using group = await ensemble({ peers: 1 })
   const peer = group.peer(1)
 
-  await expect(join(5 as never, '/a')).rejects.toThrow('give a peer')
+  await expect(join(5 as never, '/a')).rejects.toThrow('expected a peer')
   await expect(join(peer, 'a')).rejects.toThrow('paths are absolute')
   await expect(join(peer, '/a', { tiemout: 1 } as never)).rejects.toThrow('no such option')
   await expect(join('nowhere', '/a')).rejects.toMatchObject({ code: 'BAD_OPTION' })

@@ -204,9 +204,11 @@ describe('Lock', { timeout: 30_000 }, () => {
     const [session] = sessions
 
     expect(() => new Lock(session, 'a')).toThrow('absolute')
-    expect(() => new Lock(session, '/a', { layout: 'java' as 'curator' })).toThrow("give 'native'")
+    expect(() => new Lock(session, '/a', { layout: 'java' as 'curator' })).toThrow(
+      "expected 'native'",
+    )
     await expect(new Lock(session, '/a').acquire({ timeoutMs: -1 })).rejects.toThrow('above 0')
-    await expect(new Lock(session, '/a').run(1 as never)).rejects.toThrow('give a function')
+    await expect(new Lock(session, '/a').run(1 as never)).rejects.toThrow('expected a function')
   })
 })
 

@@ -228,7 +228,7 @@ describe('Once', { timeout: 30_000 }, () => {
 
     await expect(once.run(() => 1)).rejects.toThrow(/holds "a note", which is no record of a run/)
     const unknown = once.run(() => 1, { others: 'leave' as 'skip' })
-    await expect(unknown).rejects.toThrow(/option others is "leave": give 'wait' or 'skip'/)
+    await expect(unknown).rejects.toThrow(/option others is "leave": expected 'wait' or 'skip'/)
     expect(() => new Once(session, 'billing')).toThrow(/path/)
   })
 

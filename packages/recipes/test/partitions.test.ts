@@ -186,9 +186,9 @@ describe('Partitioner', { timeout: 60_000 }, () => {
     expect(await code).toBe('SESSION_CLOSED')
 
     const create = (options: object) => () => new Partitioner(session, path, options)
-    expect(create({})).toThrow('option count is undefined: give either count or keys')
+    expect(create({})).toThrow('option count is undefined: pass either count or keys')
     expect(create({ count: 0 })).toThrow('an integer from 1 to 4096')
-    expect(create({ keys: ['a', 'a'] })).toThrow('give each name once')
+    expect(create({ keys: ['a', 'a'] })).toThrow('list each name once')
     expect(create({ count: 1, wait: 1 })).toThrow('has no such option')
   })
 })

@@ -19,7 +19,7 @@ export function badSecretOption(key: string, value: unknown, advice: string): Co
 /** Returns the value if it is an object, or throws `BAD_OPTION`. `where` names it in the error. */
 export function requireBag(value: unknown, where: string): Bag {
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Bag
-  throw new CoordinationError('BAD_OPTION', `${where} is ${showType(value)}: give an object`)
+  throw new CoordinationError('BAD_OPTION', `${where} is ${showType(value)}: expected an object`)
 }
 
 /** Throws `BAD_OPTION` for unknown keys, so that a misspelt option is never ignored silently. */
@@ -45,7 +45,7 @@ export function integerOption(
   if (Number.isInteger(value) && (value as number) >= min && (value as number) <= max) {
     return value as number
   }
-  throw badOption(key, value, `give ${what}, an integer from ${String(min)} to ${String(max)}`)
+  throw badOption(key, value, `expected ${what}, an integer from ${String(min)} to ${String(max)}`)
 }
 
 /** Returns one of the words, or `undefined` if the option is missing. */
@@ -63,14 +63,14 @@ export function wordOption<W extends string>(
   if (value === undefined) return undefined
   const word = words.find((one) => one === value)
   if (word !== undefined) return word
-  throw badOption(key, value, `give ${words.map((one) => `'${one}'`).join(' or ')}`)
+  throw badOption(key, value, `expected ${words.map((one) => `'${one}'`).join(' or ')}`)
 }
 
 /** Returns a boolean: false if the option is missing. */
 export function flagOption(value: unknown, key: string): boolean {
   if (value === undefined) return false
   if (typeof value === 'boolean') return value
-  throw badOption(key, value, 'give true or false')
+  throw badOption(key, value, 'expected true or false')
 }
 
 /** Checks the members: the class `AbortSignal` of jsdom differs from the platform's. */
@@ -83,11 +83,15 @@ function isSignal(value: unknown): value is AbortSignal {
 export function checkCall(call: object | undefined): void {
   const { signal, timeoutMs } = (call ?? {}) as { signal?: unknown; timeoutMs?: unknown }
   if (signal !== undefined && !isSignal(signal)) {
-    throw badOption('signal', signal, 'give an AbortSignal')
+    throw badOption('signal', signal, 'expected an AbortSignal')
   }
   if (timeoutMs === undefined) return
   if (typeof timeoutMs !== 'number' || !(timeoutMs > 0)) {
-    throw badOption('timeoutMs', timeoutMs, 'give a number of ms above 0, or leave it out to wait')
+    throw badOption(
+      'timeoutMs',
+      timeoutMs,
+      'expected a number of ms above 0, or leave it out to wait',
+    )
   }
 }
 
@@ -132,7 +136,11 @@ export function hostOption(value: unknown, key: string): string {
     (typeof value === 'string' && /^(?:\[([\w.:%-]*:[\w.:%-]*)\]|([\w.:%-]+))$/.exec(value)) || []
   const host = bracketed ?? plain
   if (host !== undefined) return host
-  throw badOption(key, value, "give a host name or an IP address, like '10.0.0.1', without a port")
+  throw badOption(
+    key,
+    value,
+    "expected a host name or an IP address, like '10.0.0.1', without a port",
+  )
 }
 
 /** Checks a port. With `min` 0, port 0 is valid too: the system then picks a free port. */

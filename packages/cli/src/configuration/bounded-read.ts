@@ -14,7 +14,7 @@ export async function readBounded(stream: Readable, name: string): Promise<Buffe
     size += (chunk as Buffer).length
     if (size > maxBytes) {
       throw new UsageError(
-        `${name} has more than ${String(maxBytes)} bytes, which is the limit; give a smaller input`,
+        `${name} has more than ${String(maxBytes)} bytes, which is the limit; use a smaller input`,
       )
     }
   }

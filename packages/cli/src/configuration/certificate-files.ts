@@ -29,7 +29,7 @@ export async function credentialsIn(
 /** Reads a PEM file. Throws a `UsageError` that begins with `before`. */
 export async function pemIn(file: string, before = ''): Promise<string> {
   // Only the comments in a PEM file can have other characters than ASCII, in any encoding.
-  const { text } = await readAnyText(file, { before, fix: 'give the name of a readable PEM file' })
+  const { text } = await readAnyText(file, { before, fix: 'specify a readable PEM file' })
   return text
 }
 

@@ -13,7 +13,8 @@ export interface FlagsOf {
 export function flagFault(error: unknown, { command, ...rest }: FlagsOf): UsageError {
   const message = reasonOf(error)
   const [, extra] = /^Unexpected argument '(.*)'/s.exec(message) ?? []
-  const what = extra === undefined ? faultIn(message, rest) : `${extra} is too much for ${command}`
+  const what =
+    extra === undefined ? faultIn(message, rest) : `unexpected argument ${extra} for ${command}`
   return new UsageError(`${what}\nconclave help ${command} lists all flags`)
 }
 

@@ -31,14 +31,14 @@ export class Properties {
     if (value === undefined) return undefined
     const number = Number(value)
     if (/^[+-]?\d+$/.test(value) && number >= min && number <= max) return number
-    throw this.wrong(key, `give an integer from ${String(min)} to ${String(max)}`)
+    throw this.wrong(key, `expected an integer from ${String(min)} to ${String(max)}`)
   }
 
   flag(key: string): boolean | undefined {
     const value = this.text(key)?.toLowerCase()
     if (value === undefined) return undefined
     if (value === 'true' || value === 'false') return value === 'true'
-    throw this.wrong(key, 'give true or false')
+    throw this.wrong(key, 'expected true or false')
   }
 
   /** Returns all keys with this prefix. */

@@ -105,5 +105,5 @@ function parsed(args: readonly string[]) {
 function numberFlag(value: string | undefined, flag: string): number | undefined {
   if (value === undefined) return undefined
   if (/^\d+$/.test(value)) return Number(value)
-  throw new UsageError(`${flag} is ${value}: give a number`)
+  throw new UsageError(`${flag} is ${value}: expected a number`)
 }

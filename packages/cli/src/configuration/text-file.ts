@@ -37,7 +37,7 @@ export async function readAnyText(file: string, messages: Messages = {}): Promis
 
 /** Reads a file. Throws a `UsageError` if it cannot be read. */
 export async function readBytes(file: string, messages: Messages = {}): Promise<Buffer> {
-  const { before = '', fix = 'give the name of a readable file' } = messages
+  const { before = '', fix = 'specify a readable file' } = messages
   return readBounded(createReadStream(file), file).catch((error: unknown) => {
     throw new UsageError(`${before}${reasonOf(error)}; ${fix}`)
   })

@@ -46,7 +46,7 @@ export async function linkTlsIn(
   const files = storesIn(cfg, 'ssl.quorum', isWanted ? 'sslQuorum' : undefined)
   if (!isWanted || files === undefined) return undefined
   if (auth !== undefined && auth !== 'need') {
-    throw cfg.wrong('ssl.quorum.clientAuth', 'peers always need certificates; give need')
+    throw cfg.wrong('ssl.quorum.clientAuth', 'peers always need certificates; use need')
   }
   if (files.trustStore === undefined) {
     throw cfg.wrong(
@@ -108,7 +108,7 @@ const convert = 'convert the store with keytool -importkeystore and openssl pkcs
 function clientAuthIn(cfg: Properties, key: string): 'need' | 'want' | 'none' | undefined {
   const auth = cfg.text(key)?.toLowerCase()
   if (auth === undefined || auth === 'need' || auth === 'want' || auth === 'none') return auth
-  throw cfg.wrong(key, 'give need, want or none')
+  throw cfg.wrong(key, 'expected need, want or none')
 }
 
 /** Reads a key store with one key and its certificates, and the trust store. */

@@ -143,7 +143,7 @@ function clientPlaceIn(
   const host = cfg.text('clientPortAddress') ?? self?.client?.host ?? '0.0.0.0'
   if (port === undefined && !isSecure) {
     throw new UsageError(
-      `${cfg.file}: clientPort is missing: give the port for clients, as clientPort=2181`,
+      `${cfg.file}: clientPort is missing: set the port for clients, as clientPort=2181`,
     )
   }
   return port === undefined ? { host } : { host, port }
@@ -172,7 +172,7 @@ function timesIn(cfg: Properties, notes: string[]) {
   if (minSessionTimeoutMs > maxSessionTimeoutMs) {
     throw cfg.wrong(
       least > 0 ? 'minSessionTimeout' : key,
-      `give at most ${String(maxSessionTimeoutMs)} ms`,
+      `expected at most ${String(maxSessionTimeoutMs)} ms`,
     )
   }
   const silentPeerMs = Math.min(syncLimit * tickTime, Math.floor(minSessionTimeoutMs / 3))
@@ -181,7 +181,7 @@ function timesIn(cfg: Properties, notes: string[]) {
   if (heartbeatMs < 5)
     throw cfg.wrong(
       least > 0 ? 'minSessionTimeout' : 'tickTime',
-      'give more: the shortest session timeout must be at least 60 ms',
+      'increase it: the shortest session timeout must be at least 60 ms',
     )
   return {
     timing: { heartbeatMs, silentPeerMs, electionSettleMs },

@@ -15,7 +15,7 @@ export const commonFlags = {
     about: 'instead of --to: the data directory of a peer on this machine, which needs no port',
   },
   json: { about: 'print JSON: one document, or one line for each of several' },
-  timeout: { value: 'SECONDS', about: 'give up if nobody answers for so long; default: 10' },
+  timeout: { value: 'SECONDS', about: 'abort if nobody answers for so long; default: 10' },
   'auth-file': { value: 'FILE', about: 'a file with user:password, for access control lists' },
   'tls-ca': {
     value: 'FILE',
@@ -86,7 +86,7 @@ function checkCount(command: Command, { values, program }: Omit<GivenArguments, 
   if (values.length < least) throw new UsageError(`${command.name} needs more; ${usage}`)
   const extra = values[most]
   if (extra !== undefined)
-    throw new UsageError(`${extra} is too much for ${command.name}; ${usage}`)
+    throw new UsageError(`unexpected argument ${extra} for ${command.name}; ${usage}`)
   if (command.program === 'required' && program.length === 0) {
     throw new UsageError(`${command.name} needs a program after --; ${usage}`)
   }
@@ -111,12 +111,12 @@ export function wholeNumber(text: string | undefined, flag: string, least = 0): 
   if (text === undefined) return undefined
   const number = Number(text)
   if (/^\d+$/.test(text) && number >= least && Number.isSafeInteger(number)) return number
-  throw new UsageError(`${flag} is ${text}: give a whole number from ${String(least)}`)
+  throw new UsageError(`${flag} is ${text}: expected a whole number from ${String(least)}`)
 }
 
 /** Parses a time in seconds, such as `0.5`, and returns it in ms. Throws a `UsageError`. */
 export function secondsFlag(text: string, flag: string): number {
   const ms = Math.round(Number(text) * 1_000)
   if (/^\d*\.?\d+$/.test(text) && ms > 0 && ms < 2 ** 31) return ms
-  throw new UsageError(`${flag} is ${text}: give a time in seconds above 0, like 10 or 0.5`)
+  throw new UsageError(`${flag} is ${text}: expected a time in seconds above 0, like 10 or 0.5`)
 }

@@ -26,7 +26,7 @@ export class Connection implements Ensemble {
 
   constructor(flags: CommonValues, limits: Limits, shared?: Connection) {
     const { to, dir } = flags
-    if (to !== undefined && dir !== undefined) throw new UsageError('give --to or --dir, not both')
+    if (to !== undefined && dir !== undefined) throw new UsageError('pass --to or --dir, not both')
     this.directory = shared?.directory ?? (dir === undefined ? undefined : new PeerDirectory(dir))
     this.servers = this.directory === undefined ? serversFrom(to) : `unix:${this.directory.dir}`
     this.#flags = flags

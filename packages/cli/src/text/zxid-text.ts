@@ -14,7 +14,7 @@ export function parseZxid(text: string, flag: string): Zxid {
   const [, epoch, counter, whole] = /^(?:(\d+):(\d+)|(0x[\da-f]+))$/i.exec(text) ?? []
   const zxid = whole === undefined ? Number(epoch) * counterSpan + Number(counter) : Number(whole)
   if (!Number.isSafeInteger(zxid) || Number(counter ?? 0) >= counterSpan) {
-    throw new UsageError(`${flag} is ${text}: give a zxid, like 3:17 or 0x300000011`)
+    throw new UsageError(`${flag} is ${text}: expected a zxid, like 3:17 or 0x300000011`)
   }
   return zxid as Zxid
 }

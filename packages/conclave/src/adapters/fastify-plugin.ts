@@ -25,7 +25,7 @@ declare module 'fastify' {
 export const conclave: FastifyPluginAsync<ConclavePluginOptions> = async (fastify, options) => {
   const { name = 'conclave' } = options
   if (fastify.hasDecorator(name)) {
-    const message = `fastify.${name} exists already: give the option name another value`
+    const message = `fastify.${name} exists already: set the option name to another value`
     throw new CoordinationError('BAD_OPTION', message)
   }
   // Fastify adds options of its own, such as `prefix`.

@@ -61,7 +61,7 @@ export async function startApp(options: HostedAppOptions): Promise<HostedApp> {
   refuseUnknownKeys(requireBag(options, 'the options'), hostedAppKeys)
   const { path, peer: given, source, join: joining } = options
   if ((given === undefined) === (source === undefined)) {
-    throw new CoordinationError('BAD_OPTION', 'give either the option peer or the option source')
+    throw new CoordinationError('BAD_OPTION', 'pass either the option peer or the option source')
   }
   const peer = given === undefined || 'session' in given ? given : await open(given)
   try {

@@ -34,7 +34,7 @@ const utf8 = new TextEncoder()
 /** Throws if the path is invalid or too long. With `sequential`, ten digits will follow it. */
 export function checkPath(path: unknown, limits: Limits, sequential = false): string {
   if (typeof path !== 'string') {
-    const message = `path is ${show(path)}: give a string like "/app/config"`
+    const message = `path is ${show(path)}: expected a string like "/app/config"`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
   const fault = pathFault(path, sequential)
@@ -53,7 +53,7 @@ export function checkPath(path: unknown, limits: Limits, sequential = false): st
 /** Checks a list of paths and its length. Returns a copy. */
 export function checkPaths(paths: unknown, limits: Limits): readonly string[] {
   if (!Array.isArray(paths)) {
-    const message = `paths is ${show(paths)}: give a list of paths`
+    const message = `paths is ${show(paths)}: expected a list of paths`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
   const { maxOperations } = limits
@@ -79,18 +79,18 @@ export function copyData(data: Bytes | undefined, path: string, limits: Limits):
 /** Requires data for a `set`, so that a forgotten argument does not delete the data of a znode. */
 export function requireData(data: Bytes | undefined, path: string): Bytes {
   if (data !== undefined) return data
-  const message = `the data for ${path} is undefined: give a string or a Uint8Array, '' for none`
+  const message = `the data for ${path} is undefined: expected a string or a Uint8Array, '' for none`
   throw new CoordinationError('BAD_ARGUMENT', message, { path })
 }
 
 function toBytes(data: unknown, path: string): Uint8Array {
   if (typeof data === 'string') {
     if (data.isWellFormed()) return utf8.encode(data)
-    const message = `the data for ${path} is text with half a surrogate pair: cut text between characters, not within an emoji, or give bytes`
+    const message = `the data for ${path} is text with half a surrogate pair: cut text between characters, not within an emoji, or pass bytes`
     throw new CoordinationError('BAD_ARGUMENT', message, { path })
   }
   if (isBytes(data)) return copyOfData(data)
-  const message = `the data for ${path} is ${show(data)}: give a string or a Uint8Array`
+  const message = `the data for ${path} is ${show(data)}: expected a string or a Uint8Array`
   throw new CoordinationError('BAD_ARGUMENT', message, { path })
 }
 
@@ -101,7 +101,7 @@ export function checkVersion(version: unknown, path: string): number {
   if (Number.isInteger(version) && (version as number) === ((version as number) | 0)) {
     return version as number
   }
-  const message = `the version for ${path} is ${show(version)}: give a stat's version, or leave it out`
+  const message = `the version for ${path} is ${show(version)}: expected a stat's version, or leave it out`
   throw new CoordinationError('BAD_ARGUMENT', message, { path })
 }
 
@@ -117,7 +117,7 @@ export function checkExpected(expected: unknown, path: string): number {
 export function checkGuard(owner: unknown): Guard['proof'] {
   const { proof } = (owner ?? {}) as Partial<Guard>
   if (typeof proof?.path === 'string' && typeof proof.version === 'number') return proof
-  const message = `guard() got ${show(owner)}: give the owner that a recipe gave to your function`
+  const message = `guard() got ${show(owner)}: expected the owner that a recipe gave to your function`
   throw new CoordinationError('BAD_ARGUMENT', message)
 }
 
@@ -155,13 +155,13 @@ const letters = ['r', 'w', 'c', 'd', 'a']
 export function checkAcl(acl: unknown): readonly AclEntry[] {
   if (!Array.isArray(acl)) {
     // Not the value: ZooKeeper's notation, `auth:user:password:rw`, has a password.
-    const message = `acl is ${showType(acl)}: give an array of { permissions, scheme, id }`
+    const message = `acl is ${showType(acl)}: expected an array of { permissions, scheme, id }`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
   return acl.map((line: unknown) => {
     const { permissions, scheme, id } = requireBag(line, 'a line of acl') as Partial<AclLine>
     if (typeof scheme !== 'string' || typeof id !== 'string') {
-      throw badAcl(line, 'give scheme and id as strings')
+      throw badAcl(line, 'expected scheme and id as strings')
     }
     if (!scheme.isWellFormed() || !id.isWellFormed())
       throw halvedText(id.isWellFormed() ? scheme : id)
@@ -181,7 +181,7 @@ function bitsOf(permissions: unknown): number {
   if (permissions === 'all') return allPermissions
   const isText = typeof permissions === 'string' && permissions !== ''
   if (!isText || Array.from(permissions).some((letter) => !letters.includes(letter))) {
-    throw badAcl(permissions, `give permissions as letters of "${letters.join('')}", or "all"`)
+    throw badAcl(permissions, `expected permissions as letters of "${letters.join('')}", or "all"`)
   }
   return Array.from(permissions).reduce((bits, one) => bits | (1 << letters.indexOf(one)), 0)
 }
@@ -223,7 +223,7 @@ function modeOption(mode: unknown): CreateMode | undefined {
   if (typeof mode !== 'object' || mode === null) {
     if (mode === undefined || words.includes(mode as never)) return mode as CreateMode | undefined
     const shown = words.map((word) => `'${word}'`).join(', ')
-    throw badOption('mode', mode, `give ${shown} or { ttlMs }`)
+    throw badOption('mode', mode, `expected ${shown} or { ttlMs }`)
   }
   const bag = requireBag(mode, 'option mode')
   refuseUnknownKeys(bag, ['ttlMs'], 'mode.')

@@ -72,7 +72,7 @@ export function ensembleOption(value: unknown, ownId: PeerId): readonly ListedMe
     throw badOption(
       'ensemble',
       value,
-      "list every peer as { id, host, port }, or give 'standalone'",
+      "list every peer as { id, host, port }, or pass 'standalone'",
     )
   }
   const members = value.map((one: unknown, index) =>
@@ -105,7 +105,7 @@ export function memberOption(
     throw badOption(
       `${key}.host`,
       host,
-      'a wildcard address; give the one that other peers connect to, and put this one into listen.host',
+      'a wildcard address; use the one that other peers connect to, and put this one into listen.host',
     )
   }
   const address = { host, port: portOption(bag['port'], `${key}.port`) }
@@ -138,7 +138,7 @@ function refuseCounting(bag: Bag, key: string): void {
 function weightOption({ weight }: Bag, key: string): Pick<Member, 'weight'> {
   if (weight === undefined) return {}
   if (weight === 0) {
-    const mend = "a voter counts at least 1; leave weight out and give role: 'observer'"
+    const mend = "a voter counts at least 1; leave weight out and pass role: 'observer'"
     throw badOption(`${key}.weight`, weight, mend)
   }
   const bounds = { min: 1, max: maxWeight, what: 'the weight of the vote' }

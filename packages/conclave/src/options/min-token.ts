@@ -20,7 +20,7 @@ export function minEpochOption(minToken: unknown): number {
     throw badOption(
       'minToken',
       minToken,
-      `give the highest fencing token that your database has stored, an integer from 0 to ${String(maxMinToken)}, as a bigint, a number or decimal text. A token is a zxid, which has 53 bits: reset larger fences in the database`,
+      `expected the highest fencing token that your database has stored, an integer from 0 to ${String(maxMinToken)}, as a bigint, a number or decimal text. A token is a zxid, which has 53 bits: reset larger fences in the database`,
     )
   }
   // A paused owner of the former ensemble can have a higher token than the database has seen.

@@ -203,7 +203,7 @@ export function resolveCall(given: unknown): Call {
 /** Checks the path of a data directory, and returns it as an absolute one. */
 export function dirOption(value: unknown): string {
   if (typeof value === 'string' && value !== '' && !value.includes('\0')) return resolve(value)
-  throw badOption('dir', value, 'give the path of a directory for this peer only')
+  throw badOption('dir', value, 'expected the path of a directory for this peer only')
 }
 
 function threadOption(bag: Bag): 'worker' | 'inline' {
@@ -211,7 +211,7 @@ function threadOption(bag: Bag): 'worker' | 'inline' {
   const onAppStall = wordOption(bag['onAppStall'], 'onAppStall', ['expire', 'keep'])
   if (thread === 'inline' && onAppStall === 'keep') {
     const mend =
-      "an inline peer stops while the event loop is blocked: leave thread out, or give 'expire'"
+      "an inline peer stops while the event loop is blocked: leave thread out, or pass 'expire'"
     throw badOption('onAppStall', onAppStall, mend)
   }
   return thread
@@ -258,7 +258,7 @@ export function refuseExposure(
   if (secret !== null || tls !== null || exposed === undefined || insecure) return
   throw new CoordinationError(
     'BAD_OPTION',
-    `option secret is missing, but other machines can reach ${exposed}: give every peer the same secret, or use tls, or give insecure: true on a private network`,
+    `option secret is missing, but other machines can reach ${exposed}: give every peer the same secret, or use tls, or pass insecure: true on a private network`,
   )
 }
 
@@ -305,15 +305,15 @@ function timingOption(value: unknown, missing: Timing): Timing {
   const timing = { ...missing, ...numbersOption(value, 'timing', Object.keys(missing)) }
   const { heartbeatMs, silentPeerMs, electionSettleMs } = timing
   if (silentPeerMs < 3 * heartbeatMs) {
-    const mend = `give at least three times heartbeatMs, which is ${String(heartbeatMs)}`
+    const mend = `expected at least three times heartbeatMs, which is ${String(heartbeatMs)}`
     throw badOption('timing.silentPeerMs', silentPeerMs, mend)
   }
   if (electionSettleMs >= silentPeerMs) {
-    const mend = `give less than silentPeerMs, which is ${String(silentPeerMs)}`
+    const mend = `expected less than silentPeerMs, which is ${String(silentPeerMs)}`
     throw badOption('timing.electionSettleMs', electionSettleMs, mend)
   }
   if (minSessionTimeoutMs(timing) > maxSessionTimeoutMs) {
-    const mend = `give at most ${String(maxSessionTimeoutMs / 3)}: session timeouts are at least three times as long, and at most ${String(maxSessionTimeoutMs)}`
+    const mend = `expected at most ${String(maxSessionTimeoutMs / 3)}: session timeouts are at least three times as long, and at most ${String(maxSessionTimeoutMs)}`
     throw badOption('timing.silentPeerMs', silentPeerMs, mend)
   }
   return timing
@@ -322,7 +322,7 @@ function timingOption(value: unknown, missing: Timing): Timing {
 function limitsOption(value: unknown): Limits {
   const limits = { ...defaultLimits, ...numbersOption(value, 'limits', Object.keys(defaultLimits)) }
   if (limits.maxCounter > defaultLimits.maxCounter) {
-    const mend = `give at most ${String(defaultLimits.maxCounter)}, the largest counter of a zxid`
+    const mend = `expected at most ${String(defaultLimits.maxCounter)}, the largest counter of a zxid`
     throw badOption('limits.maxCounter', limits.maxCounter, mend)
   }
   return limits

@@ -63,7 +63,7 @@ export const credentialKeys = ['cert', 'key', 'passphrase', 'ca']
 export function credentialsOption(bag: Bag, key: string): Credentials {
   const { passphrase } = bag
   if (passphrase !== undefined && typeof passphrase !== 'string') {
-    throw badSecretOption(`${key}.passphrase`, passphrase, 'give a string, or leave it out')
+    throw badSecretOption(`${key}.passphrase`, passphrase, 'expected a string, or leave it out')
   }
   const cert = pemOption(bag['cert'], `${key}.cert`, 'CERTIFICATE')
   const ca = bag['ca'] === undefined ? undefined : authoritiesOption(bag['ca'], `${key}.ca`)
@@ -86,7 +86,7 @@ export function requireUsable(options: SecureContextOptions, key: string): void 
     const [reason = '', received] = (error as Error).message.split('. Received ')
     throw new CoordinationError(
       'BAD_OPTION',
-      `option ${key} cannot be used: ${reason}; give a certificate and its own key in PEM, and the passphrase if the key is encrypted`,
+      `option ${key} cannot be used: ${reason}; pass a certificate and its own key in PEM, and the passphrase if the key is encrypted`,
       received === undefined ? { cause: error } : {},
     )
   }
@@ -150,7 +150,7 @@ function pemOption(value: unknown, key: string, label: string): string | Buffer 
     return isBytes(value) ? Buffer.from(value) : (value as string)
   }
   const what = typeof value === 'string' || isBytes(value) ? 'not PEM' : 'missing'
-  const mend = `give the contents of the file, starting with -----BEGIN ${label}-----`
+  const mend = `expected the contents of the file, starting with -----BEGIN ${label}-----`
   throw new CoordinationError('BAD_OPTION', `option ${key} is ${what}: ${mend}`)
 }
 
@@ -166,7 +166,7 @@ function authoritiesOption(value: unknown, key: string): string | Buffer {
   } catch (error) {
     throw new CoordinationError(
       'BAD_OPTION',
-      `option ${key} cannot be read: ${(error as Error).message}; give complete certificates in PEM`,
+      `option ${key} cannot be read: ${(error as Error).message}; pass complete certificates in PEM`,
       { cause: error },
     )
   }

@@ -15,7 +15,7 @@ export interface WaitOptions extends Call {
 /** Returns the handler, or `undefined` if the option is missing. */
 export function onWaitOption(value: unknown): WaitHandler | undefined {
   if (value === undefined || typeof value === 'function') return value as WaitHandler | undefined
-  throw badOption('onWait', value, 'give a function that takes a message, or leave it out')
+  throw badOption('onWait', value, 'expected a function that takes a message, or leave it out')
 }
 
 /** Checks options that have only `signal`, `timeoutMs` and `onWait`. */

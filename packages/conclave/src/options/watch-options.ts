@@ -47,7 +47,8 @@ export function checkWatch(
 /** Checks the zxid after which a watch starts. */
 function sinceOption(value: unknown, wantsInitial: boolean): Zxid | undefined {
   if (value === undefined) return undefined
-  if (!isZxid(value)) throw badOption('since', value, 'give the zxid of a change, a scan or sync()')
+  if (!isZxid(value))
+    throw badOption('since', value, 'expected the zxid of a change, a scan or sync()')
   if (!wantsInitial) return value
   throw badOption('since', value, 'it cannot be used with initial; leave one of them out')
 }

@@ -159,7 +159,7 @@ function secureOption(given: unknown, host: string): ListenPlace {
   const auth = wordOption(bag['clientAuth'], `${key}.clientAuth`, ['need', 'want', 'none'])
   if (auth !== undefined && auth !== 'none' && !hasAuthority) {
     const mend =
-      "give the authority that signs the clients' certificates as ca, or clientAuth: 'none'"
+      "pass the authority that signs the clients' certificates as ca, or clientAuth: 'none'"
     throw badOption(`${key}.clientAuth`, auth, mend)
   }
   return {
@@ -204,7 +204,7 @@ function wordsOption(value: unknown): readonly string[] {
     if (value.includes('*')) return fourLetterWords
     if (value.every(isWord)) return value
   }
-  const mend = `give some of ${fourLetterWords.map((word) => show(word)).join(', ')}, or ['*']`
+  const mend = `expected any of ${fourLetterWords.map((word) => show(word)).join(', ')}, or ['*']`
   throw badOption('zookeeper.fourLetterWords', value, mend)
 }
 
@@ -214,7 +214,7 @@ function superDigestOption(value: unknown): string | null {
   // Do not show the value: it may be a plain password.
   throw new CoordinationError(
     'BAD_OPTION',
-    "option zookeeper.superDigest is not a digest: give 'name:' and the base64 of the SHA-1 of 'name:password', 28 characters, as DigestAuthenticationProvider prints it",
+    "option zookeeper.superDigest is not a digest: expected 'name:' and the base64 of the SHA-1 of 'name:password', 28 characters, as DigestAuthenticationProvider prints it",
   )
 }
 
@@ -226,7 +226,11 @@ function settingsOption(value: unknown): Readonly<Record<string, string | number
     if (typeof one === 'number' || (typeof one === 'string' && !/[\r\n]/.test(one))) {
       settings[key] = one
     } else
-      throw badOption(`zookeeper.settings.${key}`, one, 'give a number, or a string of one line')
+      throw badOption(
+        `zookeeper.settings.${key}`,
+        one,
+        'expected a number, or a string of one line',
+      )
   }
   return settings
 }

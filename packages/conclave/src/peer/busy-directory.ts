@@ -52,7 +52,7 @@ export class BusyDirectory {
     const { message, path } = this.#refusal
     return new CoordinationError(
       'DIR_LOCKED',
-      `${message}, or give more time: open() tried again until its timeoutMs of ${String(timeoutMs)} was over`,
+      `${message}, or allow more time: open() tried again until its timeoutMs of ${String(timeoutMs)} was over`,
       { cause: this.#refusal, ...(path === undefined ? {} : { path }) },
     )
   }

@@ -135,7 +135,7 @@ const ofData: readonly ReadMetric[] = [
   gauge(
     'conclave.store.damaged',
     '',
-    '1 while damaged data is set aside and not replaced by the leader yet.',
+    '1 while corrupt data is quarantined and not replaced by the leader yet.',
     ({ status }) => Number(status.damaged !== undefined),
   ),
 ]

@@ -62,16 +62,16 @@ export function checkReconfigureOptions(given: unknown, peer: PeerOptions): Reco
   }
   const { add, change, remove, members, version } = options
   if (members === undefined ? !(add ?? change ?? remove) : (add ?? change ?? remove)) {
-    throw misuse('give add, change or remove, or give members, but not both')
+    throw misuse('pass add, change or remove, or pass members, but not both')
   }
   if (version !== undefined && !(Number.isSafeInteger(version) && version >= 1)) {
-    throw badOption('version', version, 'give status().configurationVersion, or leave it out')
+    throw badOption('version', version, 'pass status().configurationVersion, or leave it out')
   }
   for (const [key, list] of Object.entries({ add, change, remove, members })) {
-    if (list !== undefined && !Array.isArray(list)) throw badOption(key, list, 'give a list')
+    if (list !== undefined && !Array.isArray(list)) throw badOption(key, list, 'expected a list')
   }
   for (const id of remove ?? []) {
-    if (!Number.isInteger(id)) throw badOption('remove', id, 'give the ids of members')
+    if (!Number.isInteger(id)) throw badOption('remove', id, 'expected the ids of members')
   }
   return options
 }
@@ -110,7 +110,7 @@ function membersAfter(
     const key = members === undefined ? 'add' : 'members'
     const member = memberOption(one, `${key}[${String(index)}]`)
     if (next.has(member.id)) {
-      const mend = members === undefined ? 'give its new role in change' : 'name each peer once'
+      const mend = members === undefined ? 'pass its new role in change' : 'name each peer once'
       throw misuse(`peer ${String(member.id)} is a member already; ${mend}`)
     }
     next.set(member.id, member)

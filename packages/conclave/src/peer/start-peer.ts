@@ -95,7 +95,7 @@ function refuseOtherMembers(configuration: Configuration | null, options: PeerOp
       : 'list the same ids, roles, weights and groups (addresses may differ) and use reconfigure() to change them'
   throw new CoordinationError(
     'CONFIG_MISMATCH',
-    `the ensemble in ${options.dir} was founded with the peers ${founded}, but the option ensemble lists ${listed}: ${remedy}, or give the dir of another ensemble`,
+    `the ensemble in ${options.dir} was founded with the peers ${founded}, but the option ensemble lists ${listed}: ${remedy}, or pass the dir of another ensemble`,
   )
 }
 

@@ -204,7 +204,7 @@ export class ApplicationSession implements Session {
   reached(zxid: Zxid, call?: Call): Promise<void> {
     return this.#call(() => {
       if (isZxid(zxid)) return { type: 'reached', zxid }
-      const message = `the zxid is ${show(zxid)}: give one that a stat or a commit told`
+      const message = `the zxid is ${show(zxid)}: expected one that a stat or a commit told`
       throw new CoordinationError('BAD_ARGUMENT', message)
     }, call)
   }

@@ -123,19 +123,19 @@ function beyond(limit: keyof Limits): string {
 
 /** The leader's heap is in another thread or process. All peers should have the same limit. */
 function beyondMemory(): string {
-  return `the leader's heap has no room for more znodes (--max-old-space-size is ${heapLimitText()} in this process); delete some, or start every peer's process with a larger one`
+  return `the leader's heap has no capacity for more znodes (--max-old-space-size is ${heapLimitText()} in this process); delete some, or start every peer's process with a larger one`
 }
 
 function reasonOf(refusal: Refusal, type: WriteRequest['type'] | 'check' | undefined): string {
   switch (refusal.code) {
     case 'NO_NODE':
       return type === 'create'
-        ? 'its parent does not exist; create that first, or give parents: true'
+        ? 'its parent does not exist; create that first, or pass parents: true'
         : 'there is no such znode; create it first'
     case 'NODE_EXISTS':
       return 'the znode exists; set it, or create it sequential'
     case 'NOT_EMPTY':
-      return 'the znode has children; delete them first, or give recursive: true'
+      return 'the znode has children; delete them first, or pass recursive: true'
     case 'NO_CHILDREN_FOR_EPHEMERALS':
       return 'its parent is ephemeral; create it below a persistent znode'
     case 'LIMIT_EXCEEDED':

@@ -8,7 +8,7 @@ const colon = 0x3a
 export function proofBytes(proof: unknown, maxProofBytes: number): Uint8Array {
   const bytes = typeof proof === 'string' ? Buffer.from(proof) : proof
   if (!isBytes(bytes)) {
-    const message = `the proof is ${showType(proof)}: give a string or a Uint8Array`
+    const message = `the proof is ${showType(proof)}: expected a string or a Uint8Array`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
   if (bytes.length <= maxProofBytes) return bytes
@@ -26,7 +26,7 @@ export function digestOf(proof: Uint8Array): Identity {
 export function unknownScheme(scheme: unknown): CoordinationError {
   // With the arguments in the wrong order, this is `user:password`.
   const isWord = typeof scheme === 'string' && /^\w{1,16}$/.test(scheme)
-  const message = `the scheme ${isWord ? show(scheme) : `(${showType(scheme)})`} proves nothing here: give "digest", with user:password`
+  const message = `the scheme ${isWord ? show(scheme) : `(${showType(scheme)})`} proves nothing here: expected "digest", with user:password`
   return new CoordinationError('AUTH_FAILED', message)
 }
 

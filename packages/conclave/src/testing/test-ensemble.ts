@@ -100,7 +100,9 @@ export class TestEnsemble implements AsyncDisposable {
   /** Lets virtual time pass, in ms from 0. Everything that is due in this time happens. */
   async advance(ms: number): Promise<void> {
     if (typeof ms !== 'number' || !(ms >= 0 && ms <= Number.MAX_SAFE_INTEGER / 1_000)) {
-      throw misuse(`advance(${String(ms)}): time does not go back; give a number of ms from 0 on`)
+      throw misuse(
+        `advance(${String(ms)}): time does not go back; expected a number of ms from 0 on`,
+      )
     }
     this.#refuseClosed('advance()')
     await this.#time.sleep(ms)
@@ -300,7 +302,7 @@ export class TestEnsemble implements AsyncDisposable {
     emitWarning(
       `nothing has happened for ${quietMs / 1_000} s of virtual time, and time stands still. ` +
         `These calls wait for an answer: ${calls.join('; ')}. ` +
-        `heal(), restart() or resume() what keeps it from them, or give them a timeoutMs`,
+        `heal(), restart() or resume() what keeps it from them, or pass a timeoutMs`,
       'ConclaveTestWarning',
     )
   }

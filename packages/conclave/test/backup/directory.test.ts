@@ -148,7 +148,7 @@ test('a store that replaces a damaged one is neither sound nor backed up', async
   expect(await checkDirectory(dir)).toMatchObject({ ok: false })
   expect(await rejectionOf(piecesOf(backupDirectory(dir)))).toMatchObject({
     code: 'STORAGE_FAILED',
-    message: expect.stringContaining('it replaces a damaged store') as string,
+    message: expect.stringContaining('it replaces a corrupt store') as string,
   })
 })
 

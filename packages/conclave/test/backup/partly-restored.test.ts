@@ -50,7 +50,7 @@ test('one restored peer and two empty ones wait, and say that one backup belongs
   await restoreAll(backup, options.slice(0, 1))
   const peers = await Promise.all(options.map(openPeer))
   const remedy =
-    /voters 2, 3 are damaged, empty or newly restored.*: close all peers, back up the directory of a peer/
+    /voters 2, 3 are corrupt, empty or newly restored.*: close all peers, back up the directory of a peer/
   await vi.waitFor(() => {
     for (const peer of peers) expect(peer.status().reason).toMatch(remedy)
   }, 10_000)

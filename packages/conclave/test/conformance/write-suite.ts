@@ -220,7 +220,7 @@ export function writeSuite(backend: () => Backend): void {
       ])
       expect(await one.children(root)).toEqual(['a'])
       expect(() => one.txn().guard({} as typeof owner)).toThrow(
-        /^guard\(\) got \{\}: give the owner/,
+        /^guard\(\) got \{\}: expected the owner/,
       )
     })
 

@@ -188,7 +188,7 @@ describe('a watch', () => {
     const { session } = new ScriptedHost()
     for (const since of [-1, 1.5, '1:2', null]) {
       expect(() => session.watch('/a', { since: since as never })).toThrow(
-        `option since is ${since === '1:2' ? '"1:2"' : String(since)}: give the zxid`,
+        `option since is ${since === '1:2' ? '"1:2"' : String(since)}: expected the zxid`,
       )
     }
     expect(() => session.watch('/a', { since: makeZxid(1, 2), initial: true })).toThrow(

@@ -44,13 +44,16 @@ describe('a write', () => {
   test.each([
     [
       'lasting',
-      "option mode is \"lasting\": give 'persistent', 'ephemeral', 'container' or { ttlMs }",
+      "option mode is \"lasting\": expected 'persistent', 'ephemeral', 'container' or { ttlMs }",
     ],
-    [null, "option mode is null: give 'persistent', 'ephemeral', 'container' or { ttlMs }"],
-    [{}, 'option mode.ttlMs is undefined: give ms, an integer from 1 to 1099511627775'],
-    [{ ttlMs: 0 }, 'option mode.ttlMs is 0: give ms, an integer from 1 to 1099511627775'],
-    [{ ttlMs: 2 ** 40 }, 'option mode.ttlMs is 1099511627776: give ms'],
-    [{ ttl: 5 }, 'option mode.ttl is a number: there is no such option, leave it out; known are ttlMs'],
+    [null, "option mode is null: expected 'persistent', 'ephemeral', 'container' or { ttlMs }"],
+    [{}, 'option mode.ttlMs is undefined: expected ms, an integer from 1 to 1099511627775'],
+    [{ ttlMs: 0 }, 'option mode.ttlMs is 0: expected ms, an integer from 1 to 1099511627775'],
+    [{ ttlMs: 2 ** 40 }, 'option mode.ttlMs is 1099511627776: expected ms'],
+    [
+      { ttl: 5 },
+      'option mode.ttl is a number: there is no such option, leave it out; known are ttlMs',
+    ],
   ])('create refuses the invalid mode %j', async (mode, message) => {
     const host = new ScriptedHost()
     const error = await rejectionOf(host.session.create('/a', '', { mode: mode as never }))

@@ -236,7 +236,7 @@ describe('an invalid change', () => {
     const town = await Town.founded(5, [1, 2, 3])
     const peer = town.peer(2)
     const refused: [Parameters<Peer['reconfigure']>[0], string, string][] = [
-      [{}, 'BAD_ARGUMENT', 'give add, change or remove'],
+      [{}, 'BAD_ARGUMENT', 'pass add, change or remove'],
       [{ add: [town.listed(1)] }, 'BAD_ARGUMENT', 'peer 1 is a member already'],
       [
         { remove: [7] },

@@ -29,15 +29,15 @@ describe('the servers of connect()', () => {
   })
 
   test.each([
-    ['zk://', /give 'zk:\/\/host:2181/],
-    ['zk://,', /give 'zk:\/\/host:2181/],
-    ['zk:///app', /give 'zk:\/\/host:2181/],
-    ['zk://a:1/app,b:2/other', /give one path without a comma, after the last server/],
-    ['zk://a:1/app,b:2', /give one path without a comma/],
-    ['zk://a:1/,b:2/app', /give one path without a comma/],
+    ['zk://', /expected 'zk:\/\/host:2181/],
+    ['zk://,', /expected 'zk:\/\/host:2181/],
+    ['zk:///app', /expected 'zk:\/\/host:2181/],
+    ['zk://a:1/app,b:2/other', /expected one path without a comma, after the last server/],
+    ['zk://a:1/app,b:2', /expected one path without a comma/],
+    ['zk://a:1/,b:2/app', /expected one path without a comma/],
     ['zk://a:1//', /correct its path/],
     ['zk://::1:2181', /IPv6 address in brackets, like \[::1\]:2181/],
-    ['zk://a:x', /give each as host:port/],
+    ['zk://a:x', /expected each as host:port/],
   ])('%j is refused', (text, message) => {
     expect(() => parsed(text)).toThrow(message)
   })
@@ -62,7 +62,7 @@ describe('the servers of connect()', () => {
   })
 
   test.each([
-    ['unix:', /give the directory of a running peer/],
+    ['unix:', /expected the directory of a running peer/],
     ['unix:/data/peer-1://', /correct its path/],
   ])('%j is refused', (text, message) => {
     expect(() => parsed(text)).toThrow(message)

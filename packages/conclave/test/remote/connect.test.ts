@@ -23,10 +23,10 @@ async function messageOf(servers: unknown, options?: unknown): Promise<string> {
 describe('connect', { timeout: 30_000 }, () => {
   test.each([
     [undefined, undefined, /^BAD_OPTION: option servers/],
-    ['127.0.0.1:2181', undefined, /give 'zk:\/\/host:2181/],
+    ['127.0.0.1:2181', undefined, /expected 'zk:\/\/host:2181/],
     ['zk://a:0', undefined, /^BAD_OPTION: option servers is 0/],
     ['zk://a b', undefined, /^BAD_OPTION/],
-    ['zk://a,,b', undefined, /give each as host:port/],
+    ['zk://a,,b', undefined, /expected each as host:port/],
     ['zk://a/b//c', undefined, /has an empty element/],
     ['zk://a', { sessionTimeout: 5 }, /did you mean sessionTimeoutMs/],
     ['zk://a', { sessionTimeoutMs: 0 }, /^BAD_OPTION: option sessionTimeoutMs/],
@@ -36,7 +36,7 @@ describe('connect', { timeout: 30_000 }, () => {
     [
       'zk://a',
       { tls: { cert: 'none' } },
-      /^BAD_OPTION: option tls cannot be used: .*; give a cert/,
+      /^BAD_OPTION: option tls cannot be used: .*; pass a cert/,
     ],
     ['zk://a', { maxFrameBytes: 1 }, /^BAD_OPTION: option maxFrameBytes/],
   ])('connect refuses %j with %j', async (servers, options, message) => {

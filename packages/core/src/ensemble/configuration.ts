@@ -93,7 +93,7 @@ export function flawOf(members: readonly Member[]): string | null {
   for (const { id, role, address, weight, group } of members) {
     const peer = `peer ${String(id)}`
     if (address !== undefined && address.host.length > maxHostLength) {
-      return `${peer} has a host of ${String(address.host.length)} letters: give the name or address of one`
+      return `${peer} has a host of ${String(address.host.length)} letters: expected the name or address of one`
     }
     if (role === 'observer' && (weight ?? group) !== undefined) {
       return `${peer} is an observer, which counts in no quorum: leave out its weight and group`

@@ -37,13 +37,13 @@ export function lostQuorum(
   if (lost.length === 0 || quorum.includes(left)) return null
   if (voters.length === 1) {
     return (
-      'the store was damaged and is set aside, and no other peer has its data: restore a backup ' +
+      'the store was corrupt and is quarantined, and no other peer has its data: restore a backup ' +
       'into a new directory, which loses all later writes, or start again with an empty one; ' +
-      'give minToken if you use fencing tokens'
+      'pass minToken if you use fencing tokens'
     )
   }
   return (
-    `the stores of voters ${lost.join(', ')} are damaged, empty or newly restored, and no quorum ` +
+    `the stores of voters ${lost.join(', ')} are corrupt, empty or newly restored, and no quorum ` +
     'is left that has the data: close all peers, back up the directory of a peer that still has ' +
     'it (conclave backup --dir, or backupDirectory()), and restore that file into a new directory ' +
     'at each peer; if no peer has the data, restore your latest backup'

@@ -93,7 +93,7 @@ describe('an empty store', () => {
     for (const { standing } of ensemble.peers.values()) expect(standing.role).toBe('looking')
     for (const id of [2, 3]) {
       expect(ensemble.peer(id).standing.reason).toMatch(
-        /voters 1, 2 are damaged, empty or newly restored, and no quorum is left that has the data: close/,
+        /voters 1, 2 are corrupt, empty or newly restored, and no quorum is left that has the data: close/,
       )
     }
   })

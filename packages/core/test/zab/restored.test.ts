@@ -61,7 +61,7 @@ describe('restored peers', () => {
 
     for (const { standing } of ensemble.peers.values()) {
       expect(standing.role).toBe('looking')
-      expect(standing.reason).toMatch(/the stores of voters 1, 3 are damaged, empty or newly/)
+      expect(standing.reason).toMatch(/the stores of voters 1, 3 are corrupt, empty or newly/)
     }
   })
 
@@ -98,7 +98,7 @@ describe('a peer that is restored again', () => {
 
     for (const id of [2, 3]) expect(ensemble.peer(id).standing.role).toBe('looking')
     ensemble.start(1).run(5_000)
-    expect(ensemble.peer(1).standing.reason).toMatch(/voters 2, 3 are damaged, empty or newly/)
+    expect(ensemble.peer(1).standing.reason).toMatch(/voters 2, 3 are corrupt, empty or newly/)
   })
 
   test('does not outvote committed pages together with a peer that lags', () => {

@@ -39,7 +39,7 @@ const keys = ['name', 'address', 'version', 'weight', 'data'] as const
 /** Returns the value if it can be a weight, or throws `BAD_OPTION`. */
 export function checkWeight(weight: unknown): number {
   if (typeof weight === 'number' && weight >= 0 && weight <= maxWeight) return weight
-  throw badOption('weight', weight, `give a number from 0 to ${maxWeight.toLocaleString('en')}`)
+  throw badOption('weight', weight, `expected a number from 0 to ${maxWeight.toLocaleString('en')}`)
 }
 
 /** Returns the data of a member's znode. Throws `BAD_OPTION` if the details are invalid. */
@@ -48,7 +48,7 @@ export function encodeMember(details: MemberDetails): string {
   const { name, address, version, weight = 1, data } = details
   for (const [key, value] of Object.entries({ name, address, version })) {
     if (value !== undefined && typeof value !== 'string') {
-      throw badOption(key, value, 'give a string, or leave it out')
+      throw badOption(key, value, 'expected a string, or leave it out')
     }
   }
   const checked = { name, address, version, weight: checkWeight(weight), data }
@@ -56,7 +56,11 @@ export function encodeMember(details: MemberDetails): string {
     return JSON.stringify(checked)
   } catch (error) {
     // BigInt, or a circle.
-    throw badOption('data', typeof data, `give a value that JSON can have (${messageOf(error)})`)
+    throw badOption(
+      'data',
+      typeof data,
+      `expected a value that JSON can have (${messageOf(error)})`,
+    )
   }
 }
 

@@ -76,7 +76,7 @@ export async function join(
   const { clock = systemClock, entropy = systemEntropy, onError = warn } = options
   const { onWait } = options
   if (onWait !== undefined && typeof onWait !== 'function') {
-    throw badOption('onWait', onWait, 'give a function that takes a message, or leave it out')
+    throw badOption('onWait', onWait, 'expected a function that takes a message, or leave it out')
   }
   const open = reportingOpener(opener, path, { clock, onWait })
   const id = options.id ?? defaultMemberId(entropy)

@@ -24,6 +24,6 @@ export function openerOf(source: SessionSource): (options: OpeningOptions) => Pr
   if (typeof source === 'function') return source
   const host = source as Partial<SessionHost> | null | undefined
   if (typeof host?.session === 'function') return (options) => source.session(options)
-  const message = `join() got ${show(source)}: give a peer, or a function that returns a session`
+  const message = `join() got ${show(source)}: expected a peer, or a function that returns a session`
   throw new CoordinationError('BAD_ARGUMENT', message)
 }

@@ -147,7 +147,7 @@ export class OnceRun<T> {
     const { signal } = this.#call
     const { ownership } = run
     const abort = (): void => {
-      const message = `once ${this.#path} was given up: its signal aborted`
+      const message = `once ${this.#path} was cancelled: its signal aborted`
       ownership.end(new CoordinationError('ABORTED', message, { cause: signal?.reason }))
     }
     if (signal?.aborted === true) abort()
@@ -216,6 +216,6 @@ function jsonOf(value: unknown): string | undefined | null {
 
 /** Returns the error for a member in which the function did not run. */
 function failureOf(stored: StoredRun, path: string): Error {
-  const advice = 'mend the cause, then delete this znode'
+  const advice = 'fix the cause, then delete this znode'
   return new Error(`once ${path} ${describeFailure(stored)}; ${advice}`)
 }

@@ -141,7 +141,7 @@ export function checkPartitions<Partition extends number | string>(
   const { count, keys, weight } = options
   if (weight !== undefined) checkWeight(weight)
   if ((count === undefined) === (keys === undefined)) {
-    throw badOption('count', count, 'give either count or keys')
+    throw badOption('count', count, 'pass either count or keys')
   }
   if (keys === undefined) {
     const bounds = { min: 1, max: maxPartitions, what: 'the number of partitions' }
@@ -149,18 +149,18 @@ export function checkPartitions<Partition extends number | string>(
     return new Map(numbers.map((one) => [String(one), one as Partition]))
   }
   if (!Array.isArray(keys) || keys.length === 0 || keys.length > maxPartitions) {
-    const advice = `give an array with 1 to ${maxPartitions.toLocaleString('en')} names`
+    const advice = `expected an array with 1 to ${maxPartitions.toLocaleString('en')} names`
     throw badOption('keys', keys, advice)
   }
   const partitions = new Map<string, Partition>()
   for (const key of keys as readonly Partition[]) {
     const name = encodeName(String(key), 'a partition')
     if (name.length > maxKeyLength) {
-      throw badOption('keys', key, `give names with at most ${String(maxKeyLength)} characters`)
+      throw badOption('keys', key, `expected names with at most ${String(maxKeyLength)} characters`)
     }
     partitions.set(name, key)
   }
-  if (partitions.size < keys.length) throw badOption('keys', keys, 'give each name once')
+  if (partitions.size < keys.length) throw badOption('keys', keys, 'list each name once')
   return partitions
 }
 

@@ -39,7 +39,7 @@ export function plannedTimes(
   const given: unknown = when
   const { everyMs } = (given ?? {}) as { readonly everyMs?: unknown }
   if (everyMs === undefined) {
-    const message = `the plan is ${show(when)}: give a cron expression such as '0 3 * * *', or { everyMs }`
+    const message = `the plan is ${show(when)}: expected a cron expression such as '0 3 * * *', or { everyMs }`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
   if (timeZone !== undefined) throw badOption('timeZone', timeZone, 'leave it out with everyMs')

@@ -73,7 +73,7 @@ export class Counter {
    */
   async add(by = 1, call?: Call): Promise<number> {
     if (!Number.isSafeInteger(by)) {
-      const message = `add(${show(by)}): a counter only has integers; give one`
+      const message = `add(${show(by)}): a counter only has integers; pass an integer`
       throw new CoordinationError('BAD_ARGUMENT', message, { path: this.#path })
     }
     return this.#sessions.during(this.#name, call, async (signal) => {
@@ -140,7 +140,7 @@ export class Counter {
   #givenUp(addition: Addition, reason: unknown): CoordinationError {
     const isWaiting = this.#waiting.includes(addition)
     this.#waiting = this.#waiting.filter((one) => one !== addition)
-    const message = `add(${String(addition.by)}) was given up: ${messageOf(reason)}`
+    const message = `add(${String(addition.by)}) was cancelled: ${messageOf(reason)}`
     return new CoordinationError(codeOf(reason) ?? 'ABORTED', message, {
       outcome: isWaiting ? 'not-applied' : 'unknown',
       path: this.#path,

@@ -164,7 +164,7 @@ export class ExactWriter {
   #givenUp(signal: AbortSignal, change: TextChange): CoordinationError {
     const reason: unknown = signal.reason
     const outcome = change.open === undefined ? 'not-applied' : 'unknown'
-    const message = `the change of ${this.#path} was given up: ${messageOf(reason)}`
+    const message = `the change of ${this.#path} was cancelled: ${messageOf(reason)}`
     return new CoordinationError(codeOf(reason) ?? 'ABORTED', message, {
       outcome,
       path: this.#path,

@@ -157,7 +157,7 @@ async function takeAll(source: ByteSource, count: number, part: string): Promise
 
 function notBackup(found: Buffer): CoordinationError {
   const isGzip = found[0] === 0x1f && found[1] === 0x8b
-  const advice = isGzip ? 'it is compressed: unpack it first' : 'give a file from peer.backup()'
+  const advice = isGzip ? 'it is compressed: unpack it first' : 'pass a file from peer.backup()'
   const begins = found.length === 0 ? 'it is empty' : `it begins with ${shown(found)}`
   return new CoordinationError('BAD_BACKUP', `this is no backup of Conclave, ${begins}: ${advice}`)
 }
@@ -169,7 +169,7 @@ function shown(bytes: Buffer): string {
 function damage(part: string, offset: number, what: string, cause?: unknown): CoordinationError {
   return new CoordinationError(
     'BAD_BACKUP',
-    `the backup is damaged in ${part}, after byte ${offset}: ${what}. Copy it again, or use another backup`,
+    `the backup is corrupt in ${part}, after byte ${offset}: ${what}. Copy it again, or use another backup`,
     { cause },
   )
 }

@@ -164,7 +164,7 @@ async function assertNoData(path: string): Promise<void> {
   const what = found === identityName ? 'has the data of a peer' : `contains ${found}`
   throw new CoordinationError(
     'DIR_FOREIGN',
-    `${path} ${what}, and a restore never overwrites data: give an empty or a new directory, or move this one away first`,
+    `${path} ${what}, and a restore never overwrites data: use an empty or a new directory, or move this one away first`,
     { path },
   )
 }
@@ -249,7 +249,7 @@ async function install(backup: BackupReader, snapshot: Snapshot<Replica>): Promi
   } catch (error) {
     await installer.discard()
     if (!(error instanceof TransferError)) throw error
-    const message = `the backup is damaged: ${error.message}. Use another one`
+    const message = `the backup is corrupt: ${error.message}. Use another one`
     throw new CoordinationError('BAD_BACKUP', message, { cause: error })
   }
 }

@@ -99,7 +99,9 @@ export class StoppedStore {
   async readLog(): Promise<RecoveredSegments> {
     const { settingAside, ensembleId } = this.identity
     if (settingAside !== null) {
-      throw new DamageError(`it is being set aside, because it was damaged: ${settingAside.reason}`)
+      throw new DamageError(
+        `it is being quarantined, because it was corrupt: ${settingAside.reason}`,
+      )
     }
     const found = await recoverSegments({
       directory: join(this.path, 'log'),
@@ -113,7 +115,7 @@ export class StoppedStore {
     const { damaged } = found.state
     if (damaged === null) return found
     throw new DamageError(
-      `it replaces a damaged store, and no leader has healed it yet: ${damaged}`,
+      `it replaces a corrupt store, and no leader has healed it yet: ${damaged}`,
     )
   }
 
@@ -218,7 +220,7 @@ async function copyDatabase(from: string, to: string): Promise<void> {
 function noPeerIn(path: string): CoordinationError {
   return new CoordinationError(
     'DIR_FOREIGN',
-    `${path} is not the directory of a peer: it has no conclave.json. Give the directory that a peer uses`,
+    `${path} is not the directory of a peer: it has no conclave.json. Pass the directory that a peer uses`,
     { path },
   )
 }

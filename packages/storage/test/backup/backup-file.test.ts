@@ -119,7 +119,7 @@ describe('a backup', () => {
     changed[first + 300_000] = (changed[first + 300_000] as number) ^ 1
 
     expect(await check(changed)).toMatch(
-      /^BAD_BACKUP: the backup is damaged in block 2, after byte \d+: a chunk does not match its CRC\./,
+      /^BAD_BACKUP: the backup is corrupt in block 2, after byte \d+: a chunk does not match its CRC\./,
     )
     expect(await check(Buffer.concat([bytes, Buffer.from('x')]))).toMatch(/more bytes follow/)
     expect(await check(gzipSync(bytes))).toMatch(/it is compressed: unpack it first$/)

@@ -71,11 +71,11 @@ export class Authentications {
       taker?.onProved()
       return undefined
     }
-    const message = `the server refused the proof with scheme ${scheme}; give a scheme that it supports, and a valid proof`
+    const message = `the server refused the credentials with scheme ${scheme}; use a scheme that it supports, and valid credentials`
     const refusal = new CoordinationError('AUTH_FAILED', message)
     if (wasAccepted) return refusal
     this.#all = this.#all.filter((one) => one !== authentication)
-    connection?.hangUp('the server refused a proof of identity')
+    connection?.hangUp('the server refused the credentials')
     taker?.onRefused(refusal)
     return undefined
   }

@@ -56,7 +56,7 @@ export class ClientListener {
       // Without `ca`, Node.js accepts its built-in public authorities, which sign for anybody.
       throw new CoordinationError(
         'BAD_OPTION',
-        'option zookeeper.ca is missing; give the authority that signs the certificates of clients',
+        'option zookeeper.ca is missing; pass the authority that signs the certificates of clients',
       )
     }
     this.#tlsServer?.setSecureContext({ ...credentials, secureOptions })

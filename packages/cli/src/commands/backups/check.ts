@@ -11,7 +11,7 @@ export const check = defineCommand({
   about: 'Checks the log and the snapshot of a stopped peer',
   form: '--dir DIRECTORY',
   flags: { dir: serveFlags.dir },
-  details: 'It reads every byte, and changes none. The exit code is 1 if something is damaged.',
+  details: 'It reads every byte, and changes none. The exit code is 1 if something is corrupt.',
   examples: ['check --dir data', 'check --dir data --json'],
   async run({ flags: { dir }, screen, isJson }) {
     if (dir === undefined) throw new UsageError('check needs the directory of a peer: --dir')

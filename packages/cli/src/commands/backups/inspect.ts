@@ -8,7 +8,7 @@ export const inspect = defineCommand({
   about: 'Checks a backup, and shows what is in it',
   form: 'FILE',
   details:
-    'It reads every byte. The exit code is 1 if the file is damaged, cut short, or no backup.',
+    'It reads every byte. The exit code is 1 if the file is corrupt, cut short, or no backup.',
   examples: ['inspect monday.backup', 'inspect monday.backup --json | jq -r .sha256'],
   async run({ values: [file = ''], limits: { signal }, screen, isJson }) {
     const { inspectBackup } = await import('conclave/backup')

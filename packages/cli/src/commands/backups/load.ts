@@ -48,5 +48,5 @@ export const load = defineCommand({
 function mannerFrom(text: string | undefined): (typeof manners)[number] | undefined {
   const manner = manners.find((one) => one === text)
   if (manner !== undefined || text === undefined) return manner
-  throw new UsageError(`--existing is ${text}: give ${manners.join(', ')}`)
+  throw new UsageError(`--existing is ${text}: expected ${manners.join(', ')}`)
 }

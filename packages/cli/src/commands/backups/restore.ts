@@ -28,7 +28,7 @@ export const restore = defineCommand({
   flags,
   details: `Restore the same file on every peer of the new ensemble, each with its own --id and --dir, and with the same --attempt and
 --min-token. Then start all of them: the first start needs every voter. Without --ensemble, the peer is alone. Its directory
-must be empty or missing: existing data is never overwritten. If a database checks fencing tokens, give --min-token.`,
+must be empty or missing: existing data is never overwritten. If a database checks fencing tokens, pass --min-token.`,
   examples: [
     'restore monday.backup --dir data',
     'restore monday.backup --dir data --id 1 --ensemble 1=a:7000,2=b:7000,3=c:7000',

@@ -43,7 +43,7 @@ export async function processFindings(
   }
   if (delayMs !== undefined) {
     const remedy =
-      'give the machine more CPU time, and let no inline peer share its thread with long work'
+      'allow the process more CPU time, and let no inline peer share its thread with long work'
     const check = 'event loop delay, 99 % within'
     findings.push(atMost(maxDelayMs, { check, value: delayMs, unit: 'ms', remedy }))
   }

@@ -38,7 +38,7 @@ changes. The exit code is 1 if no other peer could take over, or if another one 
 function adviceFor(to: number, leader: number, hasLed: boolean): string {
   return hasLed
     ? `peer ${String(to)} failed meanwhile, or a voter runs a version that does not know successors: try again after the upgrade`
-    : `only the leader can hand over to peer ${String(to)}: give the directory of peer ${String(leader)}`
+    : `only the leader can hand over to peer ${String(to)}: pass the directory of peer ${String(leader)}`
 }
 
 function sentenceOf({ id, leader }: StatusJson, hasLed: boolean): string {

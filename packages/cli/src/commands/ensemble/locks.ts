@@ -24,7 +24,7 @@ export const locks = defineCommand({
       overview(reader, { path: pathFrom(given), signal }),
     )
     if (!found.isComplete) {
-      screen.note(`read only ${String(found.znodeCount)} znodes: give a path for the others`)
+      screen.note(`read only ${String(found.znodeCount)} znodes: pass a path for the others`)
     }
     await screen.write(isJson ? jsonLine({ ...found, zxid: zxidText(found.zxid) }) : textOf(found))
     return undefined

@@ -12,7 +12,7 @@ export const lock = defineCommand({
   about: 'Waits for a lock, and runs a program with it',
   form: 'PATH',
   flags: {
-    wait: { value: 'SECONDS', about: 'give up after so long, with exit code 1; 0 does not wait' },
+    wait: { value: 'SECONDS', about: 'abort after so long, with exit code 1; 0 does not wait' },
     id: idFlag,
     layout: layoutFlag,
   },

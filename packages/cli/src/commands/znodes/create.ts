@@ -54,6 +54,6 @@ function modeOf(flags: {
   if (flags.ephemeral) modes.push('ephemeral')
   if (flags.container) modes.push('container')
   if (flags.ttl !== undefined) modes.push({ ttlMs: secondsFlag(flags.ttl, '--ttl') })
-  if (modes.length > 1) throw new UsageError('give one of --ephemeral, --container and --ttl')
+  if (modes.length > 1) throw new UsageError('pass one of --ephemeral, --container and --ttl')
   return modes[0] ?? 'persistent'
 }

@@ -22,7 +22,7 @@ export const set = defineCommand({
     const version = wholeNumber(flags.version, '--version')
     const data = await valueFrom(argument, flags.file, screen)
     if (data === undefined)
-      throw new UsageError("give a value, - for stdin, or --file; '' is empty")
+      throw new UsageError("pass a value, - for stdin, or --file; '' is empty")
     const { mzxid } = await (await ensemble.session()).set(path, data, { ...limits, version })
     await screen.write(written(path, mzxid, isJson))
     return undefined

@@ -13,7 +13,7 @@ export async function valueFrom(
   screen: Screen,
 ): Promise<Uint8Array | undefined> {
   if (file !== undefined) {
-    if (argument !== undefined) throw new UsageError('give a value or --file, not both')
+    if (argument !== undefined) throw new UsageError('pass a value or --file, not both')
     return readBounded(createReadStream(file), file).catch((error: unknown) => {
       throw new UsageError(`--file: ${reasonOf(error)}`)
     })

@@ -22,7 +22,7 @@ export async function* bytesOf(
       throw givenUpError(givingUp, what, { outcome: 'not-applied', so: 'it is incomplete' })
     }
     if (!isBytes(bytes)) {
-      throw badOption('source', bytes, 'a stream of text damages bytes: give it no encoding')
+      throw badOption('source', bytes, 'a stream of text corrupts bytes: set no encoding on it')
     }
     yield bytes
   }
@@ -32,7 +32,7 @@ export async function* bytesOf(
 export function checkSource(value: unknown): void {
   const isStream = typeof value === 'object' && value !== null && Symbol.asyncIterator in value
   if (isStream || (typeof value === 'string' && value !== '')) return
-  throw badOption('source', value, 'give the path of a file, or a stream of its bytes')
+  throw badOption('source', value, 'expected the path of a file, or a stream of its bytes')
 }
 
 async function* bytesOfFile(path: string): AsyncGenerator<Uint8Array, void, undefined> {

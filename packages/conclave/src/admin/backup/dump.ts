@@ -80,7 +80,7 @@ export async function* dump(
 function refuseUnreadable({ path, count }: Unreadable): never {
   throw new CoordinationError(
     'NO_AUTH',
-    `the dump is incomplete, because the session may not read ${String(count)} of the children of ${path}: authenticate() it, or give onUnreadable to leave them out`,
+    `the dump is incomplete, because the session may not read ${String(count)} of the children of ${path}: authenticate() it, or pass onUnreadable to leave them out`,
     { path },
   )
 }

@@ -93,7 +93,7 @@ function faultOf(line: unknown): string | null {
   if (fault !== null) return `its path is invalid: ${fault}`
   if (text !== undefined && typeof text !== 'string') return 'its text is no string'
   if (base64 !== undefined && !isBase64(base64)) return 'its base64 is invalid'
-  if (text !== undefined && base64 !== undefined) return 'it has text and base64: give one'
+  if (text !== undefined && base64 !== undefined) return 'it has text and base64: expected only one'
   if (acl !== undefined && !Array.isArray(acl)) return 'its acl is no list'
   if (nextSequence !== undefined && !isSequence(nextSequence)) {
     return 'its nextSequence is no integer from 0 to 2147483647'

@@ -199,7 +199,7 @@ class Loading {
 function existsError(path: string): CoordinationError {
   return new CoordinationError(
     'NODE_EXISTS',
-    `${path} exists already: give existing: 'replace' or 'keep', or delete it first`,
+    `${path} exists already: pass existing: 'replace' or 'keep', or delete it first`,
     { path },
   )
 }

@@ -209,7 +209,7 @@ function damagedError(path: string, error: unknown): unknown {
   if (!(error instanceof DamageError)) return error
   return new CoordinationError(
     'STORAGE_FAILED',
-    `the data in ${path} is damaged: ${error.message}. Use the directory of another peer, or a backup`,
+    `the data in ${path} is corrupt: ${error.message}. Use the directory of another peer, or a backup`,
     { path, cause: error },
   )
 }

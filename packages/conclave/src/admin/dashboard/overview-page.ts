@@ -265,7 +265,7 @@ export function warningsOf(status: Status): readonly string[] {
     // Otherwise the sentence names the voters that are missing, which says more.
     !ready && silentVoters.length === 0 && `${reason}.`,
     membership === 'none' && 'This peer is not a member of the ensemble.',
-    damaged !== undefined && `Damaged data was set aside: ${damaged}`,
+    damaged !== undefined && `Corrupt data was quarantined: ${damaged}`,
     purgeFailure !== undefined && `Old log files cannot be deleted: ${purgeFailure}`,
     exceededQuotas.length > 0 && `Over the soft quota: ${listed(exceededQuotas)}`,
     ...refusals,

@@ -42,7 +42,7 @@ export function bytesOf(typed: string, format: ValueFormat): Uint8Array {
   if (format === 'text') return new TextEncoder().encode(typed)
   const digits = typed.replace(/\s/g, '')
   if (!/^([0-9a-f]{2})*$/i.test(digits)) {
-    const message = 'the value is not hexadecimal: give two digits from 0 to f for each byte'
+    const message = 'the value is not hexadecimal: expected two digits from 0 to f for each byte'
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
   return new Uint8Array(Buffer.from(digits, 'hex'))

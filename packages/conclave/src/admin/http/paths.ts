@@ -6,7 +6,7 @@ export function basePathOption(value: unknown): string {
   if (value === undefined || value === '' || value === '/') return ''
   if (typeof value === 'string' && /^(\/[^/?#\s]+)+\/?$/.test(value))
     return value.replace(/\/$/, '')
-  throw badOption('basePath', value, "give a path like '/conclave'")
+  throw badOption('basePath', value, "expected a path like '/conclave'")
 }
 
 /** Returns the path of a URL, without the query. */

@@ -116,13 +116,13 @@ export function resolveConnect(servers: unknown, options: unknown): ResolvedConn
 function proofsOption(value: unknown): readonly Proof[] {
   if (value === undefined) return []
   if (!Array.isArray(value))
-    throw badSecretOption('auth', value, 'give an array of { scheme, proof }')
+    throw badSecretOption('auth', value, 'expected an array of { scheme, proof }')
   return value.map((one: unknown) => {
     const bag = requireBag(one, 'an item of option auth')
     refuseUnknownKeys(bag, ['scheme', 'proof'], 'auth.')
     const { scheme, proof } = bag
     if (typeof scheme !== 'string' || scheme === '') {
-      throw badOption('auth.scheme', scheme, "give a scheme, like 'digest'")
+      throw badOption('auth.scheme', scheme, "expected a scheme, like 'digest'")
     }
     const bytes = proofBytes(proof, defaultLimits.maxProofBytes)
     if (scheme === 'digest') digestOf(bytes)
@@ -137,5 +137,5 @@ function tlsOption(value: unknown): ConnectionOptions | undefined {
     requireUsable(value, 'tls')
     return value
   }
-  throw badSecretOption('tls', value, 'give true or options of tls.connect, or leave it out')
+  throw badSecretOption('tls', value, 'expected true or options of tls.connect, or leave it out')
 }

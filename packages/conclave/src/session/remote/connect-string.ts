@@ -29,7 +29,7 @@ export function parseConnectString(given: unknown): Ensemble {
   } catch (error) {
     // Only a path may have an @. Any part before it can be a part of a password, so none is shown.
     if (!text.includes('@')) throw error
-    const mend = 'remove the user and password before the @, and give them as option auth'
+    const mend = 'remove the user and password before the @, and pass them as option auth'
     throw badOption('servers', 'zk://…@…', mend)
   }
 }
@@ -37,7 +37,7 @@ export function parseConnectString(given: unknown): Ensemble {
 function remoteServers(text: string, given: unknown): Ensemble {
   const [, list] = /^\s*zk:\/\/(.*?)[\s,]*$/is.exec(text) ?? []
   if (list === undefined || list === '' || list.startsWith('/')) {
-    throw badOption('servers', given, "give 'zk://host:2181,host2:2181'; a path can follow")
+    throw badOption('servers', given, "expected 'zk://host:2181,host2:2181'; a path can follow")
   }
   const parts = list.split(',').map(splitPath)
   return { servers: parts.map(({ server }) => serverOf(server)), chroot: chrootOf(parts, given) }
@@ -51,7 +51,7 @@ function localPeer(place: string, given: unknown): Ensemble {
     throw badOption(
       'servers',
       given,
-      "give the directory of a running peer, like 'unix:/data/peer-1'",
+      "expected the directory of a running peer, like 'unix:/data/peer-1'",
     )
   }
   const dir = resolve(found)
@@ -84,7 +84,7 @@ function chrootOf(parts: readonly Part[], given: unknown): Chroot {
     parts.slice(0, -1).every((part) => part.path === undefined) ||
     parts.every((part) => (part.path ?? '/') === path)
   if (!isOne) {
-    const mend = 'give one path without a comma, after the last server'
+    const mend = 'expected one path without a comma, after the last server'
     throw badOption('servers', given, mend)
   }
   return chrootAt(path, given)
@@ -101,7 +101,7 @@ function serverOf(text: string): ServerAddress {
   const [, bracketed, plain, port] = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d*))?$/.exec(text) ?? []
   const host = bracketed ?? plain
   if (host === undefined) {
-    const mend = 'give each as host:port, with an IPv6 address in brackets, like [::1]:2181'
+    const mend = 'expected each as host:port, with an IPv6 address in brackets, like [::1]:2181'
     throw badOption('servers', text, mend)
   }
   return {

@@ -181,7 +181,7 @@ function lifeEnding(ending: SessionEnding, timeoutMs: number): Parameters<Sessio
     }
     case 'refused': {
       const message =
-        'the server does not take what the session has proved; mend that, and open a new one'
+        'the server refuses the credentials of the session; correct them, and open a new one'
       return ['closed', { code: 'SESSION_CLOSED', message, cause: ending.cause }]
     }
     case 'defect': {
