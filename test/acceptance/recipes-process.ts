@@ -77,7 +77,7 @@ async function answer(question: RecipeQuestion): Promise<unknown> {
       await first.counter('questions').add()
       return Promise.all(jobs.map(lastRun))
     case 'share-out':
-      return shareOut(question.memberCount, question.partitionCount)
+      return assign(question.memberCount, question.partitionCount)
     case 'leave':
       await members.pop()?.close()
       return 'left'
@@ -135,7 +135,7 @@ async function lastRun(job: Job): Promise<LastRun | undefined> {
   return run && { what: whatOf(job.name, run), state: run.state, by: run.by }
 }
 
-async function shareOut(memberCount: number, partitionCount: number): Promise<string> {
+async function assign(memberCount: number, partitionCount: number): Promise<string> {
   for (let number = 1; number <= memberCount; number += 1) {
     const id = `${name}-${number}`
     const member = await joinAs(id)

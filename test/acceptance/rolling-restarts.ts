@@ -7,7 +7,7 @@ import { EnsembleOfServices, type Acknowledged, type Service } from './ensemble-
 import type { Program } from './programs.ts'
 
 /** A write of another service must not take longer during a restart. */
-const maxPauseMs = 500
+const maxBackoffMs = 500
 
 /** One restart, from the first request to close until the new peer is ready. */
 interface Restart {
@@ -44,7 +44,7 @@ export const rollingRestarts: Program = async ({ rounds, steadyMs, judgesTime },
     say(
       `longest pause of a write ${pauseMs} ms; ${summary(restarts, true)}; ${summary(restarts, false)}`,
     )
-    if (judgesTime && pauseMs >= maxPauseMs) throw new Error(`a write took ${pauseMs} ms`)
+    if (judgesTime && pauseMs >= maxBackoffMs) throw new Error(`a write took ${pauseMs} ms`)
   } finally {
     await ensemble.end()
   }

@@ -183,7 +183,7 @@ async function check(
   const wrong: string[] = []
   const checkOne = async ({ what, image, isCut }: Rotten): Promise<void> => {
     const found = await readers.read(image, peerPath)
-    const reason = judge(expected, found, { orDamage: true, orEarlier: isCut })
+    const reason = judge(expected, found, { orCorruption: true, orEarlier: isCut })
     const outcome = outcomeOf(found, judge(expected, found) === null)
     // The store may refuse a damaged conclave.json: people can read and repair this file.
     const isRefused = outcome === 'refused' && what.includes('conclave.json')

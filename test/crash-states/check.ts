@@ -48,7 +48,7 @@ export async function checkStates(
     const named = new Set<Model>()
     for (const { model, moment, expected } of occasions) {
       if (named.has(model)) continue
-      const wrong = judge(expected, found, { orDamage: mayReportDamage(model) })
+      const wrong = judge(expected, found, { orCorruption: mayReportDamage(model) })
       if (wrong === null) continue
       named.add(model)
       const files = [...image].map(([path, content]) => `${path} ${content?.id ?? ''}`)

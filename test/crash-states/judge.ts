@@ -104,7 +104,7 @@ export function expectationAfter(expected: Expectation, fact: Fact): Expectation
 /** Exceptions that a test allows. */
 export interface Leniency {
   /** The store may report damage, or fall back to an older snapshot. */
-  readonly orDamage?: boolean
+  readonly orCorruption?: boolean
   /** The log may end where it ended earlier. */
   readonly orEarlier?: boolean
 }
@@ -113,12 +113,12 @@ export interface Leniency {
 export function judge(
   expected: Expectation,
   found: Found,
-  { orDamage = false, orEarlier = false }: Leniency = {},
+  { orCorruption = false, orEarlier = false }: Leniency = {},
 ): string | null {
   if (found.type === 'refused') return `does not open: ${found.code}: ${found.message}`
   if (found.type === 'broken') return `breaks: ${found.message}`
   if (found.log.damaged !== null && expected.logs.every(({ log }) => log.damaged === null)) {
-    if (orDamage) return isEmpty(found) ? null : 'reports damage, but is not empty'
+    if (orCorruption) return isEmpty(found) ? null : 'reports damage, but is not empty'
     return `reports damage: ${found.log.damaged}`
   }
   const possible = orEarlier ? [...expected.before, ...expected.logs] : expected.logs
@@ -130,7 +130,7 @@ export function judge(
     matching.some(({ seq }) => minSeq <= seq && seq <= maxSeq),
   )
   const isReplaced = expected.replaced.some((one) => isDeepStrictEqual(one, found.summary))
-  if (fits || (orDamage && isReplaced)) return null
+  if (fits || (orCorruption && isReplaced)) return null
   const stands = `the snapshot ends at ${String(found.summary.end.last)}`
   return same.length > 0
     ? `${stands}, which does not fit the log`

@@ -8,7 +8,7 @@ import { namespaceMutants } from './catalogue/namespace.ts'
 import { ownMutants } from './catalogue/own.ts'
 import { reapingMutants } from './catalogue/reaping.ts'
 import { recipeMutants } from './catalogue/recipes.ts'
-import { roomMutants } from './catalogue/room.ts'
+import { capacityMutants } from './catalogue/capacity.ts'
 import { stateMutants } from './catalogue/state.ts'
 import { toldMutants } from './catalogue/told.ts'
 import type { Mutant } from './mutant.ts'
@@ -24,7 +24,7 @@ export const allMutants: readonly Mutant[] = [
   ...ownMutants,
   ...reapingMutants,
   ...namespaceMutants,
-  ...roomMutants,
+  ...capacityMutants,
   ...memberMutants,
   ...toldMutants,
   ...moveMutants,

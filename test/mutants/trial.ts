@@ -136,14 +136,14 @@ async function* linesOf(args: readonly string[], maxLineMs: number): AsyncGenera
   const child = spawn(process.execPath, args, { cwd: root, stdio: ['ignore', 'pipe', 'inherit'] })
   const exited = once(child, 'exit')
   if (child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW)
-  const giveUp = (): void => {
+  const cancel = (): void => {
     child.kill('SIGKILL')
   }
-  let timer = setTimeout(giveUp, maxLineMs)
+  let timer = setTimeout(cancel, maxLineMs)
   try {
     for await (const line of createInterface({ input: child.stdout })) {
       clearTimeout(timer)
-      timer = setTimeout(giveUp, maxLineMs)
+      timer = setTimeout(cancel, maxLineMs)
       yield line
     }
     const [code, signal] = (await exited) as [number | null, string | null]

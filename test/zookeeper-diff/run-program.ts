@@ -202,11 +202,11 @@ class Slot {
         this.#onAnswered = resolve
       }),
     )
-    if (!isAnswered) this.#giveUp('silence')
+    if (!isAnswered) this.#cancel('silence')
     const client = this.#client
     if (this.#isOver && client !== null) {
       this.#isOver = false
-      if (!(await this.#within(client.closed))) this.#giveUp('left open')
+      if (!(await this.#within(client.closed))) this.#cancel('left open')
     }
   }
 
@@ -307,7 +307,7 @@ class Slot {
 
   #onFrame(frame: Frame): void {
     if (frame === 'closed') {
-      this.#giveUp('closed')
+      this.#cancel('closed')
       return
     }
     const xid = frame.readInt32BE(0)
@@ -349,7 +349,7 @@ class Slot {
   }
 
   /** Records why the connection can no longer be used, and gives it up. */
-  #giveUp(why: string): void {
+  #cancel(why: string): void {
     this.#run.tell(this.#stream, 'connection', [plain('connection', why)], this.#asked[0]?.action)
     this.#asked = []
     this.#isOver = false

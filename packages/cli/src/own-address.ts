@@ -9,7 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { OpenOptions } from 'conclave'
 
 /** How names are resolved, and how the time passes. Tests replace it. */
-export interface Surroundings {
+export interface Dependencies {
   /** Rejects with the `code` of `dns.lookup`. */
   readonly addressOf: (name: string) => Promise<string>
   readonly pause: (ms: number) => Promise<unknown>
@@ -38,7 +38,7 @@ function systemAddressOf(name: string): Promise<string> {
 export async function withOwnAddress(
   options: OpenOptions,
   warn: (text: string) => void,
-  { addressOf, pause: wait }: Surroundings = { addressOf: systemAddressOf, pause },
+  { addressOf, pause: wait }: Dependencies = { addressOf: systemAddressOf, pause },
 ): Promise<OpenOptions> {
   const name = ownNameIn(options)
   if (name === undefined) return options

@@ -2,7 +2,12 @@
 import type { Worker } from 'node:worker_threads'
 import type { CoordinationError } from '@conclave/core'
 import { systemClock, withCaller } from '@conclave/runtime'
-import { givenUpBefore, givenUpError, onCancelled, type GivingUp } from './platform/cancellation.ts'
+import {
+  cancelledBefore,
+  cancellationError,
+  onCancelled,
+  type Cancellation,
+} from './platform/cancellation.ts'
 import { WaitReports } from './platform/wait-reports.ts'
 import { adminHandler } from './admin/http/routing.ts'
 import { openHere } from './peer/open-here.ts'
@@ -31,8 +36,8 @@ export function open(options: OpenOptions): Promise<Peer> {
 export async function openWith(options: OpenOptions, readyThread?: Worker): Promise<Peer> {
   const resolved = resolveOptions(options)
   const { call, dir } = resolved
-  const early = givenUpBefore(call)
-  if (early !== undefined) throw openingGivenUp(early, dir)
+  const early = cancelledBefore(call)
+  if (early !== undefined) throw openingCancelled(early, dir)
   let thread = readyThread
   const openOnce = (): Promise<Peer> => {
     if (resolved.thread !== 'worker') {
@@ -46,13 +51,13 @@ export async function openWith(options: OpenOptions, readyThread?: Worker): Prom
   return new Promise((resolve, reject: (error: Error) => void) => {
     const { timeoutMs } = call
     const directory = new BusyDirectory(systemClock)
-    let isGivenUp = false
-    const release = onCancelled(call, systemClock, (givingUp) => {
-      isGivenUp = true
-      directory.giveUp()
-      const isLate = givingUp.code === 'TIMEOUT' && timeoutMs !== undefined
+    let isCancelled = false
+    const release = onCancelled(call, systemClock, (cancellation) => {
+      isCancelled = true
+      directory.cancel()
+      const isLate = cancellation.code === 'TIMEOUT' && timeoutMs !== undefined
       const busy = isLate ? directory.timeoutError(timeoutMs) : null
-      reject(busy ?? openingGivenUp(givingUp, dir))
+      reject(busy ?? openingCancelled(cancellation, dir))
     })
     const reports = new WaitReports(systemClock, () => directory.reasons)
     const opening =
@@ -64,7 +69,7 @@ export async function openWith(options: OpenOptions, readyThread?: Worker): Prom
         release?.()
         resolve(peer)
         // Ignore an error from closing: the next `open` of the directory reports it.
-        if (isGivenUp) peer.close().catch(() => undefined)
+        if (isCancelled) peer.close().catch(() => undefined)
       },
       (error: unknown) => {
         release?.()
@@ -74,7 +79,7 @@ export async function openWith(options: OpenOptions, readyThread?: Worker): Prom
   })
 }
 
-function openingGivenUp(givingUp: GivingUp, dir: string): CoordinationError {
+function openingCancelled(cancellation: Cancellation, dir: string): CoordinationError {
   const so = 'everything that was opened is closed again'
-  return givenUpError(givingUp, `open ${dir}`, { outcome: 'not-applied', so })
+  return cancellationError(cancellation, `open ${dir}`, { outcome: 'not-applied', so })
 }

@@ -9,7 +9,7 @@ import {
   type PeerCore,
   type Zxid,
 } from '@conclave/core/internal'
-import { DamageError, type Log, type Snapshot } from '@conclave/storage'
+import { CorruptionError, type Log, type Snapshot } from '@conclave/storage'
 import { describe, expect, test } from 'vitest'
 import { Driver } from '../src/peer/driver/driver.ts'
 import type { DriverListener } from '../src/peer/driver/driver-listener.ts'
@@ -57,7 +57,7 @@ describe('a log that cannot be read', () => {
   })
 
   test('damage in the log stops the peer', async () => {
-    const { heard, failures } = await reading(new DamageError('no page where one was written'))
+    const { heard, failures } = await reading(new CorruptionError('no page where one was written'))
     expect(heard).toEqual([])
     expect(failures).toMatchObject([{ code: 'STORAGE_FAILED' }])
   })

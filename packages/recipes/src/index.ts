@@ -51,7 +51,7 @@ export type { OnceCall } from './once/once-call.ts'
 export type { RecordedError, RunRecord, RunState } from './runs/run-record.ts'
 export type { JobFunction, JobRun } from './schedule/job-loop.ts'
 export type { Missed } from './schedule/next-run.ts'
-export type { When } from './schedule/planned-times.ts'
+export type { When } from './schedule/scheduled-times.ts'
 export {
   Schedule,
   type JobOptions,

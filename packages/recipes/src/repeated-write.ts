@@ -6,10 +6,10 @@ import type { Entropy } from './entropy.ts'
 import { codeOf, isEnding, isOutcomeUnknown } from './error-codes.ts'
 import { Backoff } from './backoff.ts'
 
-const pauses = { fromMs: 20, upToMs: 2_000 }
+const backoffBounds = { fromMs: 20, upToMs: 2_000 }
 
 /** What recipes over one session use. */
-export interface Surroundings {
+export interface Dependencies {
   readonly session: Session
   readonly clock: Clock
   readonly entropy: Entropy
@@ -17,10 +17,10 @@ export interface Surroundings {
 
 /** Runs `write`, and again while its result is lost or the peer is too busy. Rejects when the session ends. */
 export async function repeatWrite(
-  { session, clock, entropy }: Surroundings,
+  { session, clock, entropy }: Dependencies,
   write: () => Promise<unknown>,
 ): Promise<void> {
-  const pause = new Backoff(pauses, clock, entropy)
+  const backoff = new Backoff(backoffBounds, clock, entropy)
   for (;;) {
     try {
       await write()
@@ -30,15 +30,15 @@ export async function repeatWrite(
       if (isEnding(error)) await whenAborted(session.alive)
       if (session.alive.aborted || !isPassing(error)) throw error
     }
-    await pause.wait(session.alive)
+    await backoff.wait(session.alive)
   }
 }
 
 /** Creates a znode with its ancestors, unless it exists. */
-export async function ensureZnode(surroundings: Surroundings, path: string): Promise<void> {
-  await repeatWrite(surroundings, async () => {
+export async function ensureZnode(dependencies: Dependencies, path: string): Promise<void> {
+  await repeatWrite(dependencies, async () => {
     try {
-      await surroundings.session.create(path, undefined, { parents: true })
+      await dependencies.session.create(path, undefined, { parents: true })
     } catch (error) {
       if (codeOf(error) !== 'NODE_EXISTS') throw error
     }

@@ -114,13 +114,13 @@ class OneSession implements Sessions {
     work: (session: Session, signal: AbortSignal) => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
-    const pause = new Backoff(afterFailure, this.#clock, this.#entropy)
+    const backoff = new Backoff(afterFailure, this.#clock, this.#entropy)
     for (;;) {
       try {
         await work(this.#session, signal)
         return
       } catch {
-        await pause.wait(signal)
+        await backoff.wait(signal)
       }
     }
   }

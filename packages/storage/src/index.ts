@@ -22,7 +22,7 @@ export { loadLevel } from './files/native-addon.ts'
 export { serveReader } from './snapshot/reader-program.ts'
 export { pageCodec } from './codec/page-codec.ts'
 export {
-  DamageError,
+  CorruptionError,
   type Snapshot,
   type SnapshotInstaller,
   type SnapshotReader,

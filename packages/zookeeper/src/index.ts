@@ -197,7 +197,7 @@ export {
 export type { EndpointSettings, EndpointView } from './endpoint/words/endpoint-view.ts'
 export { fourLetterWords, type FourLetterWord } from './endpoint/words/four-letter-words.ts'
 export type { Watcher, ZnodeEvent } from './client/armed-watches.ts'
-export type { Proof, ProofTaker } from './client/authentications.ts'
+export type { Credentials, CredentialsReceiver } from './client/authentications.ts'
 export { Chroot } from './client/chroot.ts'
 export { Client } from './client/client.ts'
 export type { ClientListener, SessionEnding } from './client/client-options.ts'

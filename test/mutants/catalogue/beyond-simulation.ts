@@ -127,7 +127,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
       },
       {
         file: `${storage}/src/snapshot/level-loading.ts`,
-        from: 'return orDamage(database, () => sink.finish(reader.summary))',
+        from: 'return orCorruption(database, () => sink.finish(reader.summary))',
         to: 'try { return sink.finish(reader.summary) } catch { return {} as T }',
       },
     ],
@@ -150,7 +150,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
       },
       {
         file: `${storage}/src/snapshot/level-loading.ts`,
-        from: "if (format === undefined) throw damageIn(database, 'it has no format entry')",
+        from: "if (format === undefined) throw corruptionIn(database, 'it has no format entry')",
         to: 'if (format === undefined) return false',
       },
     ],

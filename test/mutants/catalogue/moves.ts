@@ -87,8 +87,8 @@ export const moveMutants: readonly Mutant[] = [
     expects: ['R2', 'S7'],
     edits: [
       {
-        file: `${core}/leader/session-outlooks.ts`,
-        from: '    this.hostedSince = since\n    this.lastReceived = this.lastJudged\n',
+        file: `${core}/leader/pending-sessions.ts`,
+        from: '    this.hostedSince = since\n    this.lastReceived = this.lastValidated\n',
         to: '    this.hostedSince = since\n',
       },
     ],

@@ -69,8 +69,8 @@ export const namespaceMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/leader/prepare.ts`,
-        from: "if (!paths.every((path) => this.#judging.may(this.#judging.parentOf(path), 'delete')))",
-        to: "if (!this.#judging.may(this.#judging.parentOf(path), 'delete'))",
+        from: "if (!paths.every((path) => this.#validator.may(this.#validator.parentOf(path), 'delete')))",
+        to: "if (!this.#validator.may(this.#validator.parentOf(path), 'delete'))",
       },
     ],
     found: differential,

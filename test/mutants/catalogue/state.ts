@@ -82,7 +82,7 @@ export const stateMutants: readonly Mutant[] = [
     expects: ['S3', 'S2'],
     edits: [
       {
-        file: `${core}/leader/session-outlooks.ts`,
+        file: `${core}/leader/pending-sessions.ts`,
         from: 'for (const path of session.made.keys()) if (!applied.has(path)) yield path',
         to: '',
       },
@@ -116,7 +116,7 @@ export const stateMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/zab/heartbeat.ts',
-        from: 'if (pong.proofs !== null) machine.onProofs(learner.peer, pong.proofs)',
+        from: 'if (pong.proofs !== null) machine.onSessionHeartbeats(learner.peer, pong.proofs)',
         to: '',
       },
     ],
@@ -144,7 +144,7 @@ export const stateMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/peer/request-router.ts`,
-        from: 'if (upstream instanceof RequestProcessor) upstream.receiveQuestion(this.#options.id, sync)',
+        from: 'if (upstream instanceof RequestProcessor) upstream.receiveReadIndex(this.#options.id, sync)',
         to: 'if (upstream instanceof RequestProcessor) this.onSyncReply(sync, upstream.lastCommitted)',
       },
     ],

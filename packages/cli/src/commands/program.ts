@@ -4,7 +4,7 @@ import { splitCommand } from '../frame/arguments.ts'
 import { exitCodes } from '../frame/exit-codes.ts'
 import { findCommand } from '../frame/find-command.ts'
 import { helpOf, overview } from '../frame/help.ts'
-import { runCommand, type Surroundings } from '../frame/run-command.ts'
+import { runCommand, type Dependencies } from '../frame/run-command.ts'
 import { version } from '../frame/version.ts'
 import { commandGroups } from './all-commands.ts'
 
@@ -13,9 +13,9 @@ const commands = commandGroups.flatMap((group) => group.commands)
 /** Runs `conclave` with these arguments, and returns its exit code. Throws a `UsageError` for an unknown command. */
 export async function runProgram(
   args: readonly string[],
-  surroundings: Surroundings,
+  dependencies: Dependencies,
 ): Promise<number> {
-  const { screen } = surroundings
+  const { screen } = dependencies
   const { name, rest } = splitCommand(args)
   if (name === undefined && rest.includes('--version')) {
     await screen.write(`conclave ${version}\n`)
@@ -36,5 +36,5 @@ export async function runProgram(
     )
     return exitCodes.done
   }
-  return runCommand(findCommand(commands, name), rest, surroundings)
+  return runCommand(findCommand(commands, name), rest, dependencies)
 }

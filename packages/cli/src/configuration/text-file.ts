@@ -56,6 +56,6 @@ export function decode(bytes: Buffer): TextFile {
 }
 
 function notText(file: string, { before = '', fix }: Messages): UsageError {
-  const mend = fix === undefined ? '' : `, or ${fix}`
-  return new UsageError(`${before}${file} is not text in UTF-8: save it with this encoding${mend}`)
+  const hint = fix === undefined ? '' : `, or ${fix}`
+  return new UsageError(`${before}${file} is not text in UTF-8: save it with this encoding${hint}`)
 }

@@ -11,7 +11,7 @@ import { Interruption, type Signals } from './process-signals.ts'
 import type { Screen } from './screen.ts'
 
 /** What surrounds a command. */
-export interface Surroundings {
+export interface Dependencies {
   readonly screen: Screen
   readonly signals: Signals
   /** The ensemble of `conclave shell`. Without it, the command connects by itself. */
@@ -28,7 +28,7 @@ const lastAttemptMs = 250
 export async function runCommand(
   command: Command,
   args: readonly string[],
-  { screen, signals, ensemble, timeoutMs: shellTimeoutMs }: Surroundings,
+  { screen, signals, ensemble, timeoutMs: shellTimeoutMs }: Dependencies,
 ): Promise<number> {
   let connection: Connection | undefined
   let closingMs = defaultTimeoutMs

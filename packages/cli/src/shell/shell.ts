@@ -65,8 +65,8 @@ async function runLine(
     signals.renew()
     const input = Readable.from(noInput())
     const timeoutMs = hasTimeout ? limits.timeoutMs : undefined
-    const surroundings = { screen: { ...screen, input }, signals, ensemble, timeoutMs }
-    return await runCommand(command, isJson ? ['--json', ...args] : args, surroundings)
+    const dependencies = { screen: { ...screen, input }, signals, ensemble, timeoutMs }
+    return await runCommand(command, isJson ? ['--json', ...args] : args, dependencies)
   } catch (error) {
     screen.note(`conclave: ${reasonOf(error)}`)
     return exitCodes.misused

@@ -2,7 +2,7 @@
 import type { DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core'
 import type { SchedulerRegistry } from '@nestjs/schedule'
 import { claimFire, CoordinationError, systemClock, type App } from './nest-parts.ts'
-import { plannedFire } from './planned-fire.ts'
+import { scheduledFire } from './scheduled-fire.ts'
 
 type Method = (this: object, ...args: unknown[]) => unknown
 
@@ -87,11 +87,14 @@ export class OnceJobs {
     await Promise.resolve()
     const job = this.#registry?.getCronJob(name)
     if (job === undefined) return false
-    const { plannedMs, periodMs } = plannedFire(job, job.lastDate()?.getTime() ?? systemClock.now())
+    const { plannedMs, periodMs } = scheduledFire(
+      job,
+      job.lastDate()?.getTime() ?? systemClock.now(),
+    )
     return claimFire(this.#app, {
       parent: `${this.#app.path}/fires`,
       key: `${name}:${new Date(plannedMs).toISOString()}`,
-      // However late a process is, `plannedFire` never returns a fire that is older than a period.
+      // However late a process is, `scheduledFire` never returns a fire that is older than a period.
       keepMs: 2 * periodMs + minKeepMs,
       timeoutMs,
     })

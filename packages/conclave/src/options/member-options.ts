@@ -130,16 +130,16 @@ function clientAddressOption({ clientAddress }: Bag, key: string): Pick<Member, 
 function refuseCounting(bag: Bag, key: string): void {
   for (const name of ['weight', 'group']) {
     if (bag[name] === undefined) continue
-    const mend = 'an observer counts in no quorum; leave it out, or make the peer a voter'
-    throw badOption(`${key}.${name}`, bag[name], mend)
+    const hint = 'an observer counts in no quorum; leave it out, or make the peer a voter'
+    throw badOption(`${key}.${name}`, bag[name], hint)
   }
 }
 
 function weightOption({ weight }: Bag, key: string): Pick<Member, 'weight'> {
   if (weight === undefined) return {}
   if (weight === 0) {
-    const mend = "a voter counts at least 1; leave weight out and pass role: 'observer'"
-    throw badOption(`${key}.weight`, weight, mend)
+    const hint = "a voter counts at least 1; leave weight out and pass role: 'observer'"
+    throw badOption(`${key}.weight`, weight, hint)
   }
   const bounds = { min: 1, max: maxWeight, what: 'the weight of the vote' }
   return { weight: integerOption(weight, `${key}.weight`, bounds) }

@@ -210,9 +210,9 @@ function threadOption(bag: Bag): 'worker' | 'inline' {
   const thread = wordOption(bag['thread'], 'thread', ['worker', 'inline']) ?? 'worker'
   const onAppStall = wordOption(bag['onAppStall'], 'onAppStall', ['expire', 'keep'])
   if (thread === 'inline' && onAppStall === 'keep') {
-    const mend =
+    const hint =
       "an inline peer stops while the event loop is blocked: leave thread out, or pass 'expire'"
-    throw badOption('onAppStall', onAppStall, mend)
+    throw badOption('onAppStall', onAppStall, hint)
   }
   return thread
 }
@@ -305,16 +305,16 @@ function timingOption(value: unknown, missing: Timing): Timing {
   const timing = { ...missing, ...numbersOption(value, 'timing', Object.keys(missing)) }
   const { heartbeatMs, silentPeerMs, electionSettleMs } = timing
   if (silentPeerMs < 3 * heartbeatMs) {
-    const mend = `expected at least three times heartbeatMs, which is ${String(heartbeatMs)}`
-    throw badOption('timing.silentPeerMs', silentPeerMs, mend)
+    const hint = `expected at least three times heartbeatMs, which is ${String(heartbeatMs)}`
+    throw badOption('timing.silentPeerMs', silentPeerMs, hint)
   }
   if (electionSettleMs >= silentPeerMs) {
-    const mend = `expected less than silentPeerMs, which is ${String(silentPeerMs)}`
-    throw badOption('timing.electionSettleMs', electionSettleMs, mend)
+    const hint = `expected less than silentPeerMs, which is ${String(silentPeerMs)}`
+    throw badOption('timing.electionSettleMs', electionSettleMs, hint)
   }
   if (minSessionTimeoutMs(timing) > maxSessionTimeoutMs) {
-    const mend = `expected at most ${String(maxSessionTimeoutMs / 3)}: session timeouts are at least three times as long, and at most ${String(maxSessionTimeoutMs)}`
-    throw badOption('timing.silentPeerMs', silentPeerMs, mend)
+    const hint = `expected at most ${String(maxSessionTimeoutMs / 3)}: session timeouts are at least three times as long, and at most ${String(maxSessionTimeoutMs)}`
+    throw badOption('timing.silentPeerMs', silentPeerMs, hint)
   }
   return timing
 }
@@ -322,8 +322,8 @@ function timingOption(value: unknown, missing: Timing): Timing {
 function limitsOption(value: unknown): Limits {
   const limits = { ...defaultLimits, ...numbersOption(value, 'limits', Object.keys(defaultLimits)) }
   if (limits.maxCounter > defaultLimits.maxCounter) {
-    const mend = `expected at most ${String(defaultLimits.maxCounter)}, the largest counter of a zxid`
-    throw badOption('limits.maxCounter', limits.maxCounter, mend)
+    const hint = `expected at most ${String(defaultLimits.maxCounter)}, the largest counter of a zxid`
+    throw badOption('limits.maxCounter', limits.maxCounter, hint)
   }
   return limits
 }

@@ -150,8 +150,8 @@ function pemOption(value: unknown, key: string, label: string): string | Buffer 
     return isBytes(value) ? Buffer.from(value) : (value as string)
   }
   const what = typeof value === 'string' || isBytes(value) ? 'not PEM' : 'missing'
-  const mend = `expected the contents of the file, starting with -----BEGIN ${label}-----`
-  throw new CoordinationError('BAD_OPTION', `option ${key} is ${what}: ${mend}`)
+  const hint = `expected the contents of the file, starting with -----BEGIN ${label}-----`
+  throw new CoordinationError('BAD_OPTION', `option ${key} is ${what}: ${hint}`)
 }
 
 /** Matches one certificate in PEM. The last one may have no end. */

@@ -158,9 +158,9 @@ function secureOption(given: unknown, host: string): ListenPlace {
   const hasAuthority = credentials.ca !== undefined
   const auth = wordOption(bag['clientAuth'], `${key}.clientAuth`, ['need', 'want', 'none'])
   if (auth !== undefined && auth !== 'none' && !hasAuthority) {
-    const mend =
+    const hint =
       "pass the authority that signs the clients' certificates as ca, or clientAuth: 'none'"
-    throw badOption(`${key}.clientAuth`, auth, mend)
+    throw badOption(`${key}.clientAuth`, auth, hint)
   }
   return {
     host: placeOption(bag['host'], `${key}.host`, host),
@@ -204,8 +204,8 @@ function wordsOption(value: unknown): readonly string[] {
     if (value.includes('*')) return fourLetterWords
     if (value.every(isWord)) return value
   }
-  const mend = `expected any of ${fourLetterWords.map((word) => show(word)).join(', ')}, or ['*']`
-  throw badOption('zookeeper.fourLetterWords', value, mend)
+  const hint = `expected any of ${fourLetterWords.map((word) => show(word)).join(', ')}, or ['*']`
+  throw badOption('zookeeper.fourLetterWords', value, hint)
 }
 
 function superDigestOption(value: unknown): string | null {

@@ -13,7 +13,7 @@ import type { Call } from '@conclave/core'
 import { packBackup, type Snapshot, type SnapshotReader } from '@conclave/storage'
 import type { Clock } from '@conclave/runtime'
 import type { Driver } from './driver/driver.ts'
-import { givenUpBefore, givenUpError, onCancelled } from '../platform/cancellation.ts'
+import { cancelledBefore, cancellationError, onCancelled } from '../platform/cancellation.ts'
 
 /** The peer, as a backup uses it. */
 interface BackedUpPeer {
@@ -80,9 +80,9 @@ export class Backups {
         else reject(error)
       }
       const wait = { core, zxid, settle }
-      const release = onCancelled(call, this.#clock, (givingUp) => {
+      const release = onCancelled(call, this.#clock, (cancellation) => {
         const so = 'the snapshot was not up to date yet'
-        settle(givenUpError(givingUp, what, { outcome: 'not-applied', so }))
+        settle(cancellationError(cancellation, what, { outcome: 'not-applied', so }))
       })
       this.#waits.add(wait)
     })
@@ -101,9 +101,12 @@ export class Backups {
 
 /** Throws `ABORTED` if the signal of a running backup has aborted. */
 export function assertWanted(call: Call, what: string): void {
-  const givingUp = givenUpBefore(call)
-  if (givingUp === undefined) return
-  throw givenUpError(givingUp, what, { outcome: 'not-applied', so: 'the backup is incomplete' })
+  const cancellation = cancelledBefore(call)
+  if (cancellation === undefined) return
+  throw cancellationError(cancellation, what, {
+    outcome: 'not-applied',
+    so: 'the backup is incomplete',
+  })
 }
 
 function readingError(what: string, error: unknown): unknown {

@@ -7,30 +7,30 @@ import type { Clock } from '@conclave/runtime'
 import type { WaitReason } from '../platform/wait-reports.ts'
 
 /** The first pause between two attempts. Each one starts a thread, so the pauses double up to the maximum. */
-const firstPauseMs = 50
-const maxPauseMs = 400
+const firstBackoffMs = 50
+const maxBackoffMs = 400
 
 export class BusyDirectory {
   readonly #clock: Clock
   /** The error of the last attempt; `null` before the first one has failed. */
   #refusal: CoordinationError | null = null
-  #isGivenUp = false
-  #endPause: (() => void) | null = null
+  #isCancelled = false
+  #endBackoff: (() => void) | null = null
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
-  /** Calls `attempt` until it does not reject with `DIR_LOCKED`, or until `giveUp`. */
+  /** Calls `attempt` until it does not reject with `DIR_LOCKED`, or until `cancel`. */
   async retry<T>(attempt: () => Promise<T>): Promise<T> {
-    for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, maxPauseMs)) {
+    for (let backoffMs = firstBackoffMs; ; backoffMs = Math.min(2 * backoffMs, maxBackoffMs)) {
       try {
         return await attempt()
       } catch (error) {
         if (!(error instanceof CoordinationError) || error.code !== 'DIR_LOCKED') throw error
         this.#refusal = error
-        if (!this.#isGivenUp) await this.#pause(pauseMs)
-        if (this.#isGivenUp) throw error
+        if (!this.#isCancelled) await this.#backOff(backoffMs)
+        if (this.#isCancelled) throw error
       }
     }
   }
@@ -41,9 +41,9 @@ export class BusyDirectory {
   }
 
   /** Ends `retry` after the present attempt. */
-  giveUp(): void {
-    this.#isGivenUp = true
-    this.#endPause?.()
+  cancel(): void {
+    this.#isCancelled = true
+    this.#endBackoff?.()
   }
 
   /** Returns the error after `timeoutMs`, or `null` if the directory was not in use. */
@@ -57,10 +57,10 @@ export class BusyDirectory {
     )
   }
 
-  #pause(ms: number): Promise<void> {
+  #backOff(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const cancel = this.#clock.after(ms, resolve)
-      this.#endPause = () => {
+      this.#endBackoff = () => {
         cancel()
         resolve()
       }

@@ -1,6 +1,6 @@
 /** Tells a peer for how many znodes its heap has room. */
 import type { Clock } from '@conclave/runtime'
-import { HeapRoom, heapUse } from '../platform/heap-room.ts'
+import { HeapCapacity, heapUse } from '../platform/heap-capacity.ts'
 import type { StartedPeer } from './start-peer.ts'
 
 /** Time between two looks at the heap: each takes a few microseconds. */
@@ -8,11 +8,11 @@ const lookMs = 25
 
 /** Looks at the heap of this thread until the peer is closed. */
 export function watchHeap({ core, driver, peer }: StartedPeer, clock: Clock): void {
-  const room = new HeapRoom()
+  const capacity = new HeapCapacity()
   let told: number | undefined
   let cancel: () => void
   const look = (): void => {
-    const maxZnodes = room.measure(heapUse(), core.replica.tree.size)
+    const maxZnodes = capacity.measure(heapUse(), core.replica.tree.size)
     if (maxZnodes !== told) driver.events.add({ type: 'memory-measured', maxZnodes }, 'world')
     told = maxZnodes
     cancel = clock.after(lookMs, look)

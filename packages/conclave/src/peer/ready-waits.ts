@@ -2,7 +2,7 @@
 import { CoordinationError } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import type { Clock } from '@conclave/runtime'
-import { givenUpError, onCancelled } from '../platform/cancellation.ts'
+import { cancellationError, onCancelled } from '../platform/cancellation.ts'
 import type { Status } from './peer.ts'
 
 interface ReadyWait {
@@ -26,13 +26,13 @@ export class ReadyWaits {
     return new Promise((resolve, reject) => {
       const wait: ReadyWait = { resolve, reject, release: undefined }
       this.#waits.add(wait)
-      wait.release = onCancelled(call, this.#clock, (givingUp) => {
+      wait.release = onCancelled(call, this.#clock, (cancellation) => {
         this.#waits.delete(wait)
         const status = this.#statusOf()
         const what = `${name} of peer ${String(status.id)}`
-        const cause = givingUp.cause ?? refusalOf(status)
+        const cause = cancellation.cause ?? refusalOf(status)
         reject(
-          givenUpError({ ...givingUp, cause }, what, {
+          cancellationError({ ...cancellation, cause }, what, {
             outcome: 'not-applied',
             so: missing(status),
           }),

@@ -110,8 +110,8 @@ function membersAfter(
     const key = members === undefined ? 'add' : 'members'
     const member = memberOption(one, `${key}[${String(index)}]`)
     if (next.has(member.id)) {
-      const mend = members === undefined ? 'pass its new role in change' : 'name each peer once'
-      throw misuse(`peer ${String(member.id)} is a member already; ${mend}`)
+      const hint = members === undefined ? 'pass its new role in change' : 'name each peer once'
+      throw misuse(`peer ${String(member.id)} is a member already; ${hint}`)
     }
     next.set(member.id, member)
   }

@@ -30,7 +30,7 @@ export interface ReplicaFactory {
 }
 
 /** The clock, randomness, store and network of a peer. */
-export interface Surroundings {
+export interface Dependencies {
   readonly clock: Clock
   readonly entropy: Entropy
   openStore(replicas: ReplicaFactory, listener: LogListener): Promise<Store<Replica>>
@@ -50,13 +50,13 @@ export interface StartedPeer {
 /** Starts a peer. Resolves when it has read its data and listens for other peers. */
 export async function startPeer(
   options: PeerOptions,
-  surroundings: Surroundings,
+  dependencies: Dependencies,
 ): Promise<StartedPeer> {
   const { id, members, limits, timing, minEpoch } = options
-  const { clock, entropy } = surroundings
+  const { clock, entropy } = dependencies
   const peer = new LocalPeer(options, clock, entropy)
-  const driver = new Driver(clock, limits, timing, peer, surroundings.guests)
-  const store = await surroundings.openStore(replicasOf(driver), driver.logListener)
+  const driver = new Driver(clock, limits, timing, peer, dependencies.guests)
+  const store = await dependencies.openStore(replicasOf(driver), driver.logListener)
   try {
     const { log, snapshot, recovered } = store
     const { ensembleId, configuration } = recovered
@@ -66,7 +66,7 @@ export async function startPeer(
       recovered,
     )
     const identity = { id, ensembleId, configuration }
-    const transport = await surroundings.openTransport(identity, driver.transportListener)
+    const transport = await dependencies.openTransport(identity, driver.transportListener)
     peer.start({ driver, core, transport, snapshot, closeStore: () => store.close() })
     if (store.followsCrash) peer.once('ready', () => endEarlierSessions(driver, id))
     driver.start({ core, log, snapshot, transport })

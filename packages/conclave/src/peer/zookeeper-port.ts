@@ -116,7 +116,7 @@ function hostOf(
     get watches() {
       return core.wireWatches
     },
-    hasRoomForWatch: (session) => core.hasRoomForWatch(session, driver.events.watches),
+    hasWatchCapacity: (session) => core.hasWatchCapacity(session, driver.events.watches),
     deadlineMs: (session) => driver.deadlineMs(session),
     diskUse: () => diskUse(dir),
     leaderFigures: () => {

@@ -7,7 +7,7 @@ import type { Call } from '@conclave/core'
 import { onAbort, type Clock } from '@conclave/runtime'
 
 /** Why a call was cancelled. */
-export interface GivingUp {
+export interface Cancellation {
   readonly code: 'ABORTED' | 'TIMEOUT'
   /** The signal's reason, for `cause`. */
   readonly cause: unknown
@@ -22,7 +22,7 @@ export interface GivingUp {
 export function onCancelled(
   call: Call | undefined,
   clock: Clock,
-  callback: (givingUp: GivingUp) => void,
+  callback: (cancellation: Cancellation) => void,
 ): (() => void) | undefined {
   const signal = call?.signal
   const timeoutMs = call?.timeoutMs
@@ -49,36 +49,36 @@ export function onCancelled(
 }
 
 /** Returns a reason if the call's signal is already aborted, or `undefined` if the call may start. */
-export function givenUpBefore(call: Call | undefined): GivingUp | undefined {
+export function cancelledBefore(call: Call | undefined): Cancellation | undefined {
   return call?.signal?.aborted === true ? wasAborted(call.signal) : undefined
 }
 
 /** Throws `ABORTED` if the call's signal is already aborted. Call it before any work starts. */
 export function refuseAborted(call: Call | undefined, what: string): void {
-  const givingUp = givenUpBefore(call)
-  if (givingUp === undefined) return
-  throw givenUpError(givingUp, what, { outcome: 'not-applied', so: 'it was not begun' })
+  const cancellation = cancelledBefore(call)
+  if (cancellation === undefined) return
+  throw cancellationError(cancellation, what, { outcome: 'not-applied', so: 'it was not begun' })
 }
 
 /** Returns the error of a cancelled call. `what` names the call, and `so` says what that means for it. */
-export function givenUpError(
-  givingUp: GivingUp,
+export function cancellationError(
+  cancellation: Cancellation,
   what: string,
   details: { readonly outcome: Outcome; readonly path?: string | undefined; readonly so: string },
 ): CoordinationError {
   const { outcome, path, so } = details
-  return new CoordinationError(givingUp.code, `${what} ${givingUp.why}: ${so}`, {
+  return new CoordinationError(cancellation.code, `${what} ${cancellation.why}: ${so}`, {
     outcome,
-    cause: givingUp.cause,
+    cause: cancellation.cause,
     ...(path === undefined ? {} : { path }),
   })
 }
 
-function wasAborted(signal: AbortSignal): GivingUp {
+function wasAborted(signal: AbortSignal): Cancellation {
   return { code: 'ABORTED', cause: signal.reason, why: 'was aborted' }
 }
 
-function tookTooLong(timeoutMs: number): GivingUp {
+function tookTooLong(timeoutMs: number): Cancellation {
   return {
     code: 'TIMEOUT',
     cause: undefined,

@@ -1,6 +1,6 @@
 /**
  * Finds the limit of V8's old generation, which is what ends a thread. V8 only tells the sum with the young generation,
- * whose size depends on flags, on the version of Node.js and on the machine. heap-room.ts uses the limit.
+ * whose size depends on flags, on the version of Node.js and on the machine. heap-capacity.ts uses the limit.
  */
 
 const mib = 1024 * 1024

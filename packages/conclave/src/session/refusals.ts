@@ -10,7 +10,7 @@ import {
   type WatchLimit,
   type WriteRequest,
 } from '@conclave/core/internal'
-import { heapLimitText } from '../platform/heap-room.ts'
+import { heapLimitText } from '../platform/heap-capacity.ts'
 
 /** Names a write in messages: `set /a`. */
 export function describeWrite(request: WriteRequest): string {

@@ -2,7 +2,7 @@
 import { CoordinationError } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import type { Clock } from '@conclave/runtime'
-import { givenUpError, onCancelled } from '../platform/cancellation.ts'
+import { cancellationError, onCancelled } from '../platform/cancellation.ts'
 import type { SessionLife } from './session-life.ts'
 
 /** Returns the state and the error of a session that the ensemble has ended. */
@@ -41,9 +41,9 @@ export function sessionEnd(
   clock: Clock,
 ): Promise<void> {
   return new Promise((resolve, reject: (error: Error) => void) => {
-    const release = onCancelled(bounds, clock, (givingUp) => {
+    const release = onCancelled(bounds, clock, (cancellation) => {
       const so = 'the session ends once the ensemble is reached, or has expired by then'
-      reject(givenUpError(givingUp, what, { outcome: 'unknown', so }))
+      reject(cancellationError(cancellation, what, { outcome: 'unknown', so }))
     })
     answered.then(
       () => {

@@ -10,7 +10,7 @@ import { CoordinationError, type Outcome } from '@conclave/core/internal'
 import type { Call, SessionState } from '@conclave/core'
 import { createAskingController, createController, type Clock } from '@conclave/runtime'
 import { createEmitter } from '../platform/emitter.ts'
-import { givenUpBefore, givenUpError } from '../platform/cancellation.ts'
+import { cancelledBefore, cancellationError } from '../platform/cancellation.ts'
 
 /** The events of a session, with the arguments of their listeners. */
 export interface SessionEvents {
@@ -102,14 +102,18 @@ export class SessionLife {
 
   /** Returns true if the session is over or the signal is already aborted: the call must not begin. */
   refuses(call: Call | undefined): boolean {
-    return this.#ending !== undefined || givenUpBefore(call) !== undefined
+    return this.#ending !== undefined || cancelledBefore(call) !== undefined
   }
 
   /** Returns the error of a call for which `refuses()` is true. */
   refusalOf(what: string, call: Call | undefined, path?: string): CoordinationError {
-    const givingUp = this.#ending === undefined ? givenUpBefore(call) : undefined
-    if (givingUp === undefined) return this.errorFor(what, 'not-applied', path)
-    return givenUpError(givingUp, what, { outcome: 'not-applied', path, so: 'it was not begun' })
+    const cancellation = this.#ending === undefined ? cancelledBefore(call) : undefined
+    if (cancellation === undefined) return this.errorFor(what, 'not-applied', path)
+    return cancellationError(cancellation, what, {
+      outcome: 'not-applied',
+      path,
+      so: 'it was not begun',
+    })
   }
 
   /** Closes the session with `begin`, once. Resolves at once if the session is over. */

@@ -13,7 +13,7 @@ import {
   copyData,
   requireData,
 } from '../options/call-arguments.ts'
-import { givenUpBefore } from '../platform/cancellation.ts'
+import { cancelledBefore } from '../platform/cancellation.ts'
 
 type Commit = Transaction['commit']
 
@@ -66,7 +66,7 @@ export class SessionTransaction implements Transaction {
       return Promise.reject(new CoordinationError('BAD_ARGUMENT', message))
     }
     // A commit that is not begun can be repeated.
-    this.#committed = givenUpBefore(call) === undefined
+    this.#committed = cancelledBefore(call) === undefined
     return this.#send(this.#operations, call)
   }
 

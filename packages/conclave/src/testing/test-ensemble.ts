@@ -54,8 +54,8 @@ export class TestEnsemble implements AsyncDisposable {
       time.after(random.integer(messageUs.from, messageUs.upTo) / 1_000, task)
     })
     this.#recorder = new Recorder(time)
-    const surroundings = { seed, time, network: this.#network, recorder: this.#recorder }
-    this.#members = peers.map((options) => new TestMember(options, surroundings))
+    const dependencies = { seed, time, network: this.#network, recorder: this.#recorder }
+    this.#members = peers.map((options) => new TestMember(options, dependencies))
   }
 
   /**

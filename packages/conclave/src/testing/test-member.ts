@@ -16,7 +16,7 @@ import {
   startPeer,
   type ReplicaFactory,
   type StartedPeer,
-  type Surroundings,
+  type Dependencies,
 } from '../peer/start-peer.ts'
 import { PeerClock } from './peer-clock.ts'
 import type { Recorder } from './recorder.ts'
@@ -29,7 +29,7 @@ const passwordBytes = 16
 const syncUs = { from: 100, upTo: 1_000 }
 
 /** The parts that all members of an ensemble share. */
-export interface MemberSurroundings {
+export interface MemberDependencies {
   readonly seed: number
   readonly time: VirtualTime
   readonly network: MemoryNetwork
@@ -52,7 +52,7 @@ interface Run extends StartedPeer {
 export class TestMember {
   readonly id: PeerId
   readonly #options: PeerOptions
-  readonly #surroundings: MemberSurroundings
+  readonly #dependencies: MemberDependencies
   readonly #store: MemoryStore<Replica>
   /** From the peer that opened the store last. */
   #replicas: ReplicaFactory | undefined
@@ -61,11 +61,11 @@ export class TestMember {
   #isStarting = false
   #isRunning = false
 
-  constructor(options: PeerOptions, surroundings: MemberSurroundings) {
+  constructor(options: PeerOptions, dependencies: MemberDependencies) {
     this.id = options.id
     this.#options = options
-    this.#surroundings = surroundings
-    const { seed, time } = surroundings
+    this.#dependencies = dependencies
+    const { seed, time } = dependencies
     const random = new Random(seed, 'disk-sync', options.id)
     this.#store = new MemoryStore({
       sinkFactory: () => this.#opener().sinkFactory(),
@@ -94,7 +94,7 @@ export class TestMember {
   }
 
   get inside(): Inside {
-    const { time } = this.#surroundings
+    const { time } = this.#dependencies
     return { started: this.#last(), options: this.#options, time, isRunning: this.#isRunning }
   }
 
@@ -118,7 +118,7 @@ export class TestMember {
   /** Stops the peer like a power failure. Data that was not synced is lost. */
   crash(): void {
     const { peer, driver, clock } = this.#last()
-    this.#surroundings.network.crash(this.id)
+    this.#dependencies.network.crash(this.id)
     this.#store.crash()
     clock.stop()
     this.#isRunning = false
@@ -161,8 +161,8 @@ export class TestMember {
     this.#last().driver.submit({ type: 'session-abandoned', session })
   }
 
-  #surroundingsOf(clock: PeerClock, stream: number): Surroundings {
-    const { seed, network } = this.#surroundings
+  #dependenciesOf(clock: PeerClock, stream: number): Dependencies {
+    const { seed, network } = this.#dependencies
     const passwords = new Random(seed, 'password', stream)
     const nonces = new Random(seed, 'connect', stream)
     return {
@@ -190,12 +190,12 @@ export class TestMember {
   }
 
   async #start(): Promise<TestPeer> {
-    const { time, recorder, seed } = this.#surroundings
+    const { time, recorder, seed } = this.#dependencies
     this.#starts += 1
     // A new random stream for each start, which does not depend on how much the last run used.
     const stream = this.id + maxPeerId * this.#starts
     const clock = new PeerClock(time, new Random(seed, 'step', stream))
-    const started = await startPeer(this.#options, this.#surroundingsOf(clock, stream))
+    const started = await startPeer(this.#options, this.#dependenciesOf(clock, stream))
     const shown = new TestPeer(started.peer, time, recorder)
     const run: Run = { ...started, clock, shown }
     this.#run = run

@@ -6,7 +6,7 @@ import { NestFactory } from '@nestjs/core'
 import { Cron, ScheduleModule, SchedulerRegistry } from '@nestjs/schedule'
 import { HealthCheckService, TerminusModule } from '@nestjs/terminus'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { plannedFire } from '../../src/adapters/planned-fire.ts'
+import { scheduledFire } from '../../src/adapters/scheduled-fire.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 import { signal } from './signal.ts'
 
@@ -156,7 +156,7 @@ describe('@Once()', { timeout: 30_000 }, () => {
       const plannedMs = Date.parse(planned)
 
       for (const lateMs of [0, 1, 999, 9_999, periodMs - 1]) {
-        expect(plannedFire(job, plannedMs + lateMs)).toEqual({ plannedMs, periodMs })
+        expect(scheduledFire(job, plannedMs + lateMs)).toEqual({ plannedMs, periodMs })
       }
     },
   )

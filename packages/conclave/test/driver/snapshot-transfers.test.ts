@@ -1,5 +1,5 @@
 import { makeZxid, Replica, type CoordinationError, type Event } from '@conclave/core/internal'
-import { DamageError, TransferError, type Snapshot } from '@conclave/storage'
+import { CorruptionError, TransferError, type Snapshot } from '@conclave/storage'
 import { expect, test } from 'vitest'
 import { SnapshotTransfers } from '../../src/peer/driver/snapshot-transfers.ts'
 
@@ -176,7 +176,7 @@ test.each(['open', 'read 2'])(
   async (fails) => {
     const noted = new NotedSnapshot()
     noted.fails = fails
-    noted.error = new DamageError('it has no format entry')
+    noted.error = new CorruptionError('it has no format entry')
 
     noted.transfers.open(1)
     noted.transfers.read(1)

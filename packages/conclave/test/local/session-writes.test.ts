@@ -158,7 +158,7 @@ describe('limits', () => {
     ['maxChildren', 'spread them over more parents'],
     ['maxTreeBytes', 'delete something, or raise it on every peer'],
     ['maxTxnBytes', 'write less at a time'],
-  ] as const)('%s: the leader names it, and the mend is told', async (limit, mend) => {
+  ] as const)('%s: the leader names it, and the mend is told', async (limit, hint) => {
     const host = new ScriptedHost()
     const created = host.session.create('/a')
     const refusal = { code: 'LIMIT_EXCEEDED', path: '/a', operation: 0, limit } as const
@@ -170,7 +170,7 @@ describe('limits', () => {
     const error = (await rejectionOf(created)) as CoordinationError
     expect(error).toMatchObject({ code: 'LIMIT_EXCEEDED', path: '/a', outcome: 'not-applied' })
     expect(error.message).toContain(`limits.${limit}`)
-    expect(error.message).toContain(mend)
+    expect(error.message).toContain(hint)
   })
 
   test('the memory of the leader: the limit of the heap, its value and the solution', async () => {

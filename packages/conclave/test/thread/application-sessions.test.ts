@@ -10,7 +10,7 @@ import {
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Driver } from '../../src/peer/driver/driver.ts'
 import { ApplicationSessions } from '../../src/thread/worker-side/application-sessions.ts'
-import { PeerBoard, SessionBoard } from '../../src/thread/messages/boards.ts'
+import { SharedPeerState, SharedSessionState } from '../../src/thread/messages/shared-state.ts'
 import type { ToApplication } from '../../src/thread/messages/messages.ts'
 import { Outbox } from '../../src/thread/messages/outbox.ts'
 
@@ -26,7 +26,7 @@ describe('ApplicationSessions', () => {
   let sent: ToApplication[]
   let deadlineMs: number
   let sessions: ApplicationSessions
-  let board: SessionBoard
+  let sharedState: SharedSessionState
 
   /** Returns what the session has received, in order. */
   const itemsSent = (): readonly Delivery[] =>
@@ -39,7 +39,7 @@ describe('ApplicationSessions', () => {
       (messages) => sent.push(...messages),
       (flush) => flush(),
     )
-    sessions = new ApplicationSessions(new PeerBoard(), outbox, { keepsStalled: false })
+    sessions = new ApplicationSessions(new SharedPeerState(), outbox, { keepsStalled: false })
     let lastCall = 0
     const driver = {
       limits: { ...defaultLimits, maxWatchBytes: 1 },
@@ -53,19 +53,19 @@ describe('ApplicationSessions', () => {
     sessions.submit({ type: 'session-requested', call: 1, timeoutMs: 10_000, password })
     sessions.onOpened({ type: 'open-session', call: 1, session: id, timeoutMs: 10_000 })
     const opened = sent.find((one) => one.type === 'session-opened')
-    board = new SessionBoard(opened?.board)
+    sharedState = new SharedSessionState(opened?.sharedState)
     sessions.onTime(1_000, 500_000)
   })
 
   test('S8: after the machine was asleep, the deadline has passed before the next step', () => {
-    expect(board.deadlineMs).toBe(9_000)
+    expect(sharedState.deadlineMs).toBe(9_000)
 
     // The monotonic clock stood still for a minute, which the driver subtracts.
     deadlineMs -= 60_000
     sessions.onTime(1_001, 560_001)
 
-    expect(board.deadlineMs).toBe(-51_000)
-    expect(board.lapseCount).toBe(1)
+    expect(sharedState.deadlineMs).toBe(-51_000)
+    expect(sharedState.lapseCount).toBe(1)
   })
 
   test('W4: a gap for dropped changes is sent before any answer that could show them', () => {

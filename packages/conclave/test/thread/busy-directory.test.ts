@@ -47,7 +47,7 @@ test('a busy directory that is given up reports who uses it, and leaves no timer
   const opened = directory.retry(() => Promise.reject(locked))
   await settled()
 
-  directory.giveUp()
+  directory.cancel()
 
   await expect(opened).rejects.toBe(locked)
   expect(clock.timerCount).toBe(0)

@@ -7,9 +7,9 @@ import { freePorts, openPeer, temporaryFolder } from '../workspace.ts'
 
 test('a blocked application receives only a limited number of diagnostics', () => {
   const name = 'conclave:test-of-the-relay'
-  const board = { appSeenMs: 1 }
+  const sharedState = { appSeenMs: 1 }
   let sentCount = 0
-  const source = new DiagnosticsSource(() => (sentCount += 1), board)
+  const source = new DiagnosticsSource(() => (sentCount += 1), sharedState)
   source.listen([name])
   onTestFinished(() => source.listen([]))
   const publish = (count: number): void => {
@@ -19,7 +19,7 @@ test('a blocked application receives only a limited number of diagnostics', () =
   publish(maxUnheard + 5)
   expect(sentCount).toBe(maxUnheard)
 
-  board.appSeenMs = 2
+  sharedState.appSeenMs = 2
   publish(1)
   expect(sentCount).toBe(maxUnheard + 1)
 })

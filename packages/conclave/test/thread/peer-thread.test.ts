@@ -3,24 +3,24 @@ import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { makeZxid } from '@conclave/core/internal'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Clock } from '@conclave/runtime'
-import { PeerBoard } from '../../src/thread/messages/boards.ts'
+import { SharedPeerState } from '../../src/thread/messages/shared-state.ts'
 import { WorkerChannel } from '../../src/thread/app-side/worker-channel.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 /** Creates the thread of a peer that only sends what the test posts. */
 function silentThread(clock: Clock): {
   readonly thread: WorkerChannel
-  readonly board: PeerBoard
+  readonly sharedState: SharedPeerState
   readonly answers: MessagePort
   /** The port for the peer's mail. */
   readonly mail: MessagePort
 } {
   const [messages, answers] = [new MessageChannel(), new MessageChannel()]
-  const board = new PeerBoard()
-  const parts = { worker: { terminate: async () => 0 }, port: messages.port1, board, clock }
+  const sharedState = new SharedPeerState()
+  const parts = { worker: { terminate: async () => 0 }, port: messages.port1, sharedState, clock }
   const thread = new WorkerChannel({ ...parts, urgentPort: answers.port1 })
   onTestFinished(() => thread.end(new Error('the test is over')))
-  return { thread, board, answers: answers.port2, mail: messages.port2 }
+  return { thread, sharedState, answers: answers.port2, mail: messages.port2 }
 }
 
 test('an ended series returns an empty last part without asking the peer', async () => {
@@ -34,9 +34,9 @@ test('an ended series returns an empty last part without asking the peer', async
 
 test('a thread that does not answer blocks the application only once, until it answers again', () => {
   const clock = new ManualClock()
-  const { thread, board, answers } = silentThread(clock)
+  const { thread, sharedState, answers } = silentThread(clock)
   let waitedMs = 0
-  board.waitForAnswer = (_count, timeoutMs) => {
+  sharedState.waitForAnswer = (_count, timeoutMs) => {
     waitedMs += timeoutMs
     clock.advance(timeoutMs)
   }
@@ -53,13 +53,13 @@ test('a thread that does not answer blocks the application only once, until it a
 
 test('C6: the visible state stays the same until the mail of the peer is read', async () => {
   const clock = new ManualClock()
-  const { thread, board, mail } = silentThread(clock)
+  const { thread, sharedState, mail } = silentThread(clock)
   const [older, newer] = [makeZxid(1, 6), makeZxid(1, 8)]
-  board.lastApplied = older
+  sharedState.lastApplied = older
   expect(thread.see()).toBe(older)
 
   const taken = new Promise<void>((resolve) => thread.listen(() => undefined, resolve))
-  board.noteMail()
+  sharedState.noteMail()
   mail.postMessage({ at: newer, messages: [{ type: 'lapsed' }] })
   await taken
   clock.turn()

@@ -3,7 +3,7 @@ import { MessageChannel } from 'node:worker_threads'
 import { defaultLimits, makeZxid, type SessionId } from '@conclave/core/internal'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { ApplicationSession } from '../../src/session/application-session.ts'
-import { PeerBoard, SessionBoard } from '../../src/thread/messages/boards.ts'
+import { SharedPeerState, SharedSessionState } from '../../src/thread/messages/shared-state.ts'
 import { WorkerChannel } from '../../src/thread/app-side/worker-channel.ts'
 import { ThreadHost } from '../../src/thread/app-side/thread-host.ts'
 import { ManualClock } from '../manual-clock.ts'
@@ -15,32 +15,32 @@ const id = makeZxid(1, 1) as number as SessionId
 async function sessionElsewhere(): Promise<{
   readonly clock: ManualClock
   readonly host: ThreadHost
-  readonly board: SessionBoard
+  readonly sharedState: SharedSessionState
   readonly session: ApplicationSession
 }> {
   const clock = new ManualClock()
   const [messages, answers] = [new MessageChannel(), new MessageChannel()]
   const worker = { terminate: async () => 0 }
   const parts = { worker, port: messages.port1, urgentPort: answers.port1 }
-  const thread = new WorkerChannel({ ...parts, board: new PeerBoard(), clock })
+  const thread = new WorkerChannel({ ...parts, sharedState: new SharedPeerState(), clock })
   onTestFinished(() => thread.end(new Error('the test is over')))
   const host = new ThreadHost(thread, clock, defaultLimits, () => undefined)
-  thread.board.wallAheadMs = clock.wallMs() - clock.nowMs()
-  const board = new SessionBoard()
-  board.deadlineMs = clock.nowMs() + 9_000
+  thread.sharedState.wallAheadMs = clock.wallMs() - clock.nowMs()
+  const sharedState = new SharedSessionState()
+  sharedState.deadlineMs = clock.nowMs() + 9_000
   const opening = host.requestSession(10_000, new Uint8Array(16), {})
   const effect = { type: 'open-session', call: 1, session: id, timeoutMs: 10_000 } as const
-  host.onMessage({ type: 'session-opened', effect, board: board.memory })
+  host.onMessage({ type: 'session-opened', effect, sharedState: sharedState.memory })
   host.afterTurn()
-  return { clock, host, board, session: new ApplicationSession(await opening) }
+  return { clock, host, sharedState, session: new ApplicationSession(await opening) }
 }
 
 describe('a session whose peer has its own thread', () => {
   test('S8: the session is suspended after its deadline, which the peer can extend without a message', async () => {
-    const { clock, board, session } = await sessionElsewhere()
+    const { clock, sharedState, session } = await sessionElsewhere()
     const certain = session.certain()
     clock.advance(8_000)
-    board.deadlineMs += 5_000
+    sharedState.deadlineMs += 5_000
     clock.advance(2_000)
     expect(certain.aborted).toBe(false)
 
@@ -60,11 +60,11 @@ describe('a session whose peer has its own thread', () => {
   })
 
   test('S8: a deadline that passed during a blocked event loop aborts certain(), even if extended', async () => {
-    const { clock, board, session } = await sessionElsewhere()
+    const { clock, sharedState, session } = await sessionElsewhere()
     const certain = session.certain()
 
-    board.noteLapse()
-    board.deadlineMs = clock.nowMs() + 9_000
+    sharedState.noteLapse()
+    sharedState.deadlineMs = clock.nowMs() + 9_000
 
     expect(certain.aborted).toBe(true)
     expect(session.state).toBe('connected')
@@ -73,9 +73,9 @@ describe('a session whose peer has its own thread', () => {
   })
 
   test('the session knows that it has ended before a message arrives', async () => {
-    const { board, session } = await sessionElsewhere()
+    const { sharedState, session } = await sessionElsewhere()
 
-    board.noteEnd()
+    sharedState.noteEnd()
 
     expect(session.alive.aborted).toBe(true)
     expect(session.alive.reason).toMatchObject({ code: 'SESSION_EXPIRED' })

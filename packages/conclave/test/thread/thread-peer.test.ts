@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { systemClock } from '@conclave/runtime'
 import { resolveOptions } from '../../src/options/options.ts'
 import type { Status } from '../../src/peer/peer.ts'
-import { PeerBoard } from '../../src/thread/messages/boards.ts'
+import { SharedPeerState } from '../../src/thread/messages/shared-state.ts'
 import type { Mail, ToApplication } from '../../src/thread/messages/messages.ts'
 import { packError } from '../../src/thread/messages/packed-errors.ts'
 import { WorkerChannel } from '../../src/thread/app-side/worker-channel.ts'
@@ -22,12 +22,17 @@ function peerElsewhere(): {
 } {
   const [messages, answers] = [new MessageChannel(), new MessageChannel()]
   const parts = { worker: { terminate: async () => 0 }, urgentPort: answers.port1 }
-  const board = new PeerBoard()
-  board.role = 'leader'
-  const thread = new WorkerChannel({ ...parts, port: messages.port1, board, clock: systemClock })
+  const sharedState = new SharedPeerState()
+  sharedState.role = 'leader'
+  const thread = new WorkerChannel({
+    ...parts,
+    port: messages.port1,
+    sharedState,
+    clock: systemClock,
+  })
   const options = resolveOptions({ id: 1, dir: '/nowhere', ensemble: 'standalone' })
-  const surroundings = { clock: systemClock, entropy: systemEntropy, status: leading }
-  const peer = new ThreadPeer(options, thread, surroundings)
+  const dependencies = { clock: systemClock, entropy: systemEntropy, status: leading }
+  const peer = new ThreadPeer(options, thread, dependencies)
   onTestFinished(() => peer.onCrashed('the test is over'))
   const tell = (...sent: readonly ToApplication[]): void =>
     messages.port2.postMessage({ at: makeZxid(1, 1), messages: sent } satisfies Mail)

@@ -2,14 +2,14 @@
 import type { Stat } from '@conclave/core'
 import { zeroZxid } from '@conclave/core/internal'
 import { expect, test } from 'vitest'
-import { PeerBoard } from '../../src/thread/messages/boards.ts'
-import type { Question } from '../../src/thread/messages/messages.ts'
+import { SharedPeerState } from '../../src/thread/messages/shared-state.ts'
+import type { WorkerRequest } from '../../src/thread/messages/messages.ts'
 import { ThreadState, type StateSource } from '../../src/thread/app-side/thread-state.ts'
 
 /** Creates the state for a peer whose thread is this test. */
 function stateElsewhere(changes: Partial<StateSource>): ThreadState {
   const unasked = (): never => expect.unreachable()
-  const source = { board: new PeerBoard(), see: () => zeroZxid }
+  const source = { sharedState: new SharedPeerState(), see: () => zeroZxid }
   return new ThreadState({
     ...source,
     ask: unasked,
@@ -35,8 +35,8 @@ test('C4: a cached read is sent to the peer if an earlier read is still unanswer
   const asked: string[] = []
   const stat = { version: 1 } as Stat
   const state = stateElsewhere({
-    ask: (question: Question) => {
-      if (question.type === 'read') asked.push(question.read.path)
+    ask: (request: WorkerRequest) => {
+      if (request.type === 'read') asked.push(request.read.path)
       return Promise.resolve(stat)
     },
   })

@@ -47,7 +47,7 @@ export class ArrivingSessions {
 
   /** Asks for a new session. */
   request({ call, timeoutMs, password }: SessionRequested): void {
-    if (this.#hasRoom(call)) this.created.add(call, { timeoutMs, password })
+    if (this.#hasCapacity(call)) this.created.add(call, { timeoutMs, password })
   }
 
   /**
@@ -64,7 +64,7 @@ export class ArrivingSessions {
     if (former !== undefined) {
       this.#failMove(former, 'SESSION_MOVED', 'another client asked this peer for the session')
     }
-    if (this.#hasRoom(call)) this.moved.add(call, { session, replaces })
+    if (this.#hasCapacity(call)) this.moved.add(call, { session, replaces })
   }
 
   /** Opens a new session if its call still waits here. An abandoned one is never proved, and expires. */
@@ -131,7 +131,7 @@ export class ArrivingSessions {
   }
 
   /** Fails the call if a session limit is reached. */
-  #hasRoom(call: CallId): boolean {
+  #hasCapacity(call: CallId): boolean {
     const { maxHostedSessions, maxSessionsRequested } = this.#limits
     const count = this.created.size + this.moved.size
     if (this.#sessions.size + count >= maxHostedSessions) {

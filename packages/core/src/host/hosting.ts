@@ -153,7 +153,7 @@ export class Hosting {
   }
 
   /** Returns true if a session may have one more watch after the `queued` events, which may add some. */
-  hasRoomForWatch(id: SessionId, queued: readonly Event[]): boolean {
+  hasWatchCapacity(id: SessionId, queued: readonly Event[]): boolean {
     const session = this.sessions.get(id)
     // W8: a session that has ended gets no new watches.
     if (session === undefined) return true

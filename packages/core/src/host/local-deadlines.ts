@@ -12,7 +12,7 @@
  * everything proposed by then is applied here.
  */
 import type { SessionId } from '../ids.ts'
-import type { ProofsOfLife } from '../step/messages.ts'
+import type { SessionHeartbeats } from '../step/messages.ts'
 import type { Zxid } from '../zxid.ts'
 import { Fifo } from '../fifo.ts'
 import { maxClockNoiseMs } from '../limits.ts'
@@ -20,7 +20,7 @@ import { maxClockNoiseMs } from '../limits.ts'
 /** Leaves a tenth of the timeout for clocks that are up to 5 % too fast or too slow. */
 const trustedPart = 0.9
 /** Maximum number of proofs per session and timeout. */
-const proofsPerTimeout = 10
+const heartbeatsPerTimeout = 10
 /** Minimum time between two lists of proofs, for any number of sessions. */
 const minListMs = 20
 /** Maximum number of unacknowledged lists. The oldest is dropped: newer ones prove the same sessions. */
@@ -120,13 +120,13 @@ export class LocalDeadlines {
   }
 
   /** Returns the next list of proofs, or `null` if there is nothing new to prove. */
-  take(): ProofsOfLife | null {
+  take(): SessionHeartbeats | null {
     if (this.#nowMs < this.#nextListMs) return null
     const listed: [SessionId, number][] = []
     let nextMs = Infinity
     for (const [id, life] of this.#lives) {
       if (life.isAbandoned) continue
-      const pauseMs = life.timeoutMs / proofsPerTimeout
+      const pauseMs = life.timeoutMs / heartbeatsPerTimeout
       const aliveMs = life.heardMs ?? this.#aliveMs
       if (aliveMs > life.provedMs && this.#nowMs - life.listedMs >= pauseMs) {
         listed.push([id, aliveMs])

@@ -5,7 +5,7 @@
  *   2. The leader confirms in a quorum round that it still leads, and replies with its last committed zxid.
  *   3. The host answers the callers once it has applied that zxid.
  *
- * The leader's half is leader/received-questions.ts.
+ * The leader's half is leader/read-index-queue.ts.
  *
  * Invariants: C7 a caller sees every write acknowledged before its call; C8 a reply only answers callers
  * that were waiting when the question was sent, and a new leader is asked again.
@@ -15,7 +15,7 @@ import type { Zxid } from '../zxid.ts'
 import type { HostedSession } from './hosted-session.ts'
 
 /** One question to the leader, shared by several callers. */
-interface Question {
+interface ReadIndexRequest {
   readonly id: number
   readonly callers: Map<CallId, HostedSession>
   /** Apply up to this zxid before answering; `null` until the leader replies. */
@@ -23,13 +23,13 @@ interface Question {
 }
 
 /** Maximum number of open questions. Later callers share the next one. */
-const maxOpenQuestions = 64
+const maxOpenRequests = 64
 
 export class QuorumReads {
   /** Callers without a question yet. */
   #waiting = new Map<CallId, HostedSession>()
   /** Questions to the current leader, oldest first. */
-  #open: Question[] = []
+  #open: ReadIndexRequest[] = []
   #lastId = 0
 
   add(call: CallId, session: HostedSession): void {
@@ -38,8 +38,8 @@ export class QuorumReads {
   }
 
   /** Opens a question for all waiting callers. Returns its id, or `null` if there is nothing to send. */
-  openQuestion(): number | null {
-    if (this.#waiting.size === 0 || this.#open.length >= maxOpenQuestions) return null
+  openReadIndex(): number | null {
+    if (this.#waiting.size === 0 || this.#open.length >= maxOpenRequests) return null
     this.#lastId += 1
     this.#open.push({ id: this.#lastId, callers: this.#waiting, upTo: null })
     this.#waiting = new Map()
@@ -48,17 +48,17 @@ export class QuorumReads {
 
   /** Stores the leader's reply. Ignores replies to questions that are no longer open. */
   onReply(id: number, upTo: Zxid): void {
-    const question = this.#open.find((open) => open.id === id)
-    if (question !== undefined) question.upTo ??= upTo
+    const request = this.#open.find((open) => open.id === id)
+    if (request !== undefined) request.upTo ??= upTo
   }
 
   /** Removes and returns the callers that may read now. */
   takeReady(applied: Zxid): ReadonlyMap<CallId, HostedSession>[] {
     if (this.#open.length === 0) return []
-    const isReady = ({ upTo }: Question): boolean => upTo !== null && upTo <= applied
+    const isReady = ({ upTo }: ReadIndexRequest): boolean => upTo !== null && upTo <= applied
     const ready = this.#open.filter(isReady)
     if (ready.length === 0) return []
-    this.#open = this.#open.filter((question) => !isReady(question))
+    this.#open = this.#open.filter((request) => !isReady(request))
     for (const { callers } of ready) {
       for (const session of callers.values()) session.unansweredCount -= 1
     }
@@ -68,8 +68,8 @@ export class QuorumReads {
   /** Puts all callers back in the queue, because the leader changed (C8). */
   requeueAll(): void {
     const callers = new Map<CallId, HostedSession>()
-    for (const question of this.#open) {
-      for (const [call, session] of question.callers) callers.set(call, session)
+    for (const request of this.#open) {
+      for (const [call, session] of request.callers) callers.set(call, session)
     }
     for (const [call, session] of this.#waiting) callers.set(call, session)
     this.#waiting = callers

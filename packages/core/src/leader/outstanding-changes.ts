@@ -19,16 +19,16 @@ import { Quotas } from '../tree/quotas.ts'
 import type { Tree } from '../tree/tree.ts'
 import { nextCreateCount, nextVersion, type Znode } from '../tree/znode.ts'
 import { zeroZxid, type Zxid } from '../zxid.ts'
-import type { SessionOutlook, SessionOutlooks } from './session-outlooks.ts'
+import type { PendingSession, PendingSessions } from './pending-sessions.ts'
 import { stepBytes } from '../state/txn-bytes.ts'
-import { beforeOf, ZnodeOutlook, type Before } from './znode-outlook.ts'
+import { beforeOf, PendingZnode, type Before } from './pending-znode.ts'
 
 /** The contents of a new znode. */
 export interface NewZnode {
   readonly data: Uint8Array | null
   readonly acl: Acl
   /** The session that owns the znode, if it is ephemeral. */
-  readonly owner: SessionOutlook | null
+  readonly owner: PendingSession | null
 }
 
 /** Above this number of known znodes, those without outstanding changes are forgotten. */
@@ -36,11 +36,11 @@ const maxKept = 4_096
 
 export class OutstandingChanges {
   readonly #tree: Tree
-  readonly #sessions: SessionOutlooks
+  readonly #sessions: PendingSessions
   /** Known znodes: all that have outstanding changes, and some others. */
-  #znodes = new Map<string, ZnodeOutlook>()
+  #znodes = new Map<string, PendingZnode>()
   /** The result of the last `parentOf`, unless it was forgotten. */
-  #lastParent: ZnodeOutlook | undefined
+  #lastParent: PendingZnode | undefined
   /**
    * Known znodes that are not in the applied tree, by parent: a walk over the tree would miss them. `null`
    * until a walk needs it, and again after each applied page, since few txns need a walk.
@@ -60,7 +60,7 @@ export class OutstandingChanges {
   /** The znodes before the changes of the current txn; `null` if these cannot be undone. */
   #before: Before[] | null = null
 
-  constructor(tree: Tree, sessions: SessionOutlooks) {
+  constructor(tree: Tree, sessions: PendingSessions) {
     this.#tree = tree
     this.#znodeCount = tree.size
     this.#treeBytes = tree.bytes
@@ -99,18 +99,18 @@ export class OutstandingChanges {
    * Returns the znode as it will be, or `undefined` if it will not exist. Returns the same object until the
    * next `forget`.
    */
-  get(path: string): ZnodeOutlook | undefined {
+  get(path: string): PendingZnode | undefined {
     const known = this.#znodes.get(path)
     if (known !== undefined) return known.exists ? known : undefined
     const znode = this.#tree.get(path)
-    return znode === undefined ? undefined : this.#keep(new ZnodeOutlook(path, znode))
+    return znode === undefined ? undefined : this.#keep(new PendingZnode(path, znode))
   }
 
   /**
    * Returns the parent of a path that has a slash, or `undefined` if it will not exist. Most creates have the same
    * parent as the one before, and comparing it takes less time than a search.
    */
-  parentOf(path: string): ZnodeOutlook | undefined {
+  parentOf(path: string): PendingZnode | undefined {
     const last = this.#lastParent
     if (last?.exists === true && isChild(last.path, path)) return last
     const end = path.lastIndexOf('/')
@@ -130,7 +130,7 @@ export class OutstandingChanges {
    * Returns the nearest znode above a path, and the missing paths between them, parents first. A
    * path can have thousands of levels, so this is a binary search: above a znode no level is missing.
    */
-  above(path: string): { readonly ancestor: ZnodeOutlook; readonly missing: readonly string[] } {
+  above(path: string): { readonly ancestor: PendingZnode; readonly missing: readonly string[] } {
     const ancestors = ancestorsOf(path)
     let ancestor = this.get('/')
     assert(ancestor !== undefined, 'D5: the root is never deleted')
@@ -148,7 +148,7 @@ export class OutstandingChanges {
   }
 
   /** Sets a znode's data and returns its new version. */
-  set(znode: ZnodeOutlook, data: Uint8Array | null, zxid: Zxid): number {
+  set(znode: PendingZnode, data: Uint8Array | null, zxid: Zxid): number {
     const bytes = (data?.byteLength ?? 0) - znode.dataLength
     this.write(znode, data, zxid)
     this.quotas.onSet(znode.path, data, bytes)
@@ -157,7 +157,7 @@ export class OutstandingChanges {
   }
 
   /** Changes the data, but not the version. Used for the configuration and the stats of quotas. */
-  write(znode: ZnodeOutlook, data: Uint8Array | null, zxid: Zxid): void {
+  write(znode: PendingZnode, data: Uint8Array | null, zxid: Zxid): void {
     this.#change(znode, zxid)
     const dataLength = data?.byteLength ?? 0
     this.#treeBytes += dataLength - znode.dataLength
@@ -165,7 +165,7 @@ export class OutstandingChanges {
   }
 
   /** Sets a znode's ACL and returns the ACL's new version. */
-  setAcl(znode: ZnodeOutlook, acl: Acl, zxid: Zxid): number {
+  setAcl(znode: PendingZnode, acl: Acl, zxid: Zxid): number {
     this.#change(znode, zxid)
     znode.acl = acl
     znode.aversion = nextVersion(znode.aversion)
@@ -173,10 +173,10 @@ export class OutstandingChanges {
   }
 
   /** Creates a znode and returns its parent's new count of creates. */
-  create(path: string, parent: ZnodeOutlook, { data, acl, owner }: NewZnode, zxid: Zxid): number {
+  create(path: string, parent: PendingZnode, { data, acl, owner }: NewZnode, zxid: Zxid): number {
     let znode = this.#znodes.get(path)
     if (znode === undefined) {
-      znode = this.#keep(new ZnodeOutlook(path, undefined))
+      znode = this.#keep(new PendingZnode(path, undefined))
       if (this.#notInTree !== null) addTo(this.#notInTree, path)
     }
     assert(!znode.exists, 'D5: a create finds no znode')
@@ -203,7 +203,7 @@ export class OutstandingChanges {
   }
 
   /** Deletes a leaf. */
-  delete(znode: ZnodeOutlook, parent: ZnodeOutlook, zxid: Zxid): void {
+  delete(znode: PendingZnode, parent: PendingZnode, zxid: Zxid): void {
     assert(znode.childCount === 0, 'D5: only a leaf is deleted')
     this.#change(znode, zxid)
     znode.exists = false
@@ -217,7 +217,7 @@ export class OutstandingChanges {
   }
 
   /** Returns the paths of the ephemerals that a session will own. None of them has children. */
-  ephemeralsOf(session: SessionOutlook): string[] {
+  ephemeralsOf(session: PendingSession): string[] {
     const paths: string[] = []
     for (const path of this.#sessions.mayOwn(session)) {
       if (this.get(path)?.ephemeralOwner === session.id) paths.push(path)
@@ -314,7 +314,7 @@ export class OutstandingChanges {
     this.#appliedUpTo = upTo
     this.#notInTree = null
     if (this.#znodes.size <= this.#maxKept) return
-    const outstanding = new Map<string, ZnodeOutlook>()
+    const outstanding = new Map<string, PendingZnode>()
     for (const [path, znode] of this.#znodes) {
       if (znode.changedAt > upTo) outstanding.set(path, znode)
     }
@@ -323,20 +323,20 @@ export class OutstandingChanges {
     this.#maxKept = maxKept + outstanding.size
   }
 
-  #keep(znode: ZnodeOutlook): ZnodeOutlook {
+  #keep(znode: PendingZnode): PendingZnode {
     this.#znodes.set(znode.path, znode)
     return znode
   }
 
   /** Saves the old state of a znode that is about to change. */
-  #change(znode: ZnodeOutlook, zxid: Zxid): void {
+  #change(znode: PendingZnode, zxid: Zxid): void {
     if (this.#before !== null) this.#before.push(beforeOf(znode))
     znode.changedAt = zxid
     this.#zxid = zxid
   }
 
   /** Adds a znode to the totals of the tree (`sign` 1) or subtracts it (-1). */
-  #weigh({ path, dataLength }: ZnodeOutlook, sign: 1 | -1): void {
+  #weigh({ path, dataLength }: PendingZnode, sign: 1 | -1): void {
     this.#znodeCount += sign
     this.#treeBytes += sign * (path.length + dataLength)
   }

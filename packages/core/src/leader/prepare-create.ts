@@ -10,96 +10,100 @@ import { settleAcl, type Acl } from '../access/acl.ts'
 import { noSession } from '../ids.ts'
 import { pathFault, sequentialName } from '../tree/path.ts'
 import { isMode, reapOf } from '../tree/reapables.ts'
-import type { Judging } from './judging.ts'
+import type { Validator } from './validator.ts'
 import type { CreateOperation, Refusal } from '../state/request.ts'
-import type { SessionOutlook } from './session-outlooks.ts'
+import type { PendingSession } from './pending-sessions.ts'
 import { endLimit, limitReachedBy, stepBytes, txnOverheadBytes } from '../state/txn-bytes.ts'
 import type { Txn } from '../state/txn.ts'
 import type { TreeTxn } from '../tree/tree-txn.ts'
-import type { ZnodeOutlook } from './znode-outlook.ts'
+import type { PendingZnode } from './pending-znode.ts'
 
 type CreateTxn = TreeTxn & { readonly type: 'create' }
 /** The data and mode of a new znode. */
 type Shape = Pick<CreateOperation, 'data' | 'mode'>
 
 export class CreatePreparation {
-  readonly #judging: Judging
+  readonly #validator: Validator
 
-  constructor(judging: Judging) {
-    this.#judging = judging
+  constructor(validator: Validator) {
+    this.#validator = validator
   }
 
-  create(session: SessionOutlook, operation: CreateOperation): TreeTxn | Refusal {
-    if (!isMode(operation.mode)) return this.#judging.refusal('BAD_ARGUMENT', operation.path)
+  create(session: PendingSession, operation: CreateOperation): TreeTxn | Refusal {
+    if (!isMode(operation.mode)) return this.#validator.refusal('BAD_ARGUMENT', operation.path)
     const limit = limitReachedBy(
-      this.#judging.limits,
+      this.#validator.limits,
       operation.path,
       operation.data,
       operation.acl,
     )
-    if (limit !== null) return this.#judging.refusal('LIMIT_EXCEEDED', operation.path, limit)
+    if (limit !== null) return this.#validator.refusal('LIMIT_EXCEEDED', operation.path, limit)
     if (!operation.path.includes('/') || operation.path.includes('\0')) {
-      return this.#judging.refusal('BAD_ARGUMENT', operation.path)
+      return this.#validator.refusal('BAD_ARGUMENT', operation.path)
     }
-    const acl = settleAcl(operation.acl, this.#judging.identities)
-    if (acl === undefined) return this.#judging.refusal('INVALID_ACL', operation.path)
-    const parent = this.#judging.changes.parentOf(operation.path)
-    if (parent === undefined) return this.#judging.refusal('NO_NODE', operation.path)
-    if (!this.#judging.may(parent, 'create'))
-      return this.#judging.refusal('NO_AUTH', operation.path)
+    const acl = settleAcl(operation.acl, this.#validator.identities)
+    if (acl === undefined) return this.#validator.refusal('INVALID_ACL', operation.path)
+    const parent = this.#validator.changes.parentOf(operation.path)
+    if (parent === undefined) return this.#validator.refusal('NO_NODE', operation.path)
+    if (!this.#validator.may(parent, 'create'))
+      return this.#validator.refusal('NO_AUTH', operation.path)
     const path = operation.sequential
       ? sequentialName(operation.path, parent.createCount)
       : operation.path
     const refusal =
       this.#refuseName(path) ??
       this.#refuseOwner(session, operation, path, parent) ??
-      this.#refuseRoom(operation, path, parent)
+      this.#refuseOverCapacity(operation, path, parent)
     return refusal ?? this.#created(session, operation, path, acl, parent)
   }
 
   /** Creates missing ancestors first. If none is missing, this is a plain create. */
-  createWithParents(session: SessionOutlook, operation: CreateOperation): Txn {
+  createWithParents(session: PendingSession, operation: CreateOperation): Txn {
     const parent = operation.path.includes('/')
-      ? this.#judging.changes.parentOf(operation.path)
+      ? this.#validator.changes.parentOf(operation.path)
       : undefined
-    if (parent !== undefined) return this.#judging.answer(session, this.create(session, operation))
+    if (parent !== undefined)
+      return this.#validator.answer(session, this.create(session, operation))
 
     if (!isMode(operation.mode)) {
-      return this.#judging.answer(session, this.#judging.refusal('BAD_ARGUMENT', operation.path))
+      return this.#validator.answer(
+        session,
+        this.#validator.refusal('BAD_ARGUMENT', operation.path),
+      )
     }
     const path = operation.sequential ? sequentialName(operation.path, 0) : operation.path
     const limit = limitReachedBy(
-      this.#judging.limits,
+      this.#validator.limits,
       operation.path,
       operation.data,
       operation.acl,
     )
     if (limit !== null) {
-      return this.#judging.answer(
+      return this.#validator.answer(
         session,
-        this.#judging.refusal('LIMIT_EXCEEDED', operation.path, limit),
+        this.#validator.refusal('LIMIT_EXCEEDED', operation.path, limit),
       )
     }
     const misnamed = this.#refuseName(path)
-    if (misnamed !== null) return this.#judging.answer(session, misnamed)
-    const acl = settleAcl(operation.acl, this.#judging.identities)
+    if (misnamed !== null) return this.#validator.answer(session, misnamed)
+    const acl = settleAcl(operation.acl, this.#validator.identities)
     if (acl === undefined)
-      return this.#judging.answer(session, this.#judging.refusal('INVALID_ACL', path))
+      return this.#validator.answer(session, this.#validator.refusal('INVALID_ACL', path))
 
-    const { missing, ancestor } = this.#judging.changes.above(path)
+    const { missing, ancestor } = this.#validator.changes.above(path)
     const bytes = missing.reduce(
       (sum, above) => sum + stepBytes(above, null, acl),
       txnOverheadBytes + stepBytes(path, operation.data, acl),
     )
-    if (!this.#judging.may(ancestor, 'create')) {
-      return this.#judging.answer(session, this.#judging.refusal('NO_AUTH', path))
+    if (!this.#validator.may(ancestor, 'create')) {
+      return this.#validator.answer(session, this.#validator.refusal('NO_AUTH', path))
     }
     const refusal = this.#refuseOwner(session, operation, path, ancestor)
-    if (refusal !== null) return this.#judging.answer(session, refusal)
-    if (bytes > this.#judging.limits.maxTxnBytes) {
-      return this.#judging.answer(
+    if (refusal !== null) return this.#validator.answer(session, refusal)
+    if (bytes > this.#validator.limits.maxTxnBytes) {
+      return this.#validator.answer(
         session,
-        this.#judging.refusal('LIMIT_EXCEEDED', path, 'maxTxnBytes'),
+        this.#validator.refusal('LIMIT_EXCEEDED', path, 'maxTxnBytes'),
       )
     }
 
@@ -108,41 +112,41 @@ export class CreatePreparation {
 
   /** Creates the missing ancestors and the znode, or refuses all of it. */
   #createAll(
-    session: SessionOutlook,
+    session: PendingSession,
     operation: CreateOperation,
     path: string,
     acl: Acl,
-    ancestor: ZnodeOutlook,
+    ancestor: PendingZnode,
     missing: readonly string[],
   ): Txn {
-    const { changes } = this.#judging
+    const { changes } = this.#validator
     const parent = { data: null, mode: 'persistent' } as const
     const txns: TreeTxn[] = []
     let above = ancestor
     changes.begin()
     for (const one of [...missing, path]) {
       const shape = one === path ? operation : parent
-      const full = this.#refuseRoom(shape, one, above)
+      const full = this.#refuseOverCapacity(shape, one, above)
       if (full !== null) {
         changes.takeBack()
-        return this.#judging.answer(session, { ...full, path })
+        return this.#validator.answer(session, { ...full, path })
       }
       txns.push(this.#created(session, shape, one, acl, above))
-      above = this.#judging.existing(one)
+      above = this.#validator.existing(one)
     }
     changes.keep()
-    return this.#judging.composed(session, 'create-with-parents', txns)
+    return this.#validator.composed(session, 'create-with-parents', txns)
   }
 
   #created(
-    session: SessionOutlook,
+    session: PendingSession,
     { data, mode }: Shape,
     path: string,
     acl: Acl,
-    parent: ZnodeOutlook,
+    parent: PendingZnode,
   ): CreateTxn {
     const owner = mode === 'ephemeral' ? session : null
-    const { changes, zxid } = this.#judging
+    const { changes, zxid } = this.#validator
     const parentCreateCount = changes.create(path, parent, { owner, acl, data }, zxid)
     const ephemeralOwner = owner?.id ?? noSession
     const reap = reapOf(mode)
@@ -151,32 +155,32 @@ export class CreatePreparation {
 
   /** Returns a refusal if the path is invalid, too long or taken, otherwise `null`. */
   #refuseName(path: string): Refusal | null {
-    if (pathFault(path) !== null) return this.#judging.refusal('BAD_ARGUMENT', path)
-    if (path.length > this.#judging.limits.maxPathLength) {
-      return this.#judging.refusal('LIMIT_EXCEEDED', path, 'maxPathLength')
+    if (pathFault(path) !== null) return this.#validator.refusal('BAD_ARGUMENT', path)
+    if (path.length > this.#validator.limits.maxPathLength) {
+      return this.#validator.refusal('LIMIT_EXCEEDED', path, 'maxPathLength')
     }
-    return this.#judging.changes.get(path) === undefined
+    return this.#validator.changes.get(path) === undefined
       ? null
-      : this.#judging.refusal('NODE_EXISTS', path)
+      : this.#validator.refusal('NODE_EXISTS', path)
   }
 
   /** Returns a refusal if the parent is ephemeral, or the session has too many ephemerals. */
   #refuseOwner(
-    session: SessionOutlook,
+    session: PendingSession,
     { mode }: CreateOperation,
     path: string,
-    parent: ZnodeOutlook,
+    parent: PendingZnode,
   ): Refusal | null {
     if (parent.ephemeralOwner !== noSession) {
-      return this.#judging.refusal('NO_CHILDREN_FOR_EPHEMERALS', path)
+      return this.#validator.refusal('NO_CHILDREN_FOR_EPHEMERALS', path)
     }
     if (mode !== 'ephemeral') return null
-    const limit = endLimit(this.#judging.limits, session, path)
-    return limit === null ? null : this.#judging.refusal('LIMIT_EXCEEDED', path, limit)
+    const limit = endLimit(this.#validator.limits, session, path)
+    return limit === null ? null : this.#validator.refusal('LIMIT_EXCEEDED', path, limit)
   }
 
-  #refuseRoom({ data }: Shape, path: string, parent: ZnodeOutlook): Refusal | null {
+  #refuseOverCapacity({ data }: Shape, path: string, parent: PendingZnode): Refusal | null {
     const growth = { siblings: parent.childCount, bytes: data?.byteLength ?? 0 }
-    return this.#judging.refuseRoom(path, growth)
+    return this.#validator.refuseOverCapacity(path, growth)
   }
 }

@@ -3,7 +3,7 @@
  * or a refusal. It is checked against the tree and the sessions with all outstanding changes. The
  * checks and their order are ZooKeeper's (docs/zookeeper-parity.md).
  *
- * Creates are in prepare-create.ts, size limits in room.ts. request-processor.ts and paginate.ts decide
+ * Creates are in prepare-create.ts, size limits in capacity.ts. request-processor.ts and paginate.ts decide
  * which requests become txns, and when.
  *
  * Invariants: D4 a transaction changes everything or nothing; D5 a refusal changes nothing; S3 the txn
@@ -18,7 +18,7 @@ import { parentOf, pathFault } from '../tree/path.ts'
 import { isReapable } from '../tree/reapables.ts'
 import { isSystemPath } from '../tree/system-znodes.ts'
 import type { Zxid } from '../zxid.ts'
-import { Judging } from './judging.ts'
+import { Validator } from './validator.ts'
 import type { OutstandingChanges } from './outstanding-changes.ts'
 import { CreatePreparation } from './prepare-create.ts'
 import {
@@ -32,11 +32,11 @@ import {
   type SetOperation,
   type TreeRequest,
 } from '../state/request.ts'
-import type { SessionOutlook } from './session-outlooks.ts'
+import type { PendingSession } from './pending-sessions.ts'
 import { limitReachedBy, stepBytes, stepBytesOf, txnOverheadBytes } from '../state/txn-bytes.ts'
 import type { Txn } from '../state/txn.ts'
 import type { TreeTxn } from '../tree/tree-txn.ts'
-import type { ZnodeOutlook } from './znode-outlook.ts'
+import type { PendingZnode } from './pending-znode.ts'
 
 /**
  * The operations of one transaction may visit the whole tree several times, or at least this many
@@ -47,41 +47,41 @@ const maxTreeWalks = 4
 const minWalked = 1_000_000
 
 export class Preparation {
-  readonly #judging: Judging
+  readonly #validator: Validator
   readonly #creates: CreatePreparation
 
   constructor(changes: OutstandingChanges, limits: Limits) {
-    this.#judging = new Judging(changes, limits)
-    this.#creates = new CreatePreparation(this.#judging)
+    this.#validator = new Validator(changes, limits)
+    this.#creates = new CreatePreparation(this.#validator)
   }
 
   set memoryZnodes(count: number) {
-    this.#judging.memoryZnodes = count
+    this.#validator.memoryZnodes = count
   }
 
   /** Returns the txn for a request at `zxid`, and adds its changes to the outstanding ones. */
   prepare(
-    session: SessionOutlook,
+    session: PendingSession,
     { requestId, identities }: ForwardedRequest,
     request: TreeRequest,
     zxid: Zxid,
     timeMs: number,
   ): Txn {
     assert(!session.isClosing, 'S3: no request is judged after its session ends')
-    this.#judging.begin(zxid, timeMs, requestId, identities)
+    this.#validator.begin(zxid, timeMs, requestId, identities)
     switch (request.type) {
       case 'set':
-        return this.#judging.answer(session, this.#set(request))
+        return this.#validator.answer(session, this.#set(request))
       case 'set-acl':
-        return this.#judging.answer(session, this.#setAcl(request))
+        return this.#validator.answer(session, this.#setAcl(request))
       case 'create':
         return request.parents
           ? this.#creates.createWithParents(session, request)
-          : this.#judging.answer(session, this.#creates.create(session, request))
+          : this.#validator.answer(session, this.#creates.create(session, request))
       case 'delete':
         return request.recursive
           ? this.#deleteSubtree(session, request)
-          : this.#judging.answer(session, this.#delete(request))
+          : this.#validator.answer(session, this.#delete(request))
       case 'transaction':
         return this.#transaction(session, request.operations)
       case 'close-session':
@@ -90,8 +90,8 @@ export class Preparation {
   }
 
   /** Returns the txn that ends an expired session. */
-  expire(session: SessionOutlook, zxid: Zxid, timeMs: number): Txn {
-    this.#judging.begin(zxid, timeMs)
+  expire(session: PendingSession, zxid: Zxid, timeMs: number): Txn {
+    this.#validator.begin(zxid, timeMs)
     return this.#close(session, 'expired', null)
   }
 
@@ -100,62 +100,66 @@ export class Preparation {
    * (D6). A znode with outstanding changes is left for the next time.
    */
   reap(path: string, zxid: Zxid, timeMs: number): Txn | null {
-    const znode = this.#judging.changes.settled(path)
+    const znode = this.#validator.changes.settled(path)
     if (znode === undefined || !isReapable(znode, timeMs)) return null
-    this.#judging.changes.delete(this.#judging.existing(path), this.#judging.parentOf(path), zxid)
+    this.#validator.changes.delete(
+      this.#validator.existing(path),
+      this.#validator.parentOf(path),
+      zxid,
+    )
     return { timeMs, session: noSession, requestId: 0, type: 'delete', path }
   }
 
   #set(operation: SetOperation): TreeTxn | Refusal {
     const { path, data } = operation
-    const limit = limitReachedBy(this.#judging.limits, path, data)
-    if (limit !== null) return this.#judging.refusal('LIMIT_EXCEEDED', path, limit)
-    const znode = this.#judging.changes.get(path)
-    if (znode === undefined) return this.#judging.absent(path)
-    if (!this.#judging.may(znode, 'write')) return this.#judging.refusal('NO_AUTH', path)
+    const limit = limitReachedBy(this.#validator.limits, path, data)
+    if (limit !== null) return this.#validator.refusal('LIMIT_EXCEEDED', path, limit)
+    const znode = this.#validator.changes.get(path)
+    if (znode === undefined) return this.#validator.absent(path)
+    if (!this.#validator.may(znode, 'write')) return this.#validator.refusal('NO_AUTH', path)
     const bytes = (data?.byteLength ?? 0) - znode.dataLength
-    const full = this.#judging.refuseRoom(path, { siblings: null, bytes })
+    const full = this.#validator.refuseOverCapacity(path, { siblings: null, bytes })
     if (full !== null) return full
     if (operation.version !== anyVersion && operation.version !== znode.version) {
-      return this.#judging.refusal('BAD_VERSION', path)
+      return this.#validator.refusal('BAD_VERSION', path)
     }
     return {
       type: 'set',
       path,
       data,
-      version: this.#judging.changes.set(znode, data, this.#judging.zxid),
+      version: this.#validator.changes.set(znode, data, this.#validator.zxid),
     }
   }
 
   #setAcl(operation: SetAclOperation): TreeTxn | Refusal {
     const { path, version } = operation
-    if (pathFault(path) !== null) return this.#judging.refusal('BAD_ARGUMENT', path)
-    const acl = settleAcl(operation.acl, this.#judging.identities)
-    if (acl === undefined) return this.#judging.refusal('INVALID_ACL', path)
-    if (txnOverheadBytes + stepBytes(path, null, acl) > this.#judging.limits.maxTxnBytes) {
-      return this.#judging.refusal('LIMIT_EXCEEDED', path, 'maxTxnBytes')
+    if (pathFault(path) !== null) return this.#validator.refusal('BAD_ARGUMENT', path)
+    const acl = settleAcl(operation.acl, this.#validator.identities)
+    if (acl === undefined) return this.#validator.refusal('INVALID_ACL', path)
+    if (txnOverheadBytes + stepBytes(path, null, acl) > this.#validator.limits.maxTxnBytes) {
+      return this.#validator.refusal('LIMIT_EXCEEDED', path, 'maxTxnBytes')
     }
-    const znode = this.#judging.changes.get(path)
-    if (znode === undefined) return this.#judging.refusal('NO_NODE', path)
-    if (!this.#judging.may(znode, 'admin')) return this.#judging.refusal('NO_AUTH', path)
+    const znode = this.#validator.changes.get(path)
+    if (znode === undefined) return this.#validator.refusal('NO_NODE', path)
+    if (!this.#validator.may(znode, 'admin')) return this.#validator.refusal('NO_AUTH', path)
     if (version !== anyVersion && version !== znode.aversion) {
-      return this.#judging.refusal('BAD_VERSION', path)
+      return this.#validator.refusal('BAD_VERSION', path)
     }
     return {
       type: 'set-acl',
       path,
       acl,
-      aversion: this.#judging.changes.setAcl(znode, acl, this.#judging.zxid),
+      aversion: this.#validator.changes.setAcl(znode, acl, this.#validator.zxid),
     }
   }
 
   #check(operation: CheckOperation): TreeTxn | Refusal {
     const { path, version } = operation
-    const znode = this.#judging.changes.get(path)
-    if (znode === undefined) return this.#judging.absent(path)
-    if (!this.#judging.may(znode, 'read')) return this.#judging.refusal('NO_AUTH', path)
+    const znode = this.#validator.changes.get(path)
+    if (znode === undefined) return this.#validator.absent(path)
+    if (!this.#validator.may(znode, 'read')) return this.#validator.refusal('NO_AUTH', path)
     if (version !== anyVersion && version !== znode.version) {
-      return this.#judging.refusal('BAD_VERSION', path)
+      return this.#validator.refusal('BAD_VERSION', path)
     }
     return { type: 'check', path }
   }
@@ -164,48 +168,48 @@ export class Preparation {
     const { path } = operation
     const znode = this.#deletable(operation)
     if ('code' in znode) return znode
-    if (znode.childCount > 0) return this.#judging.refusal('NOT_EMPTY', path)
-    this.#judging.changes.delete(znode, this.#judging.parentOf(path), this.#judging.zxid)
+    if (znode.childCount > 0) return this.#validator.refusal('NOT_EMPTY', path)
+    this.#validator.changes.delete(znode, this.#validator.parentOf(path), this.#validator.zxid)
     return { type: 'delete', path }
   }
 
-  #deleteSubtree(session: SessionOutlook, operation: DeleteOperation): Txn {
+  #deleteSubtree(session: PendingSession, operation: DeleteOperation): Txn {
     const root = this.#deletable(operation)
-    if ('code' in root) return this.#judging.answer(session, root)
-    if (root.childCount === 0) return this.#judging.answer(session, this.#delete(operation))
+    if ('code' in root) return this.#validator.answer(session, root)
+    if (root.childCount === 0) return this.#validator.answer(session, this.#delete(operation))
     const { path } = operation
-    const paths = this.#judging.changes.subtreeOf(
+    const paths = this.#validator.changes.subtreeOf(
       path,
-      this.#judging.limits.maxTxnBytes - txnOverheadBytes,
+      this.#validator.limits.maxTxnBytes - txnOverheadBytes,
     )
     if (paths === null) {
-      return this.#judging.answer(
+      return this.#validator.answer(
         session,
-        this.#judging.refusal('LIMIT_EXCEEDED', path, 'maxTxnBytes'),
+        this.#validator.refusal('LIMIT_EXCEEDED', path, 'maxTxnBytes'),
       )
     }
-    if (!paths.every((path) => this.#judging.may(this.#judging.parentOf(path), 'delete'))) {
-      return this.#judging.answer(session, this.#judging.refusal('NO_AUTH', path))
+    if (!paths.every((path) => this.#validator.may(this.#validator.parentOf(path), 'delete'))) {
+      return this.#validator.answer(session, this.#validator.refusal('NO_AUTH', path))
     }
     const txns = paths.map((one): TreeTxn => {
-      this.#judging.changes.delete(
-        this.#judging.existing(one),
-        this.#judging.parentOf(one),
-        this.#judging.zxid,
+      this.#validator.changes.delete(
+        this.#validator.existing(one),
+        this.#validator.parentOf(one),
+        this.#validator.zxid,
       )
       return { type: 'delete', path: one }
     })
-    return this.#judging.composed(session, 'delete-subtree', txns)
+    return this.#validator.composed(session, 'delete-subtree', txns)
   }
 
-  #transaction(session: SessionOutlook, operations: readonly Operation[]): Txn {
-    if (operations.length > this.#judging.limits.maxOperations) {
-      return this.#judging.answer(
+  #transaction(session: PendingSession, operations: readonly Operation[]): Txn {
+    if (operations.length > this.#validator.limits.maxOperations) {
+      return this.#validator.answer(
         session,
-        this.#judging.refusal('LIMIT_EXCEEDED', '', 'maxOperations'),
+        this.#validator.refusal('LIMIT_EXCEEDED', '', 'maxOperations'),
       )
     }
-    const { changes } = this.#judging
+    const { changes } = this.#validator
     const walksUpTo = changes.walkedCount + Math.max(maxTreeWalks * changes.znodeCount, minWalked)
     changes.begin()
     const txns: TreeTxn[] = []
@@ -214,23 +218,23 @@ export class Preparation {
       let outcome = this.#operate(session, operation)
       if (!('code' in outcome)) {
         bytes += stepBytesOf(outcome)
-        if (bytes > this.#judging.limits.maxTxnBytes) {
-          outcome = this.#judging.refusal('LIMIT_EXCEEDED', operation.path, 'maxTxnBytes')
+        if (bytes > this.#validator.limits.maxTxnBytes) {
+          outcome = this.#validator.refusal('LIMIT_EXCEEDED', operation.path, 'maxTxnBytes')
         } else if (changes.walkedCount > walksUpTo) {
-          outcome = this.#judging.refusal('LIMIT_EXCEEDED', operation.path, 'maxOperations')
+          outcome = this.#validator.refusal('LIMIT_EXCEEDED', operation.path, 'maxOperations')
         }
       }
       if ('code' in outcome) {
         changes.takeBack()
-        return this.#judging.answer(session, { ...outcome, operation: txns.length })
+        return this.#validator.answer(session, { ...outcome, operation: txns.length })
       }
       txns.push(outcome)
     }
     changes.keep()
-    return this.#judging.composed(session, 'transaction', txns)
+    return this.#validator.composed(session, 'transaction', txns)
   }
 
-  #operate(session: SessionOutlook, operation: Operation): TreeTxn | Refusal {
+  #operate(session: PendingSession, operation: Operation): TreeTxn | Refusal {
     switch (operation.type) {
       case 'create':
         return this.#creates.create(session, operation)
@@ -243,20 +247,20 @@ export class Preparation {
     }
   }
 
-  #close(closed: SessionOutlook, reason: 'closed' | 'expired', asker: SessionOutlook | null): Txn {
-    const paths = this.#judging.changes.ephemeralsOf(closed)
+  #close(closed: PendingSession, reason: 'closed' | 'expired', asker: PendingSession | null): Txn {
+    const paths = this.#validator.changes.ephemeralsOf(closed)
     for (const path of paths) {
-      this.#judging.changes.delete(
-        this.#judging.existing(path),
-        this.#judging.parentOf(path),
-        this.#judging.zxid,
+      this.#validator.changes.delete(
+        this.#validator.existing(path),
+        this.#validator.parentOf(path),
+        this.#validator.zxid,
       )
     }
     closed.isClosing = true
     return {
-      timeMs: this.#judging.timeMs,
+      timeMs: this.#validator.timeMs,
       session: asker?.id ?? noSession,
-      requestId: this.#judging.requestId,
+      requestId: this.#validator.requestId,
       type: 'close-session',
       closed: closed.id,
       reason,
@@ -265,18 +269,18 @@ export class Preparation {
   }
 
   /** Returns the znode to delete, or a refusal: invalid path, no permission, no znode, wrong version. */
-  #deletable({ path, version }: DeleteOperation): ZnodeOutlook | Refusal {
+  #deletable({ path, version }: DeleteOperation): PendingZnode | Refusal {
     if (isSystemPath(path) || !path.includes('/') || path.includes('\0')) {
-      return this.#judging.refusal('BAD_ARGUMENT', path)
+      return this.#validator.refusal('BAD_ARGUMENT', path)
     }
-    const parent = this.#judging.changes.get(parentOf(path))
-    if (parent !== undefined && !this.#judging.may(parent, 'delete')) {
-      return this.#judging.refusal('NO_AUTH', path)
+    const parent = this.#validator.changes.get(parentOf(path))
+    if (parent !== undefined && !this.#validator.may(parent, 'delete')) {
+      return this.#validator.refusal('NO_AUTH', path)
     }
-    const znode = this.#judging.changes.get(path)
-    if (znode === undefined) return this.#judging.refusal('NO_NODE', path)
+    const znode = this.#validator.changes.get(path)
+    if (znode === undefined) return this.#validator.refusal('NO_NODE', path)
     return version === anyVersion || version === znode.version
       ? znode
-      : this.#judging.refusal('BAD_VERSION', path)
+      : this.#validator.refusal('BAD_VERSION', path)
   }
 }

@@ -21,7 +21,7 @@ export interface ReconfigurationFacts {
 }
 
 /** Returns the new configuration, or the error code of the refusal. */
-export function judgeReconfiguration(
+export function validateReconfiguration(
   { members, version }: Reconfiguration,
   { current, isUnderWay, hasSyncedQuorum, mayWrite }: ReconfigurationFacts,
 ): Configuration | ErrorCode {

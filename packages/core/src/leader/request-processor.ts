@@ -14,7 +14,7 @@ import type { Configuration } from '../ensemble/configuration.ts'
 import { noSession, sessionIdAt, type PeerId, type SessionId } from '../ids.ts'
 import type { Limits } from '../limits.ts'
 import { configPath, configurationText } from '../tree/system-znodes.ts'
-import type { ProofsOfLife } from '../step/messages.ts'
+import type { SessionHeartbeats } from '../step/messages.ts'
 import type { Page, PageDraft } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
 import { advanceZxid, type Zxid } from '../zxid.ts'
@@ -23,8 +23,8 @@ import { Fifo } from '../fifo.ts'
 import { OutstandingChanges } from './outstanding-changes.ts'
 import { Pagination } from './paginate.ts'
 import { Preparation } from './prepare.ts'
-import { judgeReconfiguration } from './reconfiguration.ts'
-import { ReceivedQuestions, type ReceivedQuestion } from './received-questions.ts'
+import { validateReconfiguration } from './reconfiguration.ts'
+import { ReadIndexQueue, type PendingReadIndex } from './read-index-queue.ts'
 import { Reaper } from './reaper.ts'
 import type { Replica } from '../state/replica.ts'
 import type {
@@ -34,7 +34,7 @@ import type {
   SessionRequest,
 } from '../state/request.ts'
 import { SessionExpiry } from './session-expiry.ts'
-import { SessionOutlooks, type SessionOutlook } from './session-outlooks.ts'
+import { PendingSessions, type PendingSession } from './pending-sessions.ts'
 import { requestBytes } from '../state/txn-bytes.ts'
 import type { Txn } from '../state/txn.ts'
 
@@ -48,7 +48,7 @@ type Work =
   | {
       readonly type: 'request'
       readonly sender: Sender
-      readonly session: SessionOutlook
+      readonly session: PendingSession
       readonly forwarded: ForwardedRequest
       readonly bytes: number
     }
@@ -73,13 +73,13 @@ export class RequestProcessor {
   readonly #limits: Limits
   readonly #agreement: Agreement
   readonly #replica: Replica
-  readonly #sessions: SessionOutlooks
+  readonly #sessions: PendingSessions
   readonly #changes: OutstandingChanges
   readonly #preparation: Preparation
   readonly #pagination: Pagination
   readonly #expiry: SessionExpiry
   readonly #reaper: Reaper
-  readonly #questions = new ReceivedQuestions()
+  readonly #readIndexes = new ReadIndexQueue()
   readonly #work = new Fifo<Work>()
   readonly #senders = new Map<PeerId, Sender>()
   #wallMs: number
@@ -103,7 +103,7 @@ export class RequestProcessor {
     this.#limits = limits
     this.#agreement = agreement
     this.#replica = replica
-    this.#sessions = new SessionOutlooks(replica.sessions)
+    this.#sessions = new PendingSessions(replica.sessions)
     this.#changes = new OutstandingChanges(replica.tree, this.#sessions)
     this.#preparation = new Preparation(this.#changes, limits)
     this.#pagination = new Pagination(epoch, limits, (zxid) => this.#nextTxn(zxid))
@@ -199,12 +199,12 @@ export class RequestProcessor {
     this.#work.push({ type: 'configure', configuration })
   }
 
-  receiveQuestion(from: PeerId, sync: number): void {
-    this.#questions.add({ from, sync, round: this.#agreement.requestRound() })
+  receiveReadIndex(from: PeerId, sync: number): void {
+    this.#readIndexes.add({ from, sync, round: this.#agreement.requestRound() })
   }
 
-  receiveProofs(from: PeerId, proofs: ProofsOfLife): void {
-    this.#expiry.onProofs(from, proofs, this.#agreement.nextRound())
+  receiveSessionHeartbeats(from: PeerId, proofs: SessionHeartbeats): void {
+    this.#expiry.onSessionHeartbeats(from, proofs, this.#agreement.nextRound())
   }
 
   /** Returns the number of this peer's last acknowledged list of proofs; 0 if there is none. */
@@ -213,15 +213,15 @@ export class RequestProcessor {
   }
 
   /** Notes that a quorum has confirmed a round. Returns the questions that can be answered now. */
-  onRoundConfirmed(round: number): readonly ReceivedQuestion[] {
+  onRoundConfirmed(round: number): readonly PendingReadIndex[] {
     this.#expiry.onRoundConfirmed(round)
-    return this.#questions.takeConfirmed(round)
+    return this.#readIndexes.takeConfirmed(round)
   }
 
   /** Forgets a peer's questions and proofs, because the link to it is gone. */
   forget(peer: PeerId): void {
     this.#expiry.forget(peer)
-    this.#questions.forget(peer)
+    this.#readIndexes.forget(peer)
   }
 
   /** The last committed zxid. This peer may not have applied it yet. */
@@ -270,20 +270,20 @@ export class RequestProcessor {
     while (this.#changes.walkedCount < this.#walksUpTo) {
       const work = this.#work.shift()
       if (work === undefined) return null
-      const txn = this.#judge(work, zxid)
+      const txn = this.#validate(work, zxid)
       if (txn !== null) return txn
     }
     return null
   }
 
-  #judge(work: Work, zxid: Zxid): Txn | null {
+  #validate(work: Work, zxid: Zxid): Txn | null {
     switch (work.type) {
       case 'request': {
         const { session, forwarded, sender } = work
         sender.bytesWaiting -= work.bytes
         if (session.isClosing || session.hostedSince !== forwarded.hostedSince) return null
         const { request, requestId } = forwarded
-        session.lastJudged = requestId
+        session.lastValidated = requestId
         if (request.type === 'reconfigure') return this.#reconfigure(forwarded, request, zxid)
         return this.#preparation.prepare(session, forwarded, request, zxid, this.#wallMs)
       }
@@ -313,20 +313,20 @@ export class RequestProcessor {
   ): Txn {
     const header = { timeMs: this.#wallMs, session, requestId }
     const current = this.#replica.configuration
-    const judged =
+    const validated =
       current === null
         ? 'RECONFIG_IN_PROGRESS'
-        : judgeReconfiguration(request, {
+        : validateReconfiguration(request, {
             current,
             isUnderWay: this.#isReconfiguring,
             hasSyncedQuorum: (next) => this.#agreement.hasSyncedQuorum(next),
             mayWrite: isAllowed(this.#configZnode().acl, permissions.write, identities),
           })
-    if (typeof judged === 'string') {
-      const path = judged === 'NO_AUTH' ? configPath : ''
-      return { ...header, type: 'refuse', code: judged, path, operation: 0, limit: null }
+    if (typeof validated === 'string') {
+      const path = validated === 'NO_AUTH' ? configPath : ''
+      return { ...header, type: 'refuse', code: validated, path, operation: 0, limit: null }
     }
-    return { ...header, ...this.#configure(judged, zxid) }
+    return { ...header, ...this.#configure(validated, zxid) }
   }
 
   /** Changes the configuration, and the text of `/zookeeper/config` with it. */

@@ -14,7 +14,7 @@
  */
 import type { PeerId, SessionId } from '../ids.ts'
 import type { SessionRecord } from '../tree/snapshot.ts'
-import type { ProofsOfLife } from '../step/messages.ts'
+import type { SessionHeartbeats } from '../step/messages.ts'
 
 /** Maximum time that one tick adds to the clock. A leader ticks many times per second. */
 const maxTickMs = 1_000
@@ -97,7 +97,7 @@ export class SessionExpiry {
   }
 
   /** Accepts a list of proofs. `round` is the next round to begin. */
-  onProofs(from: PeerId, proofs: ProofsOfLife, round: number): void {
+  onSessionHeartbeats(from: PeerId, proofs: SessionHeartbeats, round: number): void {
     for (const [id, ageMs] of proofs.sessions) {
       const deadline = this.#deadlines.get(id)
       if (deadline === undefined || !(ageMs >= 0)) continue

@@ -89,8 +89,8 @@ export class PeerCore {
   }
 
   /** Returns true if a hosted session may have one more watch after the `queued` events. */
-  hasRoomForWatch(session: SessionId, queued: readonly Event[]): boolean {
-    return this.#router.hasRoomForWatch(session, queued)
+  hasWatchCapacity(session: SessionId, queued: readonly Event[]): boolean {
+    return this.#router.hasWatchCapacity(session, queued)
   }
 
   /** Number of sessions that have expired since the start of this peer, while it led. */

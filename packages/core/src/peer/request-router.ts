@@ -18,7 +18,7 @@ import type { WireWatches } from '../session/wire-watches.ts'
 import type { Outbox } from '../step/outbox.ts'
 import { LostSessions } from '../state/lost-sessions.ts'
 import { RecentChanges } from '../session/recent-changes.ts'
-import type { ProofsOfLife } from '../step/messages.ts'
+import type { SessionHeartbeats } from '../step/messages.ts'
 import type { Page, PageCodec, PageDraft } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
 import type { StateMachine } from '../zab/state-machine.ts'
@@ -89,8 +89,8 @@ export class RequestRouter implements StateMachine {
   }
 
   /** See `PeerCore`. */
-  hasRoomForWatch(session: SessionId, queued: readonly Event[]): boolean {
-    return this.#hosting.hasRoomForWatch(session, queued)
+  hasWatchCapacity(session: SessionId, queued: readonly Event[]): boolean {
+    return this.#hosting.hasWatchCapacity(session, queued)
   }
 
   /** Number of sessions that have expired while this peer led. */
@@ -144,9 +144,9 @@ export class RequestRouter implements StateMachine {
     this.#sendRequests(sessions.forward())
     this.#sendSessionRequests(arriving.created.takeUnsent(deadlines.nowMs))
     this.#sendSessionMoves(arriving.moved.takeUnsent(deadlines.nowMs))
-    const sync = quorumReads.openQuestion()
+    const sync = quorumReads.openReadIndex()
     if (sync === null) return
-    if (upstream instanceof RequestProcessor) upstream.receiveQuestion(this.#options.id, sync)
+    if (upstream instanceof RequestProcessor) upstream.receiveReadIndex(this.#options.id, sync)
     else this.#outbox.send(upstream.leader, { type: 'sync-request', epoch: upstream.epoch, sync })
   }
 
@@ -241,7 +241,7 @@ export class RequestRouter implements StateMachine {
   }
 
   onSyncRequest(from: PeerId, sync: number): void {
-    this.#processor?.receiveQuestion(from, sync)
+    this.#processor?.receiveReadIndex(from, sync)
   }
 
   onSyncReply(sync: number, upTo: Zxid): void {
@@ -260,19 +260,19 @@ export class RequestRouter implements StateMachine {
     }
   }
 
-  takeProofs(): ProofsOfLife | null {
+  takeSessionHeartbeats(): SessionHeartbeats | null {
     return this.#hosting.deadlines.take()
   }
 
-  onProofs(from: PeerId, proofs: ProofsOfLife): void {
-    this.#processor?.receiveProofs(from, proofs)
+  onSessionHeartbeats(from: PeerId, proofs: SessionHeartbeats): void {
+    this.#processor?.receiveSessionHeartbeats(from, proofs)
   }
 
   proofsAcknowledged(peer: PeerId): number {
     return this.#processor?.proofsAcknowledged(peer) ?? 0
   }
 
-  onProofsAcknowledged(number: number, proposed: Zxid): void {
+  onHeartbeatsAcknowledged(number: number, proposed: Zxid): void {
     this.#proposed = proposed
     this.#hosting.deadlines.onAcknowledged(number, proposed, this.#replica.end.last)
   }

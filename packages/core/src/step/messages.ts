@@ -75,7 +75,7 @@ export type LivenessMessage =
       readonly type: 'pong'
       readonly epoch: number
       readonly round: number
-      readonly proofs: ProofsOfLife | null
+      readonly proofs: SessionHeartbeats | null
       readonly progress: number
     }
   /** Host to leader: asks for a quorum round, for linearizable reads and `sync`. */
@@ -101,7 +101,7 @@ export type LivenessMessage =
     }
 
 /** The sessions of a peer that were alive, each with the age of its proof when the list was sent. */
-export interface ProofsOfLife {
+export interface SessionHeartbeats {
   /** Increases by one with every list. Acknowledged by `ping`. */
   readonly number: number
   readonly sessions: readonly (readonly [session: SessionId, ageMs: number])[]

@@ -2,7 +2,7 @@
  * Quotas limit the number of znodes and the bytes of data in a subtree. Going over a soft limit is
  * reported; going over a hard limit is refused. As in ZooKeeper, quotas are znodes that any session
  * can write: below `/zookeeper/quota<path>`, `zookeeper_limits` has the limits and
- * `zookeeper_stats` the usage. This file knows the quotas and counts usage. leader/room.ts refuses
+ * `zookeeper_stats` the usage. This file knows the quotas and counts usage. leader/capacity.ts refuses
  * requests.
  *
  * Every replica updates a stats znode right after each change that it counts. Its data depends only

@@ -218,8 +218,8 @@ export class Following {
     if (this.#phase === 'broadcast') {
       if (ping.epoch !== this.#epoch) return
       this.#lastHeardMs = nowMs
-      machine.onProofsAcknowledged(ping.proofsAcknowledged, ping.proposed)
-      const proofs = machine.takeProofs()
+      machine.onHeartbeatsAcknowledged(ping.proofsAcknowledged, ping.proposed)
+      const proofs = machine.takeSessionHeartbeats()
       this.#send({ type: 'pong', epoch: this.#epoch, round: ping.round, proofs, progress: 0 })
       return
     }

@@ -53,9 +53,9 @@ export class Heartbeat {
       this.#ping(epoch, 0)
       return
     }
-    const proofs = machine.takeProofs()
-    if (proofs !== null) machine.onProofs(id, proofs)
-    machine.onProofsAcknowledged(machine.proofsAcknowledged(id), history.end.last)
+    const proofs = machine.takeSessionHeartbeats()
+    if (proofs !== null) machine.onSessionHeartbeats(id, proofs)
+    machine.onHeartbeatsAcknowledged(machine.proofsAcknowledged(id), history.end.last)
     this.#ping(epoch, this.#rounds.begin(id))
   }
 
@@ -77,12 +77,12 @@ export class Heartbeat {
     }
     if (learner.stage !== 'synced' || pong.epoch !== epoch) return
     // These proofs are older than any round that begins from now on, so such a round confirms them.
-    if (pong.proofs !== null) machine.onProofs(learner.peer, pong.proofs)
+    if (pong.proofs !== null) machine.onSessionHeartbeats(learner.peer, pong.proofs)
     if (learner.counts) this.#rounds.onConfirmation(learner.peer, pong.round)
   }
 
   /** Returns why the leader must give up, or `null`. */
-  judgeQuorum(established: boolean): string | null {
+  checkQuorum(established: boolean): string | null {
     const { id, nowMs, options, quorum, voters } = this.#state
     const { silentPeerMs } = options.timing
     const alive = countedIn(this.#learners.values(), 'acked', 'synced')

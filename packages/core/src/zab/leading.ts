@@ -121,7 +121,7 @@ export class Leading {
       if (slowness !== null) this.#drop(learner.peer, slowness)
     }
     const established = this.#phase === 'broadcast'
-    const lost = this.#heartbeat.judgeQuorum(established)
+    const lost = this.#heartbeat.checkQuorum(established)
     if (lost === null) this.#heartbeat.onTick(this.epoch, established)
     else this.#end(lost)
   }

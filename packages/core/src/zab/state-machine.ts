@@ -8,7 +8,7 @@ import type { PeerId } from '../ids.ts'
 import type { Replica } from '../state/replica.ts'
 import type { ForwardedRequest, SessionMove, SessionRequest } from '../state/request.ts'
 import type { Zxid } from '../zxid.ts'
-import type { ProofsOfLife } from '../step/messages.ts'
+import type { SessionHeartbeats } from '../step/messages.ts'
 import type { Page, PageDraft } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
 
@@ -56,8 +56,8 @@ export interface StateMachine {
   onRoundConfirmed(round: number): void
 
   /** Returns the proofs of life of the sessions hosted here, for the leader. */
-  takeProofs(): ProofsOfLife | null
-  onProofs(from: PeerId, proofs: ProofsOfLife): void
+  takeSessionHeartbeats(): SessionHeartbeats | null
+  onSessionHeartbeats(from: PeerId, proofs: SessionHeartbeats): void
   /**
    * Leader: returns the number of this peer's last list of proofs that a later round confirmed, or
    * 0.
@@ -67,5 +67,5 @@ export interface StateMachine {
    * Learner: takes the acknowledgement from a ping. `proposed` is the last zxid that the leader had
    * proposed when it sent the ping.
    */
-  onProofsAcknowledged(number: number, proposed: Zxid): void
+  onHeartbeatsAcknowledged(number: number, proposed: Zxid): void
 }

@@ -59,7 +59,7 @@ export class ZabState {
   applyOnlyDurable = false
 
   #nowMs = 0
-  #judgesSilence = true
+  #checksSilence = true
   /** Bytes applied in this step. */
   #appliedBytes = 0
   #acceptedEpoch: number
@@ -108,17 +108,17 @@ export class ZabState {
   }
 
   /** False in the first step after a pause: messages may have arrived that are not read yet. */
-  get judgesSilence(): boolean {
-    return this.#judgesSilence
+  get checksSilence(): boolean {
+    return this.#checksSilence
   }
 
   /** Sets the time. After a pause, silence is judged one step later, but never two steps. */
   tick(nowMs: number): void {
     const paused = nowMs - this.#nowMs > this.options.timing.heartbeatMs
-    this.#judgesSilence = !(paused && this.#judgesSilence)
+    this.#checksSilence = !(paused && this.#checksSilence)
     this.#nowMs = nowMs
     this.#appliedBytes = 0
-    if (!this.#judgesSilence) this.outbox.stepAgain()
+    if (!this.#checksSilence) this.outbox.stepAgain()
   }
 
   /** The ensemble that this peer belongs to; 0 before it is founded or joined. */

@@ -230,7 +230,7 @@ export class Zab implements Agreement {
   }
 
   #tickPhase(): void {
-    if (this.#state.judgesSilence && !this.#standsAside) this.#phase.onTick()
+    if (this.#state.checksSilence && !this.#standsAside) this.#phase.onTick()
   }
 
   #tellSyncs(tell: (sync: LearnerSync) => void): void {

@@ -308,7 +308,7 @@ describe('a read-only session', () => {
 
     expect(wordsOf(host.toldTo(session))).toEqual(['1 NOT_READ_ONLY not-applied', '2 synced'])
     expect(host.server.sessionDeadlineMs(session)).toBe(Infinity)
-    expect(host.server.takeProofs()).toBeNull()
+    expect(host.server.takeSessionHeartbeats()).toBeNull()
     expect(peers.peer(1).server.replica.sessions.size).toBe(0)
     host.request(session, 3, close)
     host.request(session, 4, create('/a'))

@@ -38,9 +38,9 @@ describe('the end of a session, at its host', () => {
 
     for (let i = 0; i < 60; i += 1) {
       peers.pass(100)
-      server.onProofs(2, { number: i + 1, sessions: [[proved, 0]] })
-      const proofs = server.takeProofs()
-      if (proofs !== null) server.onProofs(1, proofs)
+      server.onSessionHeartbeats(2, { number: i + 1, sessions: [[proved, 0]] })
+      const proofs = server.takeSessionHeartbeats()
+      if (proofs !== null) server.onSessionHeartbeats(1, proofs)
       peers.settle()
     }
 
@@ -62,8 +62,8 @@ describe('the end of a session, at its host', () => {
 
     for (let i = 0; i < 60; i += 1) {
       peers.pass(100)
-      const proofs = server.takeProofs()
-      if (proofs !== null) server.onProofs(1, proofs)
+      const proofs = server.takeSessionHeartbeats()
+      if (proofs !== null) server.onSessionHeartbeats(1, proofs)
       peers.settle()
     }
 
@@ -76,7 +76,7 @@ describe('the end of a session, at its host', () => {
     peers.elect(1)
     const { server, agreement } = peers.peer(1)
     agreement.begun = 1
-    server.onProofs(2, { number: 1, sessions: [] })
+    server.onSessionHeartbeats(2, { number: 1, sessions: [] })
 
     server.onRoundConfirmed(1)
     expect(server.proofsAcknowledged(2)).toBe(0)
@@ -94,18 +94,18 @@ describe('the end of a session, at its host', () => {
     expect(server.sessionDeadlineMs(session)).toBe(1_000 + 4_500)
 
     peers.pass(1_000)
-    const proofs = server.takeProofs()!
+    const proofs = server.takeSessionHeartbeats()!
     expect(proofs.sessions).toEqual([[session, 0]])
-    peers.peer(1).server.onProofs(2, proofs)
+    peers.peer(1).server.onSessionHeartbeats(2, proofs)
     peers.confirmRound()
     const acknowledged = peers.peer(1).server.proofsAcknowledged(2)
-    server.onProofsAcknowledged(acknowledged, peers.end.last)
+    server.onHeartbeatsAcknowledged(acknowledged, peers.end.last)
     expect(server.sessionDeadlineMs(session)).toBe(2_000 + 4_500)
 
     peers.pass(1_000)
-    server.takeProofs()
+    server.takeSessionHeartbeats()
     peers.elect(1)
-    server.onProofsAcknowledged(2, peers.end.last)
+    server.onHeartbeatsAcknowledged(2, peers.end.last)
     expect(server.sessionDeadlineMs(session)).toBe(2_000 + 4_500)
   })
 

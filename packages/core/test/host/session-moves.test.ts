@@ -282,9 +282,9 @@ describe('a session moves', () => {
     expect(server.sessionDeadlineMs(session)).toBe(-Infinity)
 
     peers.pass(100)
-    peers.peer(1).server.onProofs(3, server.takeProofs()!)
+    peers.peer(1).server.onSessionHeartbeats(3, server.takeSessionHeartbeats()!)
     peers.confirmRound()
-    server.onProofsAcknowledged(peers.peer(1).server.proofsAcknowledged(3), peers.end.last)
+    server.onHeartbeatsAcknowledged(peers.peer(1).server.proofsAcknowledged(3), peers.end.last)
     expect(server.sessionDeadlineMs(session)).toBe(2_100 + 9_000)
   })
 

@@ -166,9 +166,9 @@ test('queued watches count for the room of the next one', () => {
   const persistent = { ...added, mode: 'persistent' } as const
   watch('/a', 'data')
 
-  expect(server.hasRoomForWatch(session, [])).toBe(true)
-  expect(server.hasRoomForWatch(session, [data, data])).toBe(true)
-  expect(server.hasRoomForWatch(session, [data, persistent])).toBe(false)
-  expect(server.hasRoomForWatch(other, [data, persistent])).toBe(true)
-  expect(server.hasRoomForWatch(other, [persistent, persistent])).toBe(false)
+  expect(server.hasWatchCapacity(session, [])).toBe(true)
+  expect(server.hasWatchCapacity(session, [data, data])).toBe(true)
+  expect(server.hasWatchCapacity(session, [data, persistent])).toBe(false)
+  expect(server.hasWatchCapacity(other, [data, persistent])).toBe(true)
+  expect(server.hasWatchCapacity(other, [persistent, persistent])).toBe(false)
 })

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { makeZxid, noSession, SessionTable, Tree, type Zxid } from '../../src/internal.ts'
 import { OutstandingChanges } from '../../src/leader/outstanding-changes.ts'
-import { SessionOutlooks } from '../../src/leader/session-outlooks.ts'
+import { PendingSessions } from '../../src/leader/pending-sessions.ts'
 
 const at = (counter: number): Zxid => makeZxid(1, counter)
 const path = (index: number): string => `/${String(index)}`
@@ -14,7 +14,7 @@ function treeOf(count: number): { readonly tree: Tree; readonly changes: Outstan
     const create = { path: path(index), data: null, ephemeralOwner: noSession, reap: 0 } as const
     tree.apply({ type: 'create', ...create, parentCreateCount: index + 1, acl: null }, at(1), 1)
   }
-  return { tree, changes: new OutstandingChanges(tree, new SessionOutlooks(new SessionTable())) }
+  return { tree, changes: new OutstandingChanges(tree, new PendingSessions(new SessionTable())) }
 }
 
 describe('outstanding changes', () => {

@@ -154,7 +154,7 @@ describe('expiry', () => {
     tick(leader, 0, 3_500)
     expect(leader.processor.waitingCount).toBe(1)
 
-    leader.processor.receiveProofs(host, { number: 1, sessions: [[session, 1_000]] })
+    leader.processor.receiveSessionHeartbeats(host, { number: 1, sessions: [[session, 1_000]] })
     expect(leader.draftAll()).toEqual([])
 
     tick(leader, 3_500, 5_600)

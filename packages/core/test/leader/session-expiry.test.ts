@@ -42,9 +42,9 @@ describe('deadlines', () => {
     expiry.add(record(one, 3_000))
     tickUntil(expiry, 0, 2_000)
 
-    expiry.onProofs(2, { number: 1, sessions: [[one, 400]] }, 1)
-    expiry.onProofs(2, { number: 2, sessions: [[one, 1_900]] }, 1)
-    expiry.onProofs(2, { number: 3, sessions: [[one, Number.NaN]] }, 1)
+    expiry.onSessionHeartbeats(2, { number: 1, sessions: [[one, 400]] }, 1)
+    expiry.onSessionHeartbeats(2, { number: 2, sessions: [[one, 1_900]] }, 1)
+    expiry.onSessionHeartbeats(2, { number: 3, sessions: [[one, Number.NaN]] }, 1)
 
     expect(tickUntil(expiry, 2_000, 10_000)).toEqual([[4_600, [one]]])
   })
@@ -81,7 +81,7 @@ describe('deadlines', () => {
     expiry.onMoved(one)
     tickUntil(expiry, 1_000, 3_000)
 
-    expiry.onProofs(2, { number: 1, sessions: [[one, 500]] }, 1)
+    expiry.onSessionHeartbeats(2, { number: 1, sessions: [[one, 500]] }, 1)
     expiry.onRoundConfirmed(1)
 
     expect(expiry.acknowledged(2)).toBe(1)
@@ -94,7 +94,7 @@ describe('deadlines', () => {
     expect(tickUntil(expiry, 0, 3_200)).toEqual([[3_000, [one]]])
     expect(expiry.isOver(one)).toBe(true)
 
-    expiry.onProofs(2, { number: 1, sessions: [[one, 200]] }, 1)
+    expiry.onSessionHeartbeats(2, { number: 1, sessions: [[one, 200]] }, 1)
 
     expect(expiry.isOver(one)).toBe(false)
     expect(tickUntil(expiry, 3_200, 9_000)).toEqual([[6_000, [one]]])
@@ -125,10 +125,10 @@ describe('acknowledgements', () => {
     const expiry = new SessionExpiry(0)
     expect(expiry.acknowledged(2)).toBe(0)
 
-    expiry.onProofs(2, { number: 1, sessions: [] }, 5)
-    expiry.onProofs(2, { number: 2, sessions: [] }, 5)
-    expiry.onProofs(2, { number: 3, sessions: [] }, 6)
-    expiry.onProofs(3, { number: 9, sessions: [] }, 6)
+    expiry.onSessionHeartbeats(2, { number: 1, sessions: [] }, 5)
+    expiry.onSessionHeartbeats(2, { number: 2, sessions: [] }, 5)
+    expiry.onSessionHeartbeats(2, { number: 3, sessions: [] }, 6)
+    expiry.onSessionHeartbeats(3, { number: 9, sessions: [] }, 6)
 
     expiry.onRoundConfirmed(4)
     expect(expiry.acknowledged(2)).toBe(0)
@@ -140,10 +140,10 @@ describe('acknowledgements', () => {
 
   test('S8: after a restart of a peer, its earlier lists are not acknowledged', () => {
     const expiry = new SessionExpiry(0)
-    expiry.onProofs(2, { number: 57, sessions: [] }, 1)
+    expiry.onSessionHeartbeats(2, { number: 57, sessions: [] }, 1)
     expiry.onRoundConfirmed(1)
 
-    expiry.onProofs(2, { number: 1, sessions: [] }, 2)
+    expiry.onSessionHeartbeats(2, { number: 1, sessions: [] }, 2)
     expect(expiry.acknowledged(2)).toBe(0)
 
     expiry.onRoundConfirmed(2)

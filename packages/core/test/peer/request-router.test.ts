@@ -36,7 +36,7 @@ test('a follower knows how far it is behind the last heartbeat of its leader', (
   const { server } = peers.peer(2)
   expect(server.behind, 'no heartbeat yet').toBeNull()
 
-  server.onProofsAcknowledged(0, advanceZxid(server.replica.lastApplied, 2))
+  server.onHeartbeatsAcknowledged(0, advanceZxid(server.replica.lastApplied, 2))
   expect(server.behind).toBe(2)
   peers.peer(2).request(session, 1, create('/a'))
   peers.settle()
@@ -44,7 +44,7 @@ test('a follower knows how far it is behind the last heartbeat of its leader', (
   expect(peers.peer(1).server.behind, 'the leader itself').toBe(0)
 
   peers.elect(1)
-  server.onProofsAcknowledged(0, makeZxid(epochOf(server.replica.lastApplied) + 1, 7))
+  server.onHeartbeatsAcknowledged(0, makeZxid(epochOf(server.replica.lastApplied) + 1, 7))
   expect(server.behind, 'in a new epoch').toBe(7)
   server.dropLeader()
   expect(server.behind, 'without a leader').toBeNull()

@@ -6,7 +6,7 @@ import type { Configuration } from '../../src/ensemble/configuration.ts'
 import type { PeerId } from '../../src/ids.ts'
 import type { Replica } from '../../src/state/replica.ts'
 import type { Txn } from '../../src/state/txn.ts'
-import type { ProofsOfLife } from '../../src/step/messages.ts'
+import type { SessionHeartbeats } from '../../src/step/messages.ts'
 import { type Page, type PageCodec, type PageDraft } from '../../src/state/page.ts'
 import { noPage, type PageEnd } from '../../src/zxid.ts'
 import type { StateMachine } from '../../src/zab/state-machine.ts'
@@ -247,11 +247,11 @@ export class WordMachine implements StateMachine {
     this.confirmed.push(round)
   }
 
-  takeProofs(): ProofsOfLife | null {
+  takeSessionHeartbeats(): SessionHeartbeats | null {
     return null
   }
 
-  onProofs(): void {
+  onSessionHeartbeats(): void {
     this.told.push('proofs')
   }
 
@@ -259,7 +259,7 @@ export class WordMachine implements StateMachine {
     return 0
   }
 
-  onProofsAcknowledged(): void {
+  onHeartbeatsAcknowledged(): void {
     this.told.push('acknowledged')
   }
 }

@@ -103,7 +103,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
         type: 'pong',
         epoch: tuple.epoch('epoch'),
         round: tuple.count('round'),
-        proofs: readProofs(tuple.tupleOrNull('proofs')),
+        proofs: readSessionHeartbeats(tuple.tupleOrNull('proofs')),
         progress: tuple.count('progress'),
       }),
     },
@@ -303,7 +303,7 @@ function bounded<T>(what: string, list: readonly T[]): readonly T[] {
   )
 }
 
-function readProofs(tuple: Tuple | null) {
+function readSessionHeartbeats(tuple: Tuple | null) {
   if (tuple === null) return null
   const number = tuple.count('number')
   const flat = tuple.tuple('sessions')

@@ -27,7 +27,7 @@ export interface ElectionOptions extends QueueOptions {
 /** One candidate of an election at a path. It ends with its session. */
 export class Election {
   readonly #queue: ContenderQueue
-  readonly #contest: LockRequest
+  readonly #request: LockRequest
   #leadership: HeldLeadership | undefined
   #isCampaigning = false
 
@@ -37,7 +37,7 @@ export class Election {
     const layout = layoutOption(options?.layout)
     this.#queue = new ContenderQueue(session, path, options, { layout })
     const what = `election ${path}`
-    this.#contest = { queue: this.#queue, kind: 'leader', findBlocker: oneAtATime, what }
+    this.#request = { queue: this.#queue, kind: 'leader', findBlocker: oneAtATime, what }
   }
 
   /**
@@ -48,7 +48,7 @@ export class Election {
    * once at a time: otherwise rejects with `BAD_ARGUMENT`.
    */
   async campaign(call: Call = {}): Promise<Leadership> {
-    const { what } = this.#contest
+    const { what } = this.#request
     const { session, clock } = this.#queue
     checkOptions(call, callKeys, what)
     checkCall(call)
@@ -61,7 +61,7 @@ export class Election {
     try {
       this.#leadership =
         (await this.#renew(call)) ??
-        new HeldLeadership(session, await acquire(this.#contest, restOfCall(call, clock, beganMs)))
+        new HeldLeadership(session, await acquire(this.#request, restOfCall(call, clock, beganMs)))
       return this.#leadership
     } finally {
       this.#isCampaigning = false
@@ -85,7 +85,7 @@ export class Election {
   changes(options?: {
     readonly signal?: AbortSignal | undefined
   }): AsyncGenerator<Leader | undefined> {
-    checkOptions(options, ['signal'], `changes of ${this.#contest.what}`)
+    checkOptions(options, ['signal'], `changes of ${this.#request.what}`)
     checkCall(options)
     return changesOf(this.#queue, options?.signal)
   }
@@ -93,7 +93,7 @@ export class Election {
   async #renew(call: Call): Promise<HeldLeadership | undefined> {
     const leadership = this.#leadership
     if (leadership?.signal.aborted !== true) return leadership
-    const limits = limitCall(call, this.#queue.clock, this.#contest.what)
+    const limits = limitCall(call, this.#queue.clock, this.#request.what)
     try {
       return await leadership.renew(limits.signal)
     } finally {

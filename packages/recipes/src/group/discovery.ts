@@ -20,7 +20,7 @@ export interface ReachableMember extends Member {
   readonly address: string
 }
 
-interface Surroundings {
+interface Dependencies {
   readonly clock: Clock
   readonly entropy: Entropy
 }
@@ -43,7 +43,7 @@ export class Discovery implements Disposable {
   readonly #credits = new Map<string, number>()
 
   /** @internal Call `Group.discover`. */
-  constructor(members: () => readonly Member[], options: DiscoveryOptions, around: Surroundings) {
+  constructor(members: () => readonly Member[], options: DiscoveryOptions, around: Dependencies) {
     checkOptions(options, ['order', 'restMs'], 'discover()')
     const { order = 'round-robin', restMs = 10_000 } = options
     this.#members = members

@@ -57,8 +57,8 @@ export class Group {
   /** Joins the group. The member stays until it leaves, or until the session ends. */
   join(details: MemberDetails = {}): Promise<Membership> {
     return this.#inSession('join()', undefined, async (session) => {
-      const surroundings = { session, clock: this.#clock, entropy: this.#entropy }
-      const membership = new Membership({ ...surroundings, folder: this.#path })
+      const dependencies = { session, clock: this.#clock, entropy: this.#entropy }
+      const membership = new Membership({ ...dependencies, folder: this.#path })
       await membership.begin(details)
       return membership
     })

@@ -6,12 +6,12 @@ import { CoordinationError } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { follow } from '../abort-signals.ts'
 import { codeOf } from '../error-codes.ts'
-import { repeatWrite, type Surroundings } from '../repeated-write.ts'
+import { repeatWrite, type Dependencies } from '../repeated-write.ts'
 import { ZnodeView } from '../znode-view.ts'
 import { encodeMember, type MemberDetails } from './member.ts'
 
 /** What a membership uses. */
-export interface MembershipSurroundings extends Surroundings {
+export interface MembershipDependencies extends Dependencies {
   /** The znode above the members. */
   readonly folder: string
 }
@@ -22,21 +22,21 @@ export class Membership implements AsyncDisposable {
   readonly id: string
   /** The path of the member's znode, which exists as long as the member is present. */
   readonly path: string
-  readonly #surroundings: MembershipSurroundings
+  readonly #dependencies: MembershipDependencies
   #leaving: Promise<void> | undefined
 
   /** @internal Call `Group.join`. */
-  constructor(surroundings: MembershipSurroundings) {
-    this.#surroundings = surroundings
-    this.id = surroundings.entropy.id()
-    this.path = childPath(surroundings.folder, this.id)
+  constructor(dependencies: MembershipDependencies) {
+    this.#dependencies = dependencies
+    this.id = dependencies.entropy.id()
+    this.path = childPath(dependencies.folder, this.id)
   }
 
   /** @internal Creates the znode. */
   async begin(details: MemberDetails): Promise<void> {
-    const { session } = this.#surroundings
+    const { session } = this.#dependencies
     const data = encodeMember(details)
-    await repeatWrite(this.#surroundings, async () => {
+    await repeatWrite(this.#dependencies, async () => {
       try {
         await session.create(this.path, data, { mode: 'ephemeral', parents: true })
       } catch (error) {
@@ -49,8 +49,8 @@ export class Membership implements AsyncDisposable {
   /** Replaces what the others know about this member. Rejects with `NO_NODE` after `leave()`. */
   async update(details: MemberDetails): Promise<void> {
     const data = encodeMember(details)
-    await repeatWrite(this.#surroundings, async () => {
-      await this.#surroundings.session.set(this.path, data)
+    await repeatWrite(this.#dependencies, async () => {
+      await this.#dependencies.session.set(this.path, data)
     })
   }
 
@@ -59,7 +59,7 @@ export class Membership implements AsyncDisposable {
    * member's znode: then join again.
    */
   async stay(signal: AbortSignal): Promise<void> {
-    const view = new ZnodeView(this.#surroundings.session, this.path, 'node')
+    const view = new ZnodeView(this.#dependencies.session, this.path, 'node')
     const removed = follow(signal)
     await view.follow(removed.signal, () => {
       if (!view.znodes.has(this.path)) removed.abort(removedError(this.path))
@@ -82,9 +82,9 @@ export class Membership implements AsyncDisposable {
   }
 
   async #leave(): Promise<void> {
-    const { session } = this.#surroundings
+    const { session } = this.#dependencies
     try {
-      await repeatWrite(this.#surroundings, () => session.delete(this.path))
+      await repeatWrite(this.#dependencies, () => session.delete(this.path))
     } catch (error) {
       if (codeOf(error) !== 'NO_NODE' && !session.alive.aborted) throw error
     }

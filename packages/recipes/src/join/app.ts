@@ -29,7 +29,7 @@ import type { Problem } from '../problem.ts'
 import { inSession } from '../sessions.ts'
 import { Counter } from '../value/counter.ts'
 import { Value, type ValueOptions } from '../value/value.ts'
-import type { When } from '../schedule/planned-times.ts'
+import type { When } from '../schedule/scheduled-times.ts'
 import type { JobFunction } from '../schedule/job-loop.ts'
 import type { JobOptions } from '../schedule/schedule.ts'
 import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
@@ -64,14 +64,14 @@ export class App implements AsyncDisposable {
   readonly path: string
   /** The name of this process. */
   readonly id: string
-  readonly #kept: ReconnectingSession
+  readonly #reconnecting: ReconnectingSession
 
   /** @internal Call `join`. */
-  constructor(path: string, id: string, kept: ReconnectingSession, details: MemberDetails) {
+  constructor(path: string, id: string, reconnecting: ReconnectingSession, details: MemberDetails) {
     this.path = path
     this.id = id
-    this.#kept = kept
-    kept.eachSession(announcing, async (session, signal) => {
+    this.#reconnecting = reconnecting
+    reconnecting.eachSession(announcing, async (session, signal) => {
       const membership = await new Group(session, this.#membersPath, this.#around).join({
         name: id,
         ...details,
@@ -93,7 +93,7 @@ export class App implements AsyncDisposable {
     checkOptions(options, ['isEndless'], name)
     const supervised: SupervisedWork = (session, signal, supervisor) =>
       supervisor.run(name, signal, () => work(session, signal))
-    return this.#kept.eachSession(name, supervised, options)
+    return this.#reconnecting.eachSession(name, supervised, options)
   }
 
   /**
@@ -106,7 +106,7 @@ export class App implements AsyncDisposable {
   async lock<T>(name: string, fn: (held: HeldLock) => T | PromiseLike<T>, call?: Call): Promise<T> {
     const path = this.#pathOf('locks', name)
     const ran = await runOwning(
-      this.#kept,
+      this.#reconnecting,
       `lock ${name}`,
       (session, limits) => new Lock(session, path, this.#queueOptions).acquire(limits),
       fn,
@@ -122,7 +122,7 @@ export class App implements AsyncDisposable {
   async acquire(name: string, call?: Call): Promise<HeldLock> {
     const path = this.#pathOf('locks', name)
     const held = await acquireAcross(
-      this.#kept,
+      this.#reconnecting,
       `lock ${name}`,
       (session, limits) => new Lock(session, path, this.#queueOptions).acquire(limits),
       call,
@@ -143,7 +143,7 @@ export class App implements AsyncDisposable {
   ): Promise<Ran<T> | undefined> {
     const path = this.#pathOf('locks', name)
     return runOwning(
-      this.#kept,
+      this.#reconnecting,
       `lock ${name}`,
       (session, limits) => new Lock(session, path, this.#queueOptions).tryAcquire(limits),
       fn,
@@ -163,7 +163,7 @@ export class App implements AsyncDisposable {
   ): Promise<T> {
     const path = this.#pathOf('locks', name)
     const ran = await runOwning(
-      this.#kept,
+      this.#reconnecting,
       `read lock ${name}`,
       (session, limits) =>
         new ReadWriteLock(session, path, this.#queueOptions).read.acquire(limits),
@@ -182,7 +182,7 @@ export class App implements AsyncDisposable {
   ): Promise<T> {
     const path = this.#pathOf('semaphores', name)
     const ran = await runOwning(
-      this.#kept,
+      this.#reconnecting,
       `semaphore ${name}`,
       (session, limits) => new Semaphore(session, path, size, this.#queueOptions).acquire(limits),
       fn,
@@ -205,14 +205,14 @@ export class App implements AsyncDisposable {
         (leadership) => supervisor.run(work, leadership.signal, () => fn(leadership)),
         signal,
       )
-    return this.#kept.eachSession(work, lead, { isEndless: true })
+    return this.#reconnecting.eachSession(work, lead, { isEndless: true })
   }
 
   /** Returns the member that is the leader `name`, and what it has published. Returns `undefined` if there is none. */
   async leader(name: string, options?: ReadOptions): Promise<Leader | undefined> {
     const path = this.#pathOf('leaders', name)
-    return this.#kept.during(`leader ${name}`, options, (signal) =>
-      inSession(this.#kept, signal, (session) =>
+    return this.#reconnecting.during(`leader ${name}`, options, (signal) =>
+      inSession(this.#reconnecting, signal, (session) =>
         new Election(session, path, this.#queueOptions).leader({ read: options?.read, signal }),
       ),
     )
@@ -232,7 +232,7 @@ export class App implements AsyncDisposable {
     checkFunction(work, `partitions ${name}`)
     const nameOf = (partition: Partition): string => `partition ${String(partition)} of ${name}`
     const onError = (error: unknown, partition: Partition): void =>
-      this.#kept.onError(error, nameOf(partition))
+      this.#reconnecting.onError(error, nameOf(partition))
     let partitioner: Partitioner<Partition> | undefined
     const share: SupervisedWork = (session, signal, supervisor) => {
       partitioner = new Partitioner(session, path, { ...options, ...this.#around, onError })
@@ -242,7 +242,7 @@ export class App implements AsyncDisposable {
       )
     }
     const problem = (): Problem | undefined => partitioner?.problem
-    return this.#kept.eachSession(`partitions ${name}`, share, { problem })
+    return this.#reconnecting.eachSession(`partitions ${name}`, share, { problem })
   }
 
   /** Returns all processes that have joined and whose sessions live, the oldest first. */
@@ -270,8 +270,8 @@ export class App implements AsyncDisposable {
    * `current` is up to date.
    */
   async value<T>(name: string, options: ValueOptions<T>): Promise<Value<T>> {
-    const value = new Value(this.#kept, this.#pathOf('values', name), {
-      onInvalid: (error) => this.#kept.onError(error, `value ${name}`),
+    const value = new Value(this.#reconnecting, this.#pathOf('values', name), {
+      onInvalid: (error) => this.#reconnecting.onError(error, `value ${name}`),
       ...this.#around,
       ...options,
     })
@@ -281,7 +281,7 @@ export class App implements AsyncDisposable {
 
   /** Returns a number that all members count up and down. Each `add` counts once, whatever fails. */
   counter(name: string): Counter {
-    return new Counter(this.#kept, this.#pathOf('counters', name), this.#around)
+    return new Counter(this.#reconnecting, this.#pathOf('counters', name), this.#around)
   }
 
   /**
@@ -318,7 +318,7 @@ export class App implements AsyncDisposable {
 
   /** Waits until there is a session that is certain to live. */
   async ready(call?: Call): Promise<void> {
-    this.#kept.refuseClosed('ready()')
+    this.#reconnecting.refuseClosed('ready()')
     await this.session(call)
   }
 
@@ -327,8 +327,8 @@ export class App implements AsyncDisposable {
    * each time: after an expiry, there is another one. The app closes it, after all functions have ended.
    */
   session(call?: Call): Promise<Session> {
-    return this.#kept.during('session()', call, async (signal) => {
-      const session = await this.#kept.session(signal)
+    return this.#reconnecting.during('session()', call, async (signal) => {
+      const session = await this.#reconnecting.session(signal)
       await certainty(session, signal)
       return session
     })
@@ -336,9 +336,9 @@ export class App implements AsyncDisposable {
 
   /** Returns the state of the session and of all work. */
   health(): AppHealth {
-    const { present, openingError: error, isClosing } = this.#kept
+    const { present, openingError: error, isClosing } = this.#reconnecting
     // It is no work that the application has asked for, so it only matters if it fails.
-    const works = this.#kept.works.filter(
+    const works = this.#reconnecting.works.filter(
       (one) => one.name !== announcing || one.state === 'failed',
     )
     const opened = present?.state === 'connected' || present?.state === 'suspended'
@@ -357,7 +357,7 @@ export class App implements AsyncDisposable {
   async close(call: Call = {}): Promise<void> {
     // A listener of a signal or an event passes something else.
     if (typeof call === 'object') checkOptions({ ...call }, callKeys, 'close()')
-    await this.#kept.close({ timeoutMs: defaultCloseMs, ...call })
+    await this.#reconnecting.close({ timeoutMs: defaultCloseMs, ...call })
   }
 
   /** The same as `close()`. */
@@ -366,11 +366,11 @@ export class App implements AsyncDisposable {
   }
 
   get #around(): { readonly clock: Clock; readonly entropy: Entropy } {
-    return { clock: this.#kept.clock, entropy: this.#kept.entropy }
+    return { clock: this.#reconnecting.clock, entropy: this.#reconnecting.entropy }
   }
 
   get #member(): JobMember {
-    return { kept: this.#kept, path: this.path, id: this.id }
+    return { reconnecting: this.#reconnecting, path: this.path, id: this.id }
   }
 
   get #queueOptions(): QueueOptions {
@@ -382,7 +382,7 @@ export class App implements AsyncDisposable {
   }
 
   get #group(): Group {
-    return new Group(this.#kept, this.#membersPath, this.#around)
+    return new Group(this.#reconnecting, this.#membersPath, this.#around)
   }
 
   /** Returns the path of what has this name, such as `/billing/locks/invoice%2F7`. */

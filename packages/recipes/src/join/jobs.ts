@@ -8,7 +8,7 @@ import { checkOnceCall, type OnceCall } from '../once/once-call.ts'
 import { OnceRun, valueOf } from '../once/once-run.ts'
 import { Once, type OnceRecord } from '../once/once.ts'
 import { JobLoop, type JobDefinition, type JobFunction } from '../schedule/job-loop.ts'
-import type { When } from '../schedule/planned-times.ts'
+import type { When } from '../schedule/scheduled-times.ts'
 import {
   checkPlan,
   jobKeys,
@@ -27,7 +27,7 @@ export interface Job extends Work {
 
 /** The member that runs the functions. */
 export interface JobMember {
-  readonly kept: ReconnectingSession
+  readonly reconnecting: ReconnectingSession
   /** The path that all members have joined. */
   readonly path: string
   readonly id: string
@@ -35,7 +35,7 @@ export interface JobMember {
 
 /** Performs one call of `once`, in as many sessions as it needs. */
 export async function runOnce<T>(
-  { kept, path, id }: JobMember,
+  { reconnecting, path, id }: JobMember,
   key: string,
   fn: (owner: Owner) => T | PromiseLike<T>,
   given?: OnceCall,
@@ -43,12 +43,12 @@ export async function runOnce<T>(
   const what = `once ${key}`
   checkFunction(fn, what)
   const call = checkOnceCall(given)
-  const { clock, entropy } = kept
+  const { clock, entropy } = reconnecting
   const record = pathOf(path, 'once', key)
-  return kept.owning(what, { signal: call.signal }, async (signal) => {
+  return reconnecting.owning(what, { signal: call.signal }, async (signal) => {
     const run = new OnceRun(fn, { ...call, signal }, record, { id, clock, entropy })
     for (;;) {
-      const session = await run.nextSession(kept.session)
+      const session = await run.nextSession(reconnecting.session)
       const ending = await run.in(session).catch((error: unknown) => {
         // The call goes on in the next session.
         if (!session.alive.aborted || signal.aborted) throw error
@@ -60,36 +60,36 @@ export async function runOnce<T>(
 
 /** Reads how far a function has come that runs once. */
 export function readOnce(
-  { kept, path }: JobMember,
+  { reconnecting, path }: JobMember,
   key: string,
   options?: ReadOptions,
 ): Promise<OnceRecord | undefined> {
   const record = pathOf(path, 'once', key)
-  return kept.during(`once ${key}`, options, async (signal) =>
-    new Once(await kept.session(signal), record).record(options),
+  return reconnecting.during(`once ${key}`, options, async (signal) =>
+    new Once(await reconnecting.session(signal), record).record(options),
   )
 }
 
 /** Begins a job, which goes on until it is stopped. Throws if the plan is invalid. */
 export function beginJob(
-  { kept, path, id }: JobMember,
+  { reconnecting, path, id }: JobMember,
   name: string,
   when: When,
   fn: JobFunction,
   given: JobOptions = {},
 ): Job {
   const what = `schedule ${name}`
-  const { clock, entropy } = kept
+  const { clock, entropy } = reconnecting
   checkFunction(fn, what)
   checkOptions(given, jobKeys, what)
   const job: JobDefinition = {
     plan: checkPlan(when, given, clock),
     path: pathOf(path, 'jobs', name),
     runner: { id, clock, entropy },
-    onError: (error) => kept.onError(error, what),
+    onError: (error) => reconnecting.onError(error, what),
   }
   const loop = new JobLoop(job)
-  const work = kept.eachSession(
+  const work = reconnecting.eachSession(
     what,
     (session, signal, supervisor) =>
       loop.runIn(session, (run) => supervisor.run(what, run.signal, () => fn(run)), signal),
@@ -104,8 +104,8 @@ export function beginJob(
     stop: () => work.stop(),
     [Symbol.asyncDispose]: () => work.stop(),
     lastRun: (options) =>
-      kept.during(what, options, async (signal) =>
-        readLastRun(await kept.session(signal), job, options),
+      reconnecting.during(what, options, async (signal) =>
+        readLastRun(await reconnecting.session(signal), job, options),
       ),
   }
 }

@@ -85,6 +85,12 @@ export async function join(
   const first = waitForSession
     ? await withCaller(open({ signal, timeoutMs, sessionTimeoutMs }))
     : undefined
-  const kept = new ReconnectingSession(first, { open, sessionTimeoutMs, clock, entropy, onError })
-  return new App(path, id, kept, member)
+  const reconnecting = new ReconnectingSession(first, {
+    open,
+    sessionTimeoutMs,
+    clock,
+    entropy,
+    onError,
+  })
+  return new App(path, id, reconnecting, member)
 }

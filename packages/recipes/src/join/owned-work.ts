@@ -26,7 +26,7 @@ export interface Ran<T> {
  * settled. Returns `undefined` if `ask` does. `asking` decides for how long it asks.
  */
 export async function runOwning<T>(
-  kept: ReconnectingSession,
+  reconnecting: ReconnectingSession,
   what: string,
   ask: Ask,
   fn: (held: HeldLock) => T | PromiseLike<T>,
@@ -36,8 +36,8 @@ export async function runOwning<T>(
   checkFunction(fn, what)
   checkOptions(call, callKeys, what)
   checkCall(call)
-  return kept.owning(what, undefined, async (closing) => {
-    const held = await asking(kept, what, ask, call, closing)
+  return reconnecting.owning(what, undefined, async (closing) => {
+    const held = await asking(reconnecting, what, ask, call, closing)
     if (held === undefined) return undefined
     const release = interruptWith(closing, held)
     try {
@@ -51,14 +51,16 @@ export async function runOwning<T>(
 
 /** Asks for a lock, in a new session if one ends during the wait. The caller releases it. */
 export function acquireAcross(
-  kept: ReconnectingSession,
+  reconnecting: ReconnectingSession,
   what: string,
   ask: Ask,
   call: Call = {},
 ): Promise<HeldLock | undefined> {
   checkOptions(call, callKeys, what)
   checkCall(call)
-  return kept.owning(what, undefined, (closing) => askAcross(kept, what, ask, call, closing))
+  return reconnecting.owning(what, undefined, (closing) =>
+    askAcross(reconnecting, what, ask, call, closing),
+  )
 }
 
 /** Runs `fn` as soon as this process leads, and resigns after `fn` has settled. Settles as `fn` does. */
@@ -98,25 +100,25 @@ function interruptWith(stopping: AbortSignal, held: HeldLock): () => void {
 
 /** Asks for a caller that does not want to wait. Rejects with `TIMEOUT` and the reason if the ensemble does not answer. */
 export async function askBriefly(
-  kept: ReconnectingSession,
+  reconnecting: ReconnectingSession,
   what: string,
   ask: Ask,
   { signal, timeoutMs = briefTimeoutMs }: Call,
   closing: AbortSignal,
 ): Promise<HeldLock | undefined> {
-  const deadline = limitCall({ timeoutMs }, kept.clock, what)
+  const deadline = limitCall({ timeoutMs }, reconnecting.clock, what)
   const ending = follow(closing, deadline.signal)
-  const asked = askAcross(kept, what, ask, { signal }, ending.signal)
+  const asked = askAcross(reconnecting, what, ask, { signal }, ending.signal)
   try {
     // Without a quorum the attempt cannot delete its znode either. It does that later, without the caller.
     return await orAborted(asked, deadline.signal)
   } catch (error) {
     if (error !== deadline.signal.reason) throw error
     asked.then((held) => held?.release()).catch(() => undefined)
-    const message = `${what} got no answer within ${String(timeoutMs)} ms (timeoutMs), so the function did not run: ${reasonForSilence(kept)}; try again later`
+    const message = `${what} got no answer within ${String(timeoutMs)} ms (timeoutMs), so the function did not run: ${reasonForSilence(reconnecting)}; try again later`
     throw new CoordinationError('TIMEOUT', message, {
       outcome: 'unknown',
-      cause: kept.openingError,
+      cause: reconnecting.openingError,
     })
   } finally {
     ending.release()
@@ -133,20 +135,20 @@ function reasonForSilence({ present, openingError }: ReconnectingSession): strin
 }
 
 async function askAcross(
-  kept: ReconnectingSession,
+  reconnecting: ReconnectingSession,
   what: string,
   ask: Ask,
   { signal, timeoutMs }: Call,
   closing: AbortSignal,
 ): Promise<HeldLock | undefined> {
-  const { clock } = kept
+  const { clock } = reconnecting
   const beganMs = clock.now()
   const either = signal === undefined ? follow(closing) : follow(closing, signal)
   try {
     for (;;) {
       const call = restOfCall({ signal: either.signal, timeoutMs }, clock, beganMs)
       const limits = limitCall(call, clock, what)
-      const session = await kept.session(limits.signal).finally(() => limits.release())
+      const session = await reconnecting.session(limits.signal).finally(() => limits.release())
       try {
         return await ask(session, call)
       } catch (error) {

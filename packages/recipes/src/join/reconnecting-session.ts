@@ -19,7 +19,7 @@ import {
 } from './work.ts'
 
 /** A source can fail at once, for example while its peer restarts. */
-const openingPause = { fromMs: 100, upToMs: 10_000 }
+const openingBackoff = { fromMs: 100, upToMs: 10_000 }
 
 /** What a `ReconnectingSession` needs. */
 export interface KeepingOptions {
@@ -215,7 +215,7 @@ export class ReconnectingSession {
   async #reopen(): Promise<Session> {
     const { open, sessionTimeoutMs, clock, entropy } = this.#options
     const { signal } = this.#closing
-    const pause = new Backoff(openingPause, clock, entropy)
+    const backoff = new Backoff(openingBackoff, clock, entropy)
     for (;;) {
       signal.throwIfAborted()
       try {
@@ -230,7 +230,7 @@ export class ReconnectingSession {
       } catch (error) {
         signal.throwIfAborted()
         this.#openingError = error
-        await pause.wait(signal)
+        await backoff.wait(signal)
       }
     }
   }

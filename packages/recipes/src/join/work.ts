@@ -9,7 +9,7 @@ import type { Problem, WorkProblem } from '../problem.ts'
 import { Supervisor } from './supervisor.ts'
 
 /** The pause after a failure doubles up to a minute. */
-const failurePause = { fromMs: 1_000, upToMs: 60_000 }
+const failureBackoff = { fromMs: 1_000, upToMs: 60_000 }
 
 /**
  * Work in one session. `signal` aborts when the session ends or the work is stopped. When the function resolves before
@@ -62,7 +62,7 @@ export interface RepeatedWorkOptions extends WorkOptions {
 }
 
 /** What repeated work needs of its app. */
-export interface WorkSurroundings {
+export interface WorkDependencies {
   readonly clock: Clock
   readonly entropy: Entropy
   /** Waits for a session that lives. Rejects if the signal aborts. */
@@ -74,7 +74,7 @@ export class RepeatedWork implements Work {
   readonly name: string
   /** Resolves when the work has ended. Never rejects. */
   readonly ended: Promise<void>
-  readonly #surroundings: WorkSurroundings
+  readonly #dependencies: WorkDependencies
   readonly #stopping: ReturnType<typeof follow>
   readonly #supervisor: Supervisor
   readonly #problem: RepeatedWorkOptions['problem']
@@ -90,12 +90,12 @@ export class RepeatedWork implements Work {
       problem,
     }: RepeatedWorkOptions & { name: string; work: SupervisedWork },
     closing: AbortSignal,
-    surroundings: WorkSurroundings,
+    dependencies: WorkDependencies,
   ) {
     this.name = name
-    this.#surroundings = surroundings
+    this.#dependencies = dependencies
     this.#stopping = follow(closing)
-    this.#supervisor = new Supervisor(surroundings.clock, surroundings.onError)
+    this.#supervisor = new Supervisor(dependencies.clock, dependencies.onError)
     this.#problem = problem
     this.ended = this.#repeat(work, isEndless).finally(() => this.#stopping.release())
   }
@@ -120,19 +120,19 @@ export class RepeatedWork implements Work {
   }
 
   async #repeat(work: SupervisedWork, isEndless: boolean): Promise<void> {
-    const { clock, entropy } = this.#surroundings
-    const pause = new Backoff(failurePause, clock, entropy)
+    const { clock, entropy } = this.#dependencies
+    const backoff = new Backoff(failureBackoff, clock, entropy)
     const stopping = this.#stopping.signal
     try {
       for (;;) {
         this.#state = 'waiting'
-        const session = await this.#surroundings.session(stopping)
+        const session = await this.#dependencies.session(stopping)
         const beganMs = clock.now()
         const result = await this.#runIn(session, work)
         if (result === 'done' && !isEndless) return
-        if (clock.now() - beganMs >= failurePause.upToMs) pause.reset()
+        if (clock.now() - beganMs >= failureBackoff.upToMs) backoff.reset()
         if (result === 'done') this.#state = 'waiting'
-        if (result !== 'interrupted') await pause.wait(stopping)
+        if (result !== 'interrupted') await backoff.wait(stopping)
       }
     } catch (error) {
       // The waits above reject only when the work is to end, or the clock of a test ends with its ensemble.
@@ -161,6 +161,6 @@ export class RepeatedWork implements Work {
   #fail(error: unknown): void {
     this.#state = 'failed'
     this.#error = error
-    this.#surroundings.onError(error, this.name)
+    this.#dependencies.onError(error, this.name)
   }
 }

@@ -40,13 +40,13 @@ type HoldingTurn = Turn & Pick<LockRequest, 'what'>
 
 export class Holding implements HeldLock {
   readonly #turn: HoldingTurn
-  readonly #place: LockNode
+  readonly #node: LockNode
   readonly #ownership: Ownership
   #released: Promise<void> | undefined
 
-  constructor(turn: HoldingTurn, place: LockNode, ownership: Ownership) {
+  constructor(turn: HoldingTurn, node: LockNode, ownership: Ownership) {
     this.#turn = turn
-    this.#place = place
+    this.#node = node
     this.#ownership = ownership
   }
 
@@ -75,12 +75,12 @@ export class Holding implements HeldLock {
    */
   async renew(signal: AbortSignal): Promise<Holding | undefined> {
     if (this.#isReleased()) return undefined
-    const ownership = await this.#place.own(this.#turn, signal).catch(async (error: unknown) => {
-      this.#released ??= this.#place.leave()
-      throw await this.#place.giveUp(error)
+    const ownership = await this.#node.own(this.#turn, signal).catch(async (error: unknown) => {
+      this.#released ??= this.#node.leave()
+      throw await this.#node.cancel(error)
     })
     if (typeof ownership === 'string') return undefined
-    const renewed = new Holding(this.#turn, this.#place, ownership)
+    const renewed = new Holding(this.#turn, this.#node, ownership)
     if (this.#isReleased()) {
       await renewed.release()
       return undefined
@@ -106,30 +106,30 @@ export class Holding implements HeldLock {
   async #release(): Promise<void> {
     // First the signal: the next owner must not begin before this one was told to stop.
     this.#ownership.end(new CoordinationError('ABORTED', `${this.#turn.what} was released`))
-    await this.#place.leave()
+    await this.#node.leave()
   }
 }
 
 /** Enters the queue and waits. Before it rejects, it deletes its znode. */
-export async function acquire(contest: LockRequest, call: Call | undefined): Promise<Holding> {
-  const held = await contend(contest, call, true)
+export async function acquire(request: LockRequest, call: Call | undefined): Promise<Holding> {
+  const held = await contend(request, call, true)
   assert(held !== undefined, 'a contender that waits is never sent away')
   return held
 }
 
 /** Enters the queue, and leaves it again if others are before it. Returns `undefined` then. */
 export async function tryAcquire(
-  contest: LockRequest,
+  request: LockRequest,
   call: Call | undefined,
 ): Promise<Holding | undefined> {
-  checkAcquiring(contest, call)
-  const { queue, findBlocker } = contest
+  checkAcquiring(request, call)
+  const { queue, findBlocker } = request
   // Most attempts at a lock that is held end here, without a write.
   const isHeld = findBlocker(await queue.names(call)) !== undefined
   if (isHeld && findBlocker(await queue.names({ ...call, read: 'linearizable' })) !== undefined) {
     return undefined
   }
-  return contend(contest, call, false)
+  return contend(request, call, false)
 }
 
 /** Runs `fn` with what `acquired` resolves with, and releases it after `fn` has settled. */
@@ -148,12 +148,12 @@ export async function runHolding<T, H extends HeldLock>(
 }
 
 async function contend(
-  contest: LockRequest,
+  request: LockRequest,
   call: Call | undefined,
   waits: boolean,
 ): Promise<Holding | undefined> {
-  checkAcquiring(contest, call)
-  const { queue, kind, what, findBlocker, isMarked = false, onEntered } = contest
+  checkAcquiring(request, call)
+  const { queue, kind, what, findBlocker, isMarked = false, onEntered } = request
   const turn = { what, findBlocker, isMarked, waits }
   const limits = limitCall(call, queue.clock, what)
   const { signal } = limits
@@ -161,22 +161,22 @@ async function contend(
   try {
     for (;;) {
       signal.throwIfAborted()
-      const place = new LockNode(queue, kind)
+      const node = new LockNode(queue, kind)
       try {
-        await place.entered(signal)
+        await node.entered(signal)
         if (onEntered !== undefined) await orAborted(onEntered(), signal)
-        const ownership = await place.own(turn, signal)
+        const ownership = await node.own(turn, signal)
         if (typeof ownership !== 'string') {
           publishAcquired(queue.path, sinceMs, queue.clock.now())
-          return new Holding(turn, place, ownership)
+          return new Holding(turn, node, ownership)
         }
         if (ownership === 'busy') {
-          await place.leave()
+          await node.leave()
           return undefined
         }
         // Somebody deleted the znode. Enter the queue again, at its end.
       } catch (error) {
-        throw await place.giveUp(error)
+        throw await node.cancel(error)
       }
     }
   } finally {
@@ -184,7 +184,7 @@ async function contend(
   }
 }
 
-function checkAcquiring(contest: LockRequest, call: Call | undefined): void {
-  checkOptions(call, callKeys, contest.what)
+function checkAcquiring(request: LockRequest, call: Call | undefined): void {
+  checkOptions(call, callKeys, request.what)
   checkCall(call)
 }

@@ -17,7 +17,7 @@ import type { ContenderQueue, QueuedName } from './queue.ts'
 
 /** How long a caller that has given up waits for the deletion of its znode. After that it goes on without him. */
 const leavingMs = 1_000
-const leavingPause = { fromMs: 50, upToMs: 5_000 }
+const leavingBackoff = { fromMs: 50, upToMs: 5_000 }
 
 /** How a contender behaves in its queue. */
 export interface Turn {
@@ -120,7 +120,7 @@ export class LockNode {
    * Leaves after an error, and returns the error for the caller. Its outcome is `unknown` if the znode could not be
    * deleted soon; then the deletion continues in the background.
    */
-  async giveUp(error: unknown): Promise<unknown> {
+  async cancel(error: unknown): Promise<unknown> {
     const { clock } = this.#queue
     const timer = new AbortController()
     const late = clock.sleep(leavingMs, timer.signal).then(
@@ -143,7 +143,7 @@ export class LockNode {
     const { session, clock, entropy } = this.#queue
     const own = await this.#created.catch(() => undefined)
     if (own === undefined) return
-    const pause = new Backoff(leavingPause, clock, entropy)
+    const backoff = new Backoff(leavingBackoff, clock, entropy)
     for (;;) {
       try {
         await session.delete(own.path)
@@ -151,7 +151,7 @@ export class LockNode {
       } catch (error) {
         if (session.alive.aborted || codeOf(error) === 'NO_NODE') return
         if (!isOutcomeUnknown(error) && codeOf(error) !== 'BUSY') throw error
-        await pause.wait(session.alive).catch(() => undefined)
+        await backoff.wait(session.alive).catch(() => undefined)
       }
     }
   }

@@ -28,7 +28,7 @@ export const oneAtATime: FindBlocker = (ahead) => {
  */
 export class Lock {
   readonly #queue: ContenderQueue
-  readonly #contest: LockRequest
+  readonly #request: LockRequest
 
   /** Creates no znode yet. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
   constructor(session: Session, path: string, options?: LockOptions) {
@@ -37,7 +37,7 @@ export class Lock {
       layout: layoutOption(options?.layout),
     })
     const what = `lock ${path}`
-    this.#contest = { queue: this.#queue, kind: 'lock', findBlocker: oneAtATime, what }
+    this.#request = { queue: this.#queue, kind: 'lock', findBlocker: oneAtATime, what }
   }
 
   /**
@@ -45,7 +45,7 @@ export class Lock {
    * the outcome is `unknown`.
    */
   acquire(call?: Call): Promise<HeldLock> {
-    return acquire(this.#contest, call)
+    return acquire(this.#request, call)
   }
 
   /**
@@ -53,7 +53,7 @@ export class Lock {
    * quorum unless `call` limits that.
    */
   tryAcquire(call?: Call): Promise<HeldLock | undefined> {
-    return tryAcquire(this.#contest, call)
+    return tryAcquire(this.#request, call)
   }
 
   /**
@@ -61,7 +61,7 @@ export class Lock {
    * limits the wait, not the function.
    */
   run<T>(fn: (held: HeldLock) => T | PromiseLike<T>, call?: Call): Promise<T> {
-    return runHolding(() => this.acquire(call), fn, this.#contest.what)
+    return runHolding(() => this.acquire(call), fn, this.#request.what)
   }
 
   /** Returns the member that has the lock; `undefined` if it is free. */

@@ -14,26 +14,26 @@ const afterWriters: FindBlocker = (ahead) => {
 
 /** One side of a `ReadWriteLock`. */
 export class LockSide {
-  readonly #contest: LockRequest
+  readonly #request: LockRequest
 
   /** @internal Create a `ReadWriteLock`. */
-  constructor(contest: LockRequest) {
-    this.#contest = contest
+  constructor(request: LockRequest) {
+    this.#request = request
   }
 
   /** Waits for the lock, as `Lock.acquire` does. */
   acquire(call?: Call): Promise<HeldLock> {
-    return acquire(this.#contest, call)
+    return acquire(this.#request, call)
   }
 
   /** Takes the lock if nobody is in its way. Returns `undefined` otherwise. */
   tryAcquire(call?: Call): Promise<HeldLock | undefined> {
-    return tryAcquire(this.#contest, call)
+    return tryAcquire(this.#request, call)
   }
 
   /** Waits for the lock, runs `fn`, and releases the lock after `fn` has settled. */
   run<T>(fn: (held: HeldLock) => T | PromiseLike<T>, call?: Call): Promise<T> {
-    return runHolding(() => this.acquire(call), fn, this.#contest.what)
+    return runHolding(() => this.acquire(call), fn, this.#request.what)
   }
 }
 

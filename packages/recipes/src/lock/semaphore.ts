@@ -32,7 +32,7 @@ export class Semaphore {
   /** The number of permits. */
   readonly size: number
   readonly #queue: ContenderQueue
-  readonly #contest: LockRequest
+  readonly #request: LockRequest
 
   /** `size` is from 1 to 1,000,000. Creates no znode yet. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
   constructor(session: Session, path: string, size: number, options?: QueueOptions) {
@@ -40,7 +40,7 @@ export class Semaphore {
     const what = 'the number of permits'
     this.size = integerOption(size, 'size', { min: 1, max: maxSize, what })
     this.#queue = new ContenderQueue(session, path, options, { parentData: String(size) })
-    this.#contest = {
+    this.#request = {
       queue: this.#queue,
       kind: 'permit',
       findBlocker: upTo(size, path),
@@ -52,17 +52,17 @@ export class Semaphore {
 
   /** Waits for a permit. Rejects with `BAD_OPTION` if the other members use another size. */
   acquire(call?: Call): Promise<HeldLock> {
-    return acquire(this.#contest, call)
+    return acquire(this.#request, call)
   }
 
   /** Takes a permit if one is free. Returns `undefined` otherwise. */
   tryAcquire(call?: Call): Promise<HeldLock | undefined> {
-    return tryAcquire(this.#contest, call)
+    return tryAcquire(this.#request, call)
   }
 
   /** Waits for a permit, runs `fn`, and releases the permit after `fn` has settled. */
   run<T>(fn: (held: HeldLock) => T | PromiseLike<T>, call?: Call): Promise<T> {
-    return runHolding(() => this.acquire(call), fn, this.#contest.what)
+    return runHolding(() => this.acquire(call), fn, this.#request.what)
   }
 
   /** Returns the members that have a permit. */

@@ -191,10 +191,10 @@ export class OnceRun<T> {
     const reason: unknown = run.ownership.signal.reason
     // The session has too many watches to notice the end of an ownership. So the next run would end at once, too.
     const isHopeless = codeOf(reason) === 'LIMIT_EXCEEDED'
-    const isGivenUp = this.#call.signal?.aborted === true
+    const isCancelled = this.#call.signal?.aborted === true
     return {
       stored: { ...run.stored, endedMs, state: 'interrupted' },
-      ending: isGivenUp || isHopeless ? { error: reason } : undefined,
+      ending: isCancelled || isHopeless ? { error: reason } : undefined,
     }
   }
 }

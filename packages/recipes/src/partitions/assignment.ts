@@ -1,6 +1,6 @@
 /**
- * Shares out partitions among members: by weight, and with as few moves as possible. Pure functions, so any member
- * computes the same result from the same znodes.
+ * Assigns partitions to members: by weight, and with as few moves as possible. Pure functions, so
+ * any member computes the same result from the same znodes.
  */
 
 /** A member that can take partitions. */
@@ -33,7 +33,7 @@ export function assign(
     const own = weight > 0 ? (present.get(id) ?? []).filter((one) => free.delete(one)) : []
     held.set(id, own)
   }
-  const counts = shareOut(partitions.length, members, (id) => held.get(id)?.length ?? 0)
+  const counts = apportion(partitions.length, members, (id) => held.get(id)?.length ?? 0)
   for (const [id, own] of held) {
     const count = counts.get(id) ?? 0
     for (const one of own.slice(count)) free.add(one)
@@ -52,7 +52,7 @@ export function assign(
 }
 
 /** Returns the number of partitions for each member with a weight. Their sum is `count`. */
-function shareOut(
+function apportion(
   count: number,
   members: readonly WeightedMember[],
   heldBy: (id: string) => number,

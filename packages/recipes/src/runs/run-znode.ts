@@ -25,7 +25,7 @@ import { endWatch, Ownership } from '../ownership.ts'
 import { isPassing, repeatWrite } from '../repeated-write.ts'
 import { parseRun, type StoredRun } from './run-record.ts'
 
-const retryPause = { fromMs: 20, upToMs: 2_000 }
+const retryBackoff = { fromMs: 20, upToMs: 2_000 }
 const linearizable: ReadOptions = { read: 'linearizable' }
 
 /** Who runs something, and the sources of time and randomness. */
@@ -158,7 +158,7 @@ export class RunZnode {
   }
 
   async #store(run: Run, stored: StoredRun): Promise<boolean> {
-    const pause = new Backoff(retryPause, this.#runner.clock, this.#runner.entropy)
+    const backoff = new Backoff(retryBackoff, this.#runner.clock, this.#runner.entropy)
     const child = this.#childPath(run.name)
     let read: ReadOptions | undefined
     for (;;) {
@@ -176,7 +176,7 @@ export class RunZnode {
       } catch (error) {
         if (!mayRepeat(error)) throw error
         read = linearizable
-        await pause.wait(this.#session.alive)
+        await backoff.wait(this.#session.alive)
       }
     }
   }
@@ -194,7 +194,7 @@ export class RunZnode {
 
   async #createChild(name: string, stored: StoredRun, version: number): Promise<Stat | undefined> {
     const path = this.#childPath(name)
-    const pause = new Backoff(retryPause, this.#runner.clock, this.#runner.entropy)
+    const backoff = new Backoff(retryBackoff, this.#runner.clock, this.#runner.entropy)
     let wasLost = false
     for (;;) {
       try {
@@ -210,7 +210,7 @@ export class RunZnode {
         // Giving up after a lost result could leave a run behind that nobody performs.
         if (!isPassing(error)) throw error
         wasLost ||= codeOf(error) !== 'BUSY'
-        await pause.wait(this.#session.alive)
+        await backoff.wait(this.#session.alive)
       }
     }
   }

@@ -1,6 +1,6 @@
 /** Decides when a job runs next, and what happens to the planned times that were missed. */
 import type { StoredRun } from '../runs/run-record.ts'
-import type { PlannedTimes } from './planned-times.ts'
+import type { ScheduledTimes } from './scheduled-times.ts'
 
 /**
  * What happens to planned times at which no member was there, or the last run had not ended. `skip`: they do not run.
@@ -10,7 +10,7 @@ export type Missed = 'skip' | 'once' | 'all'
 
 /** How a plan is followed. */
 export interface Plan {
-  readonly times: PlannedTimes
+  readonly times: ScheduledTimes
   readonly missed: Missed
   /** With `skip`, a planned time still runs up to this much later. */
   readonly maxLateMs: number
@@ -34,7 +34,7 @@ export interface PlanStart {
  * a wrong clock has written.
  */
 export function planStart(
-  times: PlannedTimes,
+  times: ScheduledTimes,
   stored: StoredRun,
   createdMs: number,
   startedMs: number,

@@ -10,7 +10,7 @@ import { recordOf, type RunRecord } from '../runs/run-record.ts'
 import { RunZnode } from '../runs/run-znode.ts'
 import { JobLoop, type JobDefinition, type JobFunction } from './job-loop.ts'
 import type { Missed, Plan } from './next-run.ts'
-import { plannedTimes, type When } from './planned-times.ts'
+import { scheduledTimes, type When } from './scheduled-times.ts'
 
 /** Options of a job. All members need the same. */
 export interface JobOptions {
@@ -111,7 +111,7 @@ export async function readLastRun(
 export function checkPlan(when: When, options: JobOptions, clock: Clock): Plan {
   const { timeZone, missed = 'skip', maxLateMs = 60_000 } = options
   return {
-    times: plannedTimes(when, timeZone, clock.now()),
+    times: scheduledTimes(when, timeZone, clock.now()),
     missed: wordOption(missed, 'missed', ['skip', 'once', 'all']),
     maxLateMs: integerOption(maxLateMs, 'maxLateMs', lateBounds),
   }

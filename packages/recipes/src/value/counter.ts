@@ -84,7 +84,7 @@ export class Counter {
       try {
         return await orAborted(addition.count, signal)
       } catch (error) {
-        throw signal.aborted ? this.#givenUp(addition, error) : error
+        throw signal.aborted ? this.#cancelled(addition, error) : error
       }
     })
   }
@@ -137,7 +137,7 @@ export class Counter {
   }
 
   /** Returns the error of a caller that no longer waits. An addition that is being written may still count. */
-  #givenUp(addition: Addition, reason: unknown): CoordinationError {
+  #cancelled(addition: Addition, reason: unknown): CoordinationError {
     const isWaiting = this.#waiting.includes(addition)
     this.#waiting = this.#waiting.filter((one) => one !== addition)
     const message = `add(${String(addition.by)}) was cancelled: ${messageOf(reason)}`

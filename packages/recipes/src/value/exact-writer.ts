@@ -97,7 +97,7 @@ export class ExactWriter {
    * same change and another session.
    */
   async write(session: Session, change: TextChange, signal: AbortSignal): Promise<Written> {
-    const pause = new Backoff(afterConflict, this.#clock, this.#entropy)
+    const backoff = new Backoff(afterConflict, this.#clock, this.#entropy)
     try {
       for (let isFirst = true; ; isFirst = false) {
         signal.throwIfAborted()
@@ -105,10 +105,10 @@ export class ExactWriter {
         const read = isFirst && change.open === undefined ? 'local' : 'linearizable'
         const written = await this.#attempt(session, change, { read, signal })
         if (written !== undefined) return written
-        await pause.wait(signal)
+        await backoff.wait(signal)
       }
     } catch (error) {
-      throw signal.aborted ? this.#givenUp(signal, change) : error
+      throw signal.aborted ? this.#cancelled(signal, change) : error
     }
   }
 
@@ -161,7 +161,7 @@ export class ExactWriter {
   }
 
   /** Returns the error of a change whose caller no longer waits. */
-  #givenUp(signal: AbortSignal, change: TextChange): CoordinationError {
+  #cancelled(signal: AbortSignal, change: TextChange): CoordinationError {
     const reason: unknown = signal.reason
     const outcome = change.open === undefined ? 'not-applied' : 'unknown'
     const message = `the change of ${this.#path} was cancelled: ${messageOf(reason)}`

@@ -25,7 +25,7 @@ import { LogImage } from './log-image.ts'
 import { LogRotKeeper, type LogRot } from './log-rot.ts'
 import type { Machine } from '../kernel/machine.ts'
 import { Random } from '../kernel/prng.ts'
-import { damageOf, recover } from './recovery.ts'
+import { corruptionOf, recover } from './recovery.ts'
 import type { Microseconds, Scheduler } from '../kernel/scheduler.ts'
 import { SnapshotTransfers } from './snapshot-transfers.ts'
 import { StoredSnapshot, type ChunkRegistry, type SnapshotRot } from './stored-snapshot.ts'
@@ -48,7 +48,7 @@ export interface DiskProfile {
 }
 
 /** The parts of the simulation that a disk uses. */
-export interface DiskSurroundings {
+export interface DiskDependencies {
   readonly seed: number
   readonly peer: PeerId
   readonly scheduler: Scheduler
@@ -72,7 +72,7 @@ interface Append {
 }
 
 export class Disk {
-  readonly #surroundings: DiskSurroundings
+  readonly #dependencies: DiskDependencies
   readonly device: SyncDevice
   readonly #syncRandom: Random
   readonly #readRandom: Random
@@ -95,11 +95,11 @@ export class Disk {
   #generation = 0
   #readBusyUntil: Microseconds = 0
 
-  constructor(surroundings: DiskSurroundings) {
-    this.#surroundings = surroundings
-    const { seed, peer } = surroundings
+  constructor(dependencies: DiskDependencies) {
+    this.#dependencies = dependencies
+    const { seed, peer } = dependencies
     this.#syncRandom = new Random(seed, 'disk-group', peer)
-    const { scheduler, profile } = surroundings
+    const { scheduler, profile } = dependencies
     this.device = new SyncDevice(scheduler, profile, new Random(seed, 'disk-sync', peer))
     this.#readRandom = new Random(seed, 'disk-read', peer)
     this.#crashRandom = new Random(seed, 'disk-crash', peer)
@@ -126,8 +126,8 @@ export class Disk {
   }
 
   /** Returns why the next start would set the store aside, or `null`. */
-  findDamage(): string | null {
-    return this.#rot.damage ?? damageOf(this.#durableSnapshot, this.#surroundings.machine)
+  findCorruption(): string | null {
+    return this.#rot.damage ?? corruptionOf(this.#durableSnapshot, this.#dependencies.machine)
   }
 
   /**
@@ -152,11 +152,11 @@ export class Disk {
     this.#emit = emit
     this.#pending = []
     this.#checkpoint = null
-    this.#readBusyUntil = this.#surroundings.scheduler.now
+    this.#readBusyUntil = this.#dependencies.scheduler.now
     this.#appended = this.#durable.clone()
     this.#appendedSnapshot = this.#durableSnapshot
     this.#transfers = this.#newTransfers()
-    const { machine } = this.#surroundings
+    const { machine } = this.#dependencies
     return recover(this.#durable, this.#durableSnapshot, machine, this.#ensembleId)
   }
 
@@ -195,7 +195,7 @@ export class Disk {
     this.#beginGeneration()
     const kept = this.failures.isLying ? 0 : this.#drawKept()
     for (const append of this.#pending.splice(0, kept)) this.#makeDurable(append)
-    if (kept > 0 && this.failures.hasFailed) this.#surroundings.reached('ghost-write')
+    if (kept > 0 && this.failures.hasFailed) this.#dependencies.reached('ghost-write')
     const [torn] = this.#pending.splice(0)
     if (torn !== undefined && !this.failures.isLying) this.#keepBeginning(torn)
     if (this.#checkpoint?.isSyncing === true && this.#crashRandom.chance(0.5)) {
@@ -215,7 +215,7 @@ export class Disk {
   #keepBeginning(torn: Append): void {
     const count = this.#crashRandom.integer(0, torn.records.length - 1)
     if (count === 0) return
-    this.#surroundings.reached('append-torn')
+    this.#dependencies.reached('append-torn')
     this.#makeDurable({ ...torn, records: torn.records.slice(0, count) })
   }
 
@@ -224,7 +224,7 @@ export class Disk {
     this.#beginGeneration()
     for (const append of this.#pending.splice(0)) this.#makeDurable(append)
     this.#checkpoint = null
-    this.#rot.mark(this.#durable.end.last, this.#surroundings.scheduler.now, true)
+    this.#rot.mark(this.#durable.end.last, this.#dependencies.scheduler.now, true)
   }
 
   /** Deletes everything. The new log begins with these records. */
@@ -256,14 +256,14 @@ export class Disk {
   }
 
   #newTransfers(): SnapshotTransfers {
-    const { machine, chunks, profile } = this.#surroundings
+    const { machine, chunks, profile } = this.#dependencies
     return new SnapshotTransfers({
       machine,
       chunks,
       chunkRecords: profile.chunkRecords,
       answer: (event) => this.#answerLater(event),
       readingFails: () => this.failures.takeReadFailure('read-snapshot'),
-      onFailed: (reason) => void this.#surroundings.onFailed(reason),
+      onFailed: (reason) => void this.#dependencies.onFailed(reason),
     })
   }
 
@@ -283,7 +283,7 @@ export class Disk {
   #synced(seq: number): void {
     const failure = this.#takeFailure('append')
     // The append stays pending: after the crash, the next start may find it.
-    if (failure !== null && this.#surroundings.onFailed(failure)) return
+    if (failure !== null && this.#dependencies.onFailed(failure)) return
     if (failure !== null || this.failures.isLying) {
       this.#emit({ type: 'log-synced', seq })
       return
@@ -303,17 +303,17 @@ export class Disk {
     for (const record of append.records) this.#durable.apply(record)
     const installs = append.records.some((record) => record.type === 'snapshot-installed')
     if (append.snapshot !== null && installs) this.#durableSnapshot = append.snapshot
-    this.#rot.confirm(append.syncedTo, this.#surroundings.scheduler.now)
-    this.#surroundings.onDurable(append.records)
+    this.#rot.confirm(append.syncedTo, this.#dependencies.scheduler.now)
+    this.#dependencies.onDurable(append.records)
   }
 
   /** Returns the reason if this write fails now, or `null`. */
   #takeFailure(use: 'append' | 'checkpoint'): string | null {
-    return this.failures.takeWriteFailure(use, this.#surroundings.scheduler.now)
+    return this.failures.takeWriteFailure(use, this.#dependencies.scheduler.now)
   }
 
   #noteIdle(): void {
-    const { now } = this.#surroundings.scheduler
+    const { now } = this.#dependencies.scheduler
     if (this.#pending.length === 0) this.#rot.mark(this.#durable.end.last, now, false)
   }
 
@@ -325,7 +325,7 @@ export class Disk {
       () => `purge up to ${formatZxid(upTo)}, but the snapshot ends at ${formatZxid(snapshotEnd)}`,
     )
     const purgeable = this.#durable.between(this.#durable.start.last, upTo)
-    const whole = purgeable.length - (purgeable.length % this.#surroundings.profile.segmentPages)
+    const whole = purgeable.length - (purgeable.length % this.#dependencies.profile.segmentPages)
     const newest = purgeable[whole - 1]
     if (newest === undefined) return
     this.#durable.purge(newest.last)
@@ -338,7 +338,7 @@ export class Disk {
       const pages = this.#appended.readAfter(after, maxBytes)
       const failure = this.failures.takeReadFailure('read-log')
       const isBad = pages.some((page) => this.#rot.isBad(page.last))
-      if (isBad && this.#surroundings.onFailed('read-log: a record has a wrong CRC')) return
+      if (isBad && this.#dependencies.onFailed('read-log: a record has a wrong CRC')) return
       if (failure !== null) {
         this.#emit({ type: 'log-read-failed', reader, reason: failure })
         return
@@ -367,11 +367,11 @@ export class Disk {
   /** Takes the next slice later, because the peer continues between slices. */
   #takeSlice(writer: CheckpointWriter): void {
     this.#later(() => {
-      if (writer.takeSlice(this.#surroundings.profile.chunkRecords)) this.#takeSlice(writer)
+      if (writer.takeSlice(this.#dependencies.profile.chunkRecords)) this.#takeSlice(writer)
       else {
         this.device.whenSynced(() => {
           const failure = this.#takeFailure('checkpoint')
-          if (failure !== null && this.#surroundings.onFailed(failure)) return
+          if (failure !== null && this.#dependencies.onFailed(failure)) return
           if (failure === null) writer.complete()
           this.#checkpoint = null
           this.#emit({ type: 'checkpoint-written' })
@@ -388,7 +388,7 @@ export class Disk {
   }
 
   #later(action: () => void): void {
-    const { scheduler, profile } = this.#surroundings
+    const { scheduler, profile } = this.#dependencies
     const generation = this.#generation
     // Reads run one at a time, in the order of their requests.
     const begins = Math.max(scheduler.now, this.#readBusyUntil)

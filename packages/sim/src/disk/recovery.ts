@@ -55,7 +55,7 @@ export function recover(
 }
 
 /** Returns how a start detects the damage of a snapshot, or `null` if there is none. */
-export function damageOf(snapshot: StoredSnapshot | null, machine: Machine): string | null {
+export function corruptionOf(snapshot: StoredSnapshot | null, machine: Machine): string | null {
   if (snapshot?.isRotten !== true || snapshot.summary === null) return null
   if (snapshot.isUnreadable) return 'a record of the snapshot has a wrong CRC'
   try {

@@ -7,7 +7,7 @@ import type { Machine } from '../kernel/machine.ts'
 import { StoredSnapshot, type Chunk, type ChunkRegistry } from './stored-snapshot.ts'
 import { demand, Violation } from '../kernel/violation.ts'
 
-export interface TransferSurroundings {
+export interface TransferDependencies {
   readonly machine: Machine
   readonly chunks: ChunkRegistry
   readonly chunkRecords: number
@@ -32,25 +32,25 @@ interface Received {
 type WriteEffect = Extract<Effect, { type: 'write-snapshot' }>
 
 export class SnapshotTransfers {
-  readonly #surroundings: TransferSurroundings
+  readonly #dependencies: TransferDependencies
   readonly #readers = new Map<number, Reader>()
   readonly #receiving = new Map<number, Received>()
   #complete: StoredSnapshot | null = null
 
-  constructor(surroundings: TransferSurroundings) {
-    this.#surroundings = surroundings
+  constructor(dependencies: TransferDependencies) {
+    this.#dependencies = dependencies
   }
 
   openReader(transfer: number, snapshot: StoredSnapshot | null): void {
     const summary = snapshot?.summary ?? null
     if (snapshot === null || summary === null) {
       const reason = 'there is no snapshot yet'
-      this.#surroundings.answer(() => ({ type: 'snapshot-failed', transfer, reason }))
+      this.#dependencies.answer(() => ({ type: 'snapshot-failed', transfer, reason }))
       return
     }
     const records = snapshot.records()
     const rotten = snapshot.isRotten
-    const { chunkRecords } = this.#surroundings
+    const { chunkRecords } = this.#dependencies
     const count = Math.max(1, Math.ceil(records.length / chunkRecords))
     const chunks = Array.from({ length: count }, (_, number) => ({
       number,
@@ -60,31 +60,31 @@ export class SnapshotTransfers {
       rotten,
     }))
     this.#readers.set(transfer, { snapshot, chunks })
-    this.#surroundings.answer(() => ({ type: 'snapshot-opened', transfer, at: summary.end }))
+    this.#dependencies.answer(() => ({ type: 'snapshot-opened', transfer, at: summary.end }))
   }
 
   read(transfer: number): void {
-    this.#surroundings.answer(() => {
+    this.#dependencies.answer(() => {
       const reader = this.#readers.get(transfer)
       if (reader === undefined) return null
       if (reader.snapshot.isUnreadable) {
-        this.#surroundings.onFailed('read-snapshot: a record has a wrong CRC')
+        this.#dependencies.onFailed('read-snapshot: a record has a wrong CRC')
         return null
       }
-      const reason = this.#surroundings.readingFails()
+      const reason = this.#dependencies.readingFails()
       if (reason !== null) {
         this.close(transfer)
         return { type: 'snapshot-failed', transfer, reason }
       }
       const chunk = reader.chunks.shift()
       if (chunk === undefined) return null
-      const bytes = this.#surroundings.chunks.register(chunk)
+      const bytes = this.#dependencies.chunks.register(chunk)
       return { type: 'snapshot-read', transfer, number: chunk.number, bytes, last: chunk.last }
     })
   }
 
   write({ transfer, number, bytes, last }: WriteEffect): void {
-    const chunk = this.#surroundings.chunks.find(bytes)
+    const chunk = this.#dependencies.chunks.find(bytes)
     if (number === 0) {
       this.#receiving.set(transfer, { snapshot: new StoredSnapshot(), nextNumber: 0 })
     }
@@ -96,15 +96,15 @@ export class SnapshotTransfers {
     received.nextNumber += 1
     received.snapshot.add(chunk.records)
     if (!last) {
-      this.#surroundings.answer(() =>
+      this.#dependencies.answer(() =>
         this.#receiving.has(transfer) ? { type: 'snapshot-written', transfer, number } : null,
       )
       return
     }
-    this.#surroundings.answer(() => {
+    this.#dependencies.answer(() => {
       if (!this.#receiving.has(transfer)) return null
       received.snapshot.write([], chunk.summary)
-      const sink = this.#surroundings.machine.createReplicaSink()
+      const sink = this.#dependencies.machine.createReplicaSink()
       try {
         sink.add(received.snapshot.records())
         const replica = sink.finish(chunk.summary)

@@ -18,7 +18,7 @@ import { HighestBefore, LowestAfter } from './floors.ts'
 import { anyDigits, withoutDigits, writtenPaths } from './path-groups.ts'
 import { describeCall } from './words.ts'
 
-export interface ReadSurroundings {
+export interface ReadDependencies {
   readonly order: CommittedOrder
   /** The zxid of each write that has one. */
   readonly places: ReadonlyMap<CallEntry, number>
@@ -27,7 +27,7 @@ export interface ReadSurroundings {
 }
 
 /** Checks all reads and syncs. */
-export function checkReads(calls: readonly CallEntry[], around: ReadSurroundings): Problem[] {
+export function checkReads(calls: readonly CallEntry[], around: ReadDependencies): Problem[] {
   return new ReadCheck(calls, around).run()
 }
 
@@ -58,7 +58,7 @@ class ReadCheck {
   readonly #seen = new Map<string, Seen>()
   readonly #written: ReadonlySet<string>
 
-  constructor(calls: readonly CallEntry[], { order, places, maxStaleUs }: ReadSurroundings) {
+  constructor(calls: readonly CallEntry[], { order, places, maxStaleUs }: ReadDependencies) {
     this.#order = order
     this.#places = places
     this.#maxStaleUs = maxStaleUs

@@ -77,14 +77,14 @@ export function judge(
   tree: Znodes,
   limits: ModelLimits = noLimits,
 ): Outcome {
-  const judging = new Judging(asker, tree, limits)
+  const oracle = new RequestOracle(asker, tree, limits)
   try {
-    return judging.judge(request)
+    return oracle.judge(request)
   } catch (error) {
     if (!(error instanceof Refused)) throw error
     const { code, limit } = error
     const path = error.path.slice(0, limits.maxPathLength)
-    return { type: 'refuse', code, path, operation: judging.done, limit }
+    return { type: 'refuse', code, path, operation: oracle.done, limit }
   }
 }
 
@@ -115,7 +115,7 @@ function lengthOf(data: Uint8Array | null): number {
   return data?.length ?? 0
 }
 
-class Judging {
+class RequestOracle {
   /** How many operations of a transaction are judged. */
   done = 0
   readonly #asker: Asker
@@ -160,7 +160,7 @@ class Judging {
     this.#checkName(path)
     if (this.#tree.get(path) !== null) throw new Refused('NODE_EXISTS', path)
     this.#checkOwner(wanted, path, parent)
-    this.#checkRoom(path, data)
+    this.#checkCapacity(path, data)
     return this.#add(path, data, mode, acl)
   }
 
@@ -181,10 +181,10 @@ class Judging {
     this.#demand('create', ancestor, path)
     this.#checkOwner(wanted, path, ancestor)
     const txns = missing.map((one) => {
-      this.#checkRoom(one, null, path)
+      this.#checkCapacity(one, null, path)
       return this.#add(one, null, 'persistent', acl)
     })
-    this.#checkRoom(path, data)
+    this.#checkCapacity(path, data)
     return { type: 'create-with-parents', txns: [...txns, this.#add(path, data, mode, acl)] }
   }
 
@@ -301,7 +301,7 @@ class Judging {
   }
 
   /** Checks that there is room for a new znode. `asked` is the path that the refusal names. */
-  #checkRoom(path: string, data: Uint8Array | null, asked = path): void {
+  #checkCapacity(path: string, data: Uint8Array | null, asked = path): void {
     const { maxChildren, maxZnodes } = this.#limits
     if (childCountOf(this.#find(parentPathOf(path))) >= maxChildren) {
       throw new Refused('LIMIT_EXCEEDED', asked, 'maxChildren')

@@ -40,7 +40,7 @@ export interface NetworkListener {
   onMessages(peer: PeerId, from: PeerId, messages: readonly Message[]): void
 }
 
-export interface NetworkSurroundings {
+export interface NetworkDependencies {
   readonly seed: number
   readonly peers: readonly PeerId[]
   readonly scheduler: Scheduler
@@ -53,7 +53,7 @@ const laneNames = ['liveness', 'data'] as const
 const calmBytesPerSecond = 1e9
 
 export class Network {
-  readonly #surroundings: NetworkSurroundings
+  readonly #dependencies: NetworkDependencies
   readonly #links: Link[] = []
   readonly #byPair = new Map<number, Link>()
   readonly #running = new Set<PeerId>()
@@ -63,9 +63,9 @@ export class Network {
   readonly hindrances = new Hindrances()
   #calm = false
 
-  constructor(surroundings: NetworkSurroundings) {
-    this.#surroundings = surroundings
-    const { peers } = surroundings
+  constructor(dependencies: NetworkDependencies) {
+    this.#dependencies = dependencies
+    const { peers } = dependencies
     for (const a of peers) {
       for (const b of peers.filter((one) => one > a)) {
         const link = new Link(a, b)
@@ -139,14 +139,14 @@ export class Network {
    * Returns true if the queue of a lane would exceed its limit. An empty queue accepts any message.
    */
   #exceedsQueue(lane: Lane, bytes: number): boolean {
-    const { scheduler, profile } = this.#surroundings
+    const { scheduler, profile } = this.#dependencies
     const backlogUs = Math.max(0, lane.busyUntil - scheduler.now)
     const waiting = lane.heldBytes + (backlogUs * lane.bytesPerSecond) / secondUs
     return waiting > 0 && waiting + bytes > profile.maxQueueBytes
   }
 
   #bandwidthOf(from: PeerId): number {
-    const usual = this.#calm ? calmBytesPerSecond : this.#surroundings.profile.bytesPerSecond
+    const usual = this.#calm ? calmBytesPerSecond : this.#dependencies.profile.bytesPerSecond
     return this.hindrances.bandwidthOf(from, usual)
   }
 
@@ -160,7 +160,7 @@ export class Network {
     // Usually the other end still receives what was sent before, but not always.
     const sent = connection.ends.get(peer)
     const drained = Math.max(sent?.liveness.arrivesAt ?? 0, sent?.data.arrivesAt ?? 0)
-    const drainUs = Math.max(0, drained - this.#surroundings.scheduler.now)
+    const drainUs = Math.max(0, drained - this.#dependencies.scheduler.now)
     const proper = this.#random('break', link).chance(0.7)
     const delay = this.#isBlocked(peer, remote)
       ? this.#drawNotice(link)
@@ -200,7 +200,7 @@ export class Network {
     if (link === undefined || connection === undefined) return
     // If this lasts, both ends detect it: one receives nothing, the other gets no answers.
     for (const peer of link.peers) {
-      this.#surroundings.scheduler.after(this.#drawNotice(link), () => {
+      this.#dependencies.scheduler.after(this.#drawNotice(link), () => {
         const lasts = this.#blocked.get(direction) === blockage
         if (!lasts || link.connectionAt(peer) !== connection) return
         connection.broken = true
@@ -232,7 +232,7 @@ export class Network {
   heal(): void {
     this.#calm = true
     this.hindrances.clear()
-    const { now } = this.#surroundings.scheduler
+    const { now } = this.#dependencies.scheduler
     for (const link of this.#links) if (link.isBackedUp(now)) this.#reset(link, () => 0)
     for (const direction of [...this.#blocked.keys()]) {
       this.#blocked.set(direction, { count: 1 })
@@ -256,7 +256,7 @@ export class Network {
     lane: Lane,
     messages: readonly Message[],
   ): void {
-    const { scheduler, listener, profile } = this.#surroundings
+    const { scheduler, listener, profile } = this.#dependencies
     const to = link.other(from)
     const isData = lane === connection.ends.get(from)?.data
     const random = this.#stream(isData ? 'delay-data' : 'delay-liveness', pairOf(from, to))
@@ -289,12 +289,12 @@ export class Network {
     delay: Microseconds,
     reason: string,
   ): void {
-    const { scheduler, listener } = this.#surroundings
+    const { scheduler, listener } = this.#dependencies
     scheduler.after(delay, () => {
       if (link.connectionAt(peer) !== connection) return
       link.detach(peer)
       listener.onLinkDown(peer, link.other(peer), reason)
-      this.#dialAfter(link, this.#surroundings.profile.backOffUs)
+      this.#dialAfter(link, this.#dependencies.profile.backOffUs)
     })
   }
 
@@ -302,7 +302,7 @@ export class Network {
     if (link.dialling) return
     link.dialling = true
     const delay = millisecondUs + this.#random('connect', link).exponential(meanUs)
-    this.#surroundings.scheduler.after(delay, () => {
+    this.#dependencies.scheduler.after(delay, () => {
       link.dialling = false
       this.#dial(link)
     })
@@ -312,8 +312,8 @@ export class Network {
     const [a, b] = link.peers
     // If a peer is stopped, its next start dials.
     if (link.isWhole || !this.#running.has(a) || !this.#running.has(b)) return
-    if (link.isBeingMade(this.#surroundings.scheduler.now)) return
-    const { refusalChance, backOffUs } = this.#surroundings.profile
+    if (link.isBeingMade(this.#dependencies.scheduler.now)) return
+    const { refusalChance, backOffUs } = this.#dependencies.profile
     const isRefused =
       this.#isBlocked(a, b) ||
       this.#isBlocked(b, a) ||
@@ -330,7 +330,7 @@ export class Network {
     const slowUs = this.hindrances.dialDelayOf(a) + this.hindrances.dialDelayOf(b)
     const [there, back] = [pairOf(a, b), pairOf(b, a)].map((way) => this.#stream('connect', way))
     const roundTrip = this.#drawDelay(there as Random) + this.#drawDelay(back as Random)
-    const { scheduler } = this.#surroundings
+    const { scheduler } = this.#dependencies
     scheduler.after(slowUs + roundTrip, () => {
       link.dialling = false
       for (const [peer, end] of connection.ends) {
@@ -342,14 +342,14 @@ export class Network {
   }
 
   #attach(link: Link, peer: PeerId, connection: Connection): void {
-    const { listener } = this.#surroundings
+    const { listener } = this.#dependencies
     const other = link.other(peer)
     if (!this.#running.has(peer) || connection.broken) {
       // The other end may already be up: it must detect that this one is not.
       connection.broken = true
       this.#loseEnd(link, other, connection, this.#drawSoon(link), 'connection reset')
       // If neither end was up, no link-down will cause a new dial.
-      this.#dialAfter(link, this.#surroundings.profile.backOffUs)
+      this.#dialAfter(link, this.#dependencies.profile.backOffUs)
       return
     }
     const stale = link.connectionAt(peer)
@@ -364,7 +364,7 @@ export class Network {
   }
 
   #drawDelay(random: Random): number {
-    const { profile } = this.#surroundings
+    const { profile } = this.#dependencies
     const slow = random.chance(profile.slowChance) && !this.#calm
     const extra = slow ? random.exponential(profile.slowUs) : 0
     return profile.delayUs + random.exponential(profile.jitterUs) + extra
@@ -375,7 +375,7 @@ export class Network {
   }
 
   #drawNotice(link: Link): Microseconds {
-    const { noticeFromUs, noticeUpToUs } = this.#surroundings.profile
+    const { noticeFromUs, noticeUpToUs } = this.#dependencies.profile
     return this.#random('break', link).integer(noticeFromUs, noticeUpToUs)
   }
 
@@ -387,7 +387,7 @@ export class Network {
     const key = streamNames.indexOf(stream) * 65_536 + owner
     let random = this.#streams.get(key)
     if (random === undefined) {
-      random = new Random(this.#surroundings.seed, stream, owner)
+      random = new Random(this.#dependencies.seed, stream, owner)
       this.#streams.set(key, random)
     }
     return random

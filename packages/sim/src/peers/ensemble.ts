@@ -10,7 +10,7 @@ import {
   type PeerId,
   type Timing,
 } from '@conclave/core/internal'
-import { FaultAtlas, type DamageBound } from './fault-atlas.ts'
+import { FaultAtlas, type CorruptionBound } from './fault-atlas.ts'
 import type { Coverage } from '../oracle/coverage.ts'
 import type { Mark } from '../kernel/marks.ts'
 import type { CrashPoint } from './crash-points.ts'
@@ -19,7 +19,7 @@ import type { LogRot } from '../disk/log-rot.ts'
 import type { Machine } from '../kernel/machine.ts'
 import { Member, type StoreLoss } from './member.ts'
 import type { ClockProfile } from './member-clock.ts'
-import type { StepProfile } from './member-surroundings.ts'
+import type { StepProfile } from './member-dependencies.ts'
 import type { Parting } from '../network/link.ts'
 import { Network, type NetworkProfile } from '../network/network.ts'
 import { Oracle } from '../oracle/oracle.ts'
@@ -42,7 +42,7 @@ export interface EnsembleProfile {
   readonly step: StepProfile
   /** One for each member, in the same order. */
   readonly clocks: readonly ClockProfile[]
-  readonly damage: DamageBound
+  readonly damage: CorruptionBound
   /** True if every founder begins with a directory that was restored from the same backup. */
   readonly isRestored: boolean
 }
@@ -89,7 +89,7 @@ export interface ApplicationListener {
   onStopped(member: Member): void
 }
 
-export interface EnsembleSurroundings {
+export interface EnsembleDependencies {
   readonly seed: number
   readonly profile: EnsembleProfile
   readonly machine: Machine
@@ -110,7 +110,7 @@ export class Ensemble {
   readonly network: Network
   readonly oracle: Oracle
   applications: ApplicationListener = silentApplications
-  readonly #surroundings: EnsembleSurroundings
+  readonly #dependencies: EnsembleDependencies
   readonly atlas: FaultAtlas
   readonly #restartRandom: Random
   readonly #bootCrashes = new Map<PeerId, BootCrashes>()
@@ -119,9 +119,9 @@ export class Ensemble {
   #alive: readonly Member[]
   #faultsOver = false
 
-  constructor(surroundings: EnsembleSurroundings) {
-    this.#surroundings = surroundings
-    const { seed, profile, machine, scheduler, trace, coverage } = surroundings
+  constructor(dependencies: EnsembleDependencies) {
+    this.#dependencies = dependencies
+    const { seed, profile, machine, scheduler, trace, coverage } = dependencies
     this.#restartRandom = new Random(seed, 'restart')
     const founders = profile.members.filter(({ id }) => !profile.guests.includes(id))
     const backup = profile.isRestored ? restoredLog(machine.codec, founders) : []
@@ -219,12 +219,12 @@ export class Ensemble {
       for (const one of all) this.crash(one, parting, downUs)
     }
     const cancel = member.armed.begin({ point, action: 'crash', onReached })
-    this.#surroundings.scheduler.after(withinUs, cancel)
+    this.#dependencies.scheduler.after(withinUs, cancel)
   }
 
   /** Pauses the member when it next reaches the point, if that happens within `withinUs`. */
   pauseAt(member: Member, { point, withinUs, forUs }: ArmedPause): void {
-    const { scheduler } = this.#surroundings
+    const { scheduler } = this.#dependencies
     const onReached = (): void => {
       this.reached('paused-at-point')
       member.pauseUntil(scheduler.now + forUs)
@@ -247,7 +247,7 @@ export class Ensemble {
     if (times > 1) this.#bootCrashes.set(member.id, { ...crashes, times: times - 1 })
     else this.#bootCrashes.delete(member.id)
     const { incarnation } = member
-    this.#surroundings.scheduler.after(this.#restartRandom.integer(0, aliveUs), () => {
+    this.#dependencies.scheduler.after(this.#restartRandom.integer(0, aliveUs), () => {
       if (this.#faultsOver || member.incarnation !== incarnation || !member.isRunning) return
       this.reached('crashed-in-boot')
       this.crash(member, parting, downUs)
@@ -256,7 +256,7 @@ export class Ensemble {
 
   /** Counts a hard case that this run has reached. */
   reached(mark: Mark): void {
-    this.#surroundings.coverage.reach(mark)
+    this.#dependencies.coverage.reach(mark)
   }
 
   /** Asks the member to close, as its application would. It starts again later. */
@@ -268,7 +268,7 @@ export class Ensemble {
 
   /** Loses the member's store, if the rest of the ensemble can bear that. */
   loseStore(member: Member, how: StoreLoss, downUs: Microseconds): void {
-    if (!this.atlas.mayDamage(member, how)) return
+    if (!this.atlas.mayCorrupt(member, how)) return
     member.loseStore(how)
     this.#startSoon(member, downUs)
   }
@@ -277,7 +277,7 @@ export class Ensemble {
    * Damages stored data of the member, which it will find later. Returns a description, or `null`.
    */
   rot(member: Member, place: Rot, choice: number): string | null {
-    if (!this.atlas.mayDamage(member, 'damage')) return null
+    if (!this.atlas.mayCorrupt(member, 'damage')) return null
     const { disk } = member
     const hit =
       place.place === 'log' ? disk.rotLog(place.kind, choice) : disk.rotSnapshot(place.kind, choice)
@@ -314,7 +314,7 @@ export class Ensemble {
    */
   connectCore(): readonly Member[] {
     this.heal('everyone')
-    const random = new Random(this.#surroundings.seed, 'survivors', 2)
+    const random = new Random(this.#dependencies.seed, 'survivors', 2)
     const core = this.#drawCore()
     const others = [...this.members.values()].filter((member) => !core.includes(member))
     for (const { id } of others) {
@@ -337,14 +337,14 @@ export class Ensemble {
   }
 
   #drawCore(): readonly Member[] {
-    const random = new Random(this.#surroundings.seed, 'survivors')
+    const random = new Random(this.#dependencies.seed, 'survivors')
     return this.atlas.coreOf(shuffled(random, this.atlas.whole))
   }
 
   #startSoon(member: Member, downUs: Microseconds): void {
     const delay = Math.floor(downUs * (0.5 + this.#restartRandom.unit()))
     const { incarnation } = member
-    const { scheduler } = this.#surroundings
+    const { scheduler } = this.#dependencies
     const startsAt = scheduler.now + (this.#faultsOver ? Math.min(delay, 100_000) : delay)
     const downUntil = Math.max(startsAt, this.#downUntil.get(member.id) ?? 0)
     this.#downUntil.set(member.id, downUntil)

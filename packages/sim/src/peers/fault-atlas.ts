@@ -12,7 +12,7 @@ import type { Member, StoreLoss } from './member.ts'
 import { suffices } from '../model/sufficiency.ts'
 import type { Observed } from '../observed/observation.ts'
 
-export type DamageBound = 'recoverable' | 'beyond'
+export type CorruptionBound = 'recoverable' | 'beyond'
 
 /** The part of a configuration that decides about quorums. */
 interface Electorate {
@@ -22,14 +22,14 @@ interface Electorate {
 
 export class FaultAtlas {
   readonly #members: readonly Member[]
-  readonly #bound: DamageBound
+  readonly #bound: CorruptionBound
   readonly #known: Pick<Observed, 'committed' | 'model' | 'founders'>
   /** Every configuration that was requested. */
   readonly #electorates: Electorate[]
 
   constructor(
     members: readonly Member[],
-    bound: DamageBound,
+    bound: CorruptionBound,
     known: Pick<Observed, 'committed' | 'model' | 'founders'>,
   ) {
     this.#members = members
@@ -56,7 +56,7 @@ export class FaultAtlas {
    * new ensemble, and cannot know that it is wrong. For the same reason, one founding voter is never
    * restored again.
    */
-  mayDamage(member: Member, how: StoreLoss): boolean {
+  mayCorrupt(member: Member, how: StoreLoss): boolean {
     if (isBeforeFounding(this.#known.committed.end)) return false
     if (this.#bound === 'beyond' && how === 'restore') {
       return this.whole.some((one) => one !== member && this.#founds(one, 'voter'))

@@ -23,7 +23,7 @@ import { InterruptedStep } from './interrupted-step.ts'
 import type { LogImage } from '../disk/log-image.ts'
 import { stepCore, type SimulatedCore } from '../kernel/machine.ts'
 import { MemberClock } from './member-clock.ts'
-import type { MemberSurroundings } from './member-surroundings.ts'
+import type { MemberDependencies } from './member-dependencies.ts'
 import type { Parting } from '../network/link.ts'
 import type { ObservedPeer } from '../observed/observation.ts'
 import { Lasting } from '../kernel/lasting.ts'
@@ -50,7 +50,7 @@ export class Member implements ObservedPeer {
   readonly id: PeerId
   readonly disk: Disk
   readonly #lost: LogImage[] = []
-  readonly #surroundings: MemberSurroundings
+  readonly #dependencies: MemberDependencies
   readonly #random: Random
   #incarnation = 0
   #core: SimulatedCore | null = null
@@ -65,21 +65,21 @@ export class Member implements ObservedPeer {
   readonly interrupted = new InterruptedStep()
   #isClosing = false
 
-  constructor(surroundings: MemberSurroundings) {
-    this.#surroundings = surroundings
-    this.id = surroundings.options.id
-    const { seed, scheduler, disk: profile } = surroundings
+  constructor(dependencies: MemberDependencies) {
+    this.#dependencies = dependencies
+    this.id = dependencies.options.id
+    const { seed, scheduler, disk: profile } = dependencies
     this.#random = new Random(seed, 'step', this.id)
-    this.clock = new MemberClock(surroundings.clock, scheduler)
+    this.clock = new MemberClock(dependencies.clock, scheduler)
     this.disk = new Disk({
-      ...surroundings,
+      ...dependencies,
       peer: this.id,
       profile,
-      onDurable: (records) => surroundings.oracle().onDurable(this, records),
+      onDurable: (records) => dependencies.oracle().onDurable(this, records),
       onFailed: (reason) => this.#onDiskFailed(reason),
-      reached: (mark) => surroundings.listener.reached(mark),
+      reached: (mark) => dependencies.listener.reached(mark),
     })
-    this.disk.wipe(surroundings.backup)
+    this.disk.wipe(dependencies.backup)
   }
 
   get incarnation(): number {
@@ -138,7 +138,7 @@ export class Member implements ObservedPeer {
   /** Opens the store, and runs with the recovered state. */
   start(): void {
     const { seed, options, machine, oracle, trace, scheduler, network, listener } =
-      this.#surroundings
+      this.#dependencies
     this.#incarnation += 1
     this.#pending = []
     this.interrupted.take()
@@ -147,8 +147,8 @@ export class Member implements ObservedPeer {
     this.#isClosing = false
     this.armed.clear()
     trace.note(scheduler.now, this.id, `start ${this.#incarnation}`)
-    const damage = this.disk.findDamage()
-    if (damage !== null) this.#setAside(damage)
+    const damage = this.disk.findCorruption()
+    if (damage !== null) this.#quarantine(damage)
     // The peer stopped before its recovery was durable, so its log still says that it was damaged.
     if (this.durable.damaged !== null && !this.isAmnesiac) this.#lost.push(this.durable)
     const incarnation = this.#incarnation
@@ -180,7 +180,7 @@ export class Member implements ObservedPeer {
   #scheduleStep(): void {
     if (this.#stepDue) return
     this.#stepDue = true
-    const { scheduler, step } = this.#surroundings
+    const { scheduler, step } = this.#dependencies
     const incarnation = this.#incarnation
     const delay = this.#random.exponential(step.batchUs)
     scheduler.after(delay, () => this.#stepWhenAwake(incarnation))
@@ -194,7 +194,7 @@ export class Member implements ObservedPeer {
   /** Loses the core and all unsynced data. */
   crash(parting: Parting): void {
     if (this.#core === null) return
-    const { trace, scheduler } = this.#surroundings
+    const { trace, scheduler } = this.#dependencies
     trace.note(scheduler.now, this.id, `crash, ${parting}`)
     this.disk.crash()
     this.#stop(parting, 'crash')
@@ -203,18 +203,18 @@ export class Member implements ObservedPeer {
   /** Crashes, and loses the store. */
   loseStore(how: StoreLoss): void {
     this.crash('silence')
-    if (how === 'damage') this.#setAside('found damaged')
-    else this.#lose(how, () => this.disk.wipe(how === 'restore' ? this.#surroundings.backup : []))
+    if (how === 'damage') this.#quarantine('found damaged')
+    else this.#lose(how, () => this.disk.wipe(how === 'restore' ? this.#dependencies.backup : []))
   }
 
   /** Replaces the damaged store by an empty one that contains the reason. */
-  #setAside(reason: string): void {
-    this.#surroundings.listener.reached('damage-found')
+  #quarantine(reason: string): void {
+    this.#dependencies.listener.reached('damage-found')
     this.#lose(`set aside: ${reason}`, () => this.disk.damage(reason))
   }
 
   #lose(what: string, loss: () => void): void {
-    const { trace, scheduler, oracle } = this.#surroundings
+    const { trace, scheduler, oracle } = this.#dependencies
     trace.note(scheduler.now, this.id, what)
     this.#lost.push(this.disk.durable)
     loss()
@@ -223,7 +223,7 @@ export class Member implements ObservedPeer {
 
   /** Stops the peer, as a driver does. Returns false for a machine that ignores the failure. */
   #onDiskFailed(reason: string): boolean {
-    const { trace, scheduler, machine, listener } = this.#surroundings
+    const { trace, scheduler, machine, listener } = this.#dependencies
     if (machine.ignoresStorageFailures === true) return false
     trace.note(scheduler.now, this.id, `stops itself: ${reason}`)
     listener.reached('disk-refused')
@@ -240,7 +240,7 @@ export class Member implements ObservedPeer {
 
   /** Stops the peer's loop until this time, or the end of a longer pause. Network and disk continue. */
   pauseUntil(until: Microseconds): void {
-    const { trace, scheduler } = this.#surroundings
+    const { trace, scheduler } = this.#dependencies
     trace.note(scheduler.now, this.id, `pause until ${until}`)
     this.#pausedUntil = Math.max(this.#pausedUntil, until)
   }
@@ -250,7 +250,7 @@ export class Member implements ObservedPeer {
     this.#pausedUntil = 0
     if (this.#stepDue) {
       const incarnation = this.#incarnation
-      this.#surroundings.scheduler.after(0, () => this.#stepWhenAwake(incarnation))
+      this.#dependencies.scheduler.after(0, () => this.#stepWhenAwake(incarnation))
     }
   }
 
@@ -267,7 +267,7 @@ export class Member implements ObservedPeer {
   }
 
   #tickOn(incarnation: number): void {
-    const { scheduler, step } = this.#surroundings
+    const { scheduler, step } = this.#dependencies
     scheduler.after(step.tickUs, () => {
       if (incarnation !== this.#incarnation || this.#core === null) return
       if (!this.#stepDue) this.#stepWhenAwake(incarnation)
@@ -277,7 +277,7 @@ export class Member implements ObservedPeer {
 
   #stepWhenAwake(incarnation: number): void {
     if (incarnation !== this.#incarnation || this.#core === null) return
-    const { scheduler } = this.#surroundings
+    const { scheduler } = this.#dependencies
     if (scheduler.now < this.#pausedUntil) {
       this.#stepDue = true
       scheduler.at(this.#pausedUntil, () => this.#stepWhenAwake(incarnation))
@@ -288,7 +288,7 @@ export class Member implements ObservedPeer {
   }
 
   #step(core: SimulatedCore): void {
-    const { trace, scheduler, oracle, listener } = this.#surroundings
+    const { trace, scheduler, oracle, listener } = this.#dependencies
     const events: Event[] = [this.clock.tick(), ...this.#pending]
     this.#pending = []
     if (events.length > 1) for (const event of events) trace.event(scheduler.now, this.id, event)
@@ -316,7 +316,7 @@ export class Member implements ObservedPeer {
       if (effect.type !== 'send') continue
       if (!effect.messages.some((message) => message.type === 'up-to-date')) continue
       // A message for the peer's previous link does not reach it: it may have lost its store since.
-      const { network, listener } = this.#surroundings
+      const { network, listener } = this.#dependencies
       if (network().isShared(this.id, effect.to)) listener.onHealed(effect.to)
     }
   }
@@ -335,7 +335,7 @@ export class Member implements ObservedPeer {
     const cut = this.#random.integer(0, order.length)
     if (!this.#performEach(order.slice(0, cut))) return
     this.armed.end(armed)
-    const network = this.#surroundings.network()
+    const network = this.#dependencies.network()
     if (armed.action === 'pause') this.interrupted.keep(order.slice(cut), this.id, network)
     armed.onReached()
   }
@@ -351,7 +351,7 @@ export class Member implements ObservedPeer {
   }
 
   #perform(effect: Effect): void {
-    const { trace, scheduler, network, oracle, listener } = this.#surroundings
+    const { trace, scheduler, network, oracle, listener } = this.#dependencies
     trace.effect(scheduler.now, this.id, effect)
     if (isForDisk(effect)) {
       this.disk.perform(effect)
@@ -384,7 +384,7 @@ export class Member implements ObservedPeer {
   }
 
   #stop(parting: Parting, how: 'crash' | 'close'): void {
-    const { network, oracle, listener } = this.#surroundings
+    const { network, oracle, listener } = this.#dependencies
     this.#core = null
     this.#view = null
     this.#pending = []

@@ -23,7 +23,7 @@ import { millisecondUs, secondUs, type Microseconds, type Scheduler } from '../k
 import { demand, Violation } from '../kernel/violation.ts'
 import type { Workload } from '../workload/workload.ts'
 
-export interface ProgressSurroundings {
+export interface ProgressDependencies {
   readonly scheduler: Scheduler
   readonly ensemble: Ensemble
   readonly workload: Workload
@@ -41,38 +41,38 @@ const haltUs = 10 * secondUs
  * Ends all faults and waits for each goal, or for a halt. Returns true if there was progress.
  * Throws a `Violation` with the name of a goal that was not reached.
  */
-export function demandProgress(surroundings: ProgressSurroundings): boolean {
-  const { scheduler, ensemble, workload, survivors, sessionTimeoutMs, limits } = surroundings
+export function demandProgress(dependencies: ProgressDependencies): boolean {
+  const { scheduler, ensemble, workload, survivors, sessionTimeoutMs, limits } = dependencies
   const { maxCounter } = limits
   const ledBefore = leadingEpoch(ensemble)
-  if (survivors === 'connected-core' && ensemble.canRecover) demandOfConnectedCore(surroundings)
+  if (survivors === 'connected-core' && ensemble.canRecover) demandOfConnectedCore(dependencies)
   ensemble.heal(survivors)
   // The end of the faults can itself cause an election, which is not a violation of V6.
   scheduler.runUntil(scheduler.now + checkIntervalUs)
-  if (!ensemble.atlas.hasQuorum && halts(surroundings, ledBefore)) return false
+  if (!ensemble.atlas.hasQuorum && halts(dependencies, ledBefore)) return false
   if (ensemble.alive.length < ensemble.members.size) ensemble.reached('core-alone')
-  reach(surroundings, 'V1', 30 * secondUs, () => unready(ensemble))
+  reach(dependencies, 'V1', 30 * secondUs, () => unready(ensemble))
   const settled = leadingEpoch(ensemble)
-  reach(surroundings, 'V3', 10 * secondUs, () => workload.openCalls)
+  reach(dependencies, 'V3', 10 * secondUs, () => workload.openCalls)
   // Each new leader gives all sessions their full timeout. With a low `maxCounter`, there are many.
   const epochs = 2 + Math.ceil((2 * orphans(ensemble, workload).length) / maxCounter)
   const expiryUs = epochs * Math.ceil(sessionTimeoutMs * 1_200) + 5 * secondUs
-  reach(surroundings, 'S5', expiryUs, () => orphans(ensemble, workload))
-  probe(surroundings)
+  reach(dependencies, 'S5', expiryUs, () => orphans(ensemble, workload))
+  probe(dependencies)
   const from = scheduler.now
-  const due = (): readonly string[] => unreaped(surroundings, from)
-  reach(surroundings, 'D6', reapingUs(surroundings, due().length), due)
-  reach(surroundings, 'V2', 10 * secondUs, () => unconverged(ensemble))
+  const due = (): readonly string[] => unreaped(dependencies, from)
+  reach(dependencies, 'D6', reapingUs(dependencies, due().length), due)
+  reach(dependencies, 'V2', 10 * secondUs, () => unconverged(ensemble))
   demandCalm(ensemble, settled, maxCounter)
   return true
 }
 
 /** V4: a fully connected quorum elects a leader and commits, whichever directions to the others are blocked. */
-function demandOfConnectedCore(surroundings: ProgressSurroundings): void {
-  const { ensemble, workload } = surroundings
+function demandOfConnectedCore(dependencies: ProgressDependencies): void {
+  const { ensemble, workload } = dependencies
   const core = ensemble.connectCore()
   const { last } = ensemble.oracle.committed.end
-  reach(surroundings, 'V4', 20 * secondUs, () => {
+  reach(dependencies, 'V4', 20 * secondUs, () => {
     for (const [index, member] of ensemble.alive.entries()) {
       if (core.includes(member) && member.isRunning) workload.probes[index]?.ask(member)
     }
@@ -91,7 +91,7 @@ function leadingEpoch({ leader }: Ensemble): number {
  * Checks that the ensemble halts. A leader must detect within `haltUs` that it has no quorum.
  * Returns false if the epoch from before the end of the faults continues.
  */
-function halts({ scheduler, ensemble }: ProgressSurroundings, ledBefore: number): boolean {
+function halts({ scheduler, ensemble }: ProgressDependencies, ledBefore: number): boolean {
   scheduler.runUntil(scheduler.now + haltUs)
   if (ledBefore > 0 && leadingEpoch(ensemble) === ledBefore) return false
   const { end } = ensemble.oracle.committed
@@ -126,7 +126,7 @@ function demandCalm(ensemble: Ensemble, settled: number, maxCounter: number): vo
  * Runs until `missing` returns nothing. Throws a violation if that takes longer than `withinUs`.
  */
 function reach(
-  { scheduler }: ProgressSurroundings,
+  { scheduler }: ProgressDependencies,
   invariant: string,
   withinUs: Microseconds,
   missing: () => readonly string[],
@@ -172,12 +172,12 @@ function orphans(ensemble: Ensemble, workload: Workload): readonly string[] {
 }
 
 /** Checks that every peer serves: a new session, writes, and a sync with a read of the write. */
-function probe(surroundings: ProgressSurroundings): void {
-  const { ensemble, workload } = surroundings
+function probe(dependencies: ProgressDependencies): void {
+  const { ensemble, workload } = dependencies
   const { probes } = workload
   const members = ensemble.alive
   for (const [index, member] of members.entries()) probes[index]?.ask(member)
-  reach(surroundings, 'V3', 10 * secondUs, () =>
+  reach(dependencies, 'V3', 10 * secondUs, () =>
     members
       .filter((_, index) => probes[index]?.session === null)
       .map((member) => `peer ${member.id} opens no session`),
@@ -194,7 +194,7 @@ function probe(surroundings: ProgressSurroundings): void {
     const call = probes[index]?.sync(probePath(member.id, 'persistent')) ?? null
     if (call !== null) calls.push(call)
   }
-  reach(surroundings, 'V3', 10 * secondUs, () =>
+  reach(dependencies, 'V3', 10 * secondUs, () =>
     calls
       .filter(({ answer }) => answer?.type !== 'reply' && answer?.type !== 'synced')
       // With a low limit, an epoch can end here. A snapshot can then skip the results of its last
@@ -222,7 +222,7 @@ function createProbe(path: string, mode: ProbeMode): NonNullable<Call['request']
  * Returns the time limit for D6. Each new leader waits for a whole interval first, and with a low
  * limit for zxids there are many leaders.
  */
-function reapingUs({ limits }: ProgressSurroundings, due: number): Microseconds {
+function reapingUs({ limits }: ProgressDependencies, due: number): Microseconds {
   const looks = 3 + Math.ceil(due / limits.maxReaped) + Math.ceil(due / limits.maxCounter)
   return looks * (limits.reapMs * millisecondUs + 5 * secondUs)
 }
@@ -232,7 +232,7 @@ function reapingUs({ limits }: ProgressSurroundings, due: number): Microseconds 
  * present leader. An earlier leader may have had another time.
  */
 function unreaped(
-  { scheduler, ensemble }: ProgressSurroundings,
+  { scheduler, ensemble }: ProgressDependencies,
   from: Microseconds,
 ): readonly string[] {
   const { model } = ensemble.oracle

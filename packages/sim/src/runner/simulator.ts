@@ -102,9 +102,9 @@ export function simulate(scenario: Scenario, options: SimulationOptions): Outcom
     trace.note(scheduler.now, 0, 'heal')
     const { sessionTimeoutMs } = workloadProfile
     const { limits } = profile
-    const surroundings = { scheduler, ensemble, workload, survivors, sessionTimeoutMs, limits }
+    const dependencies = { scheduler, ensemble, workload, survivors, sessionTimeoutMs, limits }
     const { oracle } = ensemble
-    if (demandProgress(surroundings)) oracle.atEnd()
+    if (demandProgress(dependencies)) oracle.atEnd()
     const { groups, undecided } = oracle.recorded.judge(oracle.history)
     judged = { groups, undecided: undecided.length }
   } catch (error) {

@@ -158,7 +158,7 @@ export class Application {
       const member = this.#pickMember(at)
       const call = member && this.#workload.requestMove(this, member, session)
       if (givesUp && member !== undefined && typeof call === 'number') {
-        this.#workload.giveUpSoon(member, call, choice * millisecondUs)
+        this.#workload.cancelSoon(member, call, choice * millisecondUs)
       }
     }
   }

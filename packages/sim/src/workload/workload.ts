@@ -28,7 +28,7 @@ import type { Microseconds, Scheduler } from '../kernel/scheduler.ts'
 import { demand } from '../kernel/violation.ts'
 import type { WorkloadProfile } from './workload-profile.ts'
 
-export interface WorkloadSurroundings {
+export interface WorkloadDependencies {
   readonly seed: number
   readonly profile: WorkloadProfile
   readonly ensemble: Ensemble
@@ -36,7 +36,7 @@ export interface WorkloadSurroundings {
 }
 
 export class Workload implements ApplicationListener {
-  readonly #surroundings: WorkloadSurroundings
+  readonly #dependencies: WorkloadDependencies
   readonly #clients: readonly Application[]
   readonly #passwords: Random
   readonly #calls = new Map<CallId, { readonly call: Call; readonly client: Application }>()
@@ -48,9 +48,9 @@ export class Workload implements ApplicationListener {
   #lastCall = 0
   #readOnlyCount = 0
 
-  constructor(surroundings: WorkloadSurroundings) {
-    this.#surroundings = surroundings
-    const { seed, profile, ensemble } = surroundings
+  constructor(dependencies: WorkloadDependencies) {
+    this.#dependencies = dependencies
+    const { seed, profile, ensemble } = dependencies
     this.#passwords = new Random(seed, 'password')
     const count = profile.clientCount + ensemble.members.size
     // First the clients with activities, then one probe for each member, for the end of the run.
@@ -59,12 +59,12 @@ export class Workload implements ApplicationListener {
   }
 
   get ensemble(): Ensemble {
-    return this.#surroundings.ensemble
+    return this.#dependencies.ensemble
   }
 
   /** The clients that check each member at the end of the run, in the order of the members. */
   get probes(): readonly Application[] {
-    return this.#clients.slice(this.#surroundings.profile.clientCount)
+    return this.#clients.slice(this.#dependencies.profile.clientCount)
   }
 
   /** Starts the activities, which must be ordered by time. */
@@ -87,7 +87,7 @@ export class Workload implements ApplicationListener {
   #scheduleFrom(activities: readonly Activity[], index: number): void {
     const activity = activities[index]
     if (activity === undefined) return
-    this.#surroundings.scheduler.at(activity.at, () => {
+    this.#dependencies.scheduler.at(activity.at, () => {
       this.#clients[activity.client]?.act(activity)
       this.#scheduleFrom(activities, index + 1)
     })
@@ -127,8 +127,8 @@ export class Workload implements ApplicationListener {
   }
 
   /** Cancels the request for a session after some time, unless it is answered before. */
-  giveUpSoon(member: Member, call: CallId, afterUs: Microseconds): void {
-    this.#surroundings.scheduler.after(afterUs, () => {
+  cancelSoon(member: Member, call: CallId, afterUs: Microseconds): void {
+    this.#dependencies.scheduler.after(afterUs, () => {
       if (this.#sessionCalls.has(call)) member.push({ type: 'call-aborted', call })
     })
   }
@@ -154,7 +154,7 @@ export class Workload implements ApplicationListener {
       session: session.id,
       peer: session.peer,
       request,
-      calledAt: this.#surroundings.scheduler.now,
+      calledAt: this.#dependencies.scheduler.now,
       floor: oracle.committed.end.last,
       answer: null,
       zxid: null,
@@ -201,7 +201,7 @@ export class Workload implements ApplicationListener {
 
   /** Reads for the client after all deliveries of the present moment. */
   readSoon(client: Application, path: string): void {
-    this.#surroundings.scheduler.after(0, () => {
+    this.#dependencies.scheduler.after(0, () => {
       if (client.session !== null) this.read(client.session, path)
     })
   }
@@ -332,7 +332,7 @@ export class Workload implements ApplicationListener {
 
   #give(client: Application, session: SessionHistory): void {
     this.ensemble.oracle.history.open(session)
-    if (this.#surroundings.profile.lists) {
+    if (this.#dependencies.profile.lists) {
       session.identities.push(identityOf(this.#clients.indexOf(client)))
       this.#identify(session, session.identities)
     }

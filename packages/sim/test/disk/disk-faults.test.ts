@@ -165,7 +165,7 @@ describe('a damaged record', () => {
 
     expect(disk.rotLog(kind, 7)).toMatch(/^\w+ 1:\d/)
     expect(disk.isRotten).toBe(true)
-    expect(disk.findDamage()).toMatch(/record of the log/)
+    expect(disk.findCorruption()).toMatch(/record of the log/)
   })
 
   test('in the log is also found by a read', () => {
@@ -209,6 +209,6 @@ describe('a damaged record', () => {
     // No record has changed since it was written, so there is no stale value.
     const hit = disk.rotSnapshot(kind, 0)
     expect(hit).toBe(kind === 'stale' ? null : `${kind} z/`)
-    if (kind !== 'stale') expect(disk.findDamage()).not.toBeNull()
+    if (kind !== 'stale') expect(disk.findCorruption()).not.toBeNull()
   })
 })

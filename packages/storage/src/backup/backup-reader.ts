@@ -64,7 +64,7 @@ export class BackupReader {
         const offset = this.#source.offset
         const block = await this.#nextBlock(offset, number)
         if (block === null) break
-        const entries = orDamage(`block ${number}`, offset, () => {
+        const entries = orCorruption(`block ${number}`, offset, () => {
           const unpacked = unpacker.take(block)
           for (const [key, value] of unpacked) checkEntry(key, value)
           return unpacked
@@ -72,12 +72,13 @@ export class BackupReader {
         for (const [key] of entries) if (isRecordKey(key)) recordCount += 1
         yield entries
       }
-      if (!unpacker.isComplete) throw damage('the end', this.#source.offset, 'blocks are missing')
+      if (!unpacker.isComplete)
+        throw corruption('the end', this.#source.offset, 'blocks are missing')
       await this.#readEnd()
       const { znodeCount, sessionCount } = this.header
       if (recordCount !== znodeCount + sessionCount) {
         const expected = `${znodeCount} znodes and ${sessionCount} sessions`
-        throw damage('the end', this.#source.offset, `${recordCount} records, not ${expected}`)
+        throw corruption('the end', this.#source.offset, `${recordCount} records, not ${expected}`)
       }
     } finally {
       await this.#source.close()
@@ -100,7 +101,8 @@ export class BackupReader {
     const name = `block ${number}`
     const length = (await takeAll(this.#source, numberBytes, name)).readUInt32BE()
     if (length === 0) return null
-    if (length > maxBlockBytes) throw damage(name, offset, `it has the impossible size ${length}`)
+    if (length > maxBlockBytes)
+      throw corruption(name, offset, `it has the impossible size ${length}`)
     return takeAll(this.#source, length, name)
   }
 
@@ -109,10 +111,10 @@ export class BackupReader {
     const expected = this.#source.digest()
     const found = await takeAll(this.#source, sha256Bytes, 'the end')
     if (!found.equals(expected)) {
-      throw damage('the end', offset, 'the SHA-256 of the whole file differs')
+      throw corruption('the end', offset, 'the SHA-256 of the whole file differs')
     }
     const rest = await this.#source.take(1)
-    if (rest.length > 0) throw damage('the end', offset + sha256Bytes, 'more bytes follow')
+    if (rest.length > 0) throw corruption('the end', offset + sha256Bytes, 'more bytes follow')
     this.#sha256 = this.#source.digest()
   }
 }
@@ -123,14 +125,14 @@ async function readHeader(source: ByteSource): Promise<BackupHeader> {
   const length = await takeAll(source, numberBytes, 'the header')
   const jsonBytes = length.readUInt32BE()
   if (jsonBytes > maxHeaderBytes) {
-    throw damage('the header', backupMagic.length, `it has the impossible size ${jsonBytes}`)
+    throw corruption('the header', backupMagic.length, `it has the impossible size ${jsonBytes}`)
   }
   const json = await takeAll(source, jsonBytes, 'the header')
   const crc = await takeAll(source, numberBytes, 'the header')
   if (crc.readUInt32BE() !== crc32(Buffer.concat([magic, length, json]))) {
-    throw damage('the header', backupMagic.length, 'it does not match its CRC')
+    throw corruption('the header', backupMagic.length, 'it does not match its CRC')
   }
-  return orDamage('the header', backupMagic.length, () => parseHeader(json.toString()))
+  return orCorruption('the header', backupMagic.length, () => parseHeader(json.toString()))
 }
 
 function parseHeader(text: string): BackupHeader {
@@ -166,7 +168,12 @@ function shown(bytes: Buffer): string {
   return JSON.stringify(bytes.toString('latin1').replace(/[^ -~]/g, '.'))
 }
 
-function damage(part: string, offset: number, what: string, cause?: unknown): CoordinationError {
+function corruption(
+  part: string,
+  offset: number,
+  what: string,
+  cause?: unknown,
+): CoordinationError {
   return new CoordinationError(
     'BAD_BACKUP',
     `the backup is corrupt in ${part}, after byte ${offset}: ${what}. Copy it again, or use another backup`,
@@ -174,11 +181,11 @@ function damage(part: string, offset: number, what: string, cause?: unknown): Co
   )
 }
 
-function orDamage<R>(part: string, offset: number, read: () => R): R {
+function orCorruption<R>(part: string, offset: number, read: () => R): R {
   try {
     return read()
   } catch (error) {
     if (error instanceof CoordinationError) throw error
-    throw damage(part, offset, messageOf(error), error)
+    throw corruption(part, offset, messageOf(error), error)
   }
 }

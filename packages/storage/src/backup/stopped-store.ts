@@ -27,7 +27,7 @@ import { releaseLock, takeLock } from '../directory/directory-lock.ts'
 import { readIdentity, type DirectoryIdentity } from '../directory/directory.ts'
 import { pooledFiles } from '../files/files.ts'
 import { firstSnapshotName, LevelSnapshot } from '../snapshot/level-snapshot.ts'
-import { DamageError } from '../snapshot/snapshot.ts'
+import { CorruptionError } from '../snapshot/snapshot.ts'
 import { recoverStore } from '../store/recovered-store.ts'
 import type { RecoveredLog } from '../wal/log.ts'
 import { readPages } from '../wal/page-reader.ts'
@@ -93,13 +93,13 @@ export class StoppedStore {
   }
 
   /**
-   * Reads and checks the whole log. Throws `DamageError`, also if the log is missing, or replaces a damaged one: then
+   * Reads and checks the whole log. Throws `CorruptionError`, also if the log is missing, or replaces a damaged one: then
    * the directory lacks data that its peer had, and an old or empty tree would look like all of it.
    */
   async readLog(): Promise<RecoveredSegments> {
     const { settingAside, ensembleId } = this.identity
     if (settingAside !== null) {
-      throw new DamageError(
+      throw new CorruptionError(
         `it is being quarantined, because it was corrupt: ${settingAside.reason}`,
       )
     }
@@ -110,11 +110,11 @@ export class StoppedStore {
       files: pooledFiles,
     })
     if (found.segments.length === 0 && ensembleId !== 0) {
-      throw new DamageError('there is no log, but there was one')
+      throw new CorruptionError('there is no log, but there was one')
     }
     const { damaged } = found.state
     if (damaged === null) return found
-    throw new DamageError(
+    throw new CorruptionError(
       `it replaces a corrupt store, and no leader has healed it yet: ${damaged}`,
     )
   }
@@ -157,7 +157,7 @@ export class StoppedStore {
     return page
   }
 
-  /** Loads the snapshot, checks it by its digest, and applies the pages after it. Throws `DamageError`. */
+  /** Loads the snapshot, checks it by its digest, and applies the pages after it. Throws `CorruptionError`. */
   async load(found: RecoveredSegments): Promise<StoppedState> {
     const { state, index } = found
     const recovered: RecoveredLog = recoveredOf(state, index.start, index.ends(), index.bytes)

@@ -57,7 +57,7 @@ export class TxnPacker {
       case 'transaction':
       case 'create-with-parents':
       case 'delete-subtree':
-        this.#packer.makeRoom(maxTokenBytes)
+        this.#packer.ensureCapacity(maxTokenBytes)
         this.#begin(2, txnCodes[txn.type], txn)
         this.#array(txn.txns.length)
         return txn.txns.every((one) => this.#change(one, null))
@@ -74,7 +74,7 @@ export class TxnPacker {
     const packer = this.#packer
     const { path } = txn
     const data = 'data' in txn ? txn.data : null
-    packer.makeRoom(maxTokenBytes + path.length + (data === null ? 0 : data.length))
+    packer.ensureCapacity(maxTokenBytes + path.length + (data === null ? 0 : data.length))
     switch (txn.type) {
       case 'set':
         this.#begin(4, txnCodes.set, stamp)
@@ -118,7 +118,7 @@ export class TxnPacker {
 
   #array(length: number): void {
     const packer = this.#packer
-    packer.makeRoom(maxTokenBytes)
+    packer.ensureCapacity(maxTokenBytes)
     if (length < 0x10) {
       packer.byte(0x90 | length)
     } else if (length < 0x1_00_00) {

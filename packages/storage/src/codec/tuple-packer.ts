@@ -7,7 +7,7 @@
 /** A scratch buffer that has grown beyond this size is replaced. */
 const maxScratchBytes = 2 * 1024 * 1024
 
-/** Call `makeRoom` before the other methods: they do not check. */
+/** Call `ensureCapacity` before the other methods: they do not check. */
 export class TuplePacker {
   #bytes = new Uint8Array(64 * 1024)
   #view = new DataView(this.#bytes.buffer)
@@ -29,7 +29,7 @@ export class TuplePacker {
 
   /** Adds bytes as they are. Makes room itself. */
   raw(bytes: Uint8Array): void {
-    this.makeRoom(bytes.length)
+    this.ensureCapacity(bytes.length)
     this.#bytes.set(bytes, this.#at)
     this.#at += bytes.length
   }
@@ -151,7 +151,7 @@ export class TuplePacker {
   }
 
   /** Makes room for this many more bytes. */
-  makeRoom(count: number): void {
+  ensureCapacity(count: number): void {
     const needed = this.#at + count
     if (needed > this.#bytes.length) this.#resize(2 * needed)
   }

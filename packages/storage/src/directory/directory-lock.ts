@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { CoordinationError } from '@conclave/core/internal'
 import { movedError } from '../files/place.ts'
 import { Database, DatabaseLockedError, NoLocksError } from '../snapshot/database.ts'
-import { DamageError } from '../snapshot/snapshot.ts'
+import { CorruptionError } from '../snapshot/snapshot.ts'
 import { DirectoryClaim, isHeldBy, type Holder } from './directory-claim.ts'
 import { ownProcess } from './former-owner.ts'
 
@@ -47,7 +47,7 @@ async function openLock(path: string, folder: string): Promise<Database> {
   } catch (error) {
     if (error instanceof DatabaseLockedError) throw await lockedError(path, error)
     if (error instanceof NoLocksError) throw noLocksError(path, error)
-    if (!(error instanceof DamageError)) throw error
+    if (!(error instanceof CorruptionError)) throw error
     // A crash during its creation can leave files that LevelDB does not open. They hold no data. But the
     // file LOCK must stay: another process may hold it by now.
     for (const name of await readdir(folder)) {

@@ -17,7 +17,7 @@ import {
 } from '@conclave/core/internal'
 import { readEntry, recordChange, summaryChange } from '../snapshot/keyspace.ts'
 import {
-  DamageError,
+  CorruptionError,
   type Snapshot,
   type SnapshotInstaller,
   type SnapshotReader,
@@ -121,7 +121,7 @@ export class OpenMemorySnapshot<T> implements Snapshot<T> {
 
   #entries(): Entries {
     const entries = this.#medium.find(this.#name)
-    if (entries === undefined) throw new DamageError(`there is no snapshot ${this.#name}`)
+    if (entries === undefined) throw new CorruptionError(`there is no snapshot ${this.#name}`)
     return entries
   }
 
@@ -221,7 +221,7 @@ function loadFrom<T>(entries: Entries, sink: SnapshotSink<T>): T {
     if (summary === null) throw new Error('there is no summary')
     return sink.finish(summary)
   } catch (error) {
-    throw new DamageError(`the snapshot in memory: ${String(error)}`, { cause: error })
+    throw new CorruptionError(`the snapshot in memory: ${String(error)}`, { cause: error })
   }
 }
 

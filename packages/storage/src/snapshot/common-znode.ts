@@ -32,7 +32,7 @@ export class ZnodeEntryPacker {
     const packer = this.#packer
     packer.at = 0
     packer.shrink()
-    packer.makeRoom(maxTokenBytes + path.length + (data === null ? 0 : data.length))
+    packer.ensureCapacity(maxTokenBytes + path.length + (data === null ? 0 : data.length))
     packer.byte(znodePrefix)
     if (!packer.asciiUnits(path)) return null
     const begin = packer.at

@@ -18,7 +18,7 @@ import { dropUnfinishedEdit } from './level-manifest.ts'
 import { assertTables } from './level-table.ts'
 import { TableSizes } from './table-sizes.ts'
 import { loadLevel } from '../files/native-addon.ts'
-import { DamageError } from './snapshot.ts'
+import { CorruptionError } from './snapshot.ts'
 
 export type DatabaseEntry = readonly [key: Uint8Array, value: Uint8Array]
 
@@ -77,7 +77,7 @@ export class Database {
   }
 
   /**
-   * Opens the database in a directory. It must exist, unless `isNew`. Rejects with a `DamageError` if
+   * Opens the database in a directory. It must exist, unless `isNew`. Rejects with a `CorruptionError` if
    * files are missing or invalid, and with a `DatabaseLockedError` if the database is open elsewhere.
    * `isChecked` says that its tables were just read, and are as they were written.
    */
@@ -132,7 +132,7 @@ export class Database {
   }
 
   /**
-   * Rejects with a `DamageError` if a table was cut short since the last call. Call this before work that
+   * Rejects with a `CorruptionError` if a table was cut short since the last call. Call this before work that
    * can make LevelDB read tables.
    */
   assertTablesWhole(): Promise<void> {
@@ -256,7 +256,7 @@ async function* entriesOf(
 }
 
 /**
- * Turns an error that means damage into a `DamageError`. Others, such as a disk that refuses to read,
+ * Turns an error that means damage into a `CorruptionError`. Others, such as a disk that refuses to read,
  * stay as they are.
  */
 function readingError(folder: LevelFolder, error: unknown): unknown {
@@ -264,7 +264,7 @@ function readingError(folder: LevelFolder, error: unknown): unknown {
   error.message = folder.inWords(error.message)
   const isLoss = 'code' in error && error.code === 'LEVEL_CORRUPTION'
   return isLoss || isFault(error.message)
-    ? new DamageError(`LevelDB: ${error.message}`, { cause: error })
+    ? new CorruptionError(`LevelDB: ${error.message}`, { cause: error })
     : error
 }
 
@@ -282,7 +282,7 @@ function openingError(directory: string, folder: LevelFolder, error: unknown): u
   if (code === 'LEVEL_LOCKED') return lockingError(message, error)
   // Missing or invalid files are damage. A disk that refuses to read is not.
   const isLoss = code === 'LEVEL_CORRUPTION' || isFault(message)
-  if (isLoss) return new DamageError(`LevelDB in ${directory}: ${message}`, { cause: error })
+  if (isLoss) return new CorruptionError(`LevelDB in ${directory}: ${message}`, { cause: error })
   return cause
 }
 

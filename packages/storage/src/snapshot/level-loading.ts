@@ -21,7 +21,7 @@ import {
   znodePrefix,
   type KeyspaceEntry,
 } from './keyspace.ts'
-import { checkedEntry, damageIn, orDamage, type NamedDatabase } from './found-damage.ts'
+import { checkedEntry, corruptionIn, orCorruption, type NamedDatabase } from './corruption.ts'
 import { dropUnfinishedEdit, unfinishedEdit } from './level-manifest.ts'
 import { LevelReader } from './level-reader.ts'
 import type { SnapshotReader, SnapshotSink } from './snapshot.ts'
@@ -36,7 +36,7 @@ import {
 } from './thread-reader.ts'
 
 /**
- * Loads everything into the sink. Returns `null` if no checkpoint was ever written. Throws `DamageError`
+ * Loads everything into the sink. Returns `null` if no checkpoint was ever written. Throws `CorruptionError`
  * if a record is not as it was written, or if the whole does not match its summary.
  */
 export async function loadSnapshot<T>(
@@ -165,17 +165,17 @@ async function loadAll<T>(
     while (!unpacker.isComplete) {
       const { bytes } = await reader.read()
       // A few milliseconds of work. Then other events get their turn.
-      orDamage(database, () => sink.add(recordsIn(unpacker.takePacked(bytes))))
+      orCorruption(database, () => sink.add(recordsIn(unpacker.takePacked(bytes))))
       await setImmediate()
     }
-    return orDamage(database, () => sink.finish(reader.summary))
+    return orCorruption(database, () => sink.finish(reader.summary))
   } finally {
     await reader.close()
   }
 }
 
 /**
- * Reads one znode, at the last checkpoint. Returns `undefined` if the snapshot does not have it. Throws `DamageError` if it
+ * Reads one znode, at the last checkpoint. Returns `undefined` if the snapshot does not have it. Throws `CorruptionError` if it
  * is not as it was written, but does not look at the others.
  */
 export async function readZnodeIn(
@@ -200,13 +200,13 @@ async function hasCheckpoint(database: Database): Promise<boolean> {
   const view = database.view()
   try {
     const format = await view.get(formatKey)
-    if (format === undefined) throw damageIn(database, 'it has no format entry')
+    if (format === undefined) throw corruptionIn(database, 'it has no format entry')
     assertFormat(database, checkedEntry(database, formatKey, format))
     if ((await view.get(firstTransferredKey)) !== undefined) return true
     const records = view.entries(firstTransferredKey, 1)
     const { done } = await records.next()
     await records.return()
-    if (done !== true) throw damageIn(database, 'it has records but no summary')
+    if (done !== true) throw corruptionIn(database, 'it has records but no summary')
     return false
   } finally {
     await view.close()

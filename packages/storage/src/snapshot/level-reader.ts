@@ -2,7 +2,7 @@
 import { assert, type SnapshotSummary } from '@conclave/core/internal'
 import type { Database, DatabaseEntry, DatabaseView } from './database.ts'
 import { checkEntry, firstTransferredKey } from './keyspace.ts'
-import { checkedEntry, orDamage } from './found-damage.ts'
+import { checkedEntry, orCorruption } from './corruption.ts'
 import type { SnapshotReader } from './snapshot.ts'
 import { ChunkPacker } from './snapshot-transfer.ts'
 
@@ -62,7 +62,7 @@ export class LevelReader implements SnapshotReader {
       return
     }
     for (const [key, value] of entries) {
-      orDamage(this.#database, () => checkEntry(key, value))
+      orCorruption(this.#database, () => checkEntry(key, value))
       this.#packer.add([key, value])
     }
   }

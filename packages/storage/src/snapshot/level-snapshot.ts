@@ -157,7 +157,7 @@ export class LevelSnapshot<T> implements Snapshot<T> {
   }
 
   /**
-   * Opens the snapshot in use, which must exist. Rejects with a `DamageError` if it is damaged. If the snapshot is
+   * Opens the snapshot in use, which must exist. Rejects with a `CorruptionError` if it is damaged. If the snapshot is
    * large, this loads it, because LevelDB's tables must be read and checked before LevelDB uses them.
    */
   static async open<T>(options: LevelSnapshotOptions<T>): Promise<LevelSnapshot<T>> {

@@ -15,7 +15,7 @@ import { isMissing } from '../files/files.ts'
 import { crc32c } from '../codec/crc.ts'
 import { masked, Reader } from './level-bytes.ts'
 import { tableName, versionOf } from './level-manifest.ts'
-import { DamageError } from './snapshot.ts'
+import { CorruptionError } from './snapshot.ts'
 
 /** The place of a block, as another block names it. */
 interface BlockHandle {
@@ -28,7 +28,7 @@ const trailerBytes = 5
 const footerBytes = 48
 const footerMagic = 0xdb4775248b80fb57n
 
-/** Throws a `DamageError` if a table of the database is not as it was written. */
+/** Throws a `CorruptionError` if a table of the database is not as it was written. */
 export async function assertTables(directory: string): Promise<void> {
   for (const number of (await versionOf(directory)).tables.keys()) {
     const blocks = tableBlocks(join(directory, tableName(number)))
@@ -38,7 +38,7 @@ export async function assertTables(directory: string): Promise<void> {
 
 /**
  * Yields the blocks with the entries of a table, in their order and several at a time. Checks all blocks of the
- * table; throws a `DamageError` at the first that is not as it was written. Yields nothing for a missing table, which
+ * table; throws a `CorruptionError` at the first that is not as it was written. Yields nothing for a missing table, which
  * LevelDB itself reports.
  */
 export async function* tableBlocks(path: string): AsyncGenerator<readonly Buffer[], void> {
@@ -54,7 +54,7 @@ export async function* tableBlocks(path: string): AsyncGenerator<readonly Buffer
     for (const run of await namedBy(file, readHandle(reader))) yield await readBlocks(file, run)
   } catch (error) {
     if (isError(error) && 'code' in error && error.name !== 'RangeError') throw error
-    throw new DamageError(`LevelDB in ${path}: ${String(error)}`, { cause: error })
+    throw new CorruptionError(`LevelDB in ${path}: ${String(error)}`, { cause: error })
   } finally {
     await file.close()
   }

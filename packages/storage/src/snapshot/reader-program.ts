@@ -8,7 +8,7 @@ import { Database } from './database.ts'
 import { FilesReader } from './files-reader.ts'
 import type { LentFolder } from './level-folder.ts'
 import { LevelReader } from './level-reader.ts'
-import { DamageError } from './snapshot.ts'
+import { CorruptionError } from './snapshot.ts'
 import { memoryOf, type SnapshotPart } from './snapshot-part.ts'
 
 /** What to read: a database that the peer has opened, or the files of a closed one. */
@@ -32,7 +32,7 @@ export interface Chunk {
 /** An error, which loses its class on the way to another thread. */
 export interface ReadingFailure {
   readonly message: string
-  readonly isDamage: boolean
+  readonly isCorruption: boolean
 }
 
 /**
@@ -107,8 +107,8 @@ export function serveReader(port: MessageEnd): void {
           .finally(() => database.close())
       }
     } catch (error) {
-      const isDamage = error instanceof DamageError
-      port.postMessage({ type: 'failed', message: messageOf(error), isDamage })
+      const isCorruption = error instanceof CorruptionError
+      port.postMessage({ type: 'failed', message: messageOf(error), isCorruption })
     }
     port.close()
   }

@@ -24,7 +24,7 @@ const headerBytes = 8
 const trailerBytes = 4
 const lengthsBytes = 8
 /** The room before each chunk, for its length in a backup. */
-const roomBefore = 4
+const headroom = 4
 /** Longer keys and values are rejected. Ours are much shorter. */
 const maxPartBytes = 64 * 1024 * 1024
 
@@ -133,8 +133,8 @@ export class ChunkPacker {
 
 /** Returns memory for a whole chunk, not cleared, with room for a length before it. */
 function newChunk(): Uint8Array {
-  const { buffer } = Buffer.allocUnsafeSlow(roomBefore + headerBytes + chunkBytes + trailerBytes)
-  return new Uint8Array(buffer, roomBefore)
+  const { buffer } = Buffer.allocUnsafeSlow(headroom + headerBytes + chunkBytes + trailerBytes)
+  return new Uint8Array(buffer, headroom)
 }
 
 /**
@@ -143,8 +143,8 @@ function newChunk(): Uint8Array {
  */
 export function withLength(chunk: Uint8Array): Uint8Array {
   const { buffer, byteOffset, length } = chunk
-  new DataView(buffer).setUint32(byteOffset - roomBefore, length)
-  return new Uint8Array(buffer, byteOffset - roomBefore, roomBefore + length)
+  new DataView(buffer).setUint32(byteOffset - headroom, length)
+  return new Uint8Array(buffer, byteOffset - headroom, headroom + length)
 }
 
 /** Restores the entries from chunks. */

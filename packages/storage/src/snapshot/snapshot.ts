@@ -34,7 +34,7 @@ export interface SnapshotInstaller<T> {
 
 /** An open snapshot store. After a rejected write, the peer must stop. */
 export interface Snapshot<T> {
-  /** Loads everything into a sink. Returns `null` if there is no snapshot yet. Throws `DamageError`. */
+  /** Loads everything into a sink. Returns `null` if there is no snapshot yet. Throws `CorruptionError`. */
   load(): Promise<T | null>
   /** Writes one checkpoint as one atomic, synced batch. Only one at a time. */
   write(checkpoint: Checkpoint): Promise<void>
@@ -48,6 +48,6 @@ export interface Snapshot<T> {
  * The data that was read is not the data that was written. The store is set aside, never repaired in
  * place.
  */
-export class DamageError extends Error {
-  override readonly name = 'DamageError'
+export class CorruptionError extends Error {
+  override readonly name = 'CorruptionError'
 }

@@ -8,7 +8,7 @@
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isMissing, pooledFiles } from '../files/files.ts'
-import { DamageError } from './snapshot.ts'
+import { CorruptionError } from './snapshot.ts'
 
 export class TableSizes {
   readonly #directory: string
@@ -29,7 +29,7 @@ export class TableSizes {
     return total
   }
 
-  /** Rejects with a `DamageError` if a table is shorter than at the last call. */
+  /** Rejects with a `CorruptionError` if a table is shorter than at the last call. */
   async assertNoneShorter(): Promise<void> {
     const names = await pooledFiles.list(this.#path)
     const tables = names.filter((name) => name.endsWith('.ldb'))
@@ -40,7 +40,7 @@ export class TableSizes {
     for (const [name, size] of sizes) {
       const before = this.#sizes.get(name) ?? 0
       if (size >= before) continue
-      throw new DamageError(
+      throw new CorruptionError(
         `${join(this.#directory, name)} was cut short: it has ${size} of at least ${before} bytes`,
       )
     }

@@ -8,7 +8,7 @@ import { assert, messageOf, type SnapshotSummary } from '@conclave/core/internal
 import type { Borrower, Database } from './database.ts'
 import { LevelReader } from './level-reader.ts'
 import type { Chunk, FromReader, ReadingFailure, ReadingTask, ToReader } from './reader-program.ts'
-import { DamageError, type SnapshotReader } from './snapshot.ts'
+import { CorruptionError, type SnapshotReader } from './snapshot.ts'
 import type { SnapshotPart } from './snapshot-part.ts'
 
 /** How large snapshots are read. */
@@ -42,7 +42,7 @@ export async function openReaderOf(
     return reader
   } catch (error) {
     await reader.close()
-    if (error instanceof DamageError) throw error
+    if (error instanceof CorruptionError) throw error
     // The system may have no memory for another thread.
     threads.onMissing?.(messageOf(error))
     return LevelReader.open(database)
@@ -169,6 +169,6 @@ class ThreadReader implements SnapshotReader, PartReader, Borrower {
   }
 }
 
-function errorOf({ message, isDamage }: ReadingFailure): Error {
-  return isDamage ? new DamageError(message) : new Error(message)
+function errorOf({ message, isCorruption }: ReadingFailure): Error {
+  return isCorruption ? new CorruptionError(message) : new Error(message)
 }

@@ -13,7 +13,7 @@ import {
   type RecoveredState,
 } from '@conclave/core/internal'
 import type { Log } from '../wal/log.ts'
-import { DamageError, type Snapshot } from '../snapshot/snapshot.ts'
+import { CorruptionError, type Snapshot } from '../snapshot/snapshot.ts'
 
 /** Creates the replica if there is no snapshot yet, and returns the page end of a replica. */
 export interface ReplicaKind<T> {
@@ -24,7 +24,7 @@ export interface ReplicaKind<T> {
 /** Maximum number of bytes per read of the history. */
 const maxReadBytes = 2 * 1024 * 1024
 
-/** Reads everything that a start needs. Throws `DamageError` if log and snapshot do not match. */
+/** Reads everything that a start needs. Throws `CorruptionError` if log and snapshot do not match. */
 export async function recoverStore<T>(
   log: Pick<Log, 'recovered' | 'read'>,
   snapshot: Pick<Snapshot<T>, 'load'>,
@@ -60,17 +60,19 @@ export async function recoverStore<T>(
 }
 
 /**
- * Throws `DamageError` unless the snapshot is at the start of the log or at the end of one of its pages.
+ * Throws `CorruptionError` unless the snapshot is at the start of the log or at the end of one of its pages.
  */
 function assertStandsIn(end: PageEnd, start: PageEnd, pageEnds: readonly PageEnd[]): void {
   if ([start, ...pageEnds].some((one) => samePageEnd(one, end))) return
   const last = pageEnds.at(-1) ?? start
   const position = `the snapshot is at ${formatZxid(end.last)}`
   if (end.last < start.last) {
-    throw new DamageError(`${position}, but the log begins only after ${formatZxid(start.last)}`)
+    throw new CorruptionError(
+      `${position}, but the log begins only after ${formatZxid(start.last)}`,
+    )
   }
   if (end.last > last.last) {
-    throw new DamageError(`${position}, but the log ends at ${formatZxid(last.last)}`)
+    throw new CorruptionError(`${position}, but the log ends at ${formatZxid(last.last)}`)
   }
-  throw new DamageError(`${position}, which is not in the history of the log`)
+  throw new CorruptionError(`${position}, which is not in the history of the log`)
 }

@@ -23,7 +23,7 @@ import {
   type RecoveredState,
 } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
-import { finishSettingAside, forgetDamage, setAside } from './damage.ts'
+import { finishQuarantine, forgetCorruption, quarantine } from './quarantine.ts'
 import { assertEnsemble, openDirectory, type Directory } from '../directory/directory.ts'
 import { pooledFiles, type Files } from '../files/files.ts'
 import {
@@ -34,7 +34,7 @@ import {
   removeOtherSnapshots,
 } from '../snapshot/level-snapshot.ts'
 import type { Log, LogListener } from '../wal/log.ts'
-import { DamageError, type Snapshot, type SnapshotSink } from '../snapshot/snapshot.ts'
+import { CorruptionError, type Snapshot, type SnapshotSink } from '../snapshot/snapshot.ts'
 import type { ReaderThreads } from '../snapshot/thread-reader.ts'
 import { recoverStore } from './recovered-store.ts'
 import { StoreLog, type DirectoryNote } from './store-log.ts'
@@ -94,14 +94,14 @@ export async function openStore<T>(options: StoreOptions<T>): Promise<Store<T>> 
 async function openLocked<T>(directory: Directory, options: StoreOptions<T>): Promise<Store<T>> {
   const { settingAside } = directory.identity
   if (settingAside !== null) {
-    await finishSettingAside(directory)
+    await finishQuarantine(directory)
     return openReplacement(directory, options, settingAside.reason)
   }
   try {
     return await openParts(directory, options)
   } catch (error) {
-    if (!(error instanceof DamageError)) throw error
-    await setAside(directory, error.message, options.clock)
+    if (!(error instanceof CorruptionError)) throw error
+    await quarantine(directory, error.message, options.clock)
     return openReplacement(directory, options, error.message)
   }
 }
@@ -113,7 +113,7 @@ async function openReplacement<T>(
 ): Promise<Store<T>> {
   const store = await openParts(directory, options, damaged)
   try {
-    await forgetDamage(directory)
+    await forgetCorruption(directory)
   } catch (error) {
     await store.close()
     throw error
@@ -121,7 +121,7 @@ async function openReplacement<T>(
   return store
 }
 
-/** Opens log and snapshot; creates them if there are none yet. Throws `DamageError`. */
+/** Opens log and snapshot; creates them if there are none yet. Throws `CorruptionError`. */
 async function openParts<T>(
   directory: Directory,
   options: StoreOptions<T>,

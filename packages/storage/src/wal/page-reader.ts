@@ -11,7 +11,7 @@ import {
   type Zxid,
 } from '@conclave/core/internal'
 import { isMissing, type Files } from '../files/files.ts'
-import { DamageError } from '../snapshot/snapshot.ts'
+import { CorruptionError } from '../snapshot/snapshot.ts'
 import type { PageIndex, RecordPlace } from './page-index.ts'
 import { envelopeBytes, readEnvelope } from './record.ts'
 import { segmentName } from './segment.ts'
@@ -32,7 +32,7 @@ interface WantedPage {
   readonly before: PageEnd
 }
 
-/** See `Log.read`. Rejects with a `DamageError` if a page is not as it was written. */
+/** See `Log.read`. Rejects with a `CorruptionError` if a page is not as it was written. */
 export async function readPages(
   source: PageSource,
   after: Zxid,
@@ -45,7 +45,7 @@ export async function readPages(
     } catch (error) {
       // The segment may have been deleted since it was chosen: then the log begins later now.
       if (isMissing(error) && source.index.indexAfter(after) < 0) return []
-      if (isMissing(error)) throw new DamageError(`a segment is missing: ${String(error)}`)
+      if (isMissing(error)) throw new CorruptionError(`a segment is missing: ${String(error)}`)
       throw error
     }
   }
@@ -99,7 +99,7 @@ function readPage(source: PageSource, bytes: Buffer, wanted: WantedPage): Page {
   const where = `segment ${place.segment}, offset ${place.offset} of the log`
   const envelope = readEnvelope(bytes, place)
   if (envelope?.type !== 'page' || envelope.length !== place.length) {
-    throw new DamageError(`${where}: the page that was written here is missing`)
+    throw new CorruptionError(`${where}: the page that was written here is missing`)
   }
   // A copy, so that one page does not keep the whole run in memory.
   const body = new Uint8Array(bytes.subarray(envelopeBytes, envelopeBytes + place.length))
@@ -107,11 +107,11 @@ function readPage(source: PageSource, bytes: Buffer, wanted: WantedPage): Page {
   try {
     page = source.codec.parse(body)
   } catch (error) {
-    throw new DamageError(`${where}: ${String(error)}`, { cause: error })
+    throw new CorruptionError(`${where}: ${String(error)}`, { cause: error })
   }
   const follows = page.previousLast === before.last && page.previousCrc === before.crc
   if (!samePageEnd(page, end) || !follows) {
-    throw new DamageError(`${where}: not the page that was written here`)
+    throw new CorruptionError(`${where}: not the page that was written here`)
   }
   return page
 }

@@ -20,7 +20,7 @@ import { setImmediate } from 'node:timers/promises'
 import { crc32 } from 'node:zlib'
 import { CoordinationError, type PageCodec, type PeerId } from '@conclave/core/internal'
 import type { Files } from '../files/files.ts'
-import { DamageError } from '../snapshot/snapshot.ts'
+import { CorruptionError } from '../snapshot/snapshot.ts'
 import { emptyLogState, formatPageEnd, refusalOf, replay, type LogState } from './log-state.ts'
 import { PageIndex } from './page-index.ts'
 import {
@@ -68,7 +68,7 @@ export interface RecoveryOptions {
 }
 
 /**
- * Reads the log, and changes nothing. Throws `DamageError` for damage, `DIR_FOREIGN` for the log of
+ * Reads the log, and changes nothing. Throws `CorruptionError` for damage, `DIR_FOREIGN` for the log of
  * another peer, `DIR_FORMAT` for the log of another version.
  */
 export async function recoverSegments(options: RecoveryOptions): Promise<RecoveredSegments> {
@@ -109,7 +109,9 @@ class Recovery {
     let unusedSegment: number | null = null
     for (const [place, segment] of segments.entries()) {
       if (place > 0 && segment !== (segments[place - 1] as number) + 1) {
-        throw new DamageError(`segments between ${segments[place - 1]} and ${segment} are missing`)
+        throw new CorruptionError(
+          `segments between ${segments[place - 1]} and ${segment} are missing`,
+        )
       }
       if (!(await this.#replaySegment(segment))) unusedSegment = segment
     }
@@ -181,19 +183,19 @@ class Recovery {
         ? at.segment === firstSegment && !envelope.chain.equals(chainStart)
         : !envelope.chain.equals(chain)
     ) {
-      throw damageAt(at, 'a record does not belong to the one before it')
+      throw corruptionAt(at, 'a record does not belong to the one before it')
     }
     return chainAfter(bytes)
   }
 
   #readBody(envelope: Envelope, body: Buffer, at: LogPosition): SegmentRecord {
     if ((envelope.type === 'segment') !== (at.offset === 0)) {
-      throw damageAt(at, `a "${envelope.type}" record in the wrong place`)
+      throw corruptionAt(at, `a "${envelope.type}" record in the wrong place`)
     }
     try {
       return readBody(envelope.type, body, this.#options.codec)
     } catch (error) {
-      throw damageAt(at, `a "${envelope.type}" record: ${String(error)}`)
+      throw corruptionAt(at, `a "${envelope.type}" record: ${String(error)}`)
     }
   }
 
@@ -206,9 +208,9 @@ class Recovery {
       return
     }
     const refusal = refusalOf(this.#state, record)
-    if (refusal !== null) throw damageAt(at, refusal)
+    if (refusal !== null) throw corruptionAt(at, refusal)
     if (record.type === 'truncate' && !this.#canTruncate(record.to)) {
-      throw damageAt(at, `truncated to ${formatPageEnd(record.to)}, where no page ends`)
+      throw corruptionAt(at, `truncated to ${formatPageEnd(record.to)}, where no page ends`)
     }
     this.#state = replay(this.#state, record)
     this.#index.note(record, { segment, offset, length: envelope.length })
@@ -239,24 +241,24 @@ class Recovery {
     }
     // Header and replay derive the state independently, so each confirms the other.
     if (JSON.stringify(header.state) !== JSON.stringify(this.#state)) {
-      throw damageAt(at, 'a segment restates another state than the segments before it have')
+      throw corruptionAt(at, 'a segment restates another state than the segments before it have')
     }
   }
 
   /** Throws unless the bytes from `invalid` on can be what a crash left of the last append. */
   #assertTorn(bytes: Buffer, invalid: LogPosition): void {
     if (invalid.segment !== this.#segments.at(-1)) {
-      throw damageAt(invalid, 'an invalid record, although a later segment exists')
+      throw corruptionAt(invalid, 'an invalid record, although a later segment exists')
     }
     if (invalid.offset === 0 && invalid.segment !== firstSegment && this.#segments.length === 1) {
-      throw damageAt(invalid, 'the only segment left has no header')
+      throw corruptionAt(invalid, 'the only segment left has no header')
     }
     let offset = bytes.indexOf(magicBytes, invalid.offset + 1)
     for (; offset >= 0; offset = bytes.indexOf(magicBytes, offset + 1)) {
       const at = { segment: invalid.segment, offset }
       const envelope = readEnvelope(bytes.subarray(offset), at)
       if (envelope !== null && isBefore(invalid, envelope.syncedTo)) {
-        throw damageAt(
+        throw corruptionAt(
           invalid,
           `an invalid record that was durable before offset ${offset} was written`,
         )
@@ -265,6 +267,6 @@ class Recovery {
   }
 }
 
-function damageAt(at: LogPosition, what: string): DamageError {
-  return new DamageError(`segment ${at.segment}, offset ${at.offset} of the log: ${what}`)
+function corruptionAt(at: LogPosition, what: string): CorruptionError {
+  return new CorruptionError(`segment ${at.segment}, offset ${at.offset} of the log: ${what}`)
 }

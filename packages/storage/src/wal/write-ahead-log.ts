@@ -25,7 +25,7 @@ import type { Clock } from '@conclave/runtime'
 import { isMissing, isOfOpening, type Files } from '../files/files.ts'
 import type { Log, LogListener } from './log.ts'
 import { filesInPlace, type Place } from '../files/place.ts'
-import { DamageError } from '../snapshot/snapshot.ts'
+import { CorruptionError } from '../snapshot/snapshot.ts'
 import {
   emptyLogState,
   refusalOf,
@@ -105,7 +105,7 @@ interface Append {
 
 /**
  * Opens the log in a directory, or begins one. Everything found is durable when this resolves. Rejects
- * with a `DamageError` for damage, with `DIR_FOREIGN` or `DIR_FORMAT` for a log that this peer or version
+ * with a `CorruptionError` for damage, with `DIR_FOREIGN` or `DIR_FORMAT` for a log that this peer or version
  * cannot use, and otherwise with the system's own error.
  */
 export async function openWriteAheadLog(options: WriteAheadLogOptions): Promise<WriteAheadLog> {
@@ -131,7 +131,7 @@ async function openWithFiles(given: ChosenOptions): Promise<WriteAheadLog> {
   await files.makeDirectory(directory)
   const found = await recoverSegments({ directory, peerId, codec, files })
   if (found.segments.length === 0 && options.mustExist === true) {
-    throw new DamageError(`there is no log in ${directory}, but there was one`)
+    throw new CorruptionError(`there is no log in ${directory}, but there was one`)
   }
   if (found.unusedSegment !== null) {
     await files.remove(join(directory, segmentName(found.unusedSegment)))

@@ -8,7 +8,7 @@ import { FilesReader } from '../../src/snapshot/files-reader.ts'
 import { confirmed } from '../../src/snapshot/level-loading.ts'
 import { versionOf } from '../../src/snapshot/level-manifest.ts'
 import { LevelSnapshot } from '../../src/snapshot/level-snapshot.ts'
-import { DamageError } from '../../src/snapshot/snapshot.ts'
+import { CorruptionError } from '../../src/snapshot/snapshot.ts'
 import type { ReaderThreads } from '../../src/snapshot/thread-reader.ts'
 import { session, znode } from '../../src/suite/replica.ts'
 import { testedThreads } from './reader-threads.ts'
@@ -94,7 +94,7 @@ describe('a snapshot that is read from its files', () => {
 
     const reasons: string[] = []
     const changed = await openedWithThreads(directory, reasons)
-    await expect(changed.load()).rejects.toThrow(DamageError)
+    await expect(changed.load()).rejects.toThrow(CorruptionError)
     await changed.close()
     expect(reasons).toEqual(['LevelDB reads another summary than its files have'])
   })
@@ -159,7 +159,7 @@ describe('a snapshot that is read from its files', () => {
 
     const reasons: string[] = []
     const opening = openedWithThreads(directory, reasons)
-    await expect(opening).rejects.toThrow(DamageError)
+    await expect(opening).rejects.toThrow(CorruptionError)
     expect(reasons).toEqual([expect.stringContaining('000')])
   })
 })

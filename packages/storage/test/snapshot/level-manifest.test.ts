@@ -6,7 +6,7 @@ import { crc32c } from '../../src/codec/crc.ts'
 import { masked } from '../../src/snapshot/level-bytes.ts'
 import { dropUnfinishedEdit, tableName, versionOf } from '../../src/snapshot/level-manifest.ts'
 import { createLevelSnapshot, LevelSnapshot } from '../../src/snapshot/level-snapshot.ts'
-import { DamageError } from '../../src/snapshot/snapshot.ts'
+import { CorruptionError } from '../../src/snapshot/snapshot.ts'
 import { MapReplica, znode } from '../../src/suite/replica.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 import { testedThreads } from './reader-threads.ts'
@@ -92,20 +92,20 @@ describe('an edit of MANIFEST whose table is missing', () => {
 
     await expect(
       LevelSnapshot.open({ directory, name: '1', createSink, readerThreads: testedThreads() }),
-    ).rejects.toThrow(DamageError)
+    ).rejects.toThrow(CorruptionError)
   })
 
   test('is damage if another edit follows', async () => {
     const [table = 0] = await tablesOf()
     appendFileSync(manifest(), Buffer.concat([edit(99), edit(table)]))
 
-    await expect(open()).rejects.toThrow(DamageError)
+    await expect(open()).rejects.toThrow(CorruptionError)
   })
 
   test('is damage if the beginning of another edit follows', async () => {
     appendFileSync(manifest(), Buffer.concat([edit(99), edit(98).subarray(0, 9)]))
 
-    await expect(open()).rejects.toThrow(DamageError)
+    await expect(open()).rejects.toThrow(CorruptionError)
   })
 
   test.each(['table', 'log'])(
@@ -124,7 +124,7 @@ describe('an edit of MANIFEST whose table is missing', () => {
       await dropUnfinishedEdit(database)
 
       expect(readFileSync(manifest())).toStrictEqual(bytes)
-      await expect(open()).rejects.toThrow(DamageError)
+      await expect(open()).rejects.toThrow(CorruptionError)
     },
   )
 })

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { InvariantError, makeZxid } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
 import { createLevelSnapshot } from '../../src/snapshot/level-snapshot.ts'
-import { DamageError } from '../../src/snapshot/snapshot.ts'
+import { CorruptionError } from '../../src/snapshot/snapshot.ts'
 import { MapReplica, znode } from '../../src/suite/replica.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 import { fileIn, open, written } from './written-snapshot.ts'
@@ -49,12 +49,12 @@ describe('level snapshot', () => {
 
   test('a missing snapshot is damage, not an empty one (ZOOKEEPER-2325)', async () => {
     const { directory } = await written()
-    await expect(open(directory, '2')).rejects.toThrow(DamageError)
-    await expect(open(join(directory, 'none'))).rejects.toThrow(DamageError)
+    await expect(open(directory, '2')).rejects.toThrow(CorruptionError)
+    await expect(open(join(directory, 'none'))).rejects.toThrow(CorruptionError)
 
     const current = join(directory, '1', 'CURRENT')
     writeFileSync(current, 'rubbish')
-    await expect(open(directory)).rejects.toThrow(DamageError)
+    await expect(open(directory)).rejects.toThrow(CorruptionError)
   })
 
   /** Adds two checkpoints to a snapshot. Both are still in LevelDB's log. */
@@ -107,7 +107,7 @@ describe('level snapshot', () => {
       const snapshot = await open(copy)
       const loaded = await snapshot.load().catch((error: unknown) => error)
       await snapshot.close()
-      if (loaded instanceof DamageError) continue
+      if (loaded instanceof CorruptionError) continue
       const { summary } = loaded as MapReplica
       expect([first, ...ends.map((end) => end.summary)]).toContainEqual(summary)
       found.set(summary.digest, (found.get(summary.digest) ?? 0) + 1)
@@ -139,7 +139,7 @@ describe('level snapshot', () => {
           await snapshot.close()
         }
       } catch (error) {
-        expect(error).toBeInstanceOf(DamageError)
+        expect(error).toBeInstanceOf(CorruptionError)
         damaged += 1
       }
       writeFileSync(table, good)
@@ -163,7 +163,7 @@ describe('level snapshot', () => {
       await expect(open(directory), `at ${at}`).rejects.toThrow(/LevelDB in .*\.ldb/)
     }
     writeFileSync(table, good.subarray(0, good.length - 1))
-    await expect(open(directory)).rejects.toThrow(DamageError)
+    await expect(open(directory)).rejects.toThrow(CorruptionError)
   }, 20_000)
 
   test('a table that MANIFEST does not name is from a crash, and no damage', async () => {
@@ -198,7 +198,7 @@ describe('level snapshot', () => {
 
     await snapshot.write({ summary, take: (max) => checkpoint.take(max) })
 
-    await expect(snapshot.load()).rejects.toThrow(DamageError)
+    await expect(snapshot.load()).rejects.toThrow(CorruptionError)
     await snapshot.close()
   })
 
@@ -270,7 +270,7 @@ describe('level snapshot', () => {
     const table = fileIn(join(directory, '1'), '.ldb')
     truncateSync(table, 10)
 
-    await expect(snapshot.openReader()).rejects.toThrow(DamageError)
+    await expect(snapshot.openReader()).rejects.toThrow(CorruptionError)
     replica.put(znode('/b'))
     await expect(snapshot.write(replica.freeze())).rejects.toThrow(
       `${table} was cut short: it has 10 of at least`,
@@ -289,7 +289,7 @@ describe('level snapshot', () => {
     writeFileSync(table, bytes)
 
     const reader = await snapshot.openReader()
-    await expect(reader.read()).rejects.toThrow(DamageError)
+    await expect(reader.read()).rejects.toThrow(CorruptionError)
     await reader.close()
     await snapshot.close()
   })

@@ -4,7 +4,7 @@ import { Worker } from 'node:worker_threads'
 import type { SnapshotSummary } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
 import { LevelSnapshot } from '../../src/snapshot/level-snapshot.ts'
-import { DamageError } from '../../src/snapshot/snapshot.ts'
+import { CorruptionError } from '../../src/snapshot/snapshot.ts'
 import type { ReaderThreads } from '../../src/snapshot/thread-reader.ts'
 import { testedThreads } from './reader-threads.ts'
 import { createSink, fileIn, written } from './written-snapshot.ts'
@@ -60,7 +60,7 @@ describe('a snapshot that another thread reads', () => {
     await again.close()
   })
 
-  test('damage that it finds is a DamageError here', async () => {
+  test('damage that it finds is a CorruptionError here', async () => {
     const { directory } = await written()
     // Open it once more, so that everything is in a table.
     await (await opened(directory, testedThreads())).close()
@@ -71,7 +71,7 @@ describe('a snapshot that another thread reads', () => {
     writeFileSync(table, bytes)
 
     const reader = await snapshot.openReader()
-    await expect(reader.read()).rejects.toThrow(DamageError)
+    await expect(reader.read()).rejects.toThrow(CorruptionError)
     await snapshot.close()
   })
 

@@ -2,7 +2,7 @@
 import { crc32 } from 'node:zlib'
 import type { Page } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
-import { DamageError } from '../../src/snapshot/snapshot.ts'
+import { CorruptionError } from '../../src/snapshot/snapshot.ts'
 import { History } from '../../src/suite/history.ts'
 import { emptyLogState, type LogState } from '../../src/wal/log-state.ts'
 import {
@@ -63,7 +63,7 @@ describe('valid records that do not fit together', () => {
 
   test.each(wrong)('%s is damage', async (_, records) => {
     const files = await forged({ state: none, records })
-    await expect(openLog(files)).rejects.toThrow(DamageError)
+    await expect(openLog(files)).rejects.toThrow(CorruptionError)
   })
 
   test('a segment that restates another state than those before it have is damage', async () => {

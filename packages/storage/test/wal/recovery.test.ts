@@ -6,7 +6,7 @@ import {
   type Page,
 } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
-import { DamageError } from '../../src/snapshot/snapshot.ts'
+import { CorruptionError } from '../../src/snapshot/snapshot.ts'
 import type { RecoveredWriteAheadLog } from '../../src/wal/recovered-log.ts'
 import { History } from '../../src/suite/history.ts'
 import { MemoryFiles } from '../memory-files.ts'
@@ -182,7 +182,7 @@ describe('damage', () => {
           const bad = Buffer.from(content)
           bad[at] = (bad[at] as number) ^ flip
           const result = recover(bad)
-          if (at < lastDecidable) await expect(result, `at ${at}`).rejects.toThrow(DamageError)
+          if (at < lastDecidable) await expect(result, `at ${at}`).rejects.toThrow(CorruptionError)
           else expect(await result, `at ${at}`).toStrictEqual(beforeLast)
         }
       }
@@ -197,7 +197,7 @@ describe('damage', () => {
     for (const [index, end] of ends.entries()) {
       const bad = Buffer.from(content)
       bad.fill(0, index === 0 ? 0 : ends[index - 1], end)
-      await expect(recover(bad)).rejects.toThrow(DamageError)
+      await expect(recover(bad)).rejects.toThrow(CorruptionError)
     }
   })
 
@@ -219,7 +219,7 @@ describe('damage', () => {
     ] as const) {
       const bad = Buffer.from(content)
       content.copy(bad, at(to), at(from), at(from) + size)
-      await expect(recover(bad), `${from} over ${to}`).rejects.toThrow(DamageError)
+      await expect(recover(bad), `${from} over ${to}`).rejects.toThrow(CorruptionError)
     }
   })
 
@@ -239,11 +239,11 @@ describe('damage', () => {
     for (let length = 0; length < content.length; length += 1) {
       const copy = files.copy()
       copy.put(path(2), content.subarray(0, length))
-      await expect(openLog(copy), `cut at ${length}`).rejects.toThrow(DamageError)
+      await expect(openLog(copy), `cut at ${length}`).rejects.toThrow(CorruptionError)
     }
     const longer = files.copy()
     longer.put(path(2), Buffer.concat([content, Buffer.alloc(1)]))
-    await expect(openLog(longer)).rejects.toThrow(DamageError)
+    await expect(openLog(longer)).rejects.toThrow(CorruptionError)
   })
 
   test('a flipped byte in an earlier segment is damage', async () => {
@@ -255,7 +255,7 @@ describe('damage', () => {
         const bad = Buffer.from(content)
         bad[at] = (bad[at] as number) ^ 0x10
         copy.put(path(segment), bad)
-        await expect(openLog(copy)).rejects.toThrow(DamageError)
+        await expect(openLog(copy)).rejects.toThrow(CorruptionError)
       }
     }
   })
@@ -278,7 +278,7 @@ describe('damage', () => {
     const files = await writeSegments()
     const moved = files.copy()
     moved.put(path(3), files.content(path(2)))
-    await expect(openLog(moved)).rejects.toThrow(DamageError)
+    await expect(openLog(moved)).rejects.toThrow(CorruptionError)
   })
 
   test('a segment of another history is damage, even if it is valid', async () => {
@@ -299,7 +299,7 @@ describe('damage', () => {
 
     one.put(path(next + 1), other.content(path(next + 1)))
 
-    await expect(openLog(one)).rejects.toThrow(DamageError)
+    await expect(openLog(one)).rejects.toThrow(CorruptionError)
   })
 
   test('the only remaining segment is damage without its header, since earlier ones were deleted', async () => {
@@ -312,7 +312,7 @@ describe('damage', () => {
 
     files.put(last, content.subarray(0, 10))
 
-    await expect(openLog(files)).rejects.toThrow(DamageError)
+    await expect(openLog(files)).rejects.toThrow(CorruptionError)
   })
 })
 

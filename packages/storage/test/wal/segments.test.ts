@@ -1,6 +1,6 @@
 import { makeZxid, noPage, type LogRecord, type Page } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
-import { DamageError } from '../../src/snapshot/snapshot.ts'
+import { CorruptionError } from '../../src/snapshot/snapshot.ts'
 import { History } from '../../src/suite/history.ts'
 import { MemoryFiles } from '../memory-files.ts'
 import { openLog, readAll } from './open-log.ts'
@@ -230,7 +230,7 @@ describe('read', () => {
       try {
         expect(await log.read(noPage.last, 1 << 20)).toStrictEqual(pages)
       } catch (error) {
-        expect(error).toBeInstanceOf(DamageError)
+        expect(error).toBeInstanceOf(CorruptionError)
         rejected += 1
       }
     }
@@ -238,8 +238,8 @@ describe('read', () => {
     const pageBytes = pages.reduce((sum, page) => sum + page.bytes.length, 0)
     expect(rejected).toBeGreaterThanOrEqual(pageBytes)
     files.put(path, good.subarray(0, good.length - 1))
-    await expect(log.read(noPage.last, 1 << 20)).rejects.toThrow(DamageError)
+    await expect(log.read(noPage.last, 1 << 20)).rejects.toThrow(CorruptionError)
     files.drop(path)
-    await expect(log.read(noPage.last, 1 << 20)).rejects.toThrow(DamageError)
+    await expect(log.read(noPage.last, 1 << 20)).rejects.toThrow(CorruptionError)
   })
 })

@@ -61,7 +61,7 @@ interface ArmedPath {
 /** Sends calls to the server; `Client` implements it. */
 export interface CallSink {
   submit(call: ClientCall): void
-  giveUp(call: ClientCall): void
+  cancel(call: ClientCall): void
 }
 
 const eventOf = new Map<number, ZnodeEvent>([
@@ -111,7 +111,7 @@ export class ArmedWatches {
     // Its watch fires once at most, and nobody receives that event.
     if (watcher.isReader === true) return
     if (armed.call !== undefined && !armed.call.wasSent) {
-      this.#calls.giveUp(armed.call)
+      this.#calls.cancel(armed.call)
       if (!armed.wasAsked) return
     }
     this.#calls.submit(
@@ -176,7 +176,7 @@ export class ArmedWatches {
     if (why === wireErrors.unimplemented) this.#areRefused = true
     const paths = [...this.#byPath.values()]
     this.#byPath.clear()
-    for (const { call } of paths) if (call !== undefined) this.#calls.giveUp(call)
+    for (const { call } of paths) if (call !== undefined) this.#calls.cancel(call)
     for (const { watchers } of paths) {
       for (const watcher of watchers.keys()) watcher.onRefused(why)
     }
@@ -206,7 +206,7 @@ export class ArmedWatches {
     )
     const former = armed.call
     // The new request covers the former one.
-    if (former?.wasSent === false) this.#calls.giveUp(former)
+    if (former?.wasSent === false) this.#calls.cancel(former)
     armed.wasAsked ||= former?.wasSent === true || armed.confirmed !== undefined
     armed.call = call
     this.#calls.submit(call)

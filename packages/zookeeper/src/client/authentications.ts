@@ -8,21 +8,21 @@ import { wireErrors } from '../messages/error-codes.ts'
 import { writeAuthRequest } from '../messages/auth.ts'
 import type { ServerConnection } from './server-connection.ts'
 
-export interface Proof {
+export interface Credentials {
   readonly scheme: string
   readonly proof: Uint8Array
 }
 
-export interface ProofTaker {
+export interface CredentialsReceiver {
   onProved(): void
   onRefused(error: CoordinationError): void
   /** The session has ended. */
   onOver(): void
 }
 
-interface Authentication extends Proof {
+interface Authentication extends Credentials {
   /** `undefined` once it was called, and for the proofs that the session was opened with. */
-  taker: ProofTaker | undefined
+  taker: CredentialsReceiver | undefined
   wasAccepted: boolean
 }
 
@@ -31,7 +31,7 @@ export class Authentications {
   /** The proofs that were sent on this connection and not answered, in order. */
   #sent: Authentication[] = []
 
-  constructor(given: readonly Proof[]) {
+  constructor(given: readonly Credentials[]) {
     this.#all = given.map((proof) => ({ ...proof, taker: undefined, wasAccepted: true }))
   }
 
@@ -45,7 +45,11 @@ export class Authentications {
   }
 
   /** Adds a proof, and sends it at once if there is a connection. */
-  add(proof: Proof, taker: ProofTaker, connection: ServerConnection | undefined): void {
+  add(
+    proof: Credentials,
+    taker: CredentialsReceiver,
+    connection: ServerConnection | undefined,
+  ): void {
     const authentication = { ...proof, taker, wasAccepted: false }
     this.#all.push(authentication)
     if (connection !== undefined) this.#send(authentication, connection)

@@ -108,7 +108,7 @@ export class ClientCall {
   }
 
   /** Ignores the outcome. */
-  giveUp(): void {
+  cancel(): void {
     this.#taker = undefined
   }
 }

@@ -13,7 +13,7 @@ export interface ClientLimits {
   /** Maximum size of the paths in one `setWatches2`. More watches are restored by several requests. */
   readonly maxRestoredBytes: number
   /** Maximum pause between two attempts to connect. */
-  readonly maxPauseMs: number
+  readonly maxBackoffMs: number
 }
 
 const kib = 1024
@@ -24,7 +24,7 @@ export const defaultClientLimits: ClientLimits = {
   maxSentRequests: 1_024,
   maxSentBytes: 4 * mib,
   maxRestoredBytes: 128 * kib,
-  maxPauseMs: 5_000,
+  maxBackoffMs: 5_000,
 }
 
 /** How much longer an answer may be than the longest request: it has the same data, and a stat. */

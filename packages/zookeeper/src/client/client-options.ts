@@ -1,6 +1,6 @@
 /** What a client needs, and what it reports. */
 import type { Clock } from '@conclave/runtime'
-import type { Proof } from './authentications.ts'
+import type { Credentials } from './authentications.ts'
 import type { ClientLimits } from './client-limits.ts'
 import type { Server } from './server-list.ts'
 import type { Dial } from './wire.ts'
@@ -9,11 +9,11 @@ export interface ClientOptions {
   readonly servers: readonly Server[]
   /** The timeout to ask for. The server may grant another one. */
   readonly sessionTimeoutMs: number
-  readonly proofs: readonly Proof[]
+  readonly proofs: readonly Credentials[]
   readonly limits: ClientLimits
 }
 
-export interface ClientSurroundings {
+export interface ClientDependencies {
   readonly clock: Clock
   /** Returns a number from 0 (inclusive) to 1 (exclusive). */
   readonly random: () => number

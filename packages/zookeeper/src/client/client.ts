@@ -18,13 +18,13 @@ import { wireErrors } from '../messages/error-codes.ts'
 import { opcodes } from '../messages/opcodes.ts'
 import type { WatcherEvent } from '../messages/watches/watcher-event.ts'
 import { ArmedWatches } from './armed-watches.ts'
-import { Authentications, type Proof, type ProofTaker } from './authentications.ts'
+import { Authentications, type Credentials, type CredentialsReceiver } from './authentications.ts'
 import { ClientCall } from './client-call.ts'
 import { answerSlackBytes } from './client-limits.ts'
 import type {
   ClientListener,
   ClientOptions,
-  ClientSurroundings,
+  ClientDependencies,
   SessionEnding,
 } from './client-options.ts'
 import { syncRequest } from './requests.ts'
@@ -48,7 +48,7 @@ const lastingMs = 1_000
 export class Client implements ConnectionListener {
   readonly watches: ArmedWatches
   readonly #options: ClientOptions
-  readonly #surroundings: ClientSurroundings
+  readonly #dependencies: ClientDependencies
   readonly #listener: ClientListener
   readonly #servers: ServerList
   readonly #proofs: Authentications
@@ -71,18 +71,18 @@ export class Client implements ConnectionListener {
   /** The last reason for having no connection, for error messages. */
   trouble: string | undefined
 
-  constructor(options: ClientOptions, surroundings: ClientSurroundings, listener: ClientListener) {
+  constructor(options: ClientOptions, dependencies: ClientDependencies, listener: ClientListener) {
     this.#options = options
-    this.#surroundings = surroundings
+    this.#dependencies = dependencies
     this.#listener = listener
-    this.#servers = new ServerList(options.servers, surroundings.random)
+    this.#servers = new ServerList(options.servers, dependencies.random)
     this.#proofs = new Authentications(options.proofs)
-    this.#lease = new SessionLease(surroundings.clock)
+    this.#lease = new SessionLease(dependencies.clock)
     this.#timeoutMs = options.sessionTimeoutMs
-    this.#heardMs = surroundings.clock.nowMs()
+    this.#heardMs = dependencies.clock.nowMs()
     this.watches = new ArmedWatches({
       submit: (call) => this.submit(call),
-      giveUp: (call) => this.giveUp(call),
+      cancel: (call) => this.cancel(call),
     })
   }
 
@@ -137,18 +137,18 @@ export class Client implements ConnectionListener {
   }
 
   /** Ignores the answer to a call. A call that is not sent yet will not be sent. */
-  giveUp(call: ClientCall): void {
-    if (call.isWaiting) this.#unsent.giveUp(call)
-    else call.giveUp()
+  cancel(call: ClientCall): void {
+    if (call.isWaiting) this.#unsent.cancel(call)
+    else call.cancel()
   }
 
   /** Proves an identity of the session, now and again on each new connection. */
-  authenticate(proof: Proof, taker: ProofTaker): void {
+  authenticate(proof: Credentials, taker: CredentialsReceiver): void {
     this.#proofs.add(proof, taker, this.isConnected ? this.#connection : undefined)
   }
 
   /** Number of proofs that are sent on each new connection. */
-  get proofCount(): number {
+  get credentialCount(): number {
     return this.#proofs.size
   }
 
@@ -269,7 +269,7 @@ export class Client implements ConnectionListener {
 
   onBroken(connection: ServerConnection, why: string): void {
     if (this.#connection !== connection || this.#isOver) return
-    const { clock } = this.#surroundings
+    const { clock } = this.#dependencies
     this.#connection = undefined
     this.trouble = `${nameOf(connection.server)}: ${why}`
     if (connection.isGreeted) {
@@ -329,22 +329,22 @@ export class Client implements ConnectionListener {
   }
 
   #dialLater(): void {
-    const pauseMs = this.#servers.pauseMs(
-      Math.min(this.#options.limits.maxPauseMs, this.#timeoutMs / 3),
+    const backoffMs = this.#servers.backoffMs(
+      Math.min(this.#options.limits.maxBackoffMs, this.#timeoutMs / 3),
     )
-    this.#cancelDial = this.#surroundings.clock.after(pauseMs, () => this.#dial())
+    this.#cancelDial = this.#dependencies.clock.after(backoffMs, () => this.#dial())
   }
 
   #dial(): void {
     this.#cancelDial = undefined
-    const { clock, dial } = this.#surroundings
+    const { clock, dial } = this.#dependencies
     const maxAnswerBytes = this.#options.limits.maxFrameBytes + answerSlackBytes
     this.#connection = new ServerConnection(this.#servers.next(), dial, clock, maxAnswerBytes, this)
   }
 
   #tickLater(): void {
     if (this.#isOver) return
-    const { clock } = this.#surroundings
+    const { clock } = this.#dependencies
     this.#cancelTick = clock.after(Math.max(this.#timeoutMs / ticksPerTimeout, leastTickMs), () => {
       // Read first what has arrived: after a blocked loop, a server that did answer would seem silent.
       clock.soon(() => {
@@ -356,7 +356,7 @@ export class Client implements ConnectionListener {
 
   #onTick(): void {
     if (this.#isOver) return
-    const nowMs = this.#surroundings.clock.nowMs()
+    const nowMs = this.#dependencies.clock.nowMs()
     const connection = this.#connection
     this.#listener.onTime()
     if (connection?.isGreeted !== true) {

@@ -278,11 +278,11 @@ export class ServerConnection implements WireListener {
       call.answer({ zxid: zxid ?? (0 as Zxid), error, body })
     } catch (fault) {
       if (!(fault instanceof MalformedError)) throw fault
-      this.#onDamaged(call, fault)
+      this.#onCorrupt(call, fault)
     }
   }
 
-  #onDamaged(call: ClientCall, { message }: MalformedError): void {
+  #onCorrupt(call: ClientCall, { message }: MalformedError): void {
     this.#failAt(call, 'damaged', `an answer of the server cannot be read: ${message}`)
   }
 

@@ -26,7 +26,7 @@ export function nameOf(server: Server): string {
 }
 
 /** Maximum pause before an attempt in the first round. It doubles with each round. */
-const firstPauseMs = 100
+const firstBackoffMs = 100
 
 export class ServerList {
   readonly #servers: readonly Server[]
@@ -62,9 +62,9 @@ export class ServerList {
   }
 
   /** Returns how long to wait before the next attempt. */
-  pauseMs(maxMs: number): number {
+  backoffMs(maxMs: number): number {
     const rounds = Math.floor(this.#failureCount / this.#servers.length)
-    const most = Math.min(maxMs, firstPauseMs * 2 ** Math.min(rounds, 16))
+    const most = Math.min(maxMs, firstBackoffMs * 2 ** Math.min(rounds, 16))
     // From the second round on, wait at least half of it, to spare an ensemble that is down.
     const least = rounds === 0 ? 0 : most / 2
     return least + this.#random() * (most - least)

@@ -112,7 +112,7 @@ export class SessionLease {
 
   /** The connection has broken. Its write must not be sent again: a repeated answer would prove nothing new. */
   onBroken(): void {
-    this.#write?.giveUp()
+    this.#write?.cancel()
     this.#write = undefined
   }
 

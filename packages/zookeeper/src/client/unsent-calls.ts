@@ -5,11 +5,11 @@ import type { ClientCall } from './client-call.ts'
 export class UnsentCalls {
   readonly #calls = new Fifo<ClientCall>()
   /** Number of queued calls that are given up. They are removed once they are more than half. */
-  #givenUpCount = 0
+  #cancelledCount = 0
   #bytes = 0
 
   get size(): number {
-    return this.#calls.size - this.#givenUpCount
+    return this.#calls.size - this.#cancelledCount
   }
 
   get bytes(): number {
@@ -26,7 +26,7 @@ export class UnsentCalls {
   get first(): ClientCall | undefined {
     while (this.#calls.first?.isSettled === true) {
       this.#calls.shift()
-      this.#givenUpCount -= 1
+      this.#cancelledCount -= 1
     }
     return this.#calls.first
   }
@@ -48,21 +48,21 @@ export class UnsentCalls {
   }
 
   /** Ignores the outcome of a queued call, and does not send it. */
-  giveUp(call: ClientCall): void {
-    call.giveUp()
+  cancel(call: ClientCall): void {
+    call.cancel()
     call.isWaiting = false
     this.#bytes -= call.frame.length
-    this.#givenUpCount += 1
-    if (this.#givenUpCount * 2 <= this.#calls.size) return
+    this.#cancelledCount += 1
+    if (this.#cancelledCount * 2 <= this.#calls.size) return
     this.#calls.keep((one) => !one.isSettled)
-    this.#givenUpCount = 0
+    this.#cancelledCount = 0
   }
 
   takeAll(): ClientCall[] {
     const calls = [...this.#calls].filter((call) => !call.isSettled)
     for (const call of calls) call.isWaiting = false
     this.#calls.clear()
-    this.#givenUpCount = 0
+    this.#cancelledCount = 0
     this.#bytes = 0
     return calls
   }

@@ -12,7 +12,7 @@ export function addWatch(
   path: string,
   mode: WireWatchMode,
 ): boolean {
-  if (!host.watches.has(session, path, mode) && !host.hasRoomForWatch(session)) return false
+  if (!host.watches.has(session, path, mode) && !host.hasWatchCapacity(session)) return false
   // Also if it is set already: a queued event may remove it before.
   host.submit({ type: 'wire-watch-added', session, path, mode })
   return true

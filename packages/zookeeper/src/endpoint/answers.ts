@@ -39,8 +39,8 @@ export function writeAnswer(
   replica: Replica,
 ): boolean {
   const { lastApplied } = replica
-  const question = typeof what === 'object' && 'type' in what ? what : null
-  const parts = question?.type === 'write' ? question.parts : noParts
+  const peerRequest = typeof what === 'object' && 'type' in what ? what : null
+  const parts = peerRequest?.type === 'write' ? peerRequest.parts : noParts
   switch (answer.type) {
     case 'reply': {
       const writer = connection.beginReply(xid, answer.zxid, wireErrors.ok)
@@ -72,7 +72,7 @@ export function writeAnswer(
     case 'synced': {
       const zxid = Math.min(answer.zxid, upTo) as Zxid
       const writer = connection.beginReply(xid, zxid, wireErrors.ok)
-      writeSyncResponse(writer, question?.type === 'sync' ? question.path : null)
+      writeSyncResponse(writer, peerRequest?.type === 'sync' ? peerRequest.path : null)
       connection.end()
       return true
     }

@@ -232,8 +232,8 @@ export class ClientConnection implements OutputOwner {
     this.#all.receivedCount += 1
   }
 
-  noteFailedProof(): void {
-    this.#all.failedProofCount += 1
+  noteAuthFailure(): void {
+    this.#all.authFailureCount += 1
   }
 
   /** Begins a frame. The caller writes it, then calls `end`. */

@@ -15,7 +15,7 @@ import {
 import { eventTypes } from '../messages/watches/watcher-event.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { EndpointHost, HostedClient } from './words/endpoint-host.ts'
-import { OpenRequests, type Question } from './open-requests.ts'
+import { OpenRequests, type PeerRequest } from './open-requests.ts'
 import type { Outstanding } from './outstanding.ts'
 import type { ReadContext, WireRead } from './read-requests.ts'
 import { addWatch } from './add-watch.ts'
@@ -191,8 +191,8 @@ export class ClientSession implements HostedClient, ReadContext {
   }
 
   /** Passes a request to the peer, which answers it later. */
-  ask(connection: ClientConnection, xid: number, opcode: number, question: Question): void {
-    this.#requests.add(connection, xid, opcode, question)
+  ask(connection: ClientConnection, xid: number, opcode: number, peerRequest: PeerRequest): void {
+    this.#requests.add(connection, xid, opcode, peerRequest)
   }
 
   /** See `HostedClient`. */

@@ -39,7 +39,7 @@ import {
 import type { ClientEvent, EndpointHost } from './words/endpoint-host.ts'
 
 /** A request that the peer answers later, with a delivery. */
-export type Question =
+export type PeerRequest =
   | { readonly type: 'write'; readonly request: WriteRequest; readonly parts: readonly MultiPart[] }
   | { readonly type: 'sync'; readonly path: string | null }
   | { readonly type: 'watches'; readonly event: (call: CallId) => ClientEvent }
@@ -52,7 +52,7 @@ export interface OpenRequest {
   readonly receivedMs: number
   readonly weight: number
   /** A question for the peer, a read, or the error code of a request that is already refused. */
-  readonly what: Question | WireRead | number
+  readonly what: PeerRequest | WireRead | number
   call: CallId
   answer: Answer | null
   /** Maximum zxid of the reply. It is below that of a later write that was answered first. */
@@ -105,7 +105,7 @@ export class OpenRequests {
 
   /** Answers a read or a refused request, at once or after the earlier requests. Passes a question to the peer. */
   add(connection: ClientConnection, xid: number, opcode: number, what: OpenRequest['what']): void {
-    if (this.size === 0 && !isQuestion(what)) {
+    if (this.size === 0 && !isPeerRequest(what)) {
       this.#replyFromState(connection, xid, opcode, what, null)
       return
     }
@@ -164,7 +164,7 @@ export class OpenRequests {
     for (let next = this.#waiting.first; next !== undefined; next = this.#waiting.first) {
       if (!this.#mayEnter(next.what)) break
       // Only reads of one znode may wait in `#asked`.
-      if (this.#asked.size === 0 && !isQuestion(next.what) && !isReady(next, true)) break
+      if (this.#asked.size === 0 && !isPeerRequest(next.what) && !isReady(next, true)) break
       this.#waiting.shift()
       this.#enter(next)
       this.#sendReplies(true)
@@ -191,23 +191,23 @@ export class OpenRequests {
   #mayEnter(what: OpenRequest['what']): boolean {
     if (this.#asked.size === 0) return true
     // A request about watches waits for earlier writes, as a read does: they may trigger watches.
-    if (isQuestion(what)) return what.type !== 'watches'
+    if (isPeerRequest(what)) return what.type !== 'watches'
     return typeof what === 'object' && this.#otherCount === 0 && isOfOneZnode(what)
   }
 
   #enter(request: OpenRequest): void {
     const { what } = request
     this.#asked.push(request)
-    if (isQuestion(what)) this.#submit(request, what)
+    if (isPeerRequest(what)) this.#submit(request, what)
     else this.#lastReads.push(request)
   }
 
-  #submit(request: OpenRequest, question: Question): void {
+  #submit(request: OpenRequest, peerRequest: PeerRequest): void {
     const call = this.#host.nextCall()
     const session = this.#session.sessionId
     request.call = call
-    if (question.type !== 'write') this.#otherCount += 1
-    switch (question.type) {
+    if (peerRequest.type !== 'write') this.#otherCount += 1
+    switch (peerRequest.type) {
       case 'write': {
         const reads = this.#lastReads
         if (reads.length > 0) {
@@ -218,10 +218,10 @@ export class OpenRequests {
           type: 'request-received',
           session,
           call,
-          request: question.request,
+          request: peerRequest.request,
           readsBefore:
             reads.length === 0 ? noPaths : reads.map(({ what }) => pathToRead(what as WireRead)),
-          requestId: this.#numberOf(request, question.request),
+          requestId: this.#numberOf(request, peerRequest.request),
         })
         return
       }
@@ -229,7 +229,7 @@ export class OpenRequests {
         this.#host.submit({ type: 'sync-requested', session, call })
         return
       case 'watches':
-        this.#host.submit(question.event(call))
+        this.#host.submit(peerRequest.event(call))
     }
   }
 
@@ -255,7 +255,7 @@ export class OpenRequests {
       if (!isReady(next, isStateCurrent)) return
       this.#asked.shift()
       this.#weigh(-next.weight)
-      if (isQuestion(next.what) && next.what.type !== 'write') this.#otherCount -= 1
+      if (isPeerRequest(next.what) && next.what.type !== 'write') this.#otherCount -= 1
       if (!next.connection.isClosed) this.#reply(next)
     }
     this.#onIdle()
@@ -291,7 +291,7 @@ export class OpenRequests {
     const { lastApplied } = session.replica
     if (typeof what === 'number') {
       connection.reply(xid, lastApplied, what)
-    } else if (!isQuestion(what)) {
+    } else if (!isPeerRequest(what)) {
       const error = errorOfRead(what, session)
       const writer = connection.beginReply(xid, lastApplied, error)
       if (error === wireErrors.ok) writeReading(writer, what, session)
@@ -335,18 +335,18 @@ export class OpenRequests {
   }
 }
 
-function isQuestion(what: OpenRequest['what']): what is Question {
+function isPeerRequest(what: OpenRequest['what']): what is PeerRequest {
   return typeof what === 'object' && 'type' in what
 }
 
 function isWrite(what: OpenRequest['what'] | undefined): boolean {
-  return what !== undefined && isQuestion(what) && what.type === 'write'
+  return what !== undefined && isPeerRequest(what) && what.type === 'write'
 }
 
 /** Returns true if a request can be answered. A read needs the present state, unless the peer has done it. */
 function isReady(request: OpenRequest, isStateCurrent: boolean): boolean {
   const { connection, what, answer, reading } = request
-  if (isQuestion(what)) return answer !== null
+  if (isPeerRequest(what)) return answer !== null
   if (connection.isClosed) return true
   return connection.takesAnswers && (isStateCurrent || reading !== null)
 }

@@ -35,7 +35,7 @@ import { readSyncRequest } from '../messages/reads/sync.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { ClientSession } from './client-session.ts'
 import { digestIdentity } from './digest-identity.ts'
-import type { Question } from './open-requests.ts'
+import type { PeerRequest } from './open-requests.ts'
 import { readWireRead } from './read-requests.ts'
 import { reconfigurationOf } from './reconfig-requests.ts'
 import {
@@ -103,13 +103,13 @@ function dispatch(
     reconfigure(session, connection, reader, xid)
     return
   }
-  const question = questionOf(session.sessionId, opcode, reader)
-  if (question !== undefined) {
-    if (session.isReadOnly && question.type !== 'watches') {
+  const peerRequest = peerRequestOf(session.sessionId, opcode, reader)
+  if (peerRequest !== undefined) {
+    if (session.isReadOnly && peerRequest.type !== 'watches') {
       refuseReadOnly(session, connection, xid, opcode)
       return
     }
-    session.ask(connection, xid, opcode, question)
+    session.ask(connection, xid, opcode, peerRequest)
     return
   }
   connection.replyUnknown(xid)
@@ -134,7 +134,11 @@ function createOf({ type, path, data, mode, sequential, acl }: CreateOperation):
 }
 
 /** Reads a request that the peer answers later. Returns `undefined` for an unknown opcode. */
-function questionOf(session: SessionId, opcode: number, reader: JuteReader): Question | undefined {
+function peerRequestOf(
+  session: SessionId,
+  opcode: number,
+  reader: JuteReader,
+): PeerRequest | undefined {
   switch (opcode) {
     case opcodes.setData:
       return write(setOperationOf(readSetDataRequest(reader)))
@@ -192,13 +196,13 @@ function reconfigure(
 }
 
 function write(
-  request: (Question & { readonly type: 'write' })['request'],
+  request: (PeerRequest & { readonly type: 'write' })['request'],
   parts = noParts,
-): Question {
+): PeerRequest {
   return { type: 'write', request, parts }
 }
 
-function watchesAsked(session: SessionId, removes: boolean, reader: JuteReader): Question {
+function watchesAsked(session: SessionId, removes: boolean, reader: JuteReader): PeerRequest {
   const { path: given, watcherType } = readRemoveWatchesRequest(reader)
   // As in ZooKeeper, a request may have no path. No watch has the empty one.
   const path = given ?? ''
@@ -214,7 +218,7 @@ function watchesRestored(
   request: SetWatchesRequest,
   persistent: readonly string[],
   recursive: readonly string[],
-): Question {
+): PeerRequest {
   const restoration = {
     after: Math.min(Number(request.relativeZxid), lastZxid) as Zxid,
     data: pathsOf(request.data),
@@ -267,7 +271,7 @@ function authenticate(
     connection.reply(xid, lastApplied, wireErrors.ok)
     return
   }
-  connection.noteFailedProof()
+  connection.noteAuthFailure()
   connection.reply(xid === xids.auth ? xid : xids.auth, lastApplied, wireErrors.authFailed)
   connection.finish()
 }

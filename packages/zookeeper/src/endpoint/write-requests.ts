@@ -35,7 +35,7 @@ export function pathOf(path: string | null): string {
 }
 
 /** Returns the path of a request for which ZooKeeper reports a missing path as an invalid one. */
-function judgedPath(path: string | null): string {
+function validatedPath(path: string | null): string {
   return path ?? ''
 }
 
@@ -125,11 +125,11 @@ function containerPart(request: CreateRequest): MultiPart {
 }
 
 export function setOperationOf({ path, data, version }: SetDataRequest): SetOperation {
-  return { type: 'set', path: judgedPath(path), data, version }
+  return { type: 'set', path: validatedPath(path), data, version }
 }
 
 export function setAclOperationOf({ path, acl, version }: SetAclRequest): SetAclOperation {
-  return { type: 'set-acl', path: judgedPath(path), acl: aclOf(acl), version }
+  return { type: 'set-acl', path: validatedPath(path), acl: aclOf(acl), version }
 }
 
 export function operationOf(part: MultiPart): Operation {
@@ -144,7 +144,11 @@ export function operationOf(part: MultiPart): Operation {
     case opcodes.setData:
       return setOperationOf(part.request)
     case opcodes.check:
-      return { type: 'check', path: judgedPath(part.request.path), version: part.request.version }
+      return {
+        type: 'check',
+        path: validatedPath(part.request.path),
+        version: part.request.version,
+      }
   }
 }
 

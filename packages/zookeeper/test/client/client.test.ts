@@ -309,13 +309,13 @@ describe('a connection', () => {
 })
 
 describe('giving up', () => {
-  test('giveUp drops unsent requests and ignores late replies', () => {
+  test('cancel drops unsent requests and ignores late replies', () => {
     const world = upWorld({ limits: { maxSentRequests: 1 } })
     const sent = get(world, '/a')
     const unsent = set(world, '/b')
     get(world, '/c')
-    world.client.giveUp(unsent)
-    world.client.giveUp(sent)
+    world.client.cancel(unsent)
+    world.client.cancel(sent)
     expect([sent.wasSent, unsent.wasSent]).toEqual([true, false])
     expect(world.client.unansweredCount).toBe(2)
     world.wire.reply(1, 5, 0, reading)
@@ -324,9 +324,9 @@ describe('giving up', () => {
     expect(world.log).toEqual(['opened'])
   })
 
-  test('giveUp frees requests even without a connection', () => {
+  test('cancel frees requests even without a connection', () => {
     const world = new ClientWorld()
-    for (let count = 0; count < 1_000; count += 1) world.client.giveUp(set(world, '/a'))
+    for (let count = 0; count < 1_000; count += 1) world.client.cancel(set(world, '/a'))
 
     expect(world.client.unansweredCount).toBe(0)
     expect(world.client.unsentBytes).toBe(0)
@@ -334,12 +334,12 @@ describe('giving up', () => {
     expect(world.wire.takeNames()).toEqual([])
   })
 
-  test('giveUp frees a read that waits to be sent again', () => {
+  test('cancel frees a read that waits to be sent again', () => {
     const world = upWorld()
     const read = get(world, '/a')
     world.breakAndDial()
     expect(world.client.unansweredCount).toBe(1)
-    world.client.giveUp(read)
+    world.client.cancel(read)
 
     expect(world.client.unansweredCount).toBe(0)
     expect(world.client.unsentBytes).toBe(0)

@@ -22,7 +22,7 @@ import {
   writeWatcherEvent,
   xids,
   type Long,
-  type Proof,
+  type Credentials,
   type ConnectRequest,
   type ConnectResponse,
 } from '@conclave/zookeeper'
@@ -191,7 +191,7 @@ export class ScriptedWire implements Wire {
 
 export interface WorldOptions {
   readonly servers?: readonly Server[]
-  readonly proofs?: readonly Proof[]
+  readonly proofs?: readonly Credentials[]
   readonly limits?: Partial<ClientLimits>
   readonly random?: () => number
 }

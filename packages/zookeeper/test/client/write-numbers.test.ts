@@ -43,8 +43,8 @@ test('a cancelled write leaves its number to the next one, unless the log has it
   upWith(world, 0)
   const calls = ['/1', '/2', '/3', '/4'].map((path) => set(world, path))
   world.breakAndDial()
-  world.client.giveUp(calls[0]!)
-  world.client.giveUp(calls[2]!)
+  world.client.cancel(calls[0]!)
+  world.client.cancel(calls[2]!)
   upWith(world, 1)
 
   expect(world.wire.takeNames()).toEqual(['setData 2', 'setData 3'])

@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs'
 import { CoordinationError, isBytes, messageOf } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import { badOption } from '@conclave/runtime'
-import { givenUpBefore, givenUpError } from '../../platform/cancellation.ts'
+import { cancelledBefore, cancellationError } from '../../platform/cancellation.ts'
 
 /**
  * The path of a file, or its bytes: a Node.js stream, the body of a response, or the iterable of `peer.backup()`.
@@ -17,9 +17,12 @@ export async function* bytesOf(
   call: Pick<Call, 'signal'> = {},
 ): AsyncGenerator<Uint8Array, void, undefined> {
   for await (const bytes of typeof source === 'string' ? bytesOfFile(source) : source) {
-    const givingUp = givenUpBefore(call)
-    if (givingUp !== undefined) {
-      throw givenUpError(givingUp, what, { outcome: 'not-applied', so: 'it is incomplete' })
+    const cancellation = cancelledBefore(call)
+    if (cancellation !== undefined) {
+      throw cancellationError(cancellation, what, {
+        outcome: 'not-applied',
+        so: 'it is incomplete',
+      })
     }
     if (!isBytes(bytes)) {
       throw badOption('source', bytes, 'a stream of text corrupts bytes: set no encoding on it')

@@ -11,7 +11,7 @@ import {
   zeroZxid,
 } from '@conclave/core/internal'
 import type { AclLine, ReadResult, Zxid } from '@conclave/core'
-import { backupStopped, DamageError, StoppedStore } from '@conclave/storage'
+import { backupStopped, CorruptionError, StoppedStore } from '@conclave/storage'
 import { systemClock } from '@conclave/runtime'
 import { publicStat } from '../../session/local/session-results.ts'
 import { publicAcl } from '../../options/call-arguments.ts'
@@ -95,7 +95,7 @@ export async function inspectDirectory(dir: string): Promise<DirectoryInfo> {
       zxid: found.state.tail.last,
     })
   } catch (error) {
-    throw damagedError(store.path, error)
+    throw corruptionError(store.path, error)
   } finally {
     await store.close()
   }
@@ -140,7 +140,7 @@ export async function readDirectory(dir: string): Promise<StoppedPeer> {
         replica.tree.get(path) === undefined ? undefined : replica.tree.childrenOf(path),
     }
   } catch (error) {
-    throw damagedError(store.path, error)
+    throw corruptionError(store.path, error)
   } finally {
     await store.close()
   }
@@ -155,7 +155,7 @@ export async function* backupDirectory(dir: string): AsyncGenerator<Uint8Array, 
   try {
     yield* backupStopped(path, systemClock.wallMs())
   } catch (error) {
-    throw damagedError(path, error)
+    throw corruptionError(path, error)
   }
 }
 
@@ -182,7 +182,7 @@ async function partsOf(store: StoppedStore): Promise<readonly CheckedPart[]> {
     const detail = `${String(index.size)} pages after ${range}`
     return [{ part: 'log', ok: true, detail }, await snapshotOf(store, found)]
   } catch (error) {
-    return [{ part: 'log', ok: false, detail: damageIn(error) }]
+    return [{ part: 'log', ok: false, detail: corruptionIn(error) }]
   }
 }
 
@@ -195,18 +195,18 @@ async function snapshotOf(
     const detail = `${String(replica.tree.size)} znodes with the log, digest ${replica.digest}`
     return { part: 'snapshot', ok: true, detail }
   } catch (error) {
-    return { part: 'snapshot', ok: false, detail: damageIn(error) }
+    return { part: 'snapshot', ok: false, detail: corruptionIn(error) }
   }
 }
 
 /** Returns what is damaged. Throws all other errors, such as a disk that refuses to read. */
-function damageIn(error: unknown): string {
-  if (error instanceof DamageError) return error.message
+function corruptionIn(error: unknown): string {
+  if (error instanceof CorruptionError) return error.message
   throw error
 }
 
-function damagedError(path: string, error: unknown): unknown {
-  if (!(error instanceof DamageError)) return error
+function corruptionError(path: string, error: unknown): unknown {
+  if (!(error instanceof CorruptionError)) return error
   return new CoordinationError(
     'STORAGE_FAILED',
     `the data in ${path} is corrupt: ${error.message}. Use the directory of another peer, or a backup`,

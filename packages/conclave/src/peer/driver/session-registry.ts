@@ -15,7 +15,7 @@ import {
 import type { Call } from '@conclave/core'
 import { ClientSessions } from './client-sessions.ts'
 import { sessionChannel } from '../../platform/diagnostics.ts'
-import { givenUpError, onCancelled, type GivingUp } from '../../platform/cancellation.ts'
+import { cancellationError, onCancelled, type Cancellation } from '../../platform/cancellation.ts'
 import { LocalSession } from '../../session/local/local-session.ts'
 import type { GuestSessions } from './guest-sessions.ts'
 import type { SessionListener, SessionHost } from '../../session/local/session-host.ts'
@@ -31,7 +31,7 @@ interface SessionCall {
   readonly reject: (error: CoordinationError) => void
   release: (() => void) | undefined
   /** Set after `call-aborted` was submitted, until the core answers the call. */
-  givingUp: GivingUp | undefined
+  cancellation: Cancellation | undefined
 }
 
 /** If two threads open read-only sessions on one peer, one uses odd numbers and the other even ones. */
@@ -75,10 +75,10 @@ export class SessionRegistry {
     const host = this.#host
     const call = host.nextCall()
     return new Promise((resolve, reject) => {
-      const asked: SessionCall = { resolve, reject, release: undefined, givingUp: undefined }
+      const asked: SessionCall = { resolve, reject, release: undefined, cancellation: undefined }
       this.#asked.set(call, asked)
-      asked.release = onCancelled(options, host.clock, (givingUp) => {
-        asked.givingUp = givingUp
+      asked.release = onCancelled(options, host.clock, (cancellation) => {
+        asked.cancellation = cancellation
         host.submit({ type: 'call-aborted', call })
       })
       host.submit({ type: 'session-requested', call, timeoutMs, password })
@@ -110,10 +110,10 @@ export class SessionRegistry {
     if (this.clients.onFailed(call) || this.#guests?.onFailed(effect) === true) return
     const asked = this.#take(call)
     if (asked === undefined) return
-    const { givingUp, reject } = asked
-    if (givingUp !== undefined && code === 'ABORTED') {
+    const { cancellation, reject } = asked
+    if (cancellation !== undefined && code === 'ABORTED') {
       const so = 'no session was opened; if the ensemble still opens one, it expires'
-      reject(givenUpError(givingUp, 'session', { outcome, so }))
+      reject(cancellationError(cancellation, 'session', { outcome, so }))
     } else {
       reject(new CoordinationError(code, `no session was opened: ${detail}`, { outcome }))
     }

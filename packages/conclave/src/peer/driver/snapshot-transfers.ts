@@ -13,7 +13,7 @@ import {
   type Replica,
 } from '@conclave/core/internal'
 import {
-  DamageError,
+  CorruptionError,
   type Snapshot,
   type SnapshotInstaller,
   type SnapshotReader,
@@ -125,7 +125,7 @@ export class SnapshotTransfers {
         const event = await act(state)
         if (event !== undefined) this.#answer(state, event)
       } catch (error) {
-        if (way === 'send' && error instanceof DamageError) {
+        if (way === 'send' && error instanceof CorruptionError) {
           this.#onStoreFailed(storageError('reading the snapshot', error))
         } else if (way === 'receive' && isRefusedByDisk(error)) {
           this.#onStoreFailed(storageError('writing a received snapshot', error))
@@ -164,7 +164,7 @@ const tooManyFiles = /EMFILE|ENFILE|Too many open files|No file descriptors avai
 
 /** False if another attempt can succeed: the chunks were invalid, or other files must be closed first. */
 function isRefusedByDisk(error: unknown): boolean {
-  const isInvalid = error instanceof TransferError || error instanceof DamageError
+  const isInvalid = error instanceof TransferError || error instanceof CorruptionError
   return !isInvalid && !tooManyFiles.test(messageOf(error))
 }
 

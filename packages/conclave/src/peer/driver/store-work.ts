@@ -9,7 +9,7 @@ import {
   type Replica,
   type Zxid,
 } from '@conclave/core/internal'
-import { DamageError, type Log, type Snapshot } from '@conclave/storage'
+import { CorruptionError, type Log, type Snapshot } from '@conclave/storage'
 import type { Clock } from '@conclave/runtime'
 import { storeChannel } from '../../platform/diagnostics.ts'
 import { storageError } from './failures.ts'
@@ -50,7 +50,7 @@ export class StoreWork {
     log.read(after, maxBytes).then(
       (pages) => onEvent({ type: 'log-read', reader, pages }),
       (error: unknown) => {
-        if (error instanceof DamageError) onFailed(storageError('reading the log', error))
+        if (error instanceof CorruptionError) onFailed(storageError('reading the log', error))
         else onEvent({ type: 'log-read-failed', reader, reason: messageOf(error) })
       },
     )

@@ -28,7 +28,7 @@ const maxLookAfterMs = 100
 /** After so many looks, the directory is tried in any case: the files that say who has it can be wrong. */
 const maxLooks = 100
 /** Maximum pause after an attempt to open the peer has failed. It doubles up to here. */
-const maxPauseMs = 5_000
+const maxBackoffMs = 5_000
 
 export interface KeeperListener {
   /** The peer was found or opened for the first time. */
@@ -50,7 +50,7 @@ export class PeerKeeper {
   #spare: SpareThread | undefined
   #failure: string | undefined
   #isFound = false
-  #pauseMs = lookAfterMs
+  #backoffMs = lookAfterMs
 
   /** Starts at once. */
   constructor(options: OpenOptions, dir: string, clock: Clock, listener: KeeperListener) {
@@ -182,8 +182,8 @@ export class PeerKeeper {
     }
     this.#peer = undefined
     this.#place = 'nowhere'
-    await this.#pause(this.#pauseMs)
-    this.#pauseMs = Math.min(2 * this.#pauseMs, maxPauseMs)
+    await this.#pause(this.#backoffMs)
+    this.#backoffMs = Math.min(2 * this.#backoffMs, maxBackoffMs)
   }
 
   /** Closes the peer and throws if it has no sockets: no session could reach it, not even those of this process. */
@@ -198,7 +198,7 @@ export class PeerKeeper {
   #onFound(place: PeerPlace): void {
     this.#place = place
     this.#failure = undefined
-    this.#pauseMs = lookAfterMs
+    this.#backoffMs = lookAfterMs
     if (this.#isFound) return
     this.#isFound = true
     this.#listener.onFound()

@@ -8,7 +8,7 @@ import { clientLimitsOf } from '../../options/raised-limits.ts'
 import { onWaitOption, type WaitOptions } from '../../options/wait-options.ts'
 import type { Status } from '../peer.ts'
 import { waitReasonsOf } from '../wait-reasons.ts'
-import { givenUpBefore, givenUpError, onCancelled } from '../../platform/cancellation.ts'
+import { cancelledBefore, cancellationError, onCancelled } from '../../platform/cancellation.ts'
 import { WaitReports, type WaitHandler, type WaitReason } from '../../platform/wait-reports.ts'
 import { connect } from '../../session/remote/connect.ts'
 import { PeerKeeper, type PeerPlace } from './peer-keeper.ts'
@@ -71,9 +71,9 @@ export async function share(options: OpenOptions): Promise<SharedPeer> {
   const resolved = resolveOptions(options)
   const { call, dir, id, onWait } = resolved
   const what = `share ${dir}`
-  const early = givenUpBefore(call)
+  const early = cancelledBefore(call)
   if (early !== undefined) {
-    throw givenUpError(early, what, { outcome: 'not-applied', so: 'nothing was opened' })
+    throw cancellationError(early, what, { outcome: 'not-applied', so: 'nothing was opened' })
   }
   await assertOwner(dir, id).catch((error: unknown) => {
     // Other errors concern the directory itself: `open` says more about them.
@@ -91,9 +91,9 @@ export async function share(options: OpenOptions): Promise<SharedPeer> {
         reject(error as Error)
       },
     })
-    const release = onCancelled(call, systemClock, (givingUp) => {
+    const release = onCancelled(call, systemClock, (cancellation) => {
       const so = keeper.failure ?? 'no process has opened the peer yet'
-      reject(givenUpError(givingUp, what, { outcome: 'not-applied', so }))
+      reject(cancellationError(cancellation, what, { outcome: 'not-applied', so }))
       void keeper.close()
     })
   })

@@ -2,7 +2,7 @@
 import type { Call, CoordinationError } from '@conclave/core'
 import type { Zxid } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
-import { givenUpError, onCancelled } from '../../platform/cancellation.ts'
+import { cancellationError, onCancelled } from '../../platform/cancellation.ts'
 
 interface ReachedWait {
   readonly zxid: Zxid
@@ -29,10 +29,10 @@ export class ReachedWaits {
     return new Promise((resolve, reject) => {
       const wait: ReachedWait = { zxid, what, resolve, reject, release: undefined }
       this.#waits.add(wait)
-      wait.release = onCancelled(call, this.#clock, (givingUp) => {
+      wait.release = onCancelled(call, this.#clock, (cancellation) => {
         this.#waits.delete(wait)
         reject(
-          givenUpError(givingUp, what, {
+          cancellationError(cancellation, what, {
             outcome: 'not-applied',
             so: 'it is not applied here yet',
           }),

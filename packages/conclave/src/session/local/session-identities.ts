@@ -3,7 +3,12 @@
  * writes.
  */
 import type { Identity, SessionId } from '@conclave/core/internal'
-import { digestOf, proofBytes, tooManyProofs, unknownScheme } from '../session-proofs.ts'
+import {
+  digestOf,
+  credentialBytes,
+  tooManyCredentials,
+  unknownScheme,
+} from '../session-credentials.ts'
 import type { SessionHost } from './session-host.ts'
 
 export class SessionIdentities {
@@ -23,14 +28,14 @@ export class SessionIdentities {
   /** Adds the identity that a proof shows. Throws `AUTH_FAILED` and `BAD_ARGUMENT`. */
   prove(scheme: unknown, proof: unknown): void {
     if (scheme !== 'digest') throw unknownScheme(scheme)
-    this.add(digestOf(proofBytes(proof, this.#host.limits.maxProofBytes)))
+    this.add(digestOf(credentialBytes(proof, this.#host.limits.maxProofBytes)))
   }
 
   add(identity: Identity): void {
     const { scheme, id } = identity
     if (this.#list.some((one) => one.scheme === scheme && one.id === id)) return
     const { maxSessionIdentities } = this.#host.limits
-    if (this.#list.length >= maxSessionIdentities) throw tooManyProofs(maxSessionIdentities)
+    if (this.#list.length >= maxSessionIdentities) throw tooManyCredentials(maxSessionIdentities)
     this.#list = [...this.#list, identity]
     const session = this.#session
     this.#host.submit({ type: 'session-authenticated', session, identities: this.#list })

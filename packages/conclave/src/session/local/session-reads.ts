@@ -14,7 +14,7 @@ import {
 } from '@conclave/core/internal'
 import type { Call, ReadOptions, ReadResult } from '@conclave/core'
 import { checkPath } from '../../options/call-arguments.ts'
-import { givenUpError, onCancelled } from '../../platform/cancellation.ts'
+import { cancellationError, onCancelled } from '../../platform/cancellation.ts'
 import type { ReadAnswers, ReadType, SessionRead } from '../session-backend.ts'
 import { ReachedWaits } from './reached-waits.ts'
 import type { SessionListener, SessionHost } from './session-host.ts'
@@ -138,11 +138,11 @@ export class SessionReads {
     return new Promise((resolve, reject: (error: Error) => void) => {
       const sync = options?.read === 'linearizable' ? this.#host.nextCall() : undefined
       let waiting: WaitingRead | undefined
-      const release = onCancelled(options, this.#host.clock, (givingUp) => {
+      const release = onCancelled(options, this.#host.clock, (cancellation) => {
         if (waiting !== undefined) waiting.run = undefined
         if (sync !== undefined) this.#forgetSync(sync)
         const so = 'nothing was read'
-        reject(givenUpError(givingUp, what, { outcome: 'not-applied', path, so }))
+        reject(cancellationError(cancellation, what, { outcome: 'not-applied', path, so }))
       })
       // Keep signal and timer until the answer is here: the peer's thread may be too busy to answer in time.
       const succeed = (answer: T): void => {

@@ -11,7 +11,7 @@ import {
 } from '@conclave/core/internal'
 import type { Depth, ReadOptions, Scan, ScannedZnode } from '@conclave/core'
 import type { StateScan } from './applied-state.ts'
-import { givenUpBefore, givenUpError } from '../../platform/cancellation.ts'
+import { cancelledBefore, cancellationError } from '../../platform/cancellation.ts'
 import type { SessionHost } from './session-host.ts'
 import type { SessionIdentities } from './session-identities.ts'
 import type { SessionLife } from '../session-life.ts'
@@ -71,10 +71,10 @@ export class SessionScans {
     try {
       for (let count = 1; ; count += 1) {
         this.#refuseEnded(what, path)
-        const givenUp = givenUpBefore(options)
-        if (givenUp !== undefined) {
+        const cancelled = cancelledBefore(options)
+        if (cancelled !== undefined) {
           const so = 'the rest was not read'
-          throw givenUpError(givenUp, what, { outcome: 'not-applied', path, so })
+          throw cancellationError(cancelled, what, { outcome: 'not-applied', path, so })
         }
         const next = scan.next()
         const found = next instanceof Promise ? await next : next

@@ -16,7 +16,7 @@ import {
 } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import type { Clock } from '@conclave/runtime'
-import { givenUpError, onCancelled, type GivingUp } from '../../platform/cancellation.ts'
+import { cancellationError, onCancelled, type Cancellation } from '../../platform/cancellation.ts'
 import { describeWrite, refusalError } from '../refusals.ts'
 import { answerTo } from './session-results.ts'
 
@@ -35,7 +35,7 @@ interface Patience {
   /** Removes the listener of the signal and the timer. */
   readonly release: () => void
   /** Set from the `call-aborted` until the core's answer. */
-  givingUp: GivingUp | undefined
+  cancellation: Cancellation | undefined
 }
 
 /** A read that waits for writes. */
@@ -54,16 +54,16 @@ type Settling = Exclude<
 
 export class UnansweredCalls {
   readonly #clock: Clock
-  readonly #onGivenUp: (call: CallId) => void
+  readonly #onCancel: (call: CallId) => void
   readonly #writes = new CallQueue<UnansweredCall>()
   readonly #syncs = new CallQueue<UnansweredCall>()
   readonly #reads: WaitingRead[] = []
   #lastWrite: CallId = 0
 
-  /** `onGivenUp` informs the core that a caller has cancelled. */
-  constructor(clock: Clock, onGivenUp: (call: CallId) => void) {
+  /** `onCancel` informs the core that a caller has cancelled. */
+  constructor(clock: Clock, onCancel: (call: CallId) => void) {
     this.#clock = clock
-    this.#onGivenUp = onGivenUp
+    this.#onCancel = onCancel
   }
 
   /** True while a write is unanswered. */
@@ -119,11 +119,11 @@ export class UnansweredCalls {
         )
         break
       case 'failed': {
-        const givingUp = item.code === 'ABORTED' ? patience?.givingUp : undefined
+        const cancellation = item.code === 'ABORTED' ? patience?.cancellation : undefined
         reject(
-          givingUp === undefined
+          cancellation === undefined
             ? failure(subject, item.code, item.outcome, item.detail)
-            : givenUp(subject, givingUp, item.outcome),
+            : cancelled(subject, cancellation, item.outcome),
         )
         break
       }
@@ -169,11 +169,11 @@ export class UnansweredCalls {
 
   /** Informs the core if the caller cancels. */
   #bound(unanswered: UnansweredCall, options: Call): void {
-    const release = onCancelled(options, this.#clock, (givingUp) => {
-      if (unanswered.patience !== null) unanswered.patience.givingUp = givingUp
-      this.#onGivenUp(unanswered.call)
+    const release = onCancelled(options, this.#clock, (cancellation) => {
+      if (unanswered.patience !== null) unanswered.patience.cancellation = cancellation
+      this.#onCancel(unanswered.call)
     })
-    if (release !== undefined) unanswered.patience = { release, givingUp: undefined }
+    if (release !== undefined) unanswered.patience = { release, cancellation: undefined }
   }
 
   #runReads(): void {
@@ -202,16 +202,16 @@ function failure(
   return new CoordinationError(code, message, { outcome, ...pathOf(subject) })
 }
 
-function givenUp(
+function cancelled(
   subject: WriteRequest | string,
-  givingUp: GivingUp,
+  cancellation: Cancellation,
   outcome: Outcome,
 ): CoordinationError {
   const isUnknown = outcome === 'unknown' && typeof subject !== 'string'
   const so = isUnknown
     ? 'it was sent before, so it may be applied or not; read to know'
     : 'nothing was applied'
-  return givenUpError(givingUp, describe(subject), {
+  return cancellationError(cancellation, describe(subject), {
     outcome: isUnknown ? 'unknown' : 'not-applied',
     so,
     ...pathOf(subject),

@@ -1,7 +1,7 @@
 /** Checks the options of `connect`, and fills in the defaults. */
 import { defaultLimits } from '@conclave/core/internal'
 import type { Bytes } from '@conclave/core'
-import { defaultClientLimits, type Proof } from '@conclave/zookeeper'
+import { defaultClientLimits, type Credentials } from '@conclave/zookeeper'
 import type { ConnectionOptions } from 'node:tls'
 import {
   badOption,
@@ -14,7 +14,7 @@ import {
 import { requireUsable } from '../../options/tls-options.ts'
 import { onWaitOption, type WaitOptions } from '../../options/wait-options.ts'
 import { warnOfWait, type WaitHandler } from '../../platform/wait-reports.ts'
-import { digestOf, proofBytes } from '../session-proofs.ts'
+import { digestOf, credentialBytes } from '../session-credentials.ts'
 import { parseConnectString, type Ensemble } from './connect-string.ts'
 
 /** Options of `connect`. */
@@ -34,7 +34,7 @@ export interface ConnectOptions extends WaitOptions {
     | readonly {
         /** The scheme, such as `digest`. */
         readonly scheme: string
-        /** The proof; for `digest`, `user:password`. */
+        /** The credentials; for `digest`, `user:password`. */
         readonly proof: Bytes
       }[]
     | undefined
@@ -51,22 +51,25 @@ export interface ConnectOptions extends WaitOptions {
 export interface ResolvedConnect extends Ensemble {
   readonly sessionTimeoutMs: number
   readonly graceMs: number
-  readonly proofs: readonly Proof[]
+  readonly proofs: readonly Credentials[]
   readonly tls: ConnectionOptions | undefined
   readonly maxFrameBytes: number
-  /** Maximum pause between two attempts to connect. */
-  readonly maxPauseMs: number
+  /** Maximum backoff between two attempts to connect. */
+  readonly maxBackoffMs: number
   readonly onWait: WaitHandler
 }
 
 /** An attempt without a network costs little, and the peer can be back at any moment. */
-const maxLocalPauseMs = 50
+const maxLocalBackoffMs = 50
 const defaultSessionTimeoutMs = 10_000
 const maxSessionTimeoutMs = 2 ** 31 - 1
 const leastFrameBytes = 1_024
 const mostFrameBytes = 2 ** 30
 
-/** Checks the arguments of `connect`. Throws `BAD_OPTION`, or `BAD_ARGUMENT` for an invalid proof. */
+/**
+ * Checks the arguments of `connect`. Throws `BAD_OPTION`, or `BAD_ARGUMENT` for invalid
+ * credentials.
+ */
 export function resolveConnect(servers: unknown, options: unknown): ResolvedConnect {
   const bag = options === undefined ? {} : requireBag(options, 'the second argument of connect()')
   const known = [
@@ -89,7 +92,7 @@ export function resolveConnect(servers: unknown, options: unknown): ResolvedConn
   }
   return {
     ...ensemble,
-    maxPauseMs: isLocal ? maxLocalPauseMs : defaultClientLimits.maxPauseMs,
+    maxBackoffMs: isLocal ? maxLocalBackoffMs : defaultClientLimits.maxBackoffMs,
     sessionTimeoutMs:
       sessionTimeoutMs === undefined
         ? defaultSessionTimeoutMs
@@ -100,7 +103,7 @@ export function resolveConnect(servers: unknown, options: unknown): ResolvedConn
           }),
     graceMs: integerOption(graceMs, 'graceMs', { min: 0, max: maxSessionTimeoutMs, what: 'ms' }),
     onWait: onWaitOption(bag['onWait']) ?? warnOfWait,
-    proofs: proofsOption(bag['auth']),
+    proofs: authOption(bag['auth']),
     tls: tlsOption(bag['tls']),
     maxFrameBytes:
       maxFrameBytes === undefined
@@ -113,7 +116,7 @@ export function resolveConnect(servers: unknown, options: unknown): ResolvedConn
   }
 }
 
-function proofsOption(value: unknown): readonly Proof[] {
+function authOption(value: unknown): readonly Credentials[] {
   if (value === undefined) return []
   if (!Array.isArray(value))
     throw badSecretOption('auth', value, 'expected an array of { scheme, proof }')
@@ -124,7 +127,7 @@ function proofsOption(value: unknown): readonly Proof[] {
     if (typeof scheme !== 'string' || scheme === '') {
       throw badOption('auth.scheme', scheme, "expected a scheme, like 'digest'")
     }
-    const bytes = proofBytes(proof, defaultLimits.maxProofBytes)
+    const bytes = credentialBytes(proof, defaultLimits.maxProofBytes)
     if (scheme === 'digest') digestOf(bytes)
     return { scheme, proof: bytes }
   })

@@ -29,8 +29,8 @@ export function parseConnectString(given: unknown): Ensemble {
   } catch (error) {
     // Only a path may have an @. Any part before it can be a part of a password, so none is shown.
     if (!text.includes('@')) throw error
-    const mend = 'remove the user and password before the @, and pass them as option auth'
-    throw badOption('servers', 'zk://…@…', mend)
+    const hint = 'remove the user and password before the @, and pass them as option auth'
+    throw badOption('servers', 'zk://…@…', hint)
   }
 }
 
@@ -84,8 +84,8 @@ function chrootOf(parts: readonly Part[], given: unknown): Chroot {
     parts.slice(0, -1).every((part) => part.path === undefined) ||
     parts.every((part) => (part.path ?? '/') === path)
   if (!isOne) {
-    const mend = 'expected one path without a comma, after the last server'
-    throw badOption('servers', given, mend)
+    const hint = 'expected one path without a comma, after the last server'
+    throw badOption('servers', given, hint)
   }
   return chrootAt(path, given)
 }
@@ -101,8 +101,8 @@ function serverOf(text: string): ServerAddress {
   const [, bracketed, plain, port] = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d*))?$/.exec(text) ?? []
   const host = bracketed ?? plain
   if (host === undefined) {
-    const mend = 'expected each as host:port, with an IPv6 address in brackets, like [::1]:2181'
-    throw badOption('servers', text, mend)
+    const hint = 'expected each as host:port, with an IPv6 address in brackets, like [::1]:2181'
+    throw badOption('servers', text, hint)
   }
   return {
     host: hostOption(host, 'servers'),

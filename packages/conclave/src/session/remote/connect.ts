@@ -4,7 +4,7 @@ import { CoordinationError, type Session } from '@conclave/core'
 import { Client, defaultClientLimits, socketDial, type SessionEnding } from '@conclave/zookeeper'
 import { systemClock } from '@conclave/runtime'
 import { systemEntropy } from '../../platform/entropy.ts'
-import { givenUpBefore, givenUpError, onCancelled } from '../../platform/cancellation.ts'
+import { cancelledBefore, cancellationError, onCancelled } from '../../platform/cancellation.ts'
 import { WaitReports, type WaitReason } from '../../platform/wait-reports.ts'
 import { resolveConnect, type ConnectOptions } from './connect-options.ts'
 import { ApplicationSession } from '../application-session.ts'
@@ -27,13 +27,13 @@ import { RemoteSession } from './remote-session.ts'
  */
 export async function connect(servers: string, options?: ConnectOptions): Promise<Session> {
   const resolved = resolveConnect(servers, options)
-  const early = givenUpBefore(options)
+  const early = cancelledBefore(options)
   if (early !== undefined) {
     const so = 'no server was tried'
-    throw givenUpError(early, `connect ${servers}`, { outcome: 'not-applied', so })
+    throw cancellationError(early, `connect ${servers}`, { outcome: 'not-applied', so })
   }
-  const { chroot, graceMs, maxFrameBytes, maxPauseMs, proofs, sessionTimeoutMs, tls } = resolved
-  const limits = { ...defaultClientLimits, maxFrameBytes, maxPauseMs }
+  const { chroot, graceMs, maxFrameBytes, maxBackoffMs, proofs, sessionTimeoutMs, tls } = resolved
+  const limits = { ...defaultClientLimits, maxFrameBytes, maxBackoffMs }
   const clock = systemClock
   let troubleOf: () => string
   const opening = new Promise<Session>((resolve, reject: (error: Error) => void) => {
@@ -62,9 +62,12 @@ export async function connect(servers: string, options?: ConnectOptions): Promis
       },
     )
     troubleOf = () => client.trouble ?? 'no server has answered yet'
-    const release = onCancelled(options, clock, (givingUp) => {
+    const release = onCancelled(options, clock, (cancellation) => {
       reject(
-        givenUpError(givingUp, `connect ${servers}`, { outcome: 'not-applied', so: troubleOf() }),
+        cancellationError(cancellation, `connect ${servers}`, {
+          outcome: 'not-applied',
+          so: troubleOf(),
+        }),
       )
       client.end({ reason: 'closed' })
     })

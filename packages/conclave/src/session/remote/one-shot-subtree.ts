@@ -168,7 +168,7 @@ export class OneShotSubtree implements Watcher {
 
   /** Drops everything that was read, and cancels all reads. */
   #forget(): void {
-    for (const call of this.#asked) this.#client.giveUp(call)
+    for (const call of this.#asked) this.#client.cancel(call)
     this.#asked.clear()
     this.#toRead.clear()
     this.#listed.clear()

@@ -15,7 +15,7 @@ import {
   type NoAnswer,
 } from '@conclave/zookeeper'
 import type { Clock } from '@conclave/runtime'
-import { givenUpError, onCancelled } from '../../platform/cancellation.ts'
+import { cancellationError, onCancelled } from '../../platform/cancellation.ts'
 import type { SessionLife } from '../session-life.ts'
 import { attempt } from '../attempt.ts'
 import type { InOrder } from './in-order.ts'
@@ -90,15 +90,15 @@ export class RemoteCalls {
           },
         })
         this.#refuseLong(call, subject)
-        const release = onCancelled(options, this.clock, (givingUp) => {
-          this.#client.giveUp(call)
+        const release = onCancelled(options, this.clock, (cancellation) => {
+          this.#client.cancel(call)
           this.#count(request.isWrite, -1)
           const isUnknown = request.isWrite && call.wasSent
           const so = isUnknown
             ? 'it was sent before, so it may be applied or not; read to know'
             : 'nothing came of it'
           const outcome = isUnknown ? 'unknown' : 'not-applied'
-          reject(givenUpError(givingUp, what, { outcome, path, so }))
+          reject(cancellationError(cancellation, what, { outcome, path, so }))
         })
         const settled = (): void => {
           release?.()

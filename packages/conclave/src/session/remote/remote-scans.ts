@@ -5,7 +5,7 @@
 import type { CoordinationError, Zxid } from '@conclave/core/internal'
 import type { Depth, ReadOptions, Scan, ScannedZnode } from '@conclave/core'
 import { wireErrors, type Chroot, type Client, type Watcher } from '@conclave/zookeeper'
-import { givenUpError, onCancelled } from '../../platform/cancellation.ts'
+import { cancellationError, onCancelled } from '../../platform/cancellation.ts'
 import type { SessionLife } from '../session-life.ts'
 import { WalkScan } from '../walk-scan.ts'
 import type { RemoteCalls } from './remote-calls.ts'
@@ -110,8 +110,14 @@ export class RemoteScans {
           } else taker.onFailed(why)
         },
       }
-      const release = onCancelled(call, this.#calls.clock, (givingUp) => {
-        fail(givenUpError(givingUp, what, { outcome: 'not-applied', path, so: 'nothing was read' }))
+      const release = onCancelled(call, this.#calls.clock, (cancellation) => {
+        fail(
+          cancellationError(cancellation, what, {
+            outcome: 'not-applied',
+            path,
+            so: 'nothing was read',
+          }),
+        )
       })
       this.#client.watches.add(watcher)
     })

@@ -18,7 +18,7 @@ import { closedByApplication, endingFor, sessionEnd } from '../session-end.ts'
 import { SessionLife } from '../session-life.ts'
 import { InOrder } from './in-order.ts'
 import { RemoteCalls } from './remote-calls.ts'
-import { RemoteProofs } from './remote-proofs.ts'
+import { RemoteCredentials } from './remote-credentials.ts'
 import { RemoteQuotas } from './remote-quotas.ts'
 import { RemoteReads } from './remote-reads.ts'
 import { RemoteScans } from './remote-scans.ts'
@@ -44,7 +44,7 @@ export class RemoteSession implements SessionBackend {
   readonly life: SessionLife
   readonly #client: Client
   readonly #clock: Clock
-  readonly #proofs: RemoteProofs
+  readonly #proofs: RemoteCredentials
   readonly #reads: RemoteReads
   readonly #writes: RemoteWrites
   readonly #quotas: RemoteQuotas
@@ -69,7 +69,7 @@ export class RemoteSession implements SessionBackend {
     )
     const order = new InOrder(() => client.lastZxid)
     const calls = new RemoteCalls(client, this.life, order, { clock, limits, maxFrameBytes })
-    this.#proofs = new RemoteProofs(client, this.life, calls)
+    this.#proofs = new RemoteCredentials(client, this.life, calls)
     this.#reads = new RemoteReads(calls, chroot)
     this.#writes = new RemoteWrites(calls, chroot)
     this.#quotas = new RemoteQuotas(calls, chroot)

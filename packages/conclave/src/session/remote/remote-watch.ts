@@ -44,7 +44,7 @@ export interface RemoteWatchOptions {
   readonly maxInitialBytes: number
 }
 
-export interface RemoteWatchSurroundings {
+export interface RemoteWatchDependencies {
   readonly client: Client
   readonly chroot: Chroot
   readonly order: InOrder
@@ -64,7 +64,7 @@ export class RemoteWatch implements Watcher {
   readonly path: string
   readonly isRecursive: boolean
   readonly #options: RemoteWatchOptions
-  readonly #surroundings: RemoteWatchSurroundings
+  readonly #dependencies: RemoteWatchDependencies
   readonly #watch: SessionWatch<RemoteChange>
   /** The last zxid that the session had seen when the watch began, or after its last gap. */
   #seen: Zxid
@@ -73,7 +73,7 @@ export class RemoteWatch implements Watcher {
   readonly #pending = new Map<string, PendingPath>()
   readonly #asked = new Map<ClientCall, Place>()
   /** False if the last event was dropped. */
-  #hasRoom = true
+  #hasCapacity = true
   /** False until the existing znodes were read, if the watch begins with them. */
   #hasBegun: boolean
   #beginning: SubtreeReading | undefined
@@ -82,15 +82,15 @@ export class RemoteWatch implements Watcher {
   constructor(
     watch: SessionWatch<RemoteChange>,
     options: RemoteWatchOptions,
-    surroundings: RemoteWatchSurroundings,
+    dependencies: RemoteWatchDependencies,
   ) {
     this.#watch = watch
     this.#options = options
-    this.#surroundings = surroundings
-    this.path = surroundings.chroot.whole(options.path)
+    this.#dependencies = dependencies
+    this.path = dependencies.chroot.whole(options.path)
     this.isRecursive = options.depth !== 'node'
     const { from } = options
-    const { lastZxid, breakCount } = surroundings.client
+    const { lastZxid, breakCount } = dependencies.client
     this.#hasBegun = from !== 'initial'
     this.#seen = typeof from === 'number' ? from : lastZxid
     this.#breakCount = breakCount
@@ -100,12 +100,12 @@ export class RemoteWatch implements Watcher {
   end(): void {
     this.#beginning?.cancel()
     this.#oneShots?.cancel()
-    this.#giveUpAsked()
+    this.#cancelAsked()
   }
 
   onArmed(zxid: Zxid | undefined): void {
     const { from, path, depth, maxInitialBytes } = this.#options
-    const { client, chroot } = this.#surroundings
+    const { client, chroot } = this.#dependencies
     if (from !== 'initial') {
       this.#onWatchedFrom(zxid ?? (from === undefined ? this.#seen : client.lastZxid))
       return
@@ -115,36 +115,36 @@ export class RemoteWatch implements Watcher {
       { path, depth, chroot, maxBytes: maxInitialBytes },
       {
         onRead: (subtree, readAt) => this.#begin(subtree, readAt),
-        onFailed: (error) => this.#surroundings.onRefused(error),
+        onFailed: (error) => this.#dependencies.onRefused(error),
       },
     )
   }
 
   onEvent(event: ZnodeEvent, whole: string, zxid: Zxid | undefined): void {
-    const path = this.#surroundings.chroot.own(whole)
+    const path = this.#dependencies.chroot.own(whole)
     if (path === undefined) return
     if (this.#beginning !== undefined) this.#beginning.onEvent(event, path)
     else if (this.#sees(path)) this.#tellLater(event, path, whole, zxid)
   }
 
   onBroken(): void {
-    this.#giveUpAsked()
+    this.#cancelAsked()
     this.#pending.clear()
     if (this.#beginning !== undefined) {
       this.#beginning.restart()
       return
     }
-    this.#seen = this.#surroundings.client.lastZxid
-    this.#surroundings.order.run(() => this.#watch.pushGap('reconnected'))
+    this.#seen = this.#dependencies.client.lastZxid
+    this.#dependencies.order.run(() => this.#watch.pushGap('reconnected'))
   }
 
   onRefused(why: number | NoAnswer): void {
-    const surroundings = this.#surroundings
+    const dependencies = this.#dependencies
     if (why !== wireErrors.unimplemented) {
-      surroundings.onRefused(why)
+      dependencies.onRefused(why)
       return
     }
-    const { client, order, chroot } = surroundings
+    const { client, order, chroot } = dependencies
     const { path, depth, maxPending, maxInitialBytes } = this.#options
     // The first such refusal closes the connection. Other breaks still count.
     this.#breakCount = Math.min(client.breakCount, this.#breakCount + 1)
@@ -156,7 +156,7 @@ export class RemoteWatch implements Watcher {
       { path, depth, chroot, maxBytes: maxInitialBytes },
       {
         onRead: (subtree, readAt) => this.#begin(subtree, readAt),
-        onFailed: (error) => surroundings.onRefused(error),
+        onFailed: (error) => dependencies.onRefused(error),
       },
       {
         wantsAll: !this.#hasBegun,
@@ -173,7 +173,7 @@ export class RemoteWatch implements Watcher {
   #onWatchedFrom(zxid: Zxid): void {
     const { from, hasSeenNothing } = this.#options
     // After a break, the server got the request late: the application may wait for a change that came before it.
-    const isPrompt = this.#surroundings.client.breakCount === this.#breakCount
+    const isPrompt = this.#dependencies.client.breakCount === this.#breakCount
     if (typeof from !== 'number' && hasSeenNothing && isPrompt) return
     const reason = from === this.#seen ? 'forgotten' : 'reconnected'
     if (zxid > this.#seen) this.#watch.pushGap(reason)
@@ -182,7 +182,7 @@ export class RemoteWatch implements Watcher {
   #begin(subtree: Subtree, readAt: Zxid): void {
     this.#beginning = undefined
     this.#hasBegun = true
-    this.#surroundings.order.run(() => this.#watch.begin(snapshotsOf(subtree, readAt)))
+    this.#dependencies.order.run(() => this.#watch.begin(snapshotsOf(subtree, readAt)))
   }
 
   #sees(path: string): boolean {
@@ -192,11 +192,11 @@ export class RemoteWatch implements Watcher {
   }
 
   #tellLater(event: ZnodeEvent, path: string, whole: string, zxid: Zxid | undefined): void {
-    const { order, client } = this.#surroundings
-    const hadRoom = this.#hasRoom
-    this.#hasRoom = this.#asked.size < this.#options.maxPending
-    if (!this.#hasRoom) {
-      if (hadRoom) order.run(() => this.#watch.pushGap('overflow'))
+    const { order, client } = this.#dependencies
+    const hadCapacity = this.#hasCapacity
+    this.#hasCapacity = this.#asked.size < this.#options.maxPending
+    if (!this.#hasCapacity) {
+      if (hadCapacity) order.run(() => this.#watch.pushGap('overflow'))
       return
     }
     const pending = this.#pending.get(path) ?? { count: 0, deletedCount: 0, told: undefined }
@@ -255,11 +255,11 @@ export class RemoteWatch implements Watcher {
     this.#watch.push({ type: event, path, zxid: mzxid, ...reading })
   }
 
-  #giveUpAsked(): void {
+  #cancelAsked(): void {
     const asked = [...this.#asked]
     this.#asked.clear()
     for (const [call, place] of asked) {
-      this.#surroundings.client.giveUp(call)
+      this.#dependencies.client.cancel(call)
       place.fill(() => undefined)
     }
   }

@@ -87,7 +87,7 @@ export class SubtreeReading {
   /** Starts again, because events were missed. */
   restart(): void {
     if (this.#isOver) return
-    this.#giveUpAsked()
+    this.#cancelAsked()
     this.#found.clear()
     this.#bytes = 0
     this.#open = []
@@ -98,7 +98,7 @@ export class SubtreeReading {
 
   cancel(): void {
     this.#isOver = true
-    this.#giveUpAsked()
+    this.#cancelAsked()
   }
 
   #visit(path: string): void {
@@ -204,8 +204,8 @@ export class SubtreeReading {
     this.#taker.onFailed(error)
   }
 
-  #giveUpAsked(): void {
-    for (const call of this.#asked) this.#client.giveUp(call)
+  #cancelAsked(): void {
+    for (const call of this.#asked) this.#client.cancel(call)
     this.#asked = new Set()
   }
 }

@@ -4,11 +4,11 @@ import { CoordinationError, messageOf } from '@conclave/core/internal'
 import { loadLevel } from '@conclave/storage'
 import { systemClock } from '@conclave/runtime'
 import { systemEntropy } from '../../platform/entropy.ts'
-import { adviceOnFullHeap } from '../../platform/heap-room.ts'
+import { adviceOnFullHeap } from '../../platform/heap-capacity.ts'
 import { startProgramThread } from '../../platform/program-thread.ts'
 import type { OpenOptions, PeerOptions } from '../../options/options.ts'
 import type { Peer } from '../../peer/peer.ts'
-import { PeerBoard } from '../messages/boards.ts'
+import { SharedPeerState } from '../messages/shared-state.ts'
 import { publishRelayed, wantedChannels } from '../messages/diagnostics-relay.ts'
 import { unpackError } from '../messages/packed-errors.ts'
 import { WorkerChannel } from './worker-channel.ts'
@@ -25,12 +25,12 @@ export async function openInThread(
   const worker = readyThread ?? (await startThread(options.id, 'peer'))
   const { port1: port, port2 } = new MessageChannel()
   const urgent = new MessageChannel()
-  const board = new PeerBoard()
-  board.appSeenMs = systemClock.nowMs()
+  const sharedState = new SharedPeerState()
+  sharedState.appSeenMs = systemClock.nowMs()
   const data: ProgramData = {
     port: port2,
     urgentPort: urgent.port2,
-    memory: board.memory,
+    memory: sharedState.memory,
     // `open()` handles the timeout in this thread, and `ThreadPeer` reports the waits.
     options: { ...plainOptions(given), dir: options.dir, timeoutMs: undefined, onWait: undefined },
     channels: wantedChannels(),
@@ -40,7 +40,7 @@ export async function openInThread(
     worker,
     port,
     urgentPort: urgent.port1,
-    board,
+    sharedState,
     clock: systemClock,
   })
   return new Promise((resolve, reject: (error: Error) => void) => {
@@ -51,8 +51,8 @@ export async function openInThread(
       if (message.type === 'diagnostics') {
         publishRelayed(message.channel, message.message)
       } else if (message.type === 'opened') {
-        const surroundings = { clock: systemClock, entropy: systemEntropy, status: message.status }
-        const peer = new ThreadPeer(options, thread, surroundings)
+        const dependencies = { clock: systemClock, entropy: systemEntropy, status: message.status }
+        const peer = new ThreadPeer(options, thread, dependencies)
         onEnded = (cause) => peer.onCrashed(cause)
         resolve(peer)
       } else if (message.type === 'refused') {

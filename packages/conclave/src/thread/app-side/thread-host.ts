@@ -12,7 +12,7 @@ import type { LocalSession } from '../../session/local/local-session.ts'
 import { LoopPulse } from '../../platform/loop-pulse.ts'
 import type { SessionListener, SessionHost } from '../../session/local/session-host.ts'
 import type { UnseenEvents } from '../../session/session-life.ts'
-import { pulseMs, SessionBoard } from '../messages/boards.ts'
+import { pulseMs, SharedSessionState } from '../messages/shared-state.ts'
 import { costOf } from '../messages/messages.ts'
 import { unpackSetReplies } from '../messages/packed-sets.ts'
 import type { PeerMessage, WorkerChannel } from './worker-channel.ts'
@@ -25,7 +25,7 @@ export class ThreadHost implements SessionHost {
   readonly state: AppliedState
   readonly #thread: WorkerChannel
   readonly #sessions: SessionRegistry
-  readonly #boards = new Map<SessionId, SessionBoard>()
+  readonly #sharedStates = new Map<SessionId, SharedSessionState>()
   readonly #pulse: LoopPulse
   readonly #onBeat: () => void
   #cancelPulse: (() => void) | undefined
@@ -59,13 +59,14 @@ export class ThreadHost implements SessionHost {
   }
 
   deadlineMs(session: SessionId): number {
-    const { board } = this.#thread
-    const deadlineMs = this.#boards.get(session)?.deadlineMs ?? (session < 0 ? Infinity : -Infinity)
-    return deadlineMs - sleptMs(this.clock, board.wallAheadMs)
+    const { sharedState } = this.#thread
+    const deadlineMs =
+      this.#sharedStates.get(session)?.deadlineMs ?? (session < 0 ? Infinity : -Infinity)
+    return deadlineMs - sleptMs(this.clock, sharedState.wallAheadMs)
   }
 
   unseen(session: SessionId): UnseenEvents {
-    return this.#boards.get(session) ?? { lapseCount: 0, hasEnded: false }
+    return this.#sharedStates.get(session) ?? { lapseCount: 0, hasEnded: false }
   }
 
   stalledMs(): number {
@@ -94,7 +95,7 @@ export class ThreadHost implements SessionHost {
     this.#callbacks.hold()
     switch (message.type) {
       case 'session-opened':
-        this.#boards.set(message.effect.session, new SessionBoard(message.board))
+        this.#sharedStates.set(message.effect.session, new SharedSessionState(message.sharedState))
         this.#sessions.onOpened(message.effect)
         break
       case 'session-failed':
@@ -128,22 +129,22 @@ export class ThreadHost implements SessionHost {
     this.#isOver = true
     this.#cancelPulse?.()
     this.#sessions.endAll(error, unsent)
-    this.#boards.clear()
+    this.#sharedStates.clear()
   }
 
   #deliver({ to, items }: PeerMessage & { readonly type: 'deliver' }): void {
     let cost = 0
     for (const item of items) if (item.type === 'watch-event') cost += costOf(item.event)
-    if (cost > 0) this.#thread.board.noteTaken(cost)
+    if (cost > 0) this.#thread.sharedState.noteTaken(cost)
     this.#sessions.deliver(to, items)
-    if (endingIn(items) !== undefined) this.#boards.delete(to)
+    if (endingIn(items) !== undefined) this.#sharedStates.delete(to)
   }
 
   /** Tells the peer's thread that the application's event loop runs, which keeps the sessions alive. */
   #beat(): void {
     const nowMs = this.clock.nowMs()
     this.#pulse.beat(nowMs)
-    this.#thread.board.appSeenMs = nowMs
+    this.#thread.sharedState.appSeenMs = nowMs
     this.#sessions.onTime()
     this.#onBeat()
     this.#cancelPulse = this.clock.after(pulseMs, () => this.#beat())

@@ -4,7 +4,7 @@ import type { Call, Session, Zxid } from '@conclave/core'
 import type { Clock } from '@conclave/runtime'
 import { createEmitter } from '../../platform/emitter.ts'
 import { peerChannel } from '../../platform/diagnostics.ts'
-import { adviceOnFullHeap } from '../../platform/heap-room.ts'
+import { adviceOnFullHeap } from '../../platform/heap-capacity.ts'
 import type { Entropy } from '../../platform/entropy.ts'
 import { onCancelled, refuseAborted } from '../../platform/cancellation.ts'
 import { resolveCall, type PeerOptions } from '../../options/options.ts'
@@ -60,14 +60,14 @@ export class ThreadPeer implements Peer, InspectedPeer {
   constructor(
     options: PeerOptions,
     thread: WorkerChannel,
-    surroundings: { readonly clock: Clock; readonly entropy: Entropy; readonly status: Status },
+    dependencies: { readonly clock: Clock; readonly entropy: Entropy; readonly status: Status },
   ) {
     this.id = options.id
     this.#options = options
     this.#thread = thread
-    this.#clock = surroundings.clock
-    this.#entropy = surroundings.entropy
-    this.#status = surroundings.status
+    this.#clock = dependencies.clock
+    this.#entropy = dependencies.entropy
+    this.#status = dependencies.status
     this.#waitReports = new WaitReports(this.#clock, async () =>
       waitReasonsOf(await this.inspect({ about: 'status' })),
     )
@@ -82,7 +82,7 @@ export class ThreadPeer implements Peer, InspectedPeer {
   }
 
   get role(): Role {
-    return (this.#over ?? this.#gone) === undefined ? this.#thread.board.role : 'looking'
+    return (this.#over ?? this.#gone) === undefined ? this.#thread.sharedState.role : 'looking'
   }
 
   get lastApplied(): Zxid {

@@ -14,17 +14,22 @@ import type {
   StateScan,
 } from '../../session/local/applied-state.ts'
 import { ReadCache } from './read-cache.ts'
-import type { PeerBoard } from '../messages/boards.ts'
+import type { SharedPeerState } from '../messages/shared-state.ts'
 import { ownError } from '../messages/packed-errors.ts'
-import type { Question, SeriesPart, SeriesRequest, UrgentQuestion } from '../messages/messages.ts'
+import type {
+  WorkerRequest,
+  SeriesPart,
+  SeriesRequest,
+  UrgentRequest,
+} from '../messages/messages.ts'
 
 /** Sends reads to the peer's thread. */
 export interface StateSource {
-  readonly board: PeerBoard
+  readonly sharedState: SharedPeerState
   /** Must be called before a read. Returns the zxid of the state that the application sees in this turn. */
   see(): Zxid
-  ask(question: Question): Promise<unknown>
-  askNow(question: UrgentQuestion): unknown
+  ask(request: WorkerRequest): Promise<unknown>
+  askNow(request: UrgentRequest): unknown
   begin(request: SeriesRequest): SeriesReader
   /** Starts a series, and calls `reading` with each part in the turn in which it arrives. */
   follow(request: SeriesRequest, reading: Reading): FollowedSeries
@@ -51,7 +56,7 @@ export interface SeriesReader {
 
 export class ThreadState implements AppliedState {
   readonly #source: StateSource
-  readonly #kept: ReadCache
+  readonly #cache: ReadCache
   /**
    * Kept only for `peek`. These znodes can be newer than the changes that watches have reported, and other
    * reads must not show a change before its watch event (W4).
@@ -65,8 +70,8 @@ export class ThreadState implements AppliedState {
 
   constructor(source: StateSource) {
     this.#source = source
-    this.#kept = new ReadCache(source.board)
-    this.#peeked = new ReadCache(source.board)
+    this.#cache = new ReadCache(source.sharedState)
+    this.#peeked = new ReadCache(source.sharedState)
   }
 
   get lastApplied(): Zxid {
@@ -76,7 +81,7 @@ export class ThreadState implements AppliedState {
   known(path: string, identities: readonly Identity[]): ReadResult | undefined {
     if (!isCommon(identities) || this.#unansweredCount > 0) return undefined
     this.#source.see()
-    return this.#kept.znode(path)
+    return this.#cache.znode(path)
   }
 
   answer<Type extends ReadType>(
@@ -87,7 +92,7 @@ export class ThreadState implements AppliedState {
     if (!isCommon(identities)) {
       return this.#source.ask({ type: 'read', read, identities }) as Promise<StateAnswers[Type]>
     }
-    const known = this.#unansweredCount === 0 ? this.#kept.answerTo(read) : undefined
+    const known = this.#unansweredCount === 0 ? this.#cache.answerTo(read) : undefined
     return known === undefined ? this.#askAndKeep(read) : known.value
   }
 
@@ -97,10 +102,10 @@ export class ThreadState implements AppliedState {
   ): StateAnswers[Type] {
     this.#source.see()
     const known = isCommon(identities)
-      ? (this.#kept.answerTo(read) ?? this.#peeked.answerTo(read))
+      ? (this.#cache.answerTo(read) ?? this.#peeked.answerTo(read))
       : undefined
     if (known !== undefined) return known.value
-    const version = this.#source.board.versionOf(read.path)
+    const version = this.#source.sharedState.versionOf(read.path)
     const value = this.#source.askNow({ type: 'read', read, identities }) as StateAnswers[Type]
     if (isCommon(identities)) this.#peeked.keep(read, version, value)
     return value
@@ -140,12 +145,12 @@ export class ThreadState implements AppliedState {
   }
 
   async #askAndKeep<Type extends ReadType>(read: StateRead<Type>): Promise<StateAnswers[Type]> {
-    const question = { type: 'read', read, identities: [] } as const
-    const version = this.#source.board.versionOf(read.path)
+    const request = { type: 'read', read, identities: [] } as const
+    const version = this.#source.sharedState.versionOf(read.path)
     this.#unansweredCount += 1
     try {
-      const value = (await this.#source.ask(question)) as StateAnswers[Type]
-      this.#kept.keep(read, version, value)
+      const value = (await this.#source.ask(request)) as StateAnswers[Type]
+      this.#cache.keep(read, version, value)
       return value
     } finally {
       this.#unansweredCount -= 1

@@ -6,17 +6,17 @@ import { receiveMessageOnPort, type MessagePort, type Worker } from 'node:worker
 import { CoordinationError, zeroZxid, type Zxid } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import { onAbort, type Clock } from '@conclave/runtime'
-import type { PeerBoard } from '../messages/boards.ts'
+import type { SharedPeerState } from '../messages/shared-state.ts'
 import type {
   Mail,
-  Question,
+  WorkerRequest,
   Reply,
   SeriesPart,
   SeriesRequest,
   ToApplication,
   ToPeer,
   UrgentAnswer,
-  UrgentQuestion,
+  UrgentRequest,
 } from '../messages/messages.ts'
 import { Outbox } from '../messages/outbox.ts'
 import { unpackError } from '../messages/packed-errors.ts'
@@ -49,12 +49,12 @@ export interface ThreadParts {
   readonly port: MessagePort
   /** Only for answers that block this thread. All other messages stay in `port` until a later turn. */
   readonly urgentPort: MessagePort
-  readonly board: PeerBoard
+  readonly sharedState: SharedPeerState
   readonly clock: Clock
 }
 
 export class WorkerChannel {
-  readonly board: PeerBoard
+  readonly sharedState: SharedPeerState
   readonly #parts: ThreadParts
   readonly #clock: Clock
   readonly #outbox: Outbox<ToPeer>
@@ -78,9 +78,9 @@ export class WorkerChannel {
   #over: Error | undefined
 
   constructor(parts: ThreadParts) {
-    const { port, board, clock } = parts
+    const { port, sharedState, clock } = parts
     this.#parts = parts
-    this.board = board
+    this.sharedState = sharedState
     this.#clock = clock
     this.#outbox = new Outbox(
       (messages) => {
@@ -103,9 +103,9 @@ export class WorkerChannel {
    */
   see(): Zxid {
     if (this.#seen !== undefined) return this.#seen
-    const applied = this.board.lastApplied
+    const applied = this.sharedState.lastApplied
     // The peer sends mail before it updates `lastApplied`, so `#lastSeen` can be newer.
-    const isNewer = applied > this.#lastSeen && this.board.mailCount === this.#mailCount
+    const isNewer = applied > this.#lastSeen && this.sharedState.mailCount === this.#mailCount
     return this.#sees(isNewer ? applied : this.#lastSeen)
   }
 
@@ -120,14 +120,14 @@ export class WorkerChannel {
   }
 
   /** Asks a question, and resolves with the answer. If `signal` aborts, the peer's thread still answers. */
-  ask(question: Question, signal?: Call['signal']): Promise<unknown> {
+  ask(request: WorkerRequest, signal?: Call['signal']): Promise<unknown> {
     if (this.#over !== undefined) return Promise.reject(this.#over)
     const number = (this.#lastNumber += 1)
     return new Promise((resolve, reject) => {
-      this.send({ type: 'ask', number, question })
-      const giveUp = (): void => this.send({ type: 'give-up', number })
-      const release = signal && onAbort(signal, giveUp)
-      if (signal?.aborted === true) giveUp()
+      this.send({ type: 'ask', number, request })
+      const cancel = (): void => this.send({ type: 'give-up', number })
+      const release = signal && onAbort(signal, cancel)
+      if (signal?.aborted === true) cancel()
       this.#asked.set(number, { resolve, reject, release, signal })
     })
   }
@@ -139,14 +139,14 @@ export class WorkerChannel {
    * After a timeout, later questions do not wait until the peer's thread has answered again. It may have
    * crashed, and this thread learns that only in its next turn.
    */
-  askNow(question: UrgentQuestion): unknown {
+  askNow(request: UrgentRequest): unknown {
     if (this.#over !== undefined) throw this.#over
     const number = (this.#lastNumber += 1)
-    this.send({ type: 'ask-now', number, question })
+    this.send({ type: 'ask-now', number, request })
     this.#outbox.flush()
     const askedMs = this.#clock.nowMs()
     for (;;) {
-      const { answerCount } = this.board
+      const { answerCount } = this.sharedState
       const received = receiveMessageOnPort(this.#parts.urgentPort) as
         { readonly message: UrgentAnswer } | undefined
       if (received !== undefined) this.#isOverdue = false
@@ -158,7 +158,7 @@ export class WorkerChannel {
         this.#isOverdue = true
         throw unanswered()
       }
-      this.board.waitForAnswer(answerCount, leftMs)
+      this.sharedState.waitForAnswer(answerCount, leftMs)
     }
   }
 

@@ -5,7 +5,7 @@
 import { channel, subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { isError } from '@conclave/core/internal'
 import { channelNames, storeChannel } from '../../platform/diagnostics.ts'
-import type { PeerBoard } from './boards.ts'
+import type { SharedPeerState } from './shared-state.ts'
 import { isPackedError, packError, unpackError } from './packed-errors.ts'
 
 type Message = Readonly<Record<string, unknown>>
@@ -17,17 +17,17 @@ export const maxUnheard = 10_000
 export class DiagnosticsSource {
   readonly #listeners = new Map<string, (message: unknown) => void>()
   readonly #tell: (channel: string, message: unknown) => void
-  readonly #board: Pick<PeerBoard, 'appSeenMs'>
+  readonly #sharedState: Pick<SharedPeerState, 'appSeenMs'>
   /** When the application's event loop last ran, and the number of messages since then. */
   #seenMs = 0
   #unheardCount = 0
 
   constructor(
     tell: (channel: string, message: unknown) => void,
-    board: Pick<PeerBoard, 'appSeenMs'>,
+    sharedState: Pick<SharedPeerState, 'appSeenMs'>,
   ) {
     this.#tell = tell
-    this.#board = board
+    this.#sharedState = sharedState
   }
 
   /** Relays these channels from now on, and no others. */
@@ -49,7 +49,7 @@ export class DiagnosticsSource {
 
   /** Counts a message. Returns false if the application's event loop is blocked and too many are unread. */
   #isHeard(): boolean {
-    const { appSeenMs } = this.#board
+    const { appSeenMs } = this.#sharedState
     if (appSeenMs !== this.#seenMs) this.#unheardCount = 0
     this.#seenMs = appSeenMs
     this.#unheardCount += 1

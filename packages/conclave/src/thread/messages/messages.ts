@@ -20,7 +20,7 @@ import type { PeerEvents, Status } from '../../peer/peer.ts'
 import type { PackedError } from './packed-errors.ts'
 
 /** A question that is answered later. Its abort signal cannot be sent; `give-up` is sent when it aborts. */
-export type Question =
+export type WorkerRequest =
   | { readonly type: 'ready'; readonly timeoutMs: number | undefined }
   | {
       readonly type: 'handOver'
@@ -36,8 +36,8 @@ export type Question =
   | { readonly type: 'read'; readonly read: StateRead; readonly identities: readonly Identity[] }
 
 /** A question that blocks the application's thread until the answer is there. */
-export type UrgentQuestion =
-  | Extract<Question, { readonly type: 'read' }>
+export type UrgentRequest =
+  | Extract<WorkerRequest, { readonly type: 'read' }>
   | { readonly type: 'status' }
   | { readonly type: 'renewCertificates'; readonly renewed: unknown }
 
@@ -59,9 +59,9 @@ export type SeriesRequest =
 
 export type ToPeer =
   | { readonly type: 'submit'; readonly event: SessionEvent }
-  | { readonly type: 'ask'; readonly number: number; readonly question: Question }
+  | { readonly type: 'ask'; readonly number: number; readonly request: WorkerRequest }
   | { readonly type: 'give-up'; readonly number: number }
-  | { readonly type: 'ask-now'; readonly number: number; readonly question: UrgentQuestion }
+  | { readonly type: 'ask-now'; readonly number: number; readonly request: UrgentRequest }
   | { readonly type: 'begin'; readonly series: number; readonly request: SeriesRequest }
   /** Asks for the next part. */
   | { readonly type: 'continue'; readonly series: number }
@@ -97,7 +97,7 @@ export type ToApplication =
   | {
       readonly type: 'session-opened'
       readonly effect: Effect & { readonly type: 'open-session' }
-      readonly board: SharedArrayBuffer
+      readonly sharedState: SharedArrayBuffer
     }
   | {
       readonly type: 'session-failed'

@@ -19,7 +19,7 @@ import {
 import type { CoordinationError } from '@conclave/core'
 import type { Driver } from '../../peer/driver/driver.ts'
 import type { GuestSessions } from '../../peer/driver/guest-sessions.ts'
-import { pulseMs, SessionBoard, type PeerBoard } from '../messages/boards.ts'
+import { pulseMs, SharedSessionState, type SharedPeerState } from '../messages/shared-state.ts'
 import { CallNames } from './call-names.ts'
 import type { Outbox } from '../messages/outbox.ts'
 import { costOf, type ToApplication } from '../messages/messages.ts'
@@ -31,14 +31,14 @@ import { endingIn } from '../../session/local/ending.ts'
 const refreshMs = 50
 
 interface Guest {
-  readonly board: SessionBoard
+  readonly sharedState: SharedSessionState
   isLate: boolean
   /** Watches that have missed changes. */
   readonly overflown: Set<number>
 }
 
 export class ApplicationSessions implements GuestSessions {
-  readonly #board: PeerBoard
+  readonly #sharedState: SharedPeerState
   readonly #outbox: Outbox<ToApplication>
   readonly #keepsStalled: boolean
   readonly #guests = new Map<SessionId, Guest>()
@@ -57,11 +57,11 @@ export class ApplicationSessions implements GuestSessions {
 
   /** With `keepsStalled`, sessions stay alive while the application's event loop is blocked. */
   constructor(
-    board: PeerBoard,
+    sharedState: SharedPeerState,
     outbox: Outbox<ToApplication>,
     { keepsStalled }: { readonly keepsStalled: boolean },
   ) {
-    this.#board = board
+    this.#sharedState = sharedState
     this.#outbox = outbox
     this.#keepsStalled = keepsStalled
   }
@@ -70,7 +70,7 @@ export class ApplicationSessions implements GuestSessions {
   start(driver: Driver): void {
     this.#driver = driver
     this.#lastApplied = driver.replica.lastApplied
-    this.#board.lastApplied = this.#lastApplied
+    this.#sharedState.lastApplied = this.#lastApplied
   }
 
   /** Passes an event of a session to the driver, with the driver's id for the call. */
@@ -111,18 +111,22 @@ export class ApplicationSessions implements GuestSessions {
   }
 
   aliveMs(nowMs: number): number {
-    return this.#keepsStalled ? nowMs : Math.min(nowMs, this.#board.appSeenMs)
+    return this.#keepsStalled ? nowMs : Math.min(nowMs, this.#sharedState.appSeenMs)
   }
 
   stalledMs(nowMs: number): number {
-    return Math.max(0, nowMs - this.#board.appSeenMs - pulseMs)
+    return Math.max(0, nowMs - this.#sharedState.appSeenMs - pulseMs)
   }
 
   onOpened(effect: Effect & { readonly type: 'open-session' }): boolean {
     const call = this.#names.take(effect.call)
     if (call === undefined) return false
-    const { board } = this.#add(effect.session, this.#deadlineOf(effect.session))
-    this.#outbox.add({ type: 'session-opened', effect: { ...effect, call }, board: board.memory })
+    const { sharedState } = this.#add(effect.session, this.#deadlineOf(effect.session))
+    this.#outbox.add({
+      type: 'session-opened',
+      effect: { ...effect, call },
+      sharedState: sharedState.memory,
+    })
     return true
   }
 
@@ -144,7 +148,7 @@ export class ApplicationSessions implements GuestSessions {
       this.#outbox.add({ type: 'set-replies', to, numbers })
     }
     if (endingIn(items) !== undefined) {
-      guest.board.noteEnd()
+      guest.sharedState.noteEnd()
       this.#guests.delete(to)
     }
     return true
@@ -153,21 +157,21 @@ export class ApplicationSessions implements GuestSessions {
   /** Runs before each step, because it can extend deadlines: one that has passed must be counted (S8). */
   onTime(nowMs: number, wallMs: number): void {
     const aheadMs = wallMs - nowMs
-    const hasSlept = aheadMs - this.#board.wallAheadMs > maxClockNoiseMs
+    const hasSlept = aheadMs - this.#sharedState.wallAheadMs > maxClockNoiseMs
     this.#isFull = this.#untaken > this.#maxUntaken
     const isDue = nowMs >= this.#nextLookMs || hasSlept
     if (isDue) this.#look(nowMs)
     // Written after the deadlines. If the machine has slept, these are earlier now, and the application
     // must not combine the old ones with the new offset.
-    this.#board.wallAheadMs = aheadMs
+    this.#sharedState.wallAheadMs = aheadMs
     if (isDue && this.#untaken < this.#maxUntaken / 2) this.tellAllGaps()
   }
 
   onDelivered(replica: Replica): void {
     if (replica !== this.#replica) {
       this.#replica = replica
-      replica.tree.onChange = (path) => this.#board.noteChange(path)
-      this.#board.noteChanges()
+      replica.tree.onChange = (path) => this.#sharedState.noteChange(path)
+      this.#sharedState.noteChanges()
     }
     if (replica.lastApplied === this.#lastApplied) {
       this.#outbox.flush()
@@ -177,7 +181,7 @@ export class ApplicationSessions implements GuestSessions {
     this.#tellApplied()
     // Send the changes before the application can read them (W4).
     this.#outbox.flush()
-    this.#board.lastApplied = replica.lastApplied
+    this.#sharedState.lastApplied = replica.lastApplied
   }
 
   onGone(error: CoordinationError, unsent: ReadonlySet<CallId>): void {
@@ -216,7 +220,7 @@ export class ApplicationSessions implements GuestSessions {
   }
 
   get #untaken(): number {
-    return (this.#sentBytes - this.#board.taken) | 0
+    return (this.#sentBytes - this.#sharedState.taken) | 0
   }
 
   get #maxUntaken(): number {
@@ -224,9 +228,9 @@ export class ApplicationSessions implements GuestSessions {
   }
 
   #add(session: SessionId, deadlineMs: number): Guest {
-    const board = new SessionBoard()
-    board.deadlineMs = deadlineMs
-    const guest = { board, isLate: false, overflown: new Set<number>() }
+    const sharedState = new SharedSessionState()
+    sharedState.deadlineMs = deadlineMs
+    const guest = { sharedState, isLate: false, overflown: new Set<number>() }
     this.#guests.set(session, guest)
     this.#nextLookMs = 0
     return guest
@@ -241,10 +245,10 @@ export class ApplicationSessions implements GuestSessions {
     let hasLapsed = false
     for (const [session, guest] of this.#guests) {
       const deadlineMs = this.#deadlineOf(session)
-      guest.board.deadlineMs = deadlineMs
+      guest.sharedState.deadlineMs = deadlineMs
       const isLate = deadlineMs <= nowMs
       if (isLate && !guest.isLate) {
-        guest.board.noteLapse()
+        guest.sharedState.noteLapse()
         hasLapsed = true
       }
       guest.isLate = isLate

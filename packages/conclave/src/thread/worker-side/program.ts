@@ -10,16 +10,16 @@ import { resolveOptions, type OpenOptions } from '../../options/options.ts'
 import type { PeerEvents } from '../../peer/peer.ts'
 import type { StartedPeer } from '../../peer/start-peer.ts'
 import { ApplicationSessions } from './application-sessions.ts'
-import { PeerBoard } from '../messages/boards.ts'
+import { SharedPeerState } from '../messages/shared-state.ts'
 import { DiagnosticsSource } from '../messages/diagnostics-relay.ts'
 import type {
   Mail,
-  Question,
+  WorkerRequest,
   Reply,
   ToApplication,
   ToPeer,
   UrgentAnswer,
-  UrgentQuestion,
+  UrgentRequest,
 } from '../messages/messages.ts'
 import { Outbox } from '../messages/outbox.ts'
 import { packError } from '../messages/packed-errors.ts'
@@ -41,7 +41,7 @@ class PeerService {
   readonly #guests: ApplicationSessions
   readonly #series: SeriesTable
   readonly #backups: BackupTable
-  readonly #board: PeerBoard
+  readonly #sharedState: SharedPeerState
   readonly #urgentPort: MessagePort
   readonly #outbox: Outbox<ToApplication>
   readonly #diagnostics: DiagnosticsSource
@@ -51,8 +51,8 @@ class PeerService {
   constructor(
     started: StartedPeer,
     guests: ApplicationSessions,
-    surroundings: {
-      readonly board: PeerBoard
+    dependencies: {
+      readonly sharedState: SharedPeerState
       readonly urgentPort: MessagePort
       readonly outbox: Outbox<ToApplication>
       readonly diagnostics: DiagnosticsSource
@@ -61,10 +61,10 @@ class PeerService {
     this.#started = started
     this.#guests = guests
     this.#backups = new BackupTable(started.peer)
-    this.#board = surroundings.board
-    this.#urgentPort = surroundings.urgentPort
-    this.#outbox = surroundings.outbox
-    this.#diagnostics = surroundings.diagnostics
+    this.#sharedState = dependencies.sharedState
+    this.#urgentPort = dependencies.urgentPort
+    this.#outbox = dependencies.outbox
+    this.#diagnostics = dependencies.diagnostics
     this.#series = new SeriesTable(started.driver.state, (part) => this.#outbox.add(part))
   }
 
@@ -74,13 +74,13 @@ class PeerService {
         return this.#guests.submit(message.event)
       case 'ask':
         this.#guests.tellAllGaps()
-        void this.#answer(message.number, message.question)
+        void this.#answer(message.number, message.request)
         return
       case 'give-up':
         this.#controllers.get(message.number)?.abort()
         return
       case 'ask-now':
-        return this.#answerNow(message.number, message.question)
+        return this.#answerNow(message.number, message.request)
       case 'begin':
         this.#guests.tellAllGaps()
         return this.#series.begin(message.series, message.request)
@@ -95,16 +95,16 @@ class PeerService {
     }
   }
 
-  #answerNow(number: number, question: UrgentQuestion): void {
-    const answer: UrgentAnswer = { number, reply: this.#replyNow(question) }
+  #answerNow(number: number, request: UrgentRequest): void {
+    const answer: UrgentAnswer = { number, reply: this.#replyNow(request) }
     this.#urgentPort.postMessage(answer)
-    this.#board.answered()
+    this.#sharedState.answered()
   }
 
-  async #answer(number: number, question: Question): Promise<void> {
+  async #answer(number: number, request: WorkerRequest): Promise<void> {
     let reply: Reply
     try {
-      const value = question.type === 'read' ? this.#read(question) : this.#begin(number, question)
+      const value = request.type === 'read' ? this.#read(request) : this.#begin(number, request)
       reply = { value: value instanceof Promise ? await value : value }
     } catch (error) {
       reply = { error: packError(error) }
@@ -113,39 +113,42 @@ class PeerService {
     this.#outbox.add({ type: 'reply', number, reply })
   }
 
-  #begin(number: number, question: Exclude<Question, { readonly type: 'read' }>): Promise<unknown> {
+  #begin(
+    number: number,
+    request: Exclude<WorkerRequest, { readonly type: 'read' }>,
+  ): Promise<unknown> {
     const { peer } = this.#started
     const controller = new AbortController()
     this.#controllers.set(number, controller)
     const { signal } = controller
-    switch (question.type) {
+    switch (request.type) {
       case 'ready':
-        return peer.ready({ signal, timeoutMs: question.timeoutMs })
+        return peer.ready({ signal, timeoutMs: request.timeoutMs })
       case 'handOver':
-        return peer.handOver({ to: question.to, signal, timeoutMs: question.timeoutMs })
+        return peer.handOver({ to: request.to, signal, timeoutMs: request.timeoutMs })
       case 'reconfigure':
-        return peer.reconfigure({ ...(question.options as object), signal })
+        return peer.reconfigure({ ...(request.options as object), signal })
       case 'close':
-        return peer.close({ signal, timeoutMs: question.timeoutMs })
+        return peer.close({ signal, timeoutMs: request.timeoutMs })
       case 'inspect':
-        return peer.inspect(question.inquiry)
+        return peer.inspect(request.inquiry)
       case 'backup':
-        return this.#backups.next(question.backup, { signal, timeoutMs: question.timeoutMs })
+        return this.#backups.next(request.backup, { signal, timeoutMs: request.timeoutMs })
       case 'end-backup':
-        return this.#backups.end(question.backup)
+        return this.#backups.end(request.backup)
     }
   }
 
-  #replyNow(question: UrgentQuestion): Reply {
+  #replyNow(request: UrgentRequest): Reply {
     const { peer } = this.#started
     try {
-      switch (question.type) {
+      switch (request.type) {
         case 'read':
-          return { value: this.#read(question) }
+          return { value: this.#read(request) }
         case 'status':
           return { value: peer.status() }
         case 'renewCertificates':
-          peer.renewCertificates(question.renewed as object)
+          peer.renewCertificates(request.renewed as object)
           return { value: undefined }
       }
     } catch (error) {
@@ -153,7 +156,7 @@ class PeerService {
     }
   }
 
-  #read({ read, identities }: Question & { readonly type: 'read' }): unknown {
+  #read({ read, identities }: WorkerRequest & { readonly type: 'read' }): unknown {
     return this.#started.driver.state.answerNow(read, identities)
   }
 }
@@ -161,7 +164,7 @@ class PeerService {
 /** Sends the peer's events to the application's thread. */
 function relayEvents(
   { peer }: StartedPeer,
-  board: PeerBoard,
+  sharedState: SharedPeerState,
   tell: (message: ToApplication) => void,
 ): void {
   const relay = (name: keyof PeerEvents, onEvent?: () => void): void => {
@@ -172,7 +175,7 @@ function relayEvents(
     })
   }
   relay('role', () => {
-    board.role = peer.role
+    sharedState.role = peer.role
   })
   relay('ready')
   relay('membership')
@@ -180,19 +183,19 @@ function relayEvents(
 }
 
 async function serve({ port, urgentPort, memory, options, channels }: ProgramData): Promise<void> {
-  const board = new PeerBoard(memory)
+  const sharedState = new SharedPeerState(memory)
   const outbox = new Outbox<ToApplication>((messages) => {
-    board.noteMail()
+    sharedState.noteMail()
     port.postMessage({ at: guests.lastApplied, messages } satisfies Mail)
   }, queueMicrotask)
   const tell = (message: ToApplication): void => outbox.add(message)
   const diagnostics = new DiagnosticsSource(
     (channel, message) => tell({ type: 'diagnostics', channel, message }),
-    board,
+    sharedState,
   )
   diagnostics.listen(channels)
   const keepsStalled = options.onAppStall === 'keep'
-  const guests = new ApplicationSessions(board, outbox, { keepsStalled })
+  const guests = new ApplicationSessions(sharedState, outbox, { keepsStalled })
   let started: StartedPeer
   try {
     const resolved = { ...resolveOptions(options), onWait: null }
@@ -205,8 +208,8 @@ async function serve({ port, urgentPort, memory, options, channels }: ProgramDat
   }
   const { peer, driver } = started
   guests.start(driver)
-  relayEvents(started, board, tell)
-  const service = new PeerService(started, guests, { board, urgentPort, outbox, diagnostics })
+  relayEvents(started, sharedState, tell)
+  const service = new PeerService(started, guests, { sharedState, urgentPort, outbox, diagnostics })
   port.on('message', (messages: readonly (ToPeer | PackedSets)[]) => {
     for (const message of messages) {
       if (message.type === 'sets') guests.submitSets(message)
@@ -214,12 +217,12 @@ async function serve({ port, urgentPort, memory, options, channels }: ProgramDat
     }
   })
   // The peer may already lead: opening the port for clients can take long, for example for a DNS lookup.
-  board.role = peer.role
+  sharedState.role = peer.role
   tell({ type: 'opened', status: peer.status() })
   const error = await peer.closed
   // Let the answer to `close` go out first.
   await new Promise(setImmediate)
-  board.role = 'looking'
+  sharedState.role = 'looking'
   const reply = error === undefined ? { value: undefined } : { error: packError(error) }
   tell({ type: 'closed', reply, status: peer.status() })
 }

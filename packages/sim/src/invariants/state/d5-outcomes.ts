@@ -31,7 +31,7 @@ export class Outcomes implements Invariant {
       return
     }
     if (request.type === 'reconfigure') {
-      this.#judgeReconfiguration(request, txn, zxid)
+      this.#validateReconfiguration(request, txn, zxid)
       return
     }
     const identities = this.#observed.history.sessionOf(txn, model)?.identities ?? [superuser]
@@ -47,7 +47,7 @@ export class Outcomes implements Invariant {
   }
 
   /** Checks a reconfiguration. Whether enough new voters are synced cannot be seen from outside. */
-  #judgeReconfiguration({ members, version }: Reconfiguration, txn: Txn, zxid: Zxid): void {
+  #validateReconfiguration({ members, version }: Reconfiguration, txn: Txn, zxid: Zxid): void {
     const current = this.#observed.model.configuration?.version ?? 0
     const isStale = version !== -1 && version !== current
     const holds =

@@ -218,7 +218,7 @@ async function serverStatistics(view: EndpointView): Promise<Fields> {
       min_latency: figures['min_latency'],
       num_alive_client_connections: view.connections.length,
       uptime: figures['uptime'],
-      auth_failed_count: statistics.failedProofCount,
+      auth_failed_count: statistics.authFailureCount,
     },
     client_response: response,
     node_count: host.replica.tree.size,

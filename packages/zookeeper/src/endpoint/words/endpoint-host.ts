@@ -83,7 +83,7 @@ export interface EndpointHost {
   /** The watches of all ZooKeeper clients on this peer. Only the core changes them. */
   readonly watches: WireWatches
   /** Returns true if the session may have one more watch after all queued events. */
-  hasRoomForWatch(session: SessionId): boolean
+  hasWatchCapacity(session: SessionId): boolean
   /** Returns the time on `clock.nowMs()` until which a quorum has confirmed that the session lives (S8). */
   deadlineMs(session: SessionId): number
   diskUse(): Promise<DiskUse>

@@ -44,7 +44,7 @@ export async function monitorFigures(view: EndpointView): Promise<readonly Figur
     ['packets_received', statistics.receivedCount],
     ['bytes_received_count', statistics.receivedBytes],
     ['watch_count', host.watches.size],
-    ['auth_failed_count', statistics.failedProofCount],
+    ['auth_failed_count', statistics.authFailureCount],
     ['connection_rejected', statistics.rejectedCount],
     ['min_latency', wholeMs(minMs)],
     ['max_latency', wholeMs(maxMs)],

@@ -40,7 +40,7 @@ export class Statistics {
   /** Connections that were refused because of a limit. */
   rejectedCount = 0
   /** Failed attempts to prove an identity. */
-  failedProofCount = 0
+  authFailureCount = 0
   #receivedBeforeResetCount = 0
 
   /** Received packets since the start. Metrics need a counter that no operator can reset. */

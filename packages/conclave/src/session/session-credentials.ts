@@ -5,7 +5,7 @@ import { digestIdentity } from '@conclave/zookeeper'
 const colon = 0x3a
 
 /** Returns the bytes of a proof. Throws `BAD_ARGUMENT` and `LIMIT_EXCEEDED`. */
-export function proofBytes(proof: unknown, maxProofBytes: number): Uint8Array {
+export function credentialBytes(proof: unknown, maxProofBytes: number): Uint8Array {
   const bytes = typeof proof === 'string' ? Buffer.from(proof) : proof
   if (!isBytes(bytes)) {
     const message = `the proof is ${showType(proof)}: expected a string or a Uint8Array`
@@ -30,7 +30,7 @@ export function unknownScheme(scheme: unknown): CoordinationError {
   return new CoordinationError('AUTH_FAILED', message)
 }
 
-export function tooManyProofs(maxSessionIdentities: number): CoordinationError {
+export function tooManyCredentials(maxSessionIdentities: number): CoordinationError {
   const message = `the session has proved limits.maxSessionIdentities of ${String(maxSessionIdentities)} already: open another one`
   return new CoordinationError('LIMIT_EXCEEDED', message)
 }

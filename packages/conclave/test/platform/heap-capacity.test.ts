@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import {
   adviceOnFullHeap,
-  HeapRoom,
+  HeapCapacity,
   heapLimitBytes,
   heapUse,
-} from '../../src/platform/heap-room.ts'
+} from '../../src/platform/heap-capacity.ts'
 import { oldGenerationBytes } from '../../src/platform/heap-limit.ts'
 
 const mib = 1024 * 1024
@@ -15,14 +15,14 @@ const znodesIn = (count: number): number => Math.floor((count * mib) / 320)
 
 describe('the room in a heap', () => {
   test('is three quarters of it, however much garbage it contains', () => {
-    const room = new HeapRoom()
+    const room = new HeapCapacity()
 
     expect(room.measure(use(20), 1_000)).toBe(znodesIn(75))
     expect(room.measure(use(95), 2_000)).toBe(znodesIn(75))
   })
 
   test('is what a collection leaves, plus the znodes that existed then', () => {
-    const room = new HeapRoom()
+    const room = new HeapCapacity()
     room.measure(use(80), 50_000)
 
     expect(room.measure(use(45), 60_000)).toBe(60_000 + znodesIn(30))
@@ -32,11 +32,11 @@ describe('the room in a heap', () => {
   })
 
   test('is there while a quarter is unused, however many small znodes were loaded', () => {
-    expect(new HeapRoom().measure(use(65), 500_000)).toBe(500_000 + znodesIn(10))
+    expect(new HeapCapacity().measure(use(65), 500_000)).toBe(500_000 + znodesIn(10))
   })
 
   test('suffices for a small tree, even if the application fills the heap', () => {
-    const room = new HeapRoom()
+    const room = new HeapCapacity()
     room.measure(use(99), 10)
 
     expect(room.measure(use(98), 10)).toBe(znodesIn(5))

@@ -15,7 +15,7 @@ const word = { role: 0, answers: 1, taken: 2, mail: 3 } as const
 /** Indexes of the 64-bit values, after them. */
 const long = { appSeen: 0, wallAhead: 1, lastApplied: 2 } as const
 const wordBytes = 16
-const boardBytes = wordBytes + 24
+const sharedStateBytes = wordBytes + 24
 
 /**
  * Number of counters for changes of znodes. Paths share them by hash: about one in 4,096 changes of other
@@ -24,17 +24,17 @@ const boardBytes = wordBytes + 24
 const versionCount = 4_096
 
 /** The values of a peer. */
-export class PeerBoard {
+export class SharedPeerState {
   readonly memory: SharedArrayBuffer
   readonly #words: Int32Array
   readonly #longs: BigInt64Array
   readonly #versions: Int32Array
 
-  constructor(memory = new SharedArrayBuffer(boardBytes + 4 * versionCount)) {
+  constructor(memory = new SharedArrayBuffer(sharedStateBytes + 4 * versionCount)) {
     this.memory = memory
     this.#words = new Int32Array(memory, 0, 4)
     this.#longs = new BigInt64Array(memory, wordBytes, 3)
-    this.#versions = new Int32Array(memory, boardBytes)
+    this.#versions = new Int32Array(memory, sharedStateBytes)
   }
 
   get role(): Role {
@@ -146,7 +146,7 @@ function placeOf(path: string): number {
 }
 
 /** The values of one session. */
-export class SessionBoard {
+export class SharedSessionState {
   readonly memory: SharedArrayBuffer
   readonly #deadline: BigInt64Array
   readonly #words: Int32Array

@@ -63,7 +63,7 @@ export function heapLimitText(): string {
   return `${String(Math.floor(heapLimitBytes() / mib))} MiB`
 }
 
-export class HeapRoom {
+export class HeapCapacity {
   #lastUsedBytes = 0
   /** The memory in use after the last collection, and the number of znodes at that time. */
   #keptBytes = 0

@@ -7,7 +7,7 @@ import { noSession, type SessionId } from '../ids.ts'
 import type { Znode } from '../tree/znode.ts'
 import { zeroZxid, type Zxid } from '../zxid.ts'
 
-export class ZnodeOutlook {
+export class PendingZnode {
   readonly path: string
   exists: boolean
   version: number
@@ -35,7 +35,7 @@ export class ZnodeOutlook {
 
 /** The state of a znode before a change, to undo it. */
 export interface Before {
-  readonly znode: ZnodeOutlook
+  readonly znode: PendingZnode
   readonly exists: boolean
   readonly version: number
   readonly createCount: number
@@ -47,7 +47,7 @@ export interface Before {
   readonly changedAt: Zxid
 }
 
-export function beforeOf(znode: ZnodeOutlook): Before {
+export function beforeOf(znode: PendingZnode): Before {
   return {
     znode,
     exists: znode.exists,

@@ -13,14 +13,14 @@ import type { Zxid } from '../zxid.ts'
 import { stepBytes } from '../state/txn-bytes.ts'
 
 /** One session as it will be when all outstanding txns are applied. */
-export class SessionOutlook {
+export class PendingSession {
   readonly id: SessionId
   host: PeerId
   hostedSince: Zxid
   /** The last accepted request. The next one must have the following id. */
   lastReceived: RequestId
   /** The last request that has a txn. */
-  lastJudged: RequestId
+  lastValidated: RequestId
   /** True once a txn ends the session. Later requests are ignored. */
   isClosing = false
   /** Number of ephemerals that the session will own, and their share of the txn that ends it, in bytes. */
@@ -29,12 +29,12 @@ export class SessionOutlook {
   /** Ephemerals created by txns that may be outstanding, by increasing zxid. Some may be deleted again. */
   readonly made = new Map<string, Zxid>()
 
-  constructor(id: SessionId, host: PeerId, hostedSince: Zxid, lastJudged: RequestId) {
+  constructor(id: SessionId, host: PeerId, hostedSince: Zxid, lastValidated: RequestId) {
     this.id = id
     this.host = host
     this.hostedSince = hostedSince
-    this.lastReceived = lastJudged
-    this.lastJudged = lastJudged
+    this.lastReceived = lastValidated
+    this.lastValidated = lastValidated
   }
 
   /**
@@ -44,7 +44,7 @@ export class SessionOutlook {
   move(host: PeerId, since: Zxid): void {
     this.host = host
     this.hostedSince = since
-    this.lastReceived = this.lastJudged
+    this.lastReceived = this.lastValidated
   }
 
   addEphemeral(path: string): void {
@@ -58,9 +58,9 @@ export class SessionOutlook {
   }
 }
 
-export class SessionOutlooks {
+export class PendingSessions {
   readonly #table: SessionTable
-  readonly #outlooks = new Map<SessionId, SessionOutlook>()
+  readonly #states = new Map<SessionId, PendingSession>()
   /** Sessions whose creation is outstanding, by password. */
   readonly #created = new Map<string, SessionId>()
 
@@ -69,16 +69,16 @@ export class SessionOutlooks {
   }
 
   /** Returns the session, or `undefined` if there is none. A session that is being ended is closing. */
-  get(id: SessionId): SessionOutlook | undefined {
-    const known = this.#outlooks.get(id)
+  get(id: SessionId): PendingSession | undefined {
+    const known = this.#states.get(id)
     if (known !== undefined) return known
     // Not used in this leadership yet, so no outstanding txn concerns it, and the table is correct.
     const record = this.#table.get(id)
     if (record === undefined) return undefined
-    const outlook = new SessionOutlook(id, record.host, record.hostedSince, record.lastRequestId)
-    for (const path of this.#table.ephemeralsOf(id)) outlook.addEphemeral(path)
-    this.#outlooks.set(id, outlook)
-    return outlook
+    const pending = new PendingSession(id, record.host, record.hostedSince, record.lastRequestId)
+    for (const path of this.#table.ephemeralsOf(id)) pending.addEphemeral(path)
+    this.#states.set(id, pending)
+    return pending
   }
 
   /** Returns true if a session with this password exists or is being created. */
@@ -90,12 +90,12 @@ export class SessionOutlooks {
 
   /** Adds a new session. Its host may apply the txn, and send requests, before this peer applies it. */
   create(id: SessionId, host: PeerId, since: Zxid, password: Uint8Array): void {
-    this.#outlooks.set(id, new SessionOutlook(id, host, since, 0))
+    this.#states.set(id, new PendingSession(id, host, since, 0))
     this.#created.set(passwordKey(password), id)
   }
 
   /** Notes an ephemeral that the txn at `zxid` creates. Forgets those that are applied already. */
-  noteMade(session: SessionOutlook, path: string, zxid: Zxid, appliedUpTo: Zxid): void {
+  noteMade(session: PendingSession, path: string, zxid: Zxid, appliedUpTo: Zxid): void {
     const { made } = session
     for (const [old, at] of made) {
       if (at > appliedUpTo) break
@@ -106,7 +106,7 @@ export class SessionOutlooks {
   }
 
   /** Yields each path that may be an ephemeral of the session when all txns are applied. */
-  *mayOwn(session: SessionOutlook): IterableIterator<string> {
+  *mayOwn(session: PendingSession): IterableIterator<string> {
     const applied = this.#table.ephemeralsOf(session.id)
     yield* applied
     for (const path of session.made.keys()) if (!applied.has(path)) yield path
@@ -119,6 +119,6 @@ export class SessionOutlooks {
 
   /** Forgets a session whose end is applied. */
   onClosed(id: SessionId): void {
-    this.#outlooks.delete(id)
+    this.#states.delete(id)
   }
 }

@@ -6,7 +6,7 @@ const tree = 'packages/core/src/tree'
 const limitTests = 'packages/core/test/leader/prepare-limits.test.ts'
 const quotaTests = 'packages/core/test/leader/prepare-quotas.test.ts'
 
-export const roomMutants: readonly Mutant[] = [
+export const capacityMutants: readonly Mutant[] = [
   {
     id: 'X71',
     bug: 'a refused transaction still counts for the size of the tree',

@@ -7,7 +7,7 @@ import type { SchedulerRegistry } from '@nestjs/schedule'
 type CronJob = ReturnType<SchedulerRegistry['getCronJob']>
 
 /** A fire as its plan has it. It is the same in every process. */
-export interface PlannedFire {
+export interface ScheduledFire {
   readonly plannedMs: number
   /** Time until the next planned fire, in ms. */
   readonly periodMs: number
@@ -18,7 +18,7 @@ const dayMs = 86_400_000
 const minuteMs = 60_000
 
 /** Returns the latest planned fire that is not after `firedMs`. */
-export function plannedFire({ cronTime }: CronJob, firedMs: number): PlannedFire {
+export function scheduledFire({ cronTime }: CronJob, firedMs: number): ScheduledFire {
   const { source } = cronTime
   if (typeof source !== 'string') return { plannedMs: source.toMillis(), periodMs: dayMs }
   // A date in the time zone of the plan.

@@ -22,9 +22,9 @@ import {
 const storeParts = ['log', 'snapshot'] as const
 
 /**
- * Notes in `conclave.json` that the store is damaged, and moves it away. `forgetDamage` removes the note.
+ * Notes in `conclave.json` that the store is damaged, and moves it away. `forgetCorruption` removes the note.
  */
-export async function setAside(
+export async function quarantine(
   directory: Directory,
   reason: string,
   clock: Pick<Clock, 'wallMs'>,
@@ -32,7 +32,7 @@ export async function setAside(
   const names = await pooledFiles.list(directory.path)
   const to = (await keepsEarlier(directory, names)) ? null : newName(names, clock)
   await directory.change({ settingAside: { reason, to } })
-  await finishSettingAside(directory)
+  await finishQuarantine(directory)
 }
 
 /**
@@ -60,7 +60,7 @@ function newName(names: readonly string[], clock: Pick<Clock, 'wallMs'>): string
  * Does what the note in `conclave.json` asks for. Can be repeated: a new store that was created meanwhile
  * is deleted, because no peer has used it yet.
  */
-export async function finishSettingAside(directory: Directory): Promise<void> {
+export async function finishQuarantine(directory: Directory): Promise<void> {
   const { settingAside } = directory.identity
   if (settingAside === null) return
   const { path } = directory
@@ -87,7 +87,7 @@ export async function finishSettingAside(directory: Directory): Promise<void> {
 }
 
 /** Removes the note, once the new store is durable and records the damage itself. */
-export async function forgetDamage(directory: Directory): Promise<void> {
+export async function forgetCorruption(directory: Directory): Promise<void> {
   await directory.change({ unhealed: true, settingAside: null })
 }
 

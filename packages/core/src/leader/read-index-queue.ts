@@ -8,7 +8,7 @@ import { assert } from '../assert.ts'
 import { Fifo } from '../fifo.ts'
 import type { PeerId } from '../ids.ts'
 
-export interface ReceivedQuestion {
+export interface PendingReadIndex {
   readonly from: PeerId
   /** The question's id, as its sender numbered it. */
   readonly sync: number
@@ -16,21 +16,21 @@ export interface ReceivedQuestion {
   readonly round: number
 }
 
-export class ReceivedQuestions {
-  readonly #open = new Fifo<ReceivedQuestion>()
+export class ReadIndexQueue {
+  readonly #open = new Fifo<PendingReadIndex>()
   #lastRound = 0
 
-  add(question: ReceivedQuestion): void {
-    assert(question.round >= this.#lastRound, 'C7: round numbers never decrease')
-    this.#lastRound = question.round
-    this.#open.push(question)
+  add(request: PendingReadIndex): void {
+    assert(request.round >= this.#lastRound, 'C7: round numbers never decrease')
+    this.#lastRound = request.round
+    this.#open.push(request)
   }
 
   /** Removes and returns the questions that wait for this round or an earlier one. */
-  takeConfirmed(round: number): readonly ReceivedQuestion[] {
-    const confirmed: ReceivedQuestion[] = []
+  takeConfirmed(round: number): readonly PendingReadIndex[] {
+    const confirmed: PendingReadIndex[] = []
     while ((this.#open.first?.round ?? Infinity) <= round) {
-      confirmed.push(this.#open.shift() as ReceivedQuestion)
+      confirmed.push(this.#open.shift() as PendingReadIndex)
     }
     return confirmed
   }

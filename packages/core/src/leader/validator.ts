@@ -12,18 +12,18 @@ import { parentOf, pathFault } from '../tree/path.ts'
 import type { Zxid } from '../zxid.ts'
 import type { OutstandingChanges } from './outstanding-changes.ts'
 import type { Refusal } from '../state/request.ts'
-import { exceededLimit, type Growth } from './room.ts'
-import type { SessionOutlook } from './session-outlooks.ts'
+import { exceededLimit, type Growth } from './capacity.ts'
+import type { PendingSession } from './pending-sessions.ts'
 import { txnOf } from './txn-of.ts'
 import type { Txn } from '../state/txn.ts'
 import type { TreeTxn } from '../tree/tree-txn.ts'
-import type { ZnodeOutlook } from './znode-outlook.ts'
+import type { PendingZnode } from './pending-znode.ts'
 
 export type Composed = 'transaction' | 'create-with-parents' | 'delete-subtree'
 
 const noIdentities: readonly Identity[] = []
 
-export class Judging {
+export class Validator {
   readonly changes: OutstandingChanges
   readonly limits: Limits
   zxid = 0 as Zxid
@@ -46,18 +46,18 @@ export class Judging {
     this.identities = identities
   }
 
-  may(znode: ZnodeOutlook, wanted: Permission): boolean {
+  may(znode: PendingZnode, wanted: Permission): boolean {
     return isAllowed(znode.acl, permissions[wanted], this.identities)
   }
 
   /** Returns a znode that must exist, because an earlier check has found it. */
-  existing(path: string): ZnodeOutlook {
+  existing(path: string): PendingZnode {
     const znode = this.changes.get(path)
     assert(znode !== undefined, 'D5: a znode that was checked before exists')
     return znode
   }
 
-  parentOf(path: string): ZnodeOutlook {
+  parentOf(path: string): PendingZnode {
     return this.existing(parentOf(path))
   }
 
@@ -72,16 +72,16 @@ export class Judging {
   }
 
   /** Returns a refusal if the tree cannot grow this much at this path, otherwise `null`. */
-  refuseRoom(path: string, growth: Growth): Refusal | null {
+  refuseOverCapacity(path: string, growth: Growth): Refusal | null {
     const lack = exceededLimit(this.changes, this.limits, path, growth, this.memoryZnodes)
     return lack === null ? null : this.refusal(lack.code, path, lack.limit)
   }
 
-  composed(session: SessionOutlook, type: Composed, txns: readonly TreeTxn[]): Txn {
+  composed(session: PendingSession, type: Composed, txns: readonly TreeTxn[]): Txn {
     return { timeMs: this.timeMs, session: session.id, requestId: this.requestId, type, txns }
   }
 
-  answer(asker: SessionOutlook, outcome: TreeTxn | Refusal): Txn {
+  answer(asker: PendingSession, outcome: TreeTxn | Refusal): Txn {
     return txnOf(this.timeMs, asker.id, this.requestId, outcome)
   }
 }

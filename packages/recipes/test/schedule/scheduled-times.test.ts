@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { nextRun, planStart, type Missed } from '../../src/schedule/next-run.ts'
-import { plannedTimes, type PlannedTimes } from '../../src/schedule/planned-times.ts'
+import { scheduledTimes, type ScheduledTimes } from '../../src/schedule/scheduled-times.ts'
 
 const minuteMs = 60_000
 const hourMs = 3_600_000
@@ -97,8 +97,8 @@ const cases: fc.Arbitrary<Case> = fc.record({
   ),
 })
 
-function timesOf({ night, minute, hour, day }: Case): PlannedTimes {
-  return plannedTimes(`${minute.text} ${hour.text} * * ${day.text}`, night.zone, 0)
+function timesOf({ night, minute, hour, day }: Case): ScheduledTimes {
+  return scheduledTimes(`${minute.text} ${hour.text} * * ${day.text}`, night.zone, 0)
 }
 
 /**
@@ -205,12 +205,12 @@ test.each([
 ])('the plan %s is next due at %s', (when, next) => {
   const nowMs = Date.parse('2030-01-01T00:00:00Z')
 
-  expect(plannedTimes(when, undefined, nowMs).after(nowMs)).toBe(Date.parse(next))
+  expect(scheduledTimes(when, undefined, nowMs).after(nowMs)).toBe(Date.parse(next))
 })
 
 test('a date is a valid plan after it has passed, and is not due before its millisecond', () => {
   const dateMs = Date.parse('2030-06-01T09:00:00.500Z')
-  const times = plannedTimes('2030-06-01T09:00:00.500Z', undefined, dateMs + hourMs)
+  const times = scheduledTimes('2030-06-01T09:00:00.500Z', undefined, dateMs + hourMs)
   const plannedMs = times.after(0)!
 
   expect(Math.abs(plannedMs - dateMs)).toBeLessThan(1_000)

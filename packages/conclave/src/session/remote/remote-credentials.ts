@@ -1,12 +1,17 @@
 /** Sends the proofs of a session to the server, which accepts or refuses them. */
 import type { Call } from '@conclave/core'
 import type { Client } from '@conclave/zookeeper'
-import { givenUpError, onCancelled } from '../../platform/cancellation.ts'
+import { cancellationError, onCancelled } from '../../platform/cancellation.ts'
 import type { SessionLife } from '../session-life.ts'
-import { digestOf, proofBytes, tooManyProofs, unknownScheme } from '../session-proofs.ts'
+import {
+  digestOf,
+  credentialBytes,
+  tooManyCredentials,
+  unknownScheme,
+} from '../session-credentials.ts'
 import type { RemoteCalls } from './remote-calls.ts'
 
-export class RemoteProofs {
+export class RemoteCredentials {
   readonly #client: Client
   readonly #life: SessionLife
   readonly #calls: RemoteCalls
@@ -22,14 +27,15 @@ export class RemoteProofs {
     const { limits, clock } = this.#calls
     if (this.#life.refuses(call)) throw this.#life.refusalOf('authenticate', call)
     if (typeof scheme !== 'string' || scheme === '') throw unknownScheme(scheme)
-    const bytes = proofBytes(proof, limits.maxProofBytes)
+    const bytes = credentialBytes(proof, limits.maxProofBytes)
     if (scheme === 'digest') digestOf(bytes)
     const { maxSessionIdentities } = limits
-    if (this.#client.proofCount >= maxSessionIdentities) throw tooManyProofs(maxSessionIdentities)
+    if (this.#client.credentialCount >= maxSessionIdentities)
+      throw tooManyCredentials(maxSessionIdentities)
     return new Promise((resolve, reject: (error: Error) => void) => {
-      const release = onCancelled(call, clock, (givingUp) => {
+      const release = onCancelled(call, clock, (cancellation) => {
         const so = 'it goes on to prove it, whenever there is a server'
-        reject(givenUpError(givingUp, 'authenticate', { outcome: 'unknown', so }))
+        reject(cancellationError(cancellation, 'authenticate', { outcome: 'unknown', so }))
       })
       this.#client.authenticate(
         { scheme, proof: bytes },

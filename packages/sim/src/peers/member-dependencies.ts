@@ -34,7 +34,7 @@ export interface MemberListener {
   reached(mark: Mark): void
 }
 
-export interface MemberSurroundings {
+export interface MemberDependencies {
   readonly seed: number
   readonly options: Omit<PeerCoreOptions, 'seed'>
   readonly machine: Machine

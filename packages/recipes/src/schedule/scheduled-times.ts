@@ -20,7 +20,7 @@ export type When =
     }
 
 /** All planned times of a job, in ms since 1970. */
-export interface PlannedTimes {
+export interface ScheduledTimes {
   /** Returns the first time after `ms`; `undefined` if there is none. */
   after(ms: number): number | undefined
   /** Returns the last time up to `ms`; `undefined` if there is none. */
@@ -30,11 +30,11 @@ export interface PlannedTimes {
 const everyBounds = { min: 1_000, max: 2 ** 31 - 1, what: 'an interval in ms' }
 
 /** Returns the times of a plan. Throws `BAD_ARGUMENT` or `BAD_OPTION` if it is invalid, or never has a time. */
-export function plannedTimes(
+export function scheduledTimes(
   when: When,
   timeZone: string | undefined,
   nowMs: number,
-): PlannedTimes {
+): ScheduledTimes {
   if (typeof when === 'string') return cronTimes(when, timeZone ?? 'UTC', nowMs)
   const given: unknown = when
   const { everyMs } = (given ?? {}) as { readonly everyMs?: unknown }
@@ -64,7 +64,7 @@ const syntax = {
 
 const dayMs = 86_400_000
 
-function cronTimes(expression: string, timezone: string, nowMs: number): PlannedTimes {
+function cronTimes(expression: string, timezone: string, nowMs: number): ScheduledTimes {
   try {
     const short = expression.replace(fullNames, (name) => name.slice(0, 3))
     const times = parsedTimes(short, timezone)
@@ -80,14 +80,14 @@ function cronTimes(expression: string, timezone: string, nowMs: number): Planned
   throw new CoordinationError('BAD_ARGUMENT', message)
 }
 
-function oneTime(dateMs: number): PlannedTimes {
+function oneTime(dateMs: number): ScheduledTimes {
   return {
     after: (ms) => (dateMs > ms ? dateMs : undefined),
     upTo: (ms) => (dateMs <= ms ? dateMs : undefined),
   }
 }
 
-function parsedTimes(expression: string, timezone: string): PlannedTimes {
+function parsedTimes(expression: string, timezone: string): ScheduledTimes {
   const cron = new Cron(expression, { ...syntax, timezone })
   return {
     after: (ms) => cron.nextRun(new Date(ms))?.getTime(),
@@ -101,10 +101,10 @@ function parsedTimes(expression: string, timezone: string): PlannedTimes {
  * Greenland, where 23:00 becomes 0:00. This adds those times.
  */
 function withSkippedEvenings(
-  times: PlannedTimes,
+  times: ScheduledTimes,
   expression: string,
   timezone: string,
-): PlannedTimes {
+): ScheduledTimes {
   const { isFixedTime, hour } = new CronPattern(expression, undefined, syntax)
   if (!isFixedTime || hour[23] !== 1) return times
   // A wall time is what the zone's clocks show, as if that were UTC.

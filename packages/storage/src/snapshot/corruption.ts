@@ -1,0 +1,36 @@
+/** Names the database in the errors of what is read from it. */
+import { messageOf } from '@conclave/core/internal'
+import { readEntry, type KeyspaceEntry } from './keyspace.ts'
+import { CorruptionError } from './snapshot.ts'
+
+/** A database with the directory that errors name. */
+export interface NamedDatabase {
+  readonly directory: string
+}
+
+/** Reads an entry. Throws `CorruptionError`. */
+export function checkedEntry(
+  database: NamedDatabase,
+  key: Uint8Array,
+  value: Uint8Array,
+): KeyspaceEntry {
+  return orCorruption(database, () => readEntry(key, value))
+}
+
+/** Runs `read`. Throws all its errors as `CorruptionError`. */
+export function orCorruption<R>(database: NamedDatabase, read: () => R): R {
+  try {
+    return read()
+  } catch (error) {
+    throw corruptionIn(database, messageOf(error), error)
+  }
+}
+
+/** Returns the error for damage in a database. */
+export function corruptionIn(
+  database: NamedDatabase,
+  what: string,
+  cause?: unknown,
+): CorruptionError {
+  return new CorruptionError(`the snapshot in ${database.directory}: ${what}`, { cause })
+}
