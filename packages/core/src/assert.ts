@@ -1,6 +1,7 @@
 /**
  * Assertions, also active in production. A broken invariant is a bug of ours, and must stop the peer
- * before the damage spreads. Input from peers and clients is never asserted, but refused with an error.
+ * before the corruption spreads. Input from peers and clients is never asserted, but refused with
+ * an error.
  */
 
 /** A rule of docs/internals/PROTOCOL.md is broken. The driver stops the peer and emits `failed`. */

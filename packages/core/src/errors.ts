@@ -59,11 +59,11 @@ export const errorCodes = {
   NODE_EXISTS: wireKind(notApplied, false, -110),
   /** The znode has children. Delete them first, or use `recursive`. */
   NOT_EMPTY: wireKind(notApplied, false, -111),
-  /** The ensemble ended the session, because it got no proof of life within the session timeout. */
+  /** The ensemble ended the session, because it got no session heartbeat within the session timeout. */
   SESSION_EXPIRED: wireKind(either, false, -112),
   /** The ACL is empty, or has an unknown scheme or an invalid id. */
   INVALID_ACL: wireKind(notApplied, false, -114),
-  /** The scheme is not supported here, or the server rejected the proof. */
+  /** The scheme is not supported here, or the server rejected the credentials. */
   AUTH_FAILED: wireKind(notApplied, false, -115),
   /** The session may have expired. Only `session.certain()` gives this, as its reason. */
   SESSION_SUSPENDED: kind(unknown, true),
@@ -107,7 +107,7 @@ export const errorCodes = {
   DIR_FOREIGN: kind(notApplied, false),
   /** A version of Conclave with an unknown format wrote the data directory. */
   DIR_FORMAT: kind(notApplied, false),
-  /** The backup is damaged, was cut short, or is no backup. */
+  /** The backup is corrupt, was cut short, or is no backup. */
   BAD_BACKUP: kind(notApplied, false),
   /** The disk failed or is full, or the data directory was moved while it was open. */
   STORAGE_FAILED: kind(either, false),

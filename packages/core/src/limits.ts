@@ -51,7 +51,7 @@ export interface Limits {
   readonly maxSessionsRequested: number
   /** Maximum number of identities that a session can prove. Default: 64. */
   readonly maxSessionIdentities: number
-  /** Maximum size of a proof of identity, in bytes. Default: 4,096. */
+  /** Maximum size of credentials, in bytes. Default: 4,096. */
   readonly maxProofBytes: number
   /** Maximum number of watches of a session. Default: 100,000. */
   readonly maxSessionWatches: number

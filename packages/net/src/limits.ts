@@ -2,7 +2,7 @@
 
 export interface TransportLimits {
   /**
-   * Maximum size of a frame on the liveness lane: the proofs of life of 131,072 sessions, with some
+   * Maximum size of a frame on the liveness lane: the session heartbeats of 131,072 sessions, with some
    * reserve.
    */
   readonly maxLivenessBytes: number

@@ -119,7 +119,7 @@ export class SharedLimits {
     this.#leftMs = call.timeoutMs ?? Infinity
   }
 
-  /** Waits with a signal that aborts when the caller gives up, or when no time is left. */
+  /** Waits with a signal that aborts when the caller cancels, or when no time is left. */
   async during<T>(wait: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const beganMs = this.#clock.now()
     const limits = limitCall(this.#call, this.#clock, this.#what, this.#leftMs)

@@ -1,12 +1,15 @@
-/** Pauses between attempts: each is longer than the one before, and random, so that members do not act together. */
+/**
+ * Delays between attempts: each is longer than the one before, and random, so that members do not
+ * act together.
+ */
 import type { Clock } from './clock.ts'
 import type { Entropy } from './entropy.ts'
 
-/** The bounds of the pauses. */
+/** The bounds of the delays. */
 export interface BackoffBounds {
-  /** The first pause, in ms. */
+  /** The first delay, in ms. */
   readonly fromMs: number
-  /** The longest pause, in ms. */
+  /** The longest delay, in ms. */
   readonly upToMs: number
 }
 
@@ -24,14 +27,14 @@ export class Backoff {
     this.#nextMs = bounds.fromMs
   }
 
-  /** Waits for half of the pause, and a random part of the other half. Rejects if the signal aborts. */
+  /** Waits for half of the delay, and a random part of the other half. Rejects if the signal aborts. */
   async wait(signal: AbortSignal): Promise<void> {
     const ms = (this.#nextMs * (1 + this.#entropy.fraction())) / 2
     this.#nextMs = Math.min(this.#nextMs * 2, this.#bounds.upToMs)
     await this.#clock.sleep(ms, signal)
   }
 
-  /** Makes the next pause the shortest one again. */
+  /** Makes the next delay the shortest one again. */
   reset(): void {
     this.#nextMs = this.#bounds.fromMs
   }

@@ -9,14 +9,17 @@ import type { Entropy } from './entropy.ts'
 import { Backoff } from './backoff.ts'
 import { checkReadOptions } from './option-checks.ts'
 
-/** The pauses after a failure in a session that lives, for example because the peer is too busy. */
+/** The backoff after a failure in a session that lives, for example because the peer is too busy. */
 const afterFailure = { fromMs: 100, upToMs: 10_000 }
 
 /** Sessions that follow each other. `join` has one of these for each app. */
 export interface Sessions {
   /** Returns a session that lives. Rejects if there will be none, and if the signal aborts. */
   readonly session: (signal: AbortSignal) => Promise<Session>
-  /** Runs the task with a signal that aborts when the caller gives up. Rejects with `BAD_OPTION` if `call` is invalid. */
+  /**
+   * Runs the task with a signal that aborts when the caller cancels. Rejects with `BAD_OPTION` if
+   * `call` is invalid.
+   */
   during<T>(
     name: string,
     call: Call | undefined,

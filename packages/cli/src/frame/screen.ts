@@ -46,7 +46,7 @@ export function coloured(screen: Screen, colour: keyof typeof colours, text: str
   return screen.hasColours ? `\u001b[${String(colours[colour])}m${text}\u001b[0m` : text
 }
 
-/** Returns the judgement at the beginning of a line, which people and `grep` find. */
+/** Returns the verdict at the beginning of a line, which people and `grep` find. */
 export function verdict(screen: Screen, ok: boolean): string {
   return ok ? coloured(screen, 'green', 'PASS') : coloured(screen, 'red', 'FAIL')
 }

@@ -17,7 +17,7 @@ import { encodeName, systemClock, type App } from '@conclave/recipes'
 export interface Fire {
   /** The path above its znode. */
   readonly parent: string
-  /** The job and the planned time, such as `backup:2026-12-19T03:00:00.000Z`. */
+  /** The job and the scheduled time, such as `backup:2026-12-19T03:00:00.000Z`. */
   readonly key: string
   /** Time until the znode is deleted, in ms. Nobody may ask after that. */
   readonly keepMs: number
@@ -25,7 +25,7 @@ export interface Fire {
   readonly timeoutMs: number
 }
 
-/** The pause after a lost reply, or while the peer is too busy. */
+/** The backoff after a lost reply, or while the peer is too busy. */
 const repeatMs = 50
 /** The data of a fire's znode: a random id of the claim, and the time to keep it. */
 const claimText = /^[0-9a-f-]{36} keepMs=(\d+)$/

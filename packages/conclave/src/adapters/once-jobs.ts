@@ -21,10 +21,10 @@ const timeoutMs = 4_000
 const minKeepMs = 60_000
 
 /**
- * Lets one process run each planned time of a job, at most once. Put it below `@Cron()`, which needs a name:
- * `@Cron('0 3 * * *', { name: 'report' })`. The module `ConclaveModule` must be imported.
+ * Lets one process run each scheduled time of a job, at most once. Put it below `@Cron()`, which
+ * needs a name: `@Cron('0 3 * * *', { name: 'report' })`. The module `ConclaveModule` must be imported.
  *
- * A direct call of the method also counts as a run of the last planned time.
+ * A direct call of the method also counts as a run of the last scheduled time.
  */
 export function Once(): MethodDecorator {
   return (target, key, descriptor: PropertyDescriptor) => {

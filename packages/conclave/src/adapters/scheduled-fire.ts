@@ -1,6 +1,6 @@
 /**
- * The planned time of a fire of `@nestjs/schedule`, whose jobs only know when they really ran. That time differs between
- * processes, so they would not agree on the fire.
+ * The scheduled time of a fire of `@nestjs/schedule`, whose jobs only know when they really ran.
+ * That time differs between processes, so they would not agree on the fire.
  */
 import type { SchedulerRegistry } from '@nestjs/schedule'
 
@@ -9,7 +9,7 @@ type CronJob = ReturnType<SchedulerRegistry['getCronJob']>
 /** A fire as its plan has it. It is the same in every process. */
 export interface ScheduledFire {
   readonly plannedMs: number
-  /** Time until the next planned fire, in ms. */
+  /** Time until the next scheduled fire, in ms. */
   readonly periodMs: number
 }
 
@@ -17,7 +17,7 @@ export interface ScheduledFire {
 const dayMs = 86_400_000
 const minuteMs = 60_000
 
-/** Returns the latest planned fire that is not after `firedMs`. */
+/** Returns the latest scheduled fire that is not after `firedMs`. */
 export function scheduledFire({ cronTime }: CronJob, firedMs: number): ScheduledFire {
   const { source } = cronTime
   if (typeof source !== 'string') return { plannedMs: source.toMillis(), periodMs: dayMs }

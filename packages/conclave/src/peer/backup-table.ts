@@ -13,7 +13,10 @@ export class BackupTable {
     this.#peer = peer
   }
 
-  /** Returns the next bytes; `undefined` after the last ones. The first question begins the backup, with its `call`. */
+  /**
+   * Returns the next bytes; `undefined` after the last ones. The first request begins the backup,
+   * with its `call`.
+   */
   async next(backup: number, call: Call): Promise<Uint8Array | undefined> {
     const pieces = this.#underway.get(backup) ?? this.#peer.backup(call)[Symbol.asyncIterator]()
     this.#underway.set(backup, pieces)

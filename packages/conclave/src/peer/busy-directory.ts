@@ -6,7 +6,10 @@ import { CoordinationError } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import type { WaitReason } from '../platform/wait-reports.ts'
 
-/** The first pause between two attempts. Each one starts a thread, so the pauses double up to the maximum. */
+/**
+ * The first backoff between two attempts. Each one starts a thread, so the backoff doubles up to
+ * the maximum.
+ */
 const firstBackoffMs = 50
 const maxBackoffMs = 400
 

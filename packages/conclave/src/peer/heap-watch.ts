@@ -1,4 +1,4 @@
-/** Tells a peer for how many znodes its heap has room. */
+/** Tells a peer for how many znodes its heap has capacity. */
 import type { Clock } from '@conclave/runtime'
 import { HeapCapacity, heapUse } from '../platform/heap-capacity.ts'
 import type { StartedPeer } from './start-peer.ts'

@@ -21,13 +21,13 @@ export interface Health {
   readonly reason: string
 }
 
-/** A question to a peer. */
+/** A request to a peer. */
 export type Inquiry =
   | { readonly about: 'health' | 'status' | 'metrics' | 'sessions' }
   /** A command of ZooKeeper's AdminServer. */
   | { readonly about: 'command'; readonly name: string }
 
-/** The answers, by what the question is about. */
+/** The answers, by what the request is about. */
 export interface Findings {
   readonly health: Health
   readonly status: Status

@@ -117,7 +117,7 @@ export interface Status {
   readonly lastApplied: Zxid
   /** A hash of all data up to `lastApplied`. Peers with the same `lastApplied` have the same digest. */
   readonly digest: string
-  /** Why the peer set damaged data aside; `undefined` after the leader has replaced it. */
+  /** Why the peer quarantined corrupt data; `undefined` after the leader has replaced it. */
   readonly damaged: string | undefined
   /**
    * Why old log files could not be deleted; `undefined` if they could. While this lasts, the log grows until

@@ -1,6 +1,7 @@
 /**
- * Starts the parts of a peer: store, core, links. If one fails, nothing stays open. The surroundings are a
- * parameter: disk, sockets and the system's clock (open-here.ts), or memory and virtual time (testing/).
+ * Starts the parts of a peer: store, core, links. If one fails, nothing stays open. The
+ * dependencies are a parameter: disk, sockets and the system's clock (open-here.ts), or memory and
+ * virtual time (testing/).
  */
 import {
   CoordinationError,

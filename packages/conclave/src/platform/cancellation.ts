@@ -11,7 +11,7 @@ export interface Cancellation {
   readonly code: 'ABORTED' | 'TIMEOUT'
   /** The signal's reason, for `cause`. */
   readonly cause: unknown
-  /** For messages: `was aborted`, `took longer than its timeoutMs of 50`. */
+  /** The reason as error messages state it: `was aborted`, `took longer than its timeoutMs of 50`. */
   readonly why: string
 }
 

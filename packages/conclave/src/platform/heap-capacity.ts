@@ -1,6 +1,6 @@
 /**
- * Calculates for how many znodes this thread's heap has room. V8 ends the thread when its heap is full, and
- * with an inline peer the whole process, so a leader must refuse new znodes before that.
+ * Calculates for how many znodes this thread's heap has capacity. V8 ends the thread when its heap
+ * is full, and with an inline peer the whole process, so a leader must refuse new znodes before that.
  *
  * Only what a garbage collection leaves counts: used memory is mostly garbage, and refusing because of it
  * would stop locks and elections for no reason. Between two collections, the growth of the tree is estimated.
@@ -16,8 +16,8 @@ const mib = 1024 * 1024
 const znodeBytes = 320
 
 /**
- * The part of the heap that may be in use. V8 gives up before a heap is full: at 80%, if it spends most of the
- * time on garbage.
+ * The part of the heap that may be in use. V8 aborts before a heap is full: at 80%, if it spends
+ * most of the time on garbage.
  */
 const usablePart = 0.75
 
@@ -69,7 +69,10 @@ export class HeapCapacity {
   #keptBytes = 0
   #keptZnodes = 0
 
-  /** Returns for how many znodes there is room in total. Call this often, to notice each collection. */
+  /**
+   * Returns for how many znodes there is capacity in total. Call this often, to notice each
+   * collection.
+   */
   measure({ usedBytes, limitBytes }: HeapUse, znodeCount: number): number {
     if (usedBytes < this.#lastUsedBytes) {
       this.#keptBytes = usedBytes
@@ -78,7 +81,7 @@ export class HeapCapacity {
     this.#lastUsedBytes = usedBytes
     const usableBytes = usablePart * limitBytes
     const room = this.#keptZnodes + (usableBytes - this.#keptBytes) / znodeBytes
-    // Znodes can be smaller than estimated. Memory that was never used is room in any case.
+    // Znodes can be smaller than estimated. Memory that was never used is free capacity in any case.
     const unused = znodeCount + (usableBytes - usedBytes) / znodeBytes
     const least = (freePart * limitBytes) / znodeBytes
     return Math.floor(Math.max(room, unused, least))

@@ -77,8 +77,8 @@ export interface SessionBackend {
   /** The same as `Session.peek`. The path is not checked yet: a known znode needs no check. */
   peek(path: string): ReadResult | undefined
   /**
-   * Carries out a call, whose arguments are checked, apart from proofs and quotas. Rejects, or throws, as `Session`
-   * says; also if the session is over or the signal is already aborted.
+   * Carries out a call, whose arguments are checked, apart from credentials and quotas. Rejects, or
+   * throws, as `Session` says; also if the session is over or the signal is already aborted.
    */
   perform<Asked extends SessionCall>(
     call: Asked,

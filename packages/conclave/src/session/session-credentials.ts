@@ -1,10 +1,10 @@
-/** The proofs that `authenticate()` and `connect()` take: `digest`, with `user:password`. */
+/** The credentials that `authenticate()` and `connect()` take: `digest`, with `user:password`. */
 import { CoordinationError, isBytes, show, showType, type Identity } from '@conclave/core/internal'
 import { digestIdentity } from '@conclave/zookeeper'
 
 const colon = 0x3a
 
-/** Returns the bytes of a proof. Throws `BAD_ARGUMENT` and `LIMIT_EXCEEDED`. */
+/** Returns the bytes of credentials. Throws `BAD_ARGUMENT` and `LIMIT_EXCEEDED`. */
 export function credentialBytes(proof: unknown, maxProofBytes: number): Uint8Array {
   const bytes = typeof proof === 'string' ? Buffer.from(proof) : proof
   if (!isBytes(bytes)) {

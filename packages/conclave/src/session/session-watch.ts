@@ -119,7 +119,7 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
     }
   }
 
-  /** Returns true if the queue has room. An empty queue accepts any change. */
+  /** Returns true if the queue has capacity. An empty queue accepts any change. */
   #fits(event: Event | Gap): boolean {
     const waiting = this.#queue.length - this.#head
     if (waiting === 0) return true

@@ -156,7 +156,7 @@ export class TestMember {
     return this.#last().core.replica.sessions.get(session) !== undefined
   }
 
-  /** Stops the proofs of life of a session on this peer, so that it expires. */
+  /** Stops the session heartbeats of a session on this peer, so that it expires. */
   abandon(session: SessionId): void {
     this.#last().driver.submit({ type: 'session-abandoned', session })
   }

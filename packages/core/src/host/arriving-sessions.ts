@@ -89,8 +89,9 @@ export class ArrivingSessions {
       return
     }
     this.#sessions.open(id, timeoutMs, hostedSince, lastRequestId)
-    // Suspended until a new proof of life is acknowledged. This txn may answer an older request, from a
-    // cancelled call or from before a restart, so it does not show when the client was last alive.
+    // Suspended until a new session heartbeat is acknowledged. This txn may answer an older
+    // request, from a cancelled call or from before a restart, so it does not show when the client
+    // was last alive.
     this.#deadlines.open(id, timeoutMs, -Infinity)
     this.#outbox.add({ type: 'open-session', call: requested.call, session: id, timeoutMs })
   }

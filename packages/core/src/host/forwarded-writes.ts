@@ -316,7 +316,7 @@ export class ForwardedWrites {
   }
 
   #busy(session: HostedSession, request: WriteRequest, bytes: number): string | null {
-    // Closing a session is always accepted, because it frees room.
+    // Closing a session is always accepted, because it frees capacity.
     if (request.type === 'close-session') return null
     const { maxSessionRequests, maxWaitingBytes } = this.#limits
     if (session.unansweredCount >= maxSessionRequests) {

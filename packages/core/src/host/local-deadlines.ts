@@ -1,7 +1,7 @@
 /**
- * Until when each hosted session may act: its last acknowledged proof of life, plus nine tenths of its
- * timeout. The last tenth covers clocks of different speed. After this deadline a session is suspended,
- * until a newer proof is acknowledged or its end is applied.
+ * Until when each hosted session may act: its last acknowledged session heartbeat, plus nine tenths
+ * of its timeout. The last tenth covers clocks of different speed. After this deadline a session is
+ * suspended, until a newer heartbeat is acknowledged or its end is applied.
  *
  * When a machine sleeps, the wall clock runs ahead of the monotonic clock. That difference counts as
  * time that has passed.
@@ -19,9 +19,9 @@ import { maxClockNoiseMs } from '../limits.ts'
 
 /** Leaves a tenth of the timeout for clocks that are up to 5 % too fast or too slow. */
 const trustedPart = 0.9
-/** Maximum number of proofs per session and timeout. */
+/** Maximum number of heartbeats per session and timeout. */
 const heartbeatsPerTimeout = 10
-/** Minimum time between two lists of proofs, for any number of sessions. */
+/** Minimum time between two lists of session heartbeats, for any number of sessions. */
 const minListMs = 20
 /** Maximum number of unacknowledged lists. The oldest is dropped: newer ones prove the same sessions. */
 const maxLists = 512
@@ -31,7 +31,7 @@ interface Life {
   /** Time of the last message of a ZooKeeper client; `null` for a session of this application. */
   heardMs: number | null
   deadlineMs: number
-  /** True if the session gets no more proofs. */
+  /** True if the session gets no more heartbeats. */
   isAbandoned: boolean
   /** Time of the last list with this session, and the moment for which it proved life. */
   listedMs: number
@@ -81,7 +81,7 @@ export class LocalDeadlines {
     this.#nowMs = nowMs + this.#sleptMs
   }
 
-  /** Adds a session. The request that created it, sent at `sentMs`, is its first proof of life. */
+  /** Adds a session. The request that created it, sent at `sentMs`, is its first session heartbeat. */
   open(id: SessionId, timeoutMs: number, sentMs: number): void {
     const deadlineMs = sentMs + trustedPart * timeoutMs
     this.#lives.set(id, {
@@ -113,13 +113,13 @@ export class LocalDeadlines {
     if (life !== undefined) life.heardMs = this.#nowMs
   }
 
-  /** Returns when the session is suspended without a new proof, on the monotonic clock. */
+  /** Returns when the session is suspended without a new heartbeat, on the monotonic clock. */
   deadlineOf(id: SessionId): number | undefined {
     const life = this.#lives.get(id)
     return life === undefined ? undefined : life.deadlineMs - this.#sleptMs
   }
 
-  /** Returns the next list of proofs, or `null` if there is nothing new to prove. */
+  /** Returns the next list of session heartbeats, or `null` if there is nothing new to prove. */
   take(): SessionHeartbeats | null {
     if (this.#nowMs < this.#nextListMs) return null
     const listed: [SessionId, number][] = []
@@ -192,7 +192,7 @@ export class LocalDeadlines {
     if (this.#nowMs < life.deadlineMs) {
       life.deadlineMs = Math.max(life.deadlineMs, deadlineMs)
     } else if (life.resumption !== null && this.#nowMs < life.resumption.deadlineMs) {
-      // The proof that will end the suspension is still valid, so nothing more needs to be applied.
+      // The heartbeat that will end the suspension is still valid, so nothing more needs to be applied.
       life.resumption.deadlineMs = Math.max(life.resumption.deadlineMs, deadlineMs)
     } else {
       life.resumption = { deadlineMs, upTo: proposed }

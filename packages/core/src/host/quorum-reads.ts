@@ -1,20 +1,20 @@
 /**
  * Linearizable reads and `sync()`, on the peer that hosts the session:
  *
- *   1. The host sends the leader one question for all waiting callers.
+ *   1. The host sends the leader one read index request for all waiting callers.
  *   2. The leader confirms in a quorum round that it still leads, and replies with its last committed zxid.
  *   3. The host answers the callers once it has applied that zxid.
  *
  * The leader's half is leader/read-index-queue.ts.
  *
  * Invariants: C7 a caller sees every write acknowledged before its call; C8 a reply only answers callers
- * that were waiting when the question was sent, and a new leader is asked again.
+ * that were waiting when the request was sent, and a new leader is asked again.
  */
 import type { CallId } from '../step/events.ts'
 import type { Zxid } from '../zxid.ts'
 import type { HostedSession } from './hosted-session.ts'
 
-/** One question to the leader, shared by several callers. */
+/** One read index request to the leader, shared by several callers. */
 interface ReadIndexRequest {
   readonly id: number
   readonly callers: Map<CallId, HostedSession>
@@ -22,13 +22,13 @@ interface ReadIndexRequest {
   upTo: Zxid | null
 }
 
-/** Maximum number of open questions. Later callers share the next one. */
+/** Maximum number of open requests. Later callers share the next one. */
 const maxOpenRequests = 64
 
 export class QuorumReads {
-  /** Callers without a question yet. */
+  /** Callers without a request yet. */
   #waiting = new Map<CallId, HostedSession>()
-  /** Questions to the current leader, oldest first. */
+  /** Requests to the current leader, oldest first. */
   #open: ReadIndexRequest[] = []
   #lastId = 0
 
@@ -37,7 +37,7 @@ export class QuorumReads {
     session.unansweredCount += 1
   }
 
-  /** Opens a question for all waiting callers. Returns its id, or `null` if there is nothing to send. */
+  /** Opens a request for all waiting callers. Returns its id, or `null` if there is nothing to send. */
   openReadIndex(): number | null {
     if (this.#waiting.size === 0 || this.#open.length >= maxOpenRequests) return null
     this.#lastId += 1
@@ -46,7 +46,7 @@ export class QuorumReads {
     return this.#lastId
   }
 
-  /** Stores the leader's reply. Ignores replies to questions that are no longer open. */
+  /** Stores the leader's reply. Ignores replies to requests that are no longer open. */
   onReply(id: number, upTo: Zxid): void {
     const request = this.#open.find((open) => open.id === id)
     if (request !== undefined) request.upTo ??= upTo

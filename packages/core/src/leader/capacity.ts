@@ -1,6 +1,6 @@
 /**
  * Checks the size limits for a change of the tree: first the limits of the whole tree, then the hard quota
- * of the znode's subtree. Outstanding changes count. A change that frees room is never refused.
+ * of the znode's subtree. Outstanding changes count. A change that frees capacity is never refused.
  *
  * The memory of the leader is such a limit too. Only the leader looks at it, before the txn exists: all peers
  * apply the same txns, however much memory each of them has.

@@ -2,7 +2,7 @@
  * Packs txns into pages. The txns of an epoch get consecutive zxids, and pages stay within the limits. The
  * txns of a page are kept until it is applied, so that a leader never decodes its own pages.
  *
- * A txn is made only when a page has room for it; until then it waits as a request. There is one
+ * A txn is made only when a page has capacity for it; until then it waits as a request. There is one
  * exception: a txn that turns out too large for the rest of a page starts the next one.
  *
  * Invariants: Z5 counters start at 1 and have no gaps; Z16 no counter exceeds the limit; Z18 a change of
@@ -88,7 +88,7 @@ export class Pagination {
 
 /**
  * An expiry must be proposed in the step that decides it, even if the page gets too large. If it waited, a
- * new proof of life could be acknowledged, and the host would take the session to be alive (S4).
+ * new session heartbeat could be acknowledged, and the host would take the session to be alive (S4).
  */
 function isExpiry(txn: Txn): boolean {
   return txn.type === 'close-session' && txn.reason === 'expired'

@@ -1,8 +1,8 @@
 /**
- * The leader's half of linearizable reads and `sync()` (host/quorum-reads.ts): the questions that wait
+ * The leader's half of linearizable reads and `sync()` (host/quorum-reads.ts): the requests that wait
  * for a quorum round. A new leadership starts with an empty list; the hosts ask again.
  *
- * Invariant C7: a question is answered only after a round that began after the question arrived.
+ * Invariant C7: a request is answered only after a round that began after the request arrived.
  */
 import { assert } from '../assert.ts'
 import { Fifo } from '../fifo.ts'
@@ -10,7 +10,7 @@ import type { PeerId } from '../ids.ts'
 
 export interface PendingReadIndex {
   readonly from: PeerId
-  /** The question's id, as its sender numbered it. */
+  /** The request's id, as its sender numbered it. */
   readonly sync: number
   /** The quorum round that must be confirmed before the answer. */
   readonly round: number
@@ -26,7 +26,7 @@ export class ReadIndexQueue {
     this.#open.push(request)
   }
 
-  /** Removes and returns the questions that wait for this round or an earlier one. */
+  /** Removes and returns the requests that wait for this round or an earlier one. */
   takeConfirmed(round: number): readonly PendingReadIndex[] {
     const confirmed: PendingReadIndex[] = []
     while ((this.#open.first?.round ?? Infinity) <= round) {
@@ -35,7 +35,7 @@ export class ReadIndexQueue {
     return confirmed
   }
 
-  /** Drops a peer's questions, because the link to it is gone. */
+  /** Drops a peer's requests, because the link to it is gone. */
   forget(peer: PeerId): void {
     this.#open.keep(({ from }) => from !== peer)
   }

@@ -1,7 +1,8 @@
 /**
- * The leader's work on requests: receives them from all hosts, turns them into txns when there is room
- * for a new page, expires sessions, and answers the hosts' questions after quorum rounds. Every leadership
- * has its own object. When it ends, requests without a txn are lost here, and their hosts send them again.
+ * The leader's work on requests: receives them from all hosts, turns them into txns when there is
+ * capacity for a new page, expires sessions, and answers the hosts' read index requests after
+ * quorum rounds. Every leadership has its own object. When it ends, requests without a txn are lost
+ * here, and their hosts send them again.
  *
  * Invariants: R2 requests are accepted once, in the order of their ids, and each gets one txn unless its
  * session has ended or moved; S7 only the current host of a session speaks for it; C2 a request's zxid is
@@ -207,18 +208,21 @@ export class RequestProcessor {
     this.#expiry.onSessionHeartbeats(from, proofs, this.#agreement.nextRound())
   }
 
-  /** Returns the number of this peer's last acknowledged list of proofs; 0 if there is none. */
+  /**
+   * Returns the number of this peer's last acknowledged list of session heartbeats; 0 if there is
+   * none.
+   */
   proofsAcknowledged(peer: PeerId): number {
     return this.#expiry.acknowledged(peer)
   }
 
-  /** Notes that a quorum has confirmed a round. Returns the questions that can be answered now. */
+  /** Notes that a quorum has confirmed a round. Returns the requests that can be answered now. */
   onRoundConfirmed(round: number): readonly PendingReadIndex[] {
     this.#expiry.onRoundConfirmed(round)
     return this.#readIndexes.takeConfirmed(round)
   }
 
-  /** Forgets a peer's questions and proofs, because the link to it is gone. */
+  /** Forgets a peer's read index requests and session heartbeats, because the link to it is gone. */
   forget(peer: PeerId): void {
     this.#expiry.forget(peer)
     this.#readIndexes.forget(peer)

@@ -1,16 +1,16 @@
 /**
- * Decides when sessions expire, on the leader's monotonic clock, and which proofs of life the leader may
- * acknowledge. The expiry itself is a txn.
+ * Decides when sessions expire, on the leader's monotonic clock, and which session heartbeats the
+ * leader may acknowledge. The expiry itself is a txn.
  *
  * The clock for deadlines advances by at most one second per tick. After a pause the leader has not yet
- * read the proofs that arrived in the meantime, and its own pause must not expire sessions.
+ * read the heartbeats that arrived in the meantime, and its own pause must not expire sessions.
  *
- * A proof counts even if the session has moved away from its sender. The former host may not know that
- * yet; its proof is still true, and it relies on the acknowledgement.
+ * A heartbeat counts even if the session has moved away from its sender. The former host may not
+ * know that yet; its heartbeat is still true, and it relies on the acknowledgement.
  *
- * Invariants: S4 a session expires only if no proof of life arrived for its whole timeout, and not before
- * this leadership has lasted that long; S8 a proof is acknowledged only after a quorum round that began
- * after the proof arrived.
+ * Invariants: S4 a session expires only if no session heartbeat arrived for its whole timeout, and
+ * not before this leadership has lasted that long; S8 a heartbeat is acknowledged only after a
+ * quorum round that began after the heartbeat arrived.
  */
 import type { PeerId, SessionId } from '../ids.ts'
 import type { SessionRecord } from '../tree/snapshot.ts'
@@ -26,7 +26,7 @@ interface Deadline {
   isDue: boolean
 }
 
-/** The lists of proofs from one peer. */
+/** The lists of session heartbeats from one peer. */
 interface Acknowledgement {
   lastNumber: number
   acknowledged: number
@@ -84,8 +84,8 @@ export class SessionExpiry {
   }
 
   /**
-   * Returns true if a due session is still over its deadline, now that its txn can be made. A proof that
-   * arrived in the meantime saves it (S4).
+   * Returns true if a due session is still over its deadline, now that its txn can be made. A
+   * heartbeat that arrived in the meantime saves it (S4).
    */
   isOver(id: SessionId): boolean {
     const deadline = this.#deadlines.get(id)
@@ -96,7 +96,7 @@ export class SessionExpiry {
     return false
   }
 
-  /** Accepts a list of proofs. `round` is the next round to begin. */
+  /** Accepts a list of session heartbeats. `round` is the next round to begin. */
   onSessionHeartbeats(from: PeerId, proofs: SessionHeartbeats, round: number): void {
     for (const [id, ageMs] of proofs.sessions) {
       const deadline = this.#deadlines.get(id)

@@ -277,14 +277,14 @@ export class RequestRouter implements StateMachine {
     this.#hosting.deadlines.onAcknowledged(number, proposed, this.#replica.end.last)
   }
 
-  /** Leader: forgets the questions and proofs of a learner whose link is gone. */
+  /** Leader: forgets the read index requests and session heartbeats of a learner whose link is gone. */
   onLearnerGone(peer: PeerId): void {
     this.#processor?.forget(peer)
   }
 
   /**
-   * Returns when a hosted session is suspended without a new proof of life, on the clock of `nowMs`;
-   * `undefined` if it is not hosted here.
+   * Returns when a hosted session is suspended without a new session heartbeat, on the clock of
+   * `nowMs`; `undefined` if it is not hosted here.
    */
   sessionDeadlineMs(session: SessionId): number | undefined {
     if (isReadOnlySession(session)) return Infinity

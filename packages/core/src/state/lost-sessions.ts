@@ -18,8 +18,9 @@ export interface LostSession {
   /** When the leader ended it, on its wall clock. */
   readonly atMs: number
   /**
-   * expired: no proof of life arrived for its timeout. restarted: its process was started again, and ended it (ADR
-   * 0021). restored: it was in a backup, and a restored ensemble begins without sessions.
+   * expired: no session heartbeat arrived for its timeout. restarted: its process was started
+   * again, and ended it (ADR 0021). restored: it was in a backup, and a restored ensemble begins
+   * without sessions.
    */
   readonly cause: 'expired' | 'restarted' | 'restored'
 }

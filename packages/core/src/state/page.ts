@@ -40,7 +40,7 @@ export interface PageCodec {
   decode(page: Page): readonly Txn[]
 }
 
-/** Bytes that are not a page: cut short, damaged, or in an unknown format version. */
+/** Bytes that are not a page: cut short, corrupt, or in an unknown format version. */
 export class PageError extends Error {
   override readonly name = 'PageError'
 }

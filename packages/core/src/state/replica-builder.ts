@@ -1,10 +1,10 @@
 /**
  * Builds a replica from the records of a snapshot while a store loads it. If the records do not match
- * the snapshot's summary, the snapshot is damaged. The store handles that, so the errors here are never
+ * the snapshot's summary, the snapshot is corrupt. The store handles that, so the errors here are never
  * `InvariantError`s.
  *
  * Invariants: D2 the loaded state equals the written one; S2 every ephemeral has a live owner,
- * otherwise the snapshot is damaged (ZOOKEEPER-3144).
+ * otherwise the snapshot is corrupt (ZOOKEEPER-3144).
  */
 import { noSession, type SessionId } from '../ids.ts'
 import { SessionTable } from '../session/session-table.ts'

@@ -96,7 +96,7 @@ export interface Standing {
   readonly ready: boolean
   /** While a new ensemble is founded: the listed voters that do not answer. */
   readonly missingVoters: readonly PeerId[]
-  /** Why the store was set aside; `null` again once an established leader has restored it. */
+  /** Why the store was quarantined; `null` again once an established leader has restored it. */
   readonly damaged: string | null
   /** This peer's membership by the configuration in force, and the version of that; 0 before founding. */
   readonly membership: Membership

@@ -35,7 +35,7 @@ export type Event =
   | { readonly type: 'log-synced'; readonly seq: number }
   /** Answers `read-log`: consecutive pages, or none if the log no longer contains `after`. */
   | { readonly type: 'log-read'; readonly reader: number; readonly pages: readonly Page[] }
-  /** The log cannot be read now, but is not known to be damaged. */
+  /** The log cannot be read now, but is not known to be corrupt. */
   | { readonly type: 'log-read-failed'; readonly reader: number; readonly reason: string }
   /** The checkpoint and all its records are durable. */
   | { readonly type: 'checkpoint-written' }
@@ -60,8 +60,8 @@ export type Event =
   /** A transfer in either direction failed. Its written data is deleted. */
   | { readonly type: 'snapshot-failed'; readonly transfer: number; readonly reason: string }
   /**
-   * The driver has measured this peer's memory, which has room for `maxZnodes` znodes in total. A leader
-   * refuses to create more; until the first such event, only `limits` count.
+   * The driver has measured this peer's memory, which has capacity for `maxZnodes` znodes in total.
+   * A leader refuses to create more; until the first such event, only `limits` count.
    */
   | { readonly type: 'memory-measured'; readonly maxZnodes: number }
   /** The application asks for a new session. */

@@ -20,8 +20,8 @@ export type LogRecord =
   /** A received snapshot replaces the previous one, and every page before this record. */
   | { readonly type: 'snapshot-installed'; readonly at: PageEnd }
   /**
-   * This store replaces a damaged one, or was empty when it joined an ensemble. Its promises do not count
-   * until `damage-healed` (Z19).
+   * This store replaces a corrupt one, or was empty when it joined an ensemble. Its promises do not
+   * count until `damage-healed` (Z19).
    */
   | { readonly type: 'damage-found'; readonly reason: string }
   /** An established leader has synced this store. */

@@ -3,8 +3,8 @@
  * the names of the paper.
  *
  * A link has two connections, called lanes. `liveness` carries messages that must not wait for large
- * ones: votes, heartbeats, quorum rounds, proofs of life. `data` carries the conversation of a learner
- * with its leader, in order. If one connection closes, the other closes too.
+ * ones: votes, heartbeats, quorum rounds, session heartbeats. `data` carries the conversation of a
+ * learner with its leader, in order. If one connection closes, the other closes too.
  */
 import type { Configuration } from '../ensemble/configuration.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
@@ -41,7 +41,7 @@ export type LivenessMessage =
       readonly leadingEpoch: number
       /** True if the sender has no history and has lost none: it may only vote to found an ensemble. */
       readonly empty: boolean
-      /** False if the sender may not vote at all: its store was damaged, or it is not synced yet. */
+      /** False if the sender may not vote at all: its store was corrupt, or it is not synced yet. */
       readonly votes: boolean
       /** Asks for an immediate answer: the sender has just begun to look, or has just connected. */
       readonly asks: boolean
@@ -56,7 +56,10 @@ export type LivenessMessage =
       readonly type: 'ping'
       readonly epoch: number
       readonly round: number
-      /** The learner's last list of proofs that a later quorum round confirmed; 0 if there is none. */
+      /**
+       * The learner's last list of session heartbeats that a later quorum round confirmed; 0 if
+       * there is none.
+       */
       readonly proofsAcknowledged: number
       /**
        * The end of what the leader has proposed. A suspended session resumes only when this is applied,
@@ -100,7 +103,10 @@ export type LivenessMessage =
       readonly loopDelayMs: number
     }
 
-/** The sessions of a peer that were alive, each with the age of its proof when the list was sent. */
+/**
+ * The sessions of a peer that were alive, each with the age of its heartbeat when the list was
+ * sent.
+ */
 export interface SessionHeartbeats {
   /** Increases by one with every list. Acknowledged by `ping`. */
   readonly number: number
@@ -114,7 +120,7 @@ export type DataMessage =
       readonly acceptedEpoch: number
       /** The leader to which acceptedEpoch is promised, or 0. */
       readonly acceptedLeader: PeerId
-      /** False for a peer with an empty or damaged store: it counts in no quorum before UPTODATE. */
+      /** False for a peer with an empty or corrupt store: it counts in no quorum before UPTODATE. */
       readonly counts: boolean
       readonly ensembleId: EnsembleId
     }

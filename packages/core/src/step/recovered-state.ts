@@ -12,7 +12,7 @@ export interface RecoveredState<T = Replica> {
   /** The leader to which acceptedEpoch was promised, or 0. */
   readonly acceptedLeader: PeerId
   readonly currentEpoch: number
-  /** The ensemble of the store, also known for a damaged one; 0 before founding. */
+  /** The ensemble of the store, also known for a corrupt one; 0 before founding. */
   readonly ensembleId: EnsembleId
   /**
    * The last configuration that the log knows to be committed, or the founding one. Pages may have
@@ -29,7 +29,7 @@ export interface RecoveredState<T = Replica> {
   readonly pageBytes: number
   /** The pages after `replica.end`. They are applied only when a new epoch has committed them. */
   readonly history: readonly Page[]
-  /** Why an earlier store was set aside; `null` once it is restored. */
+  /** Why an earlier store was quarantined; `null` once it is restored. */
   readonly damaged: string | null
 }
 

@@ -9,7 +9,7 @@
  * word, little-endian, the last word padded with zeros.
  *
  * No BigInt: the halves are int32, which V8 keeps unboxed. The hash is not cryptographic: it finds
- * defects and damage, not forgery.
+ * defects and corruption, not forgery.
  */
 import type { Acl } from '../access/acl.ts'
 import type { SessionRecord, ZnodeRecord } from './snapshot.ts'

@@ -68,7 +68,7 @@ export class DirtySet<Item extends Dirtyable> {
   take(max: number): SnapshotRecord[] {
     const frozen = this.#frozen
     const end = Math.min(this.#takenCount + max, frozen.length)
-    // Many callers take one record at a time. An empty array that grows has room for 17.
+    // Many callers take one record at a time. An empty array that grows has capacity for 17.
     const taken = new Array<SnapshotRecord>(end - this.#takenCount)
     for (let place = this.#takenCount; place < end; place += 1) {
       const one = frozen[place] as Item | SnapshotRecord

@@ -63,7 +63,7 @@ export class Rows {
     if (used === 0 && this.#open.length > 1) this.#drop(block)
   }
 
-  /** Gives up the free rows of the last block, so that another thread can have it. */
+  /** Releases the free rows of the last block, so that another thread can have it. */
   seal(): void {
     if (this.block[firstFree] !== 0) this.#drop(this.block)
     this.block[firstFree] = 0

@@ -1,6 +1,6 @@
 /**
  * The part of agreement that the request router uses while this peer leads: quorum rounds, for
- * linearizable reads and for acknowledging proofs of life, and the members that are synced.
+ * linearizable reads and for acknowledging session heartbeats, and the members that are synced.
  * `zab/zab.ts` implements it.
  */
 import type { Member } from '../ensemble/configuration.ts'

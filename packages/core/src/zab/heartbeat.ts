@@ -76,12 +76,12 @@ export class Heartbeat {
       learner.lastProgressMs = nowMs
     }
     if (learner.stage !== 'synced' || pong.epoch !== epoch) return
-    // These proofs are older than any round that begins from now on, so such a round confirms them.
+    // These heartbeats are older than any round that begins from now on, so such a round confirms them.
     if (pong.proofs !== null) machine.onSessionHeartbeats(learner.peer, pong.proofs)
     if (learner.counts) this.#rounds.onConfirmation(learner.peer, pong.round)
   }
 
-  /** Returns why the leader must give up, or `null`. */
+  /** Returns why the leader must step down, or `null`. */
   checkQuorum(established: boolean): string | null {
     const { id, nowMs, options, quorum, voters } = this.#state
     const { silentPeerMs } = options.timing

@@ -15,7 +15,7 @@ const contents = ['nothing', 'no page', 'a restored backup', 'pages of the ensem
 
 /**
  * What is in a voter's log, from the least to the most. `nothing` also stands for a log that does
- * not count, because it was damaged or others have more.
+ * not count, because it was corrupt or others have more.
  */
 export type LogContent = (typeof contents)[number]
 

@@ -1,7 +1,7 @@
 /**
- * Quorum rounds prove that a leader was still the leader at some moment after a question was asked.
+ * Quorum rounds prove that a leader was still the leader at some moment after a request arrived.
  * A round is a number on a ping. A learner that still follows answers with it, which also confirms
- * every earlier round. Linearizable reads, the acknowledgement of proofs of life, and peers without
+ * every earlier round. Linearizable reads, the acknowledgement of session heartbeats, and peers without
  * memory that join all wait for rounds (C7, C8, S4, Z19).
  */
 import type { Quorum } from '../ensemble/quorum.ts'

@@ -50,17 +50,20 @@ export interface StateMachine {
   onSessionMoves(from: PeerId, requests: readonly SessionMove[]): void
   onSyncRequest(from: PeerId, sync: number): void
   onSyncReply(sync: number, upTo: Zxid): void
-  /** Leader: the link to a learner is gone, so its questions and proofs no longer count. */
+  /**
+   * Leader: the link to a learner is gone, so its read index requests and session heartbeats no
+   * longer count.
+   */
   onLearnerGone(peer: PeerId): void
   /** Leader: a quorum has confirmed this round, and so every earlier one. */
   onRoundConfirmed(round: number): void
 
-  /** Returns the proofs of life of the sessions hosted here, for the leader. */
+  /** Returns the session heartbeats of the sessions hosted here, for the leader. */
   takeSessionHeartbeats(): SessionHeartbeats | null
   onSessionHeartbeats(from: PeerId, proofs: SessionHeartbeats): void
   /**
-   * Leader: returns the number of this peer's last list of proofs that a later round confirmed, or
-   * 0.
+   * Leader: returns the number of this peer's last list of session heartbeats that a later round
+   * confirmed, or 0.
    */
   proofsAcknowledged(peer: PeerId): number
   /**

@@ -112,7 +112,7 @@ export class ZabState {
     return this.#checksSilence
   }
 
-  /** Sets the time. After a pause, silence is judged one step later, but never two steps. */
+  /** Sets the time. After a pause, silence is checked one step later, but never two steps. */
   tick(nowMs: number): void {
     const paused = nowMs - this.#nowMs > this.options.timing.heartbeatMs
     this.#checksSilence = !(paused && this.#checksSilence)

@@ -44,8 +44,8 @@ export class Election {
    * Waits until this candidate leads. Returns the present leadership if it leads already. If its session was suspended
    * meanwhile, it keeps its place, and gets a new leadership that replaces the old one.
    *
-   * Rejects with `TIMEOUT` or `ABORTED` if the caller gives up, and at once if the session ends. A candidate campaigns
-   * once at a time: otherwise rejects with `BAD_ARGUMENT`.
+   * Rejects with `TIMEOUT` or `ABORTED` if the caller cancels, and at once if the session ends. A
+   * candidate campaigns once at a time: otherwise rejects with `BAD_ARGUMENT`.
    */
   async campaign(call: Call = {}): Promise<Leadership> {
     const { what } = this.#request

@@ -86,7 +86,7 @@ export class App implements AsyncDisposable {
 
   /**
    * Runs `work` in the present session, and again in each later one, until it resolves or is stopped. After an error it
-   * runs again, too, after a pause that grows. `name` is for errors and `health()`.
+   * runs again, too, after a backoff. `name` is for errors and `health()`.
    */
   eachSession(name: string, work: SessionWork, options?: WorkOptions): Work {
     checkFunction(work, name)
@@ -193,7 +193,8 @@ export class App implements AsyncDisposable {
 
   /**
    * Runs `fn` in one member at a time: the leader `name`. When `fn` ends or throws, or its process dies, another member
-   * runs it. A member whose function has ended pauses before it is a candidate again; the pause grows up to a minute.
+   * runs it. A member whose function has ended backs off before it is a candidate again; the
+   * backoff grows up to a minute.
    */
   lead(name: string, fn: (leadership: Leadership) => unknown): Work {
     const path = this.#pathOf('leaders', name)
@@ -219,8 +220,8 @@ export class App implements AsyncDisposable {
   }
 
   /**
-   * Shares out partitions among all members, such as `{ count: 256 }`, and calls `work` for each that this one gets. See
-   * `Partitioner.run`. Goes on in each new session, until it is stopped.
+   * Assigns partitions to all members, such as `{ count: 256 }`, and calls `work` for each that
+   * this one gets. See `Partitioner.run`. Goes on in each new session, until it is stopped.
    */
   partitions<Partition extends number | string = number>(
     name: string,
@@ -305,12 +306,13 @@ export class App implements AsyncDisposable {
   }
 
   /**
-   * Runs `fn` at planned times, each of them in one member: `app.schedule('report', '0 3 * * *', fn)`. `when` is a cron
-   * expression, in UTC unless `options` has a time zone, or an interval. All members need the same plan.
+   * Runs `fn` at scheduled times, each of them in one member: `app.schedule('report', '0 3 * * *',
+   * fn)`. `when` is a cron expression, in UTC unless `options` has a time zone, or an interval. All
+   * members need the same plan.
    *
-   * A planned time never runs twice, also if a process dies during the run. Errors of `fn` go to `onError` of `join` and
-   * to `health().works`, and so does a time that is overdue or skipped. A member runs nothing if its clock is wrong by more
-   * than 30 minutes, and reports that there, too.
+   * A scheduled time never runs twice, also if a process dies during the run. Errors of `fn` go to
+   * `onError` of `join` and to `health().works`, and so does a time that is overdue or skipped. A
+   * member runs nothing if its clock is wrong by more than 30 minutes, and reports that there, too.
    */
   schedule(name: string, when: When, fn: JobFunction, options?: JobOptions): Job {
     return beginJob(this.#member, name, when, fn, options)

@@ -108,8 +108,9 @@ export class ReconnectingSession {
 
   /**
    * Runs `work` in the present session, and again in each later one, until it resolves or is stopped. After an error it
-   * runs again, too, after a pause that grows. It never runs twice at the same time: an interrupted function must end
-   * before the next session gets its turn. `name` is for errors and `health()`, such as `lead poller`.
+   * runs again, too, after a backoff. It never runs twice at the same time: an interrupted function
+   * must end before the next session gets its turn. `name` is for errors and `health()`, such as
+   * `lead poller`.
    */
   eachSession(name: string, work: SupervisedWork, options?: RepeatedWorkOptions): RepeatedWork {
     this.refuseClosed(name)
@@ -120,8 +121,8 @@ export class ReconnectingSession {
   }
 
   /**
-   * Runs `task` once, with a signal that aborts when the caller gives up or the app closes. `close` waits for it. The
-   * task calls `session(signal)` itself, as often as it needs another session.
+   * Runs `task` once, with a signal that aborts when the caller cancels or the app closes. `close`
+   * waits for it. The task calls `session(signal)` itself, as often as it needs another session.
    *
    * A function that `close` waits for can still begin such a call, for example to store its result. That call ends
    * with the last function, so that a stream of calls cannot delay `close`.

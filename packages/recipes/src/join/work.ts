@@ -8,7 +8,7 @@ import { Backoff } from '../backoff.ts'
 import type { Problem, WorkProblem } from '../problem.ts'
 import { Supervisor } from './supervisor.ts'
 
-/** The pause after a failure doubles up to a minute. */
+/** The backoff after a failure doubles up to a minute. */
 const failureBackoff = { fromMs: 1_000, upToMs: 60_000 }
 
 /**

@@ -3,7 +3,8 @@
  *
  * - Only the deletion of one znode before it wakes it, so a release wakes one contender, not all of them.
  * - Its own znode is compared by czxid and session, never by name alone.
- * - A place that is given up never stays in the queue: the deletion is repeated until it is done or the session ends.
+ * - A node whose request is cancelled never stays in the queue: the deletion is repeated until it
+ *   is done or the session ends.
  */
 import { CoordinationError, type CreatedZnode, type Stat } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -15,7 +16,10 @@ import { BlockerWatch, type FindBlocker } from './blocker.ts'
 import type { ContenderKind } from './layout.ts'
 import type { ContenderQueue, QueuedName } from './queue.ts'
 
-/** How long a caller that has given up waits for the deletion of its znode. After that it goes on without him. */
+/**
+ * How long a caller that has cancelled waits for the deletion of its znode. After that it goes on
+ * without waiting.
+ */
 const leavingMs = 1_000
 const leavingBackoff = { fromMs: 50, upToMs: 5_000 }
 

@@ -41,8 +41,8 @@ export class Lock {
   }
 
   /**
-   * Waits for the lock. Rejects with `TIMEOUT` or `ABORTED` if the caller gives up. It has left the queue then, unless
-   * the outcome is `unknown`.
+   * Waits for the lock. Rejects with `TIMEOUT` or `ABORTED` if the caller cancels. It has left the
+   * queue then, unless the outcome is `unknown`.
    */
   acquire(call?: Call): Promise<HeldLock> {
     return acquire(this.#request, call)

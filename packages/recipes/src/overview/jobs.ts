@@ -20,11 +20,11 @@ export interface JobState extends Place {
   readonly endedMs: number | undefined
   /** The error of a run that has failed. */
   readonly error: RecordedError | undefined
-  /** The planned time that it ran for; `undefined` for `once`. */
+  /** The scheduled time that it ran for; `undefined` for `once`. */
   readonly plannedMs: number | undefined
   /**
-   * The next planned time. It is in the past if no process has run it. `undefined` for `once`, and if the last run was
-   * in a process with an older version of Conclave.
+   * The next scheduled time. It is in the past if no process has run it. `undefined` for `once`,
+   * and if the last run was in a process with an older version of Conclave.
    */
   readonly nextMs: number | undefined
 }

@@ -14,7 +14,7 @@ export interface PartitionMember {
   readonly partitions: readonly string[]
 }
 
-/** Partitions that processes share out. */
+/** Partitions that are assigned to processes. */
 export interface PartitionsState extends Place {
   /** The processes that take part, the oldest first. */
   readonly members: readonly PartitionMember[]

@@ -6,7 +6,7 @@ import type { PartitionState } from './partition-znodes.ts'
 export interface OwnState {
   /** The id of the member. */
   readonly id: string
-  /** The partitions that it wants to share out. It leaves others alone. */
+  /** The partitions that it wants to assign. It leaves others alone. */
   readonly partitions: ReadonlySet<string>
   /** The partitions whose function runs. */
   readonly running: ReadonlySet<string>
@@ -56,13 +56,13 @@ export interface Plan {
   readonly assignment: Assignment
   /** The number of members that should write it before this one. */
   readonly rank: number
-  /** True if a partition has no living member. Otherwise the plan only shares out better. */
+  /** True if a partition has no living member. Otherwise the plan only rebalances. */
   readonly isUrgent: boolean
 }
 
 /**
  * Returns the plan of this member, or `undefined` if it has none. The oldest member plans; the others can stand in for
- * it, and then share out the same partitions as it did.
+ * it, and then assign the same partitions as it did.
  */
 export function planOf(state: PartitionState, own: OwnState): Plan | undefined {
   const members = state.members.filter(({ weight }) => weight > 0)

@@ -33,7 +33,7 @@ const gatherMs = 5
 const joinPauseMs = 200
 /** A member plans if all that are older have not done it for this time each. */
 const standInMs = 1_000
-/** The pause after a conflict, if no change arrives before. */
+/** The backoff after a conflict, if no change arrives before. */
 const retryMs = 100
 /** For how long a partition is left alone after its function has ended by itself. */
 const restBackoff = { fromMs: 1_000, upToMs: 60_000 }

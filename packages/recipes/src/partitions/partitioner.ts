@@ -1,4 +1,4 @@
-/** Shares out partitions of work, such as the shards of a queue, among the members that are there. */
+/** Distributes partitions of work, such as the shards of a queue, among the members that are there. */
 import { CoordinationError, type Session } from '@conclave/core'
 import { emitWarning } from 'node:process'
 import { messageOf } from '@conclave/core/internal'
@@ -17,8 +17,9 @@ import type { PartitionWork } from './partition-run.ts'
 import { PartitionPaths } from './partition-znodes.ts'
 
 /**
- * What is shared out: give `count` or `keys`, the same for all members. While they differ, for example during an update,
- * those of the oldest member count, and each member leaves alone what it does not know.
+ * What is distributed: pass `count` or `keys`, the same for all members. While they differ, for
+ * example during an update, those of the oldest member count, and each member leaves alone what it
+ * does not know.
  */
 export interface PartitionOptions<Partition extends number | string = number> {
   /**
@@ -51,7 +52,7 @@ const maxPartitions = 4_096
 const maxKeyLength = 128
 
 /**
- * One member of those that share out partitions.
+ * One member of those to which partitions are assigned.
  *
  * Each partition has at most one owner at a time. Members that come and go move as few partitions as possible.
  */

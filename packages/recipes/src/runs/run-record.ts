@@ -44,7 +44,7 @@ export interface StoredRun {
   readonly result?: unknown
   /** Why the result could not be stored. */
   readonly unstored?: string
-  /** The last planned time of a job that has run or was skipped. */
+  /** The last scheduled time of a job that has run or was skipped. */
   readonly plannedMs?: number
   /** The next scheduled time when the record was written, by the plan of its writer. Older versions leave it out. */
   readonly nextMs?: number | undefined

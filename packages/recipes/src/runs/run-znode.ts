@@ -207,7 +207,7 @@ export class RunZnode {
         if (isOvertaken(error)) {
           return wasLost ? await this.#session.exists(path, linearizable) : undefined
         }
-        // Giving up after a lost result could leave a run behind that nobody performs.
+        // Aborting after a lost result could leave a run behind that nobody performs.
         if (!isPassing(error)) throw error
         wasLost ||= codeOf(error) !== 'BUSY'
         await backoff.wait(this.#session.alive)

@@ -1,10 +1,11 @@
-/** Decides when a job runs next, and what happens to the planned times that were missed. */
+/** Decides when a job runs next, and what happens to the scheduled times that were missed. */
 import type { StoredRun } from '../runs/run-record.ts'
 import type { ScheduledTimes } from './scheduled-times.ts'
 
 /**
- * What happens to planned times at which no member was there, or the last run had not ended. `skip`: they do not run.
- * `once`: the last one of them runs. `all`: each of them runs, one after the other.
+ * What happens to scheduled times at which no member was there, or the last run had not ended.
+ * `skip`: they do not run. `once`: the last one of them runs. `all`: each of them runs, one after
+ * the other.
  */
 export type Missed = 'skip' | 'once' | 'all'
 
@@ -12,11 +13,11 @@ export type Missed = 'skip' | 'once' | 'all'
 export interface Plan {
   readonly times: ScheduledTimes
   readonly missed: Missed
-  /** With `skip`, a planned time still runs up to this much later. */
+  /** With `skip`, a scheduled time still runs up to this much later. */
   readonly maxLateMs: number
 }
 
-/** What a member does next: run the job for a planned time, or look again at a later time. */
+/** What a member does next: run the job for a scheduled time, or look again at a later time. */
 export type NextRun =
   | { readonly type: 'run'; readonly plannedMs: number }
   | { readonly type: 'wait'; readonly untilMs: number }
@@ -48,7 +49,7 @@ export function planStart(
   return { sinceMs: Math.min(isChanged ? nextMs - 1 : sinceMs, startedMs), isChanged }
 }
 
-/** Decides what to do now. `lastMs` is the last planned time that has run, in any member. */
+/** Decides what to do now. `lastMs` is the last scheduled time that has run, in any member. */
 export function nextRun(
   { times, missed, maxLateMs }: Plan,
   lastMs: number,

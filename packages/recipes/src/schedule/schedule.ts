@@ -44,7 +44,7 @@ export interface ScheduleOptions extends JobOptions {
 
 /** A run of a job, as other members see it. */
 export interface JobRecord extends RunRecord {
-  /** The planned time that it ran for. */
+  /** The scheduled time that it ran for. */
   readonly plannedAt: Date
 }
 
@@ -52,7 +52,7 @@ export interface JobRecord extends RunRecord {
 export const jobKeys = ['timeZone', 'missed', 'maxLateMs']
 const lateBounds = { min: 1_000, max: Number.MAX_SAFE_INTEGER, what: 'a time in ms' }
 
-/** A job at a path. One member runs each planned time. It ends with its session. */
+/** A job at a path. One member runs each scheduled time. It ends with its session. */
 export class Schedule {
   /** The path of the job's znode. */
   readonly path: string
@@ -75,8 +75,8 @@ export class Schedule {
   }
 
   /**
-   * Runs `fn` at the planned times that this member gets, until the signal aborts or the session ends; then rejects with
-   * that reason, after `fn` has settled.
+   * Runs `fn` at the scheduled times that this member gets, until the signal aborts or the session
+   * ends; then rejects with that reason, after `fn` has settled.
    */
   async run(fn: JobFunction, signal: AbortSignal): Promise<never> {
     checkFunction(fn, 'a job')

@@ -1,6 +1,6 @@
 /**
- * The times at which a job is planned. They depend only on the plan, never on the member or on the moment at which it
- * was started. So all members know the same times.
+ * The times at which a job is scheduled. They depend only on the plan, never on the member or on
+ * the moment at which it was started. So all members know the same times.
  */
 import { CoordinationError } from '@conclave/core'
 import { messageOf, show } from '@conclave/core/internal'
@@ -19,7 +19,7 @@ export type When =
       readonly everyMs: number
     }
 
-/** All planned times of a job, in ms since 1970. */
+/** All scheduled times of a job, in ms since 1970. */
 export interface ScheduledTimes {
   /** Returns the first time after `ms`; `undefined` if there is none. */
   after(ms: number): number | undefined

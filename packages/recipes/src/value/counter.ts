@@ -69,7 +69,8 @@ export class Counter {
 
   /**
    * Adds an integer, which can be negative, and returns the new count. Each call counts once, also if a reply is lost.
-   * Rejects with outcome `unknown` only if the caller gives up, or if the session ends and is not one of `join`.
+   * Rejects with outcome `unknown` only if the caller cancels, or if the session ends and is not
+   * one of `join`.
    */
   async add(by = 1, call?: Call): Promise<number> {
     if (!Number.isSafeInteger(by)) {

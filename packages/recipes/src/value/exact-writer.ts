@@ -23,7 +23,7 @@ import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
 import { Backoff } from '../backoff.ts'
 import { formatWriters, maxWriters, readWriters } from './writers.ts'
 
-/** The pauses after a conflict with another writer. */
+/** The backoff after a conflict with another writer. */
 const afterConflict = { fromMs: 1, upToMs: 100 }
 
 /** A change of a text. It goes on in another session if the first one ends. */
@@ -81,7 +81,7 @@ export class ExactWriter {
     const earlier = this.#last
     let onEnd = (): void => undefined
     const own = new Promise<void>((resolve) => (onEnd = resolve))
-    // If this call is given up while it waits, the next one must still wait for the earlier ones.
+    // If this call is cancelled while it waits, the next one must still wait for the earlier ones.
     this.#last = Promise.all([earlier, own])
     try {
       await orAborted(earlier, signal)

@@ -4,8 +4,8 @@
  * very long. After a crash, a random number of the oldest pending appends is there, and sometimes
  * the first records of the next one. The snapshot changes only by whole checkpoints. A received
  * snapshot replaces it once the `snapshot-installed` record for it is durable.
- * Uses of the disk can fail (disk-failures.ts). Stored data can be damaged (log-rot.ts,
- * stored-snapshot.ts), which is found when it is read. A damaged store is set aside (`damage`).
+ * Uses of the disk can fail (disk-failures.ts). Stored data can be corrupted (log-rot.ts,
+ * stored-snapshot.ts), which is found when it is read. A corrupt store is quarantined (`damage`).
  */
 import {
   formatZxid,
@@ -86,7 +86,7 @@ export class Disk {
   #appendedSnapshot: StoredSnapshot | null = null
   #checkpoint: CheckpointWriter | null = null
   #transfers: SnapshotTransfers
-  /** The id of the ensemble. The directory keeps it when the store is set aside. */
+  /** The id of the ensemble. The directory keeps it when the store is quarantined. */
   #ensembleId: EnsembleId = 0
   #emit: (event: Event) => void = () => undefined
   /**
@@ -116,7 +116,7 @@ export class Disk {
     return this.#appended
   }
 
-  /** The snapshot that a restart would find, or `null` if it is damaged. */
+  /** The snapshot that a restart would find, or `null` if it is corrupt. */
   get snapshot(): StoredSnapshot | null {
     return this.#durableSnapshot?.isRotten === true ? null : this.#durableSnapshot
   }
@@ -125,13 +125,13 @@ export class Disk {
     return this.#rot.damage !== null || this.#durableSnapshot?.isRotten === true
   }
 
-  /** Returns why the next start would set the store aside, or `null`. */
+  /** Returns why the next start would quarantine the store, or `null`. */
   findCorruption(): string | null {
     return this.#rot.damage ?? corruptionOf(this.#durableSnapshot, this.#dependencies.machine)
   }
 
   /**
-   * Damages a record of the log. Returns a description, or `null` if there was no suitable record.
+   * Corrupts a record of the log. Returns a description, or `null` if there was no suitable record.
    */
   rotLog(kind: LogRot, choice: number): string | null {
     this.#noteIdle()
@@ -139,7 +139,7 @@ export class Disk {
     return last === null ? null : `${kind} ${formatZxid(last)}`
   }
 
-  /** Damages a record of the snapshot. Returns a description, or `null`. */
+  /** Corrupts a record of the snapshot. Returns a description, or `null`. */
   rotSnapshot(kind: SnapshotRot, choice: number): string | null {
     const key = this.#durableSnapshot?.rot(kind, choice) ?? null
     return key === null ? null : `${kind} ${key}`
@@ -236,7 +236,7 @@ export class Disk {
     this.#rot.clear()
   }
 
-  /** Sets the store aside. The new one contains only the reason and the id of the ensemble. */
+  /** Quarantines the store. The new one contains only the reason and the id of the ensemble. */
   damage(reason: string): void {
     const ensembleId = this.#durable.configuration?.ensembleId ?? this.#ensembleId
     this.wipe([{ type: 'damage-found', reason }])

@@ -1,10 +1,10 @@
 /**
- * The damaged pages of one disk's log. A peer finds them when it reads them: at its next start, or
+ * The corrupt pages of one disk's log. A peer finds them when it reads them: at its next start, or
  * to send them to a learner.
  *
- * A log can distinguish a damaged page from a torn append only if something after the page confirms
+ * A log can distinguish a corrupt page from a torn append only if something after the page confirms
  * that it was durable: the `syncedTo` of a later record, or a mark. So the last append before its
- * mark is never damaged here: a real log could not detect that.
+ * mark is never corrupted here: a real log could not detect that.
  */
 import type { Zxid } from '@conclave/core/internal'
 import type { LogImage } from './log-image.ts'
@@ -21,7 +21,7 @@ export class LogRotKeeper {
   #confirmedUpTo = 0 as Zxid
   #idleSince: Microseconds = 0
 
-  /** The reason why the log is damaged, or `null`. */
+  /** The reason why the log is corrupt, or `null`. */
   get damage(): string | null {
     const [first] = this.#bad
     return first === undefined ? null : `a record of the log is ${first[1]}`
@@ -44,7 +44,7 @@ export class LogRotKeeper {
     if (closes || now - this.#idleSince >= idleUs) this.#confirmedUpTo = end
   }
 
-  /** Damages one page. Returns its end, or `null` if no page is confirmed. */
+  /** Corrupts one page. Returns its end, or `null` if no page is confirmed. */
   rot(kind: LogRot, log: LogImage, choice: number): Zxid | null {
     const pages = log.pages.filter((page) => page.last <= this.#confirmedUpTo)
     const page = kind === 'tail' ? pages.at(-1) : pages[choice % pages.length]
@@ -53,12 +53,12 @@ export class LogRotKeeper {
     return page.last
   }
 
-  /** Forgets the damage in purged pages. */
+  /** Forgets the corruption in purged pages. */
   purge(upTo: Zxid): void {
     for (const last of this.#bad.keys()) if (last <= upTo) this.#bad.delete(last)
   }
 
-  /** Forgets all damage, because the log is deleted. */
+  /** Forgets all corruption, because the log is deleted. */
   clear(): void {
     this.#bad.clear()
     this.#confirmedUpTo = 0 as Zxid

@@ -1,4 +1,4 @@
-/** Reads the log and the snapshot at a start, and finds damage in the snapshot. */
+/** Reads the log and the snapshot at a start, and finds corruption in the snapshot. */
 import {
   formatZxid,
   type EnsembleId,
@@ -54,7 +54,7 @@ export function recover(
   }
 }
 
-/** Returns how a start detects the damage of a snapshot, or `null` if there is none. */
+/** Returns how a start detects the corruption of a snapshot, or `null` if there is none. */
 export function corruptionOf(snapshot: StoredSnapshot | null, machine: Machine): string | null {
   if (snapshot?.isRotten !== true || snapshot.summary === null) return null
   if (snapshot.isUnreadable) return 'a record of the snapshot has a wrong CRC'

@@ -15,7 +15,7 @@ export interface TransferDependencies {
   answer(event: () => Event | null): void
   /** Returns the reason if reading the current snapshot fails now, or `null`. */
   readingFails(): string | null
-  /** Called when the current snapshot is damaged. The store must not be used after that. */
+  /** Called when the current snapshot is corrupt. The store must not be used after that. */
   onFailed(reason: string): void
 }
 

@@ -23,7 +23,7 @@ function keyOf(record: SnapshotRecord): string {
 }
 
 /**
- * Kinds of damage. The CRC of a record reveals the first two, the digest of the snapshot the
+ * Kinds of corruption. The CRC of a record reveals the first two, the digest of the snapshot the
  * others.
  */
 export const snapshotRots = ['flipped', 'misdirected', 'missing', 'stale'] as const
@@ -56,8 +56,8 @@ export class StoredSnapshot {
   }
 
   /**
-   * Damages one record. Never damages the same record twice, because that could repair it. Returns
-   * its key, or `null` if no record can be damaged in this way.
+   * Corrupts one record. Never corrupts the same record twice, because that could repair it. Returns
+   * its key, or `null` if no record can be corrupted in this way.
    */
   rot(kind: SnapshotRot, choice: number): string | null {
     const all =
@@ -115,7 +115,7 @@ export interface Chunk {
   readonly last: boolean
   readonly records: readonly SnapshotRecord[]
   readonly summary: SnapshotSummary
-  /** True if the snapshot was already damaged when it was read. */
+  /** True if the snapshot was already corrupt when it was read. */
   readonly rotten: boolean
 }
 

@@ -256,7 +256,7 @@ function drawTargeted(
     }
     case 'stall-app': {
       const all = random.chance(0.5)
-      // Close to the session timeout, where proofs of life and expiry compete.
+      // Close to the session timeout, where session heartbeats and expiry compete.
       const close = Math.floor(run.sessionTimeoutUs * (0.85 + 0.3 * random.unit()))
       return { at, type, target, everyone: all, forUs: random.chance(0.7) ? close : forUs }
     }

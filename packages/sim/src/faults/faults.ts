@@ -3,7 +3,7 @@
  * can be saved, and made smaller. Faults with a duration end without another fault, and each ends on
  * its own if several overlap.
  *
- * Faults that lose or damage a store respect the limits of `FaultAtlas`. All others can be combined
+ * Faults that lose or corrupt a store respect the limits of `FaultAtlas`. All others can be combined
  * freely: they may stop progress, but never break an invariant.
  */
 import type { PeerId } from '@conclave/core/internal'
@@ -98,7 +98,7 @@ export type Fault = { readonly at: Microseconds } & (
       readonly after: AfterFailure
       readonly forUs: Microseconds
     }
-  /** Damages a durable record. `choice`, modulo the number of records, selects it. */
+  /** Corrupts a durable record. `choice`, modulo the number of records, selects it. */
   | { readonly type: 'rot'; readonly target: Target; readonly rot: Rot; readonly choice: number }
   | {
       readonly type: 'lose-store'

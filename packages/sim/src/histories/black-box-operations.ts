@@ -1,6 +1,6 @@
 /**
  * Converts a history into the operations that the search for C11 needs: one list for each group of
- * znodes that must be judged together. Each operation has the time range in which it took effect.
+ * znodes that must be checked together. Each operation has the time range in which it took effect.
  *
  * A call without an answer may have had its effect, may have it later, or never. If a client has
  * read the effect, it had happened by then.
@@ -31,7 +31,7 @@ export interface GroupOperation extends SearchOperation {
   readonly session: string
 }
 
-/** Znodes that are judged together. */
+/** Znodes that are checked together. */
 export interface Group {
   readonly paths: readonly string[]
   readonly initial: ZnodeStates
@@ -268,7 +268,7 @@ class GroupDraft {
     const ancestors = withParents ? ancestorsOf(operation.path) : []
     const actions = stepsOf(call).flatMap((step, index) => {
       const path = paths[index] ?? null
-      // Paths of other groups are judged there.
+      // Paths of other groups are checked there.
       if (path === null || !this.#keys.has(path)) return []
       const own = operation.type === 'transaction' ? call.result?.results?.[index] : call.result
       const made = outcome === 'ok' ? own?.stat?.version : undefined

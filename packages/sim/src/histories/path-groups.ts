@@ -1,5 +1,5 @@
 /**
- * Finds the znodes of a history that must be judged together, because one call connects them: the
+ * Finds the znodes of a history that must be checked together, because one call connects them: the
  * paths of a transaction, the parent and children of a `children` call, and all znodes that
  * `parents` or `recursive` may affect.
  *

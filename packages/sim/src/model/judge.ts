@@ -1,7 +1,7 @@
 /**
- * Judges a request against the model's state: returns the txn that it must become, or its refusal. The checks are
- * made in ZooKeeper's order, see docs/zookeeper-parity.md. All tests that need these rules use this model. It shares no
- * code with the core.
+ * Validates a request against the model's state: returns the txn that it must become, or its
+ * refusal. The checks are made in ZooKeeper's order, see docs/zookeeper-parity.md. All tests that
+ * need these rules use this model. It shares no code with the core.
  */
 import type {
   Acl,
@@ -70,7 +70,7 @@ export type Outcome =
     }
   | ({ readonly type: 'refuse' } & Refusal)
 
-/** Judges one request. The tree stays as it is. */
+/** Validates one request. The tree stays as it is. */
 export function judge(
   request: TreeRequest,
   asker: Asker,
@@ -95,7 +95,7 @@ export function inOneOrder(txn: Txn): Txn {
   return { ...txn, txns: [...txn.txns].sort((a, b) => (a.path < b.path ? -1 : 1)) }
 }
 
-/** Ends the judgement at the first check that fails. */
+/** Ends the validation at the first check that fails. */
 class Refused extends Error {
   readonly code: ErrorCode
   readonly path: string
@@ -116,11 +116,11 @@ function lengthOf(data: Uint8Array | null): number {
 }
 
 class RequestOracle {
-  /** How many operations of a transaction are judged. */
+  /** How many operations of a transaction are validated. */
   done = 0
   readonly #asker: Asker
   readonly #limits: ModelLimits
-  /** The tree after the operations that are judged. */
+  /** The tree after the operations that are validated. */
   readonly #tree: Overlay
 
   constructor(asker: Asker, tree: Znodes, limits: ModelLimits) {
@@ -300,7 +300,7 @@ class RequestOracle {
     }
   }
 
-  /** Checks that there is room for a new znode. `asked` is the path that the refusal names. */
+  /** Checks that there is capacity for a new znode. `asked` is the path that the refusal names. */
   #checkCapacity(path: string, data: Uint8Array | null, asked = path): void {
     const { maxChildren, maxZnodes } = this.#limits
     if (childCountOf(this.#find(parentPathOf(path))) >= maxChildren) {

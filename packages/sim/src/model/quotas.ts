@@ -42,7 +42,10 @@ export function statsOf(tree: Znodes, path: string): Uint8Array {
   return Uint8Array.from(`count=${count},bytes=${bytes}`, (letter) => letter.charCodeAt(0))
 }
 
-/** True if the nearest quota has no room for so many more znodes and bytes. Less is always allowed. */
+/**
+ * True if the nearest quota has no capacity for so many more znodes and bytes. Less is always
+ * allowed.
+ */
 export function isBeyondQuota(tree: Znodes, path: string, count: number, bytes: number): boolean {
   let of = path
   while (of !== '/' && tree.get(root + of + limitsName) === null) of = parentPathOf(of)

@@ -77,7 +77,7 @@ export interface BootCrashes {
  */
 export type Survivors = 'everyone' | 'core' | 'connected-core'
 
-/** The kind of damage to stored data, and its place. */
+/** The kind of corruption to stored data, and its place. */
 export type Rot =
   | { readonly place: 'log'; readonly kind: LogRot }
   | { readonly place: 'snapshot'; readonly kind: SnapshotRot }
@@ -274,7 +274,7 @@ export class Ensemble {
   }
 
   /**
-   * Damages stored data of the member, which it will find later. Returns a description, or `null`.
+   * Corrupts stored data of the member, which it will find later. Returns a description, or `null`.
    */
   rot(member: Member, place: Rot, choice: number): string | null {
     if (!this.atlas.mayCorrupt(member, 'damage')) return null
@@ -287,7 +287,7 @@ export class Ensemble {
 
   /**
    * Ends all faults and starts all members. With `core`, only a random quorum of the members that
-   * still have their data is started; the others stay down for good. Members with undetected damage
+   * still have their data is started; the others stay down for good. Members with undetected corruption
    * restart, because only a start reads everything.
    */
   heal(survivors: Survivors): void {

@@ -1,9 +1,9 @@
 /**
- * Decides which stores may be lost or damaged at the same time.
+ * Decides which stores may be lost or corrupted at the same time.
  *
  * If the ensemble must recover (`recoverable`), enough members keep their data to be a quorum of
  * every configuration that can be in force. Then every committed page survives too. With `beyond`,
- * more stores can be damaged. Then the ensemble must halt: no leader, no answers, and no wrong
+ * more stores can be corrupted. Then the ensemble must halt: no leader, no answers, and no wrong
  * answers.
  */
 import type { Member as ListedMember } from '@conclave/core/internal'
@@ -50,7 +50,7 @@ export class FaultAtlas {
   }
 
   /**
-   * Returns true if this store may be damaged now. Before the first commit, no store may be.
+   * Returns true if this store may be corrupted now. Before the first commit, no store may be.
    *
    * `beyond` does not allow more deletions than usual: if all stores are empty, the peers found a
    * new ensemble, and cannot know that it is wrong. For the same reason, one founding voter is never

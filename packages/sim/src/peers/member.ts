@@ -33,7 +33,7 @@ import type { StoredSnapshot } from '../disk/stored-snapshot.ts'
 import { Violation } from '../kernel/violation.ts'
 
 /**
- * How a store is lost: it is deleted, or set aside as damaged, or replaced by the backup that the
+ * How a store is lost: it is deleted, or quarantined as corrupt, or replaced by the backup that the
  * ensemble began with.
  */
 export type StoreLoss = 'wipe' | 'damage' | 'restore'
@@ -149,7 +149,7 @@ export class Member implements ObservedPeer {
     trace.note(scheduler.now, this.id, `start ${this.#incarnation}`)
     const damage = this.disk.findCorruption()
     if (damage !== null) this.#quarantine(damage)
-    // The peer stopped before its recovery was durable, so its log still says that it was damaged.
+    // The peer stopped before its recovery was durable, so its log still says that it was corrupt.
     if (this.durable.damaged !== null && !this.isAmnesiac) this.#lost.push(this.durable)
     const incarnation = this.#incarnation
     const recovered = this.disk.open((event) => {
@@ -207,7 +207,7 @@ export class Member implements ObservedPeer {
     else this.#lose(how, () => this.disk.wipe(how === 'restore' ? this.#dependencies.backup : []))
   }
 
-  /** Replaces the damaged store by an empty one that contains the reason. */
+  /** Replaces the corrupt store by an empty one that contains the reason. */
   #quarantine(reason: string): void {
     this.#dependencies.listener.reached('damage-found')
     this.#lose(`set aside: ${reason}`, () => this.disk.damage(reason))

@@ -11,9 +11,9 @@
  * If only a quorum still runs, the same is required of it (V4). If the others run but are only partly
  * connected, the quorum must commit.
  *
- * If too many stores are damaged, the ensemble must halt instead (Z19): there is no leader, and
+ * If too many stores are corrupt, the ensemble must halt instead (Z19): there is no leader, and
  * nothing is committed. There is one exception: a leader that never lost its quorum can continue,
- * because a damaged peer counts again once that leader has synchronized it.
+ * because a corrupt peer counts again once that leader has synchronized it.
  */
 import { counterOf, epochOf, type Limits, type PeerId } from '@conclave/core/internal'
 import type { Call } from '../observed/history.ts'

@@ -108,7 +108,8 @@ export function drawScenario(seed: number, seconds: number): Scenario {
 
 /**
  * The scenario with founders that were restored from a backup. Lost stores are often restored again, but
- * not beside damage that the ensemble cannot bear: if all others are empty then, it could begin again.
+ * not beside corruption that the ensemble cannot bear: if all others are empty then, it could begin
+ * again.
  */
 export function withBackup(scenario: Scenario): Scenario {
   const random = new Random(scenario.seed, 'restored', 1)

@@ -7,7 +7,8 @@
  *   end      u32 0        SHA-256 of everything before it
  *
  * The header is JSON, so that `head` shows what a file is. Each part has its own check value, so that an error
- * names the place of the damage. The last one covers the whole, so a file that was cut short is never accepted.
+ * names the place of the corruption. The last one covers the whole, so a file that was cut short is
+ * never accepted.
  *
  * Not here: reading a backup (backup-reader.ts), and making a directory of it (restored-store.ts).
  */

@@ -1,7 +1,7 @@
 /**
- * Reads a backup, and refuses everything that is not exactly what was written, with the place of the damage.
- * Nothing is trusted before its check value was compared. The caller must read to the end before it uses the
- * data: only the last check value covers the whole.
+ * Reads a backup, and refuses everything that is not exactly what was written, with the place of
+ * the corruption. Nothing is trusted before its check value was compared. The caller must read to
+ * the end before it uses the data: only the last check value covers the whole.
  */
 import { crc32 } from 'node:zlib'
 import { CoordinationError, isZxid, messageOf } from '@conclave/core/internal'
@@ -55,7 +55,7 @@ export class BackupReader {
     return this.#source.offset
   }
 
-  /** Yields all entries, the summary first. Throws `BAD_BACKUP` at the first damage. */
+  /** Yields all entries, the summary first. Throws `BAD_BACKUP` at the first corruption. */
   async *entries(): AsyncGenerator<readonly DatabaseEntry[], void, undefined> {
     const unpacker = new ChunkUnpacker()
     let recordCount = 0
@@ -85,7 +85,7 @@ export class BackupReader {
     }
   }
 
-  /** Reads and checks everything. Throws `BAD_BACKUP` at the first damage. */
+  /** Reads and checks everything. Throws `BAD_BACKUP` at the first corruption. */
   async check(): Promise<void> {
     const entries = this.entries()
     while ((await entries.next()).done !== true);

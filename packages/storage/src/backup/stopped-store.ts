@@ -93,8 +93,9 @@ export class StoppedStore {
   }
 
   /**
-   * Reads and checks the whole log. Throws `CorruptionError`, also if the log is missing, or replaces a damaged one: then
-   * the directory lacks data that its peer had, and an old or empty tree would look like all of it.
+   * Reads and checks the whole log. Throws `CorruptionError`, also if the log is missing, or
+   * replaces a corrupt one: then the directory lacks data that its peer had, and an old or empty
+   * tree would look like all of it.
    */
   async readLog(): Promise<RecoveredSegments> {
     const { settingAside, ensembleId } = this.identity

@@ -7,7 +7,7 @@
  *                   of this process
  *   holder.json     the holder of the lock, for the error message that others receive
  *   log/ snapshot/  the data: see store.ts
- *   damaged-<time>/ a damaged store that was set aside
+ *   damaged-<time>/ a corrupt store that was quarantined
  *
  * Every error is a `CoordinationError` that names the directory, the problem and what to do.
  */
@@ -39,17 +39,17 @@ export interface DirectoryIdentity {
   readonly peerId: PeerId
   /** 0 until the peer knows it. */
   readonly ensembleId: EnsembleId
-  /** True if this store replaces one that was set aside, and no leader has healed it yet. */
+  /** True if this store replaces one that was quarantined, and no leader has healed it yet. */
   readonly unhealed: boolean
-  /** The damage that is being set aside. After a crash, the next start finishes the work. */
+  /** The corrupt store that is being quarantined. After a crash, the next start finishes the work. */
   readonly settingAside: SettingAside | null
 }
 
 export interface SettingAside {
   readonly reason: string
   /**
-   * The name of the directory that receives the damaged content. `null` deletes that content, because the
-   * store that it was to replace is still kept and holds more.
+   * The name of the directory that receives the corrupt content. `null` deletes that content,
+   * because the store that it was to replace is still kept and holds more.
    */
   readonly to: string | null
 }

@@ -52,7 +52,7 @@ export class MemoryLog {
   #failure: Error | null = null
 
   /**
-   * Creates an empty log. `state` names its snapshot, and the damage that it replaces. Each append
+   * Creates an empty log. `state` names its snapshot, and the corruption that it replaces. Each append
    * schedules a sync, which makes all waiting appends durable: soon, but never inside the call.
    */
   constructor(

@@ -14,7 +14,7 @@ import { StoreLog } from '../store/store-log.ts'
 export interface MemoryStoreOptions<T> extends ReplicaKind<T> {
   readonly sinkFactory: () => SnapshotSink<T>
   readonly endOf: (replica: T) => PageEnd
-  /** The reason, if the new store replaces a damaged one. */
+  /** The reason, if the new store replaces a corrupt one. */
   readonly damaged?: string
   /** Schedules when appends become durable. Default: in the next microtask. See `MemoryLog`. */
   readonly scheduleSync?: (sync: () => void) => void

@@ -26,7 +26,7 @@ export function orCorruption<R>(database: NamedDatabase, read: () => R): R {
   }
 }
 
-/** Returns the error for damage in a database. */
+/** Returns the error for corruption in a database. */
 export function corruptionIn(
   database: NamedDatabase,
   what: string,

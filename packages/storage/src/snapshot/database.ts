@@ -7,7 +7,7 @@
  *
  * It drops a batch that a power failure cut short, and also records that a bad disk changed, and cannot
  * distinguish them. It need not: what remains is either a valid snapshot, by its digest and its place in
- * the log, or damage (ADR 0011).
+ * the log, or corruption (ADR 0011).
  */
 import { dirname } from 'node:path'
 import { isError, messageOf } from '@conclave/core/internal'
@@ -199,7 +199,8 @@ async function openLevel(
   folder: LevelFolder,
   options: OpeningOptions = { createIfMissing: false, multithreading: true },
 ): Promise<ByteLevel> {
-  // Outside the `try` below: a missing native part says nothing about the database, and must not be taken for damage.
+  // Outside the `try` below: a missing native part says nothing about the database, and must not be
+  // taken for corruption.
   const { Level } = await loadLevel().catch((error: unknown) => {
     folder.close()
     throw error
@@ -256,8 +257,8 @@ async function* entriesOf(
 }
 
 /**
- * Turns an error that means damage into a `CorruptionError`. Others, such as a disk that refuses to read,
- * stay as they are.
+ * Turns an error that means corruption into a `CorruptionError`. Others, such as a disk that
+ * refuses to read, stay as they are.
  */
 function readingError(folder: LevelFolder, error: unknown): unknown {
   if (!isError(error)) return error
@@ -280,7 +281,7 @@ function openingError(directory: string, folder: LevelFolder, error: unknown): u
   const message = messageOf(cause)
   const code = isError(cause) && 'code' in cause ? cause.code : undefined
   if (code === 'LEVEL_LOCKED') return lockingError(message, error)
-  // Missing or invalid files are damage. A disk that refuses to read is not.
+  // Missing or invalid files are corruption. A disk that refuses to read is not.
   const isLoss = code === 'LEVEL_CORRUPTION' || isFault(message)
   if (isLoss) return new CorruptionError(`LevelDB in ${directory}: ${message}`, { cause: error })
   return cause

@@ -70,7 +70,7 @@ export class LevelInstaller<T> implements SnapshotInstaller<T> {
     return new LevelInstaller(options, database)
   }
 
-  /** Rejects with a `TransferError` if a chunk is damaged or out of order. */
+  /** Rejects with a `TransferError` if a chunk is corrupt or out of order. */
   write(bytes: Uint8Array): Promise<void> {
     return this.#oneAtATime(() => this.#write(bytes))
   }

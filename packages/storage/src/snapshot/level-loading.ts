@@ -110,7 +110,7 @@ export async function loadFromFiles<T>(
     const { summary } = reader
     return { summary, replica: await loadParts(reader, createSink()) }
   } catch (error) {
-    // LevelDB reads the same files, and finds out whether they are damaged.
+    // LevelDB reads the same files, and finds out whether they are corrupt.
     readerThreads.onFilesUnused?.(messageOf(error))
     return null
   }

@@ -9,7 +9,7 @@ import { ChunkPacker } from './snapshot-transfer.ts'
 /** Number of records that are read before other events get their turn: about one chunk of small ones. */
 const handful = 1_000
 
-/** Reads one snapshot. Every record is checked, so that damage is not sent to others. */
+/** Reads one snapshot. Every record is checked, so that corruption is not sent to others. */
 export class LevelReader implements SnapshotReader {
   readonly summary: SnapshotSummary
   readonly #database: Database

@@ -7,8 +7,8 @@
  *
  * Not here: which database is in use. The log says that, and store-log.ts switches.
  *
- * Invariants: D2 the loaded snapshot is the one that was written, or it is damage; Z17 a checkpoint and
- * the summary with its page end are one batch.
+ * Invariants: D2 the loaded snapshot is the one that was written, or it is corruption; Z17 a
+ * checkpoint and the summary with its page end are one batch.
  */
 import { rename } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -71,7 +71,7 @@ export const firstSnapshotName = '1'
 
 /**
  * Creates the directory of an empty snapshot, durably: a crash leaves all of it or nothing. From now on
- * its database must exist: a missing one is damage.
+ * its database must exist: a missing one is corruption.
  */
 export async function createLevelSnapshot(directory: string): Promise<void> {
   const aside = `${directory}.new`
@@ -157,8 +157,9 @@ export class LevelSnapshot<T> implements Snapshot<T> {
   }
 
   /**
-   * Opens the snapshot in use, which must exist. Rejects with a `CorruptionError` if it is damaged. If the snapshot is
-   * large, this loads it, because LevelDB's tables must be read and checked before LevelDB uses them.
+   * Opens the snapshot in use, which must exist. Rejects with a `CorruptionError` if it is corrupt.
+   * If the snapshot is large, this loads it, because LevelDB's tables must be read and checked
+   * before LevelDB uses them.
    */
   static async open<T>(options: LevelSnapshotOptions<T>): Promise<LevelSnapshot<T>> {
     const path = join(options.directory, options.name)

@@ -5,7 +5,7 @@
  *   chunk   u8 version   u8 flags, bit 0: last   u16 zero   u32 number, from 0   bytes   u32 CRC-32
  *   entry   u32 length of key   u32 length of value   key   value
  *
- * A chunk that is damaged, missing or out of order fails the transfer and nothing else.
+ * A chunk that is corrupt, missing or out of order fails the transfer and nothing else.
  */
 import { crc32 } from 'node:zlib'
 import type { DatabaseEntry } from './database.ts'

@@ -10,7 +10,7 @@ export interface SnapshotSink<T> {
   add(records: Iterable<SnapshotRecord>): void
   /** Adds znodes that another thread has read and hashed, and keeps them. */
   addHashed(znodes: readonly Znode[]): void
-  /** Throws if the digest or the counts of the added records differ from `summary`: damage. */
+  /** Throws if the digest or the counts of the added records differ from `summary`: corruption. */
   finish(summary: SnapshotSummary): T
 }
 
@@ -45,7 +45,7 @@ export interface Snapshot<T> {
 }
 
 /**
- * The data that was read is not the data that was written. The store is set aside, never repaired in
+ * The data that was read is not the data that was written. The store is quarantined, never repaired in
  * place.
  */
 export class CorruptionError extends Error {

@@ -1,6 +1,6 @@
 /**
- * Sets a damaged store aside. Damage is never repaired: the store is moved away, so that it can be
- * examined, and the peer starts with a new store that records the damage (Z19).
+ * Quarantines a corrupt store. Corruption is never repaired: the store is moved away, so that it can be
+ * examined, and the peer starts with a new store that records the corruption (Z19).
  *
  * After a crash at any point, `conclave.json` says what was going on, and the next start repeats all of
  * it.
@@ -22,7 +22,8 @@ import {
 const storeParts = ['log', 'snapshot'] as const
 
 /**
- * Notes in `conclave.json` that the store is damaged, and moves it away. `forgetCorruption` removes the note.
+ * Notes in `conclave.json` that the store is corrupt, and moves it away. `forgetCorruption` removes
+ * the note.
  */
 export async function quarantine(
   directory: Directory,
@@ -36,7 +37,7 @@ export async function quarantine(
 }
 
 /**
- * True if the store that this one replaces is still kept. Then a replacement that was damaged before it
+ * True if the store that this one replaces is still kept. Then a replacement that was corrupt before it
  * was healed is deleted, since it holds less. If a user has moved the kept store back, it is no longer
  * there: false.
  */
@@ -86,7 +87,7 @@ export async function finishQuarantine(directory: Directory): Promise<void> {
   await syncDirectory(path)
 }
 
-/** Removes the note, once the new store is durable and records the damage itself. */
+/** Removes the note, once the new store is durable and records the corruption itself. */
 export async function forgetCorruption(directory: Directory): Promise<void> {
   await directory.change({ unhealed: true, settingAside: null })
 }

@@ -3,8 +3,8 @@
  * names the database of a received snapshot. When it is durable, the snapshot switches to that database,
  * and only then the listener is notified.
  *
- * It also passes two facts on to the directory: the ensemble that the log belongs to, and that its damage
- * is healed.
+ * It also passes two facts on to the directory: the ensemble that the log belongs to, and that its
+ * corruption is healed.
  */
 import type {
   Configuration,

@@ -2,13 +2,13 @@
  * The store of one peer: its log and its snapshot in one locked directory. The log decides: it names the
  * database of the snapshot in use, and a snapshot is accepted only at a page end of the log.
  *
- * Damage is never repaired. A damaged store is set aside as a whole. The peer gets a new, empty store
- * whose log begins with the reason, and a leader sends it everything again (Z19). Errors of the system
- * (permissions, space, a disk that does not answer) are not damage: opening fails with `STORAGE_FAILED`,
- * and nothing is changed.
+ * Corruption is never repaired. A corrupt store is quarantined as a whole. The peer gets a new,
+ * empty store whose log begins with the reason, and a leader sends it everything again (Z19).
+ * Errors of the system (permissions, space, a disk that does not answer) are not corruption:
+ * opening fails with `STORAGE_FAILED`, and nothing is changed.
  *
  * Invariants: Z2, Z5, Z12 as in the log; Z17 the snapshot is never ahead of the log; Z19 a store that
- * replaces a damaged one says so until it is healed (ZOOKEEPER-2325: a missing snapshot is not an empty
+ * replaces a corrupt one says so until it is healed (ZOOKEEPER-2325: a missing snapshot is not an empty
  * one).
  */
 import { join } from 'node:path'
@@ -73,7 +73,7 @@ export interface Store<T> {
 
 /**
  * Opens the store in a directory, or creates one. Everything in `recovered` is durable. Rejects with
- * `DIR_LOCKED`, `DIR_FOREIGN`, `DIR_FORMAT` or `STORAGE_FAILED`, but never because of damage.
+ * `DIR_LOCKED`, `DIR_FOREIGN`, `DIR_FORMAT` or `STORAGE_FAILED`, but never because of corruption.
  */
 export async function openStore<T>(options: StoreOptions<T>): Promise<Store<T>> {
   const path = options.dir
@@ -158,12 +158,12 @@ async function openParts<T>(
       ...(readerThreads === undefined ? {} : { readerThreads, ahead }),
     })
     const recovered = await recoverStore(log, snapshot, options, directory.identity.ensembleId)
-    // Only now that the snapshot in use is known to be sound: a damaged store is kept whole.
+    // Only now that the snapshot in use is known to be sound: a corrupt store is kept whole.
     await removeOtherSnapshots(snapshotPath, name)
     log.follow(snapshot)
     return new OpenStore(directory, log, snapshot, recovered)
   } catch (error) {
-    // Nobody may read the files when the store is set aside.
+    // Nobody may read the files when the store is quarantined.
     await ahead?.close()
     await log?.close()
     await snapshot?.close()

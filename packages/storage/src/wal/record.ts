@@ -9,9 +9,9 @@
  *   u32  CRC-32 of the segment's number, the offset within it, and the envelope up to here
  *
  * The envelope has a CRC of its own, which also covers its place. So an envelope can be trusted without
- * its body: that is how recovery.ts distinguishes damage from a torn tail. And bytes that were copied
- * from elsewhere are never taken for a record, whether a disk copied them or a user stored them in a
- * znode.
+ * its body: that is how recovery.ts distinguishes corruption from a torn tail. And bytes that were
+ * copied from elsewhere are never taken for a record, whether a disk copied them or a user stored
+ * them in a znode.
  */
 import { hash } from 'node:crypto'
 import { crc32 } from 'node:zlib'

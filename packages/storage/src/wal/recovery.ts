@@ -1,19 +1,19 @@
 /**
  * Reads a log when a peer starts: replays the records of all segments, and distinguishes a torn tail from
- * damage. A crash in the middle of an append leaves a torn tail. Damage means that the disk does not
- * return what was written.
+ * corruption. A crash in the middle of an append leaves a torn tail. Corruption means that the disk
+ * does not return what was written.
  *
- * An invalid record is damage if something after it was written when the record was already durable: an
- * envelope whose `syncedTo` is after it, or a later segment, which is created only when everything before
- * it is durable. Otherwise it is the tail, which was never reported as durable, and is cut off: an append
- * is kept whole or not at all. Valid records that do not fit together (a broken chain, a gap between
- * pages, a header that restates another state, a missing segment) are always damage, since no crash
- * leaves them.
+ * An invalid record is corruption if something after it was written when the record was already
+ * durable: an envelope whose `syncedTo` is after it, or a later segment, which is created only when
+ * everything before it is durable. Otherwise it is the tail, which was never reported as durable,
+ * and is cut off: an append is kept whole or not at all. Valid records that do not fit together (a
+ * broken chain, a gap between pages, a header that restates another state, a missing segment) are
+ * always corruption, since no crash leaves them.
  *
  * Not here: cutting and removing. write-ahead-log.ts does that with the result.
  *
  * Invariants: Z2, Z5 as in log-state.ts; Z12 an acknowledged record is found again, or its loss is found
- * as damage, unless only the last append is damaged, and before its mark was written.
+ * as corruption, unless only the last append is corrupt, and before its mark was written.
  */
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
@@ -68,8 +68,8 @@ export interface RecoveryOptions {
 }
 
 /**
- * Reads the log, and changes nothing. Throws `CorruptionError` for damage, `DIR_FOREIGN` for the log of
- * another peer, `DIR_FORMAT` for the log of another version.
+ * Reads the log, and changes nothing. Throws `CorruptionError` for corruption, `DIR_FOREIGN` for
+ * the log of another peer, `DIR_FORMAT` for the log of another version.
  */
 export async function recoverSegments(options: RecoveryOptions): Promise<RecoveredSegments> {
   const names = await options.files.list(options.directory)

@@ -81,9 +81,9 @@ export interface WriteAheadLogOptions {
   readonly limits?: Partial<LogLimits>
   /** The name of the snapshot's directory, for a log that is created here. */
   readonly snapshotDirectory?: string
-  /** Treats a log without any record as damage, not as a new log. */
+  /** Treats a log without any record as corruption, not as a new log. */
   readonly mustExist?: boolean
-  /** The reason of the damage, if a log that is created here must begin with `damage-found`. */
+  /** The reason of the corruption, if a log that is created here must begin with `damage-found`. */
   readonly damaged?: string
 }
 
@@ -105,8 +105,8 @@ interface Append {
 
 /**
  * Opens the log in a directory, or begins one. Everything found is durable when this resolves. Rejects
- * with a `CorruptionError` for damage, with `DIR_FOREIGN` or `DIR_FORMAT` for a log that this peer or version
- * cannot use, and otherwise with the system's own error.
+ * with a `CorruptionError` for corruption, with `DIR_FOREIGN` or `DIR_FORMAT` for a log that this
+ * peer or version cannot use, and otherwise with the system's own error.
  */
 export async function openWriteAheadLog(options: WriteAheadLogOptions): Promise<WriteAheadLog> {
   const { files, listener } = options

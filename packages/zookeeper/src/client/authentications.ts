@@ -21,14 +21,14 @@ export interface CredentialsReceiver {
 }
 
 interface Authentication extends Credentials {
-  /** `undefined` once it was called, and for the proofs that the session was opened with. */
+  /** `undefined` once it was called, and for the credentials that the session was opened with. */
   taker: CredentialsReceiver | undefined
   wasAccepted: boolean
 }
 
 export class Authentications {
   #all: Authentication[] = []
-  /** The proofs that were sent on this connection and not answered, in order. */
+  /** The credentials that were sent on this connection and not answered, in order. */
   #sent: Authentication[] = []
 
   constructor(given: readonly Credentials[]) {
@@ -39,12 +39,12 @@ export class Authentications {
     return this.#all.length
   }
 
-  /** True while a server has not answered all proofs. */
+  /** True while a server has not answered all credentials. */
   get areUnanswered(): boolean {
     return this.#sent.length > 0
   }
 
-  /** Adds a proof, and sends it at once if there is a connection. */
+  /** Adds credentials, and sends them at once if there is a connection. */
   add(
     proof: Credentials,
     taker: CredentialsReceiver,
@@ -55,15 +55,16 @@ export class Authentications {
     if (connection !== undefined) this.#send(authentication, connection)
   }
 
-  /** Sends all proofs on a new connection. */
+  /** Sends all credentials on a new connection. */
   sendAll(connection: ServerConnection): void {
     this.#sent = []
     for (const authentication of this.#all) this.#send(authentication, connection)
   }
 
   /**
-   * Handles the answer to the oldest unanswered proof. Returns an error if it ends the session. A refused
-   * proof always closes the connection: the server is about to close it, so no more may be sent there.
+   * Handles the answer to the oldest unanswered credentials. Returns an error if it ends the
+   * session. A refusal always closes the connection: the server is about to close it, so no more
+   * may be sent there.
    */
   onAnswer(error: number, connection: ServerConnection | undefined): CoordinationError | undefined {
     const authentication = this.#sent.shift()

@@ -1,6 +1,6 @@
 /**
  * One request of a client: its frame, whether it may be sent again, and the callback for its outcome. The
- * callback is called once, or never if the call is given up.
+ * callback is called once, or never if the call is cancelled.
  */
 import type { Zxid } from '@conclave/core/internal'
 import type { JuteReader } from '../jute/reader.ts'
@@ -76,7 +76,7 @@ export class ClientCall {
     return this.#wasSent
   }
 
-  /** True once the call has its outcome or was given up. */
+  /** True once the call has its outcome or was cancelled. */
   get isSettled(): boolean {
     return this.#taker === undefined
   }

@@ -12,7 +12,7 @@ export interface ClientLimits {
   readonly maxSentBytes: number
   /** Maximum size of the paths in one `setWatches2`. More watches are restored by several requests. */
   readonly maxRestoredBytes: number
-  /** Maximum pause between two attempts to connect. */
+  /** Maximum backoff between two attempts to connect. */
   readonly maxBackoffMs: number
 }
 

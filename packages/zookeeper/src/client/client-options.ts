@@ -30,7 +30,7 @@ export type SessionEnding =
   | { readonly reason: 'refused' | 'defect'; readonly cause: unknown }
 
 export interface ClientListener {
-  /** The session is open, and its first proofs of identity are accepted. */
+  /** The session is open, and its first credentials are accepted. */
   onOpened(): void
   /** Time has passed or a reply has arrived: check the deadline again. */
   onTime(): void

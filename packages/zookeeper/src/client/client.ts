@@ -147,7 +147,7 @@ export class Client implements ConnectionListener {
     this.#proofs.add(proof, taker, this.isConnected ? this.#connection : undefined)
   }
 
-  /** Number of proofs that are sent on each new connection. */
+  /** Number of credentials that are sent on each new connection. */
   get credentialCount(): number {
     return this.#proofs.size
   }
@@ -212,7 +212,7 @@ export class Client implements ConnectionListener {
     return true
   }
 
-  /** Sends proofs, watches and the `sync` for lost writes before any other request. */
+  /** Sends credentials, watches and the `sync` for lost writes before any other request. */
   onUp(connection: ServerConnection): void {
     this.trouble = undefined
     if (!connection.countsWrites) this.#retry(this.#unsent.takeAll(), false)
@@ -288,7 +288,7 @@ export class Client implements ConnectionListener {
     this.end({ reason: 'defect', cause: error })
   }
 
-  /** Reports the session as open once its first proofs of identity are accepted. */
+  /** Reports the session as open once its first credentials are accepted. */
   #openOnceProved(): void {
     if (this.#isOpen || this.#proofs.areUnanswered) return
     this.#isOpen = true

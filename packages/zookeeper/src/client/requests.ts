@@ -1,6 +1,6 @@
 /**
  * The requests of a client, and how their answers are read. All paths are full paths: see chroot.ts.
- * armed-watches.ts and authentications.ts make the requests for watches and proofs.
+ * armed-watches.ts and authentications.ts make the requests for watches and credentials.
  */
 import type { ReadResult, Stat, TransactionResult } from '@conclave/core'
 import {

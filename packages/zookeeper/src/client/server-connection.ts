@@ -3,7 +3,7 @@
  * events. If the server breaks the protocol, the connection is closed, and another server is tried.
  *
  * Replies come in the order of requests. A reply with an unexpected xid closes the connection, because no
- * later reply could be matched. Pings, proofs and restored watches have fixed xids of their own.
+ * later reply could be matched. Pings, credentials and restored watches have fixed xids of their own.
  *
  * A server before ZooKeeper 3.6 refuses an unknown request before it answers earlier ones, then closes the
  * connection, and their answers are lost. So the first request that such a server may not know is sent

@@ -1,6 +1,6 @@
 /**
  * The servers of an ensemble in the order in which a client tries them: shuffled once, then in rounds.
- * Order and pauses are random, so the clients of a failed server do not all connect to the same next
+ * Order and backoff are random, so the clients of a failed server do not all connect to the same next
  * server at the same time.
  */
 import type { Socket } from 'node:net'
@@ -12,7 +12,7 @@ export interface ServerAddress {
 
 /** A server on this machine that has no port. */
 export interface LocalServer {
-  /** For messages. */
+  /** The name of the server in error messages. */
   readonly name: string
   /** Begins a connection. If that fails, the socket closes with an error. */
   readonly connect: () => Socket
@@ -25,7 +25,7 @@ export function nameOf(server: Server): string {
   return 'name' in server ? server.name : `${server.host}:${String(server.port)}`
 }
 
-/** Maximum pause before an attempt in the first round. It doubles with each round. */
+/** Maximum backoff before an attempt in the first round. It doubles with each round. */
 const firstBackoffMs = 100
 
 export class ServerList {

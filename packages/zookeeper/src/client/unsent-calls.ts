@@ -1,10 +1,13 @@
-/** The queue of calls that are not sent yet. Calls that are given up are skipped, and removed in bulk. */
+/**
+ * The queue of calls that are not sent yet. Calls that are cancelled are skipped, and removed in
+ * bulk.
+ */
 import { Fifo } from '@conclave/core/internal'
 import type { ClientCall } from './client-call.ts'
 
 export class UnsentCalls {
   readonly #calls = new Fifo<ClientCall>()
-  /** Number of queued calls that are given up. They are removed once they are more than half. */
+  /** Number of queued calls that are cancelled. They are removed once they are more than half. */
   #cancelledCount = 0
   #bytes = 0
 
@@ -22,7 +25,7 @@ export class UnsentCalls {
     this.#bytes += call.frame.length
   }
 
-  /** The next call; calls that are given up are skipped. */
+  /** The next call; calls that are cancelled are skipped. */
   get first(): ClientCall | undefined {
     while (this.#calls.first?.isSettled === true) {
       this.#calls.shift()

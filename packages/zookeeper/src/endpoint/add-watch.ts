@@ -4,7 +4,7 @@ import type { EndpointHost } from './words/endpoint-host.ts'
 
 /**
  * Sets a watch, which takes effect before the next change is applied. Returns false if the session or the
- * peer has too many. Setting a watch again needs no room.
+ * peer has too many. Setting a watch again needs no capacity.
  */
 export function addWatch(
   host: EndpointHost,

@@ -159,7 +159,7 @@ export class ClientSession implements HostedClient, ReadContext {
   heard(): void {
     if (this.isReadOnly) return
     const nowMs = this.#host.clock.nowMs()
-    // The peer sends proofs of life ten times per timeout, so it needs this at most twice as often.
+    // The peer sends session heartbeats ten times per timeout, so it needs this at most twice as often.
     if (nowMs - this.#heardMs < this.timeoutMs / 20) return
     this.#heardMs = nowMs
     this.#host.submit({ type: 'session-heard', session: this.sessionId })

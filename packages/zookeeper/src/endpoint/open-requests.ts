@@ -51,7 +51,7 @@ export interface OpenRequest {
   readonly opcode: number
   readonly receivedMs: number
   readonly weight: number
-  /** A question for the peer, a read, or the error code of a request that is already refused. */
+  /** A request for the peer, a read, or the error code of a request that is already refused. */
   readonly what: PeerRequest | WireRead | number
   call: CallId
   answer: Answer | null
@@ -84,7 +84,7 @@ export class OpenRequests {
   readonly #asked = new Fifo<OpenRequest>()
   /** The reads in `#asked` after its last write. */
   #lastReads: OpenRequest[] = []
-  /** Number of questions in `#asked` that are not writes. */
+  /** Number of requests in `#asked` that are not writes. */
   #otherCount = 0
   /** Later requests. The first one waits until `#asked` is empty. */
   readonly #waiting = new Fifo<OpenRequest>()
@@ -103,7 +103,10 @@ export class OpenRequests {
     return this.#asked.size + this.#waiting.size
   }
 
-  /** Answers a read or a refused request, at once or after the earlier requests. Passes a question to the peer. */
+  /**
+   * Answers a read or a refused request, at once or after the earlier requests. Passes a request to
+   * the peer.
+   */
   add(connection: ClientConnection, xid: number, opcode: number, what: OpenRequest['what']): void {
     if (this.size === 0 && !isPeerRequest(what)) {
       this.#replyFromState(connection, xid, opcode, what, null)

@@ -255,7 +255,7 @@ function watchesOf(watcherType: number): WireWatchType {
 }
 
 /**
- * Checks a proof and replies at once, not in the order of requests: clients send it right after the
+ * Checks credentials and replies at once, not in the order of requests: clients send it right after the
  * handshake and expect its answer outside the order.
  */
 function authenticate(

@@ -12,7 +12,7 @@ export interface Measured {
   readonly remedy: string
 }
 
-/** A measured value and its judgement. It has one of `max` and `min`. */
+/** A measured value and its verdict. It has one of `max` and `min`. */
 export interface Finding extends Measured {
   readonly ok: boolean
   readonly max?: number

@@ -18,7 +18,10 @@ interface ProcessFigures {
   readonly delayMs: number | undefined
 }
 
-/** Judges the process of the running peer in `directory`; without one, this process, as a peer that starts here. */
+/**
+ * Checks the process of the running peer in `directory`; without one, this process, as a peer that
+ * starts here.
+ */
 export async function processFindings(
   directory: PeerDirectory | undefined,
   limits: Limits,

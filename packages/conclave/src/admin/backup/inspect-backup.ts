@@ -32,7 +32,7 @@ export interface BackupInfo {
 
 /**
  * Reads a whole backup, checks every byte of it, and returns what it contains. Rejects with `BAD_BACKUP` if it is
- * damaged, cut short, or no backup. The message names the place of the damage.
+ * corrupt, cut short, or no backup. The message names the place of the corruption.
  */
 export async function inspectBackup(source: ByteStream, call?: Call): Promise<BackupInfo> {
   checkSource(source)

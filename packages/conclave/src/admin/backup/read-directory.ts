@@ -59,7 +59,7 @@ export interface StoppedPeer extends DirectoryInfo {
   readonly children: (path: string) => string[] | undefined
 }
 
-/** The judgement of one part of a directory. */
+/** The verdict of one part of a directory. */
 export interface CheckedPart {
   /** `log`: the writes. `snapshot`: the data at one of them. */
   readonly part: 'log' | 'snapshot'
@@ -69,7 +69,7 @@ export interface CheckedPart {
   readonly detail: string
 }
 
-/** The judgement of a directory. */
+/** The verdict of a directory. */
 export interface DirectoryCheck {
   /** True if the peer would open with all of its data. */
   readonly ok: boolean
@@ -77,7 +77,7 @@ export interface DirectoryCheck {
   readonly id: number
   /** The id of its ensemble; 0 if it never joined one. */
   readonly ensembleId: number
-  /** The judgement of each part. */
+  /** The verdict of each part. */
   readonly parts: readonly CheckedPart[]
 }
 
@@ -120,7 +120,7 @@ function infoOf(
  * ensemble never acknowledged.
  *
  * Rejects with `DIR_LOCKED` while a peer uses the directory, with `DIR_FOREIGN` if it is none of a peer, and with
- * `STORAGE_FAILED` if it is damaged.
+ * `STORAGE_FAILED` if it is corrupt.
  */
 export async function readDirectory(dir: string): Promise<StoppedPeer> {
   const store = await StoppedStore.open(dirOption(dir))
@@ -160,8 +160,9 @@ export async function* backupDirectory(dir: string): AsyncGenerator<Uint8Array, 
 }
 
 /**
- * Checks every byte of a stopped peer's log and snapshot, and changes none. Damage is no error, but `ok: false`. Rejects
- * with `DIR_LOCKED` while a peer uses the directory, and with `DIR_FOREIGN` if it is none of a peer.
+ * Checks every byte of a stopped peer's log and snapshot, and changes none. Corruption is no error,
+ * but `ok: false`. Rejects with `DIR_LOCKED` while a peer uses the directory, and with
+ * `DIR_FOREIGN` if it is none of a peer.
  */
 export async function checkDirectory(dir: string): Promise<DirectoryCheck> {
   const store = await StoppedStore.open(dirOption(dir))
@@ -199,7 +200,7 @@ async function snapshotOf(
   }
 }
 
-/** Returns what is damaged. Throws all other errors, such as a disk that refuses to read. */
+/** Returns what is corrupt. Throws all other errors, such as a disk that refuses to read. */
 function corruptionIn(error: unknown): string {
   if (error instanceof CorruptionError) return error.message
   throw error

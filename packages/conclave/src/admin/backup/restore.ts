@@ -57,7 +57,7 @@ const keys = ['id', 'dir', 'ensemble', 'attempt', 'minToken', 'signal']
  * The new ensemble has an id of its own, so its peers and those of the old one refuse each other. Its zxids are above
  * all of the old ensemble. If it rejects, the directory has no data:
  *
- * - `BAD_BACKUP`: the file is damaged, cut short, or no backup.
+ * - `BAD_BACKUP`: the file is corrupt, cut short, or no backup.
  * - `DIR_FOREIGN`: the directory is not empty. Nothing is ever overwritten.
  * - `DIR_LOCKED`: a peer, or another restore, uses the directory.
  * - `STORAGE_FAILED`: the file cannot be read, or the directory cannot be written.

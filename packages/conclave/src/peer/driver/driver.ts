@@ -308,8 +308,9 @@ export class Driver implements SessionHost {
     this.#pulse.beat(nowMs)
     if (hasSlept) {
       // The machine slept. This step only tells the core, which shortens the deadlines; then the sessions
-      // check them again. The other events wait for the next turn, because the core judges in its second
-      // step after a pause which peers were silent. By then, everything that arrived must be read.
+      // check them again. The other events wait for the next turn, because the core decides in its
+      // second step after a pause which peers were silent. By then, everything that arrived must be
+      // read.
       const effects = core.step([tick])
       this.#recorder.record(nowMs, [tick], effects)
       this.#perform(effects)

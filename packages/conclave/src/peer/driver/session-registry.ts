@@ -49,7 +49,7 @@ export class SessionRegistry {
   #lastApplied: Zxid | undefined
   readonly #readOnlyNumbers: ReadOnlyNumbers
   #readOnlyCount = 0
-  /** Sessions whose deadline had passed at the last check. A proof of life can still extend it. */
+  /** Sessions whose deadline had passed at the last check. A session heartbeat can still extend it. */
   readonly #late = new Set<LocalSession>()
   /** No other session reaches its deadline before this time. */
   #nextDeadlineMs = Infinity

@@ -3,8 +3,8 @@
  * answers them with events.
  *
  * A failed transfer ends with `snapshot-failed`, and does not change the snapshot in use. But the whole peer
- * must stop if sending finds damage in the snapshot in use, or if this peer's disk refuses what it receives:
- * the next attempt would fail in the same way, and so on without end.
+ * must stop if sending finds corruption in the snapshot in use, or if this peer's disk refuses what
+ * it receives: the next attempt would fail in the same way, and so on without end.
  */
 import {
   messageOf,
@@ -46,7 +46,10 @@ export class SnapshotTransfers {
    */
   #incoming: Promise<void> = Promise.resolve()
 
-  /** `onStoreFailed` is called if the snapshot in use is damaged, or the disk refuses a received one. */
+  /**
+   * `onStoreFailed` is called if the snapshot in use is corrupt, or the disk refuses a received
+   * one.
+   */
   constructor(
     snapshot: Snapshot<Replica>,
     onEvent: (event: Event) => void,

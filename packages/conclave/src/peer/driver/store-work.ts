@@ -21,7 +21,7 @@ interface StoreWorkOptions {
   readonly clock: Clock
   readonly measured: Measurements
   readonly onEvent: (event: Event) => void
-  /** The store has failed or is damaged, and the peer must stop. */
+  /** The store has failed or is corrupt, and the peer must stop. */
   readonly onFailed: (cause: unknown) => void
 }
 

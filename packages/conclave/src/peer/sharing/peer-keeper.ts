@@ -19,15 +19,18 @@ import { endTurn, isNextOld, replaceTurn, takeTurn } from './turn.ts'
 /** Where the peer runs: in this process, in another one of this machine, or in none that can be reached. */
 export type PeerPlace = 'here' | 'elsewhere' | 'nowhere'
 
-/** Pause between two looks for the next in line, while another process has the peer. */
+/** Backoff between two looks for the next in line, while another process has the peer. */
 const queueAfterMs = 1_000
-/** First pause before the next look for a process that is opening the peer. */
+/** First backoff before the next look for a process that is opening the peer. */
 const lookAfterMs = 20
-/** The pause doubles up to here, because the looks of many processes delay the one that opens the peer. */
+/**
+ * The backoff doubles up to here, because the looks of many processes delay the one that opens the
+ * peer.
+ */
 const maxLookAfterMs = 100
 /** After so many looks, the directory is tried in any case: the files that say who has it can be wrong. */
 const maxLooks = 100
-/** Maximum pause after an attempt to open the peer has failed. It doubles up to here. */
+/** Maximum backoff after an attempt to open the peer has failed. It doubles up to here. */
 const maxBackoffMs = 5_000
 
 export interface KeeperListener {

@@ -22,7 +22,7 @@ export interface SharedSessionOptions extends WaitOptions {
     | readonly {
         /** The scheme, such as `digest`. */
         readonly scheme: string
-        /** The proof; for `digest`, `user:password`. */
+        /** The credentials; for `digest`, `user:password`. */
         readonly proof: Bytes
       }[]
     | undefined

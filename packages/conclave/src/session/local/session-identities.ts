@@ -25,7 +25,7 @@ export class SessionIdentities {
     return this.#list
   }
 
-  /** Adds the identity that a proof shows. Throws `AUTH_FAILED` and `BAD_ARGUMENT`. */
+  /** Adds the identity that the credentials prove. Throws `AUTH_FAILED` and `BAD_ARGUMENT`. */
   prove(scheme: unknown, proof: unknown): void {
     if (scheme !== 'digest') throw unknownScheme(scheme)
     this.add(digestOf(credentialBytes(proof, this.#host.limits.maxProofBytes)))

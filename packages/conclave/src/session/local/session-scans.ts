@@ -1,6 +1,6 @@
 /**
  * The scans of one session: async iterators over the scans of the core (tree/scan.ts). They end with the
- * session. A long scan regularly gives up its turn of the event loop.
+ * session. A long scan regularly yields its turn of the event loop.
  */
 import { setImmediate } from 'node:timers'
 import {

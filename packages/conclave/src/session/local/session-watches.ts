@@ -67,7 +67,7 @@ export class SessionWatches {
     this.#byNumber.get(number)?.watch.pushGap(reason)
   }
 
-  /** Ends a watch for which the host has no room. */
+  /** Ends a watch for which the host has no capacity. */
   refuse(number: number, limit: WatchLimit): void {
     const refused = this.#byNumber.get(number)
     // Delete it first: the host never had this watch, so it must get no `watch-removed`.

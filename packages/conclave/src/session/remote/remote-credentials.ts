@@ -1,4 +1,4 @@
-/** Sends the proofs of a session to the server, which accepts or refuses them. */
+/** Sends the credentials of a session to the server, which accepts or refuses them. */
 import type { Call } from '@conclave/core'
 import type { Client } from '@conclave/zookeeper'
 import { cancellationError, onCancelled } from '../../platform/cancellation.ts'
@@ -22,7 +22,7 @@ export class RemoteCredentials {
     this.#calls = calls
   }
 
-  /** Resolves once the server has accepted the proof. Throws for proofs that no server accepts. */
+  /** Resolves once the server has accepted them. Throws for credentials that no server accepts. */
   prove(scheme: unknown, proof: unknown, call: Call | undefined): Promise<void> {
     const { limits, clock } = this.#calls
     if (this.#life.refuses(call)) throw this.#life.refusalOf('authenticate', call)

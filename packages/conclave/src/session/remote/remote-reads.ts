@@ -20,7 +20,7 @@ import type { RemoteCalls, Reply } from './remote-calls.ts'
 import { readRefusal } from './remote-errors.ts'
 import { RemainingTime } from './remaining-time.ts'
 
-/** Time between two questions of `reached()`. */
+/** Time between two requests of `reached()`. */
 const reachedPollMs = 50
 
 export class RemoteReads {

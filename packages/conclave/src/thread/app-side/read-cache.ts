@@ -1,6 +1,7 @@
 /**
- * Keeps the results of reads in the application's thread. Each path has a counter on the shared board. While
- * the counter is unchanged, so is the znode, and it can be read again without asking the peer's thread.
+ * Keeps the results of reads in the application's thread. Each path has a counter in the shared
+ * state. While the counter is unchanged, so is the znode, and it can be read again without asking
+ * the peer's thread.
  */
 import type { ReadResult, Stat } from '@conclave/core'
 import type { ReadType, StateAnswers, StateRead } from '../../session/local/applied-state.ts'

@@ -1,6 +1,6 @@
 /**
  * The connection from the application's thread to the peer's thread: sends messages, receives them in order,
- * and matches answers to questions. If the peer's thread ends, the process continues.
+ * and matches answers to requests. If the peer's thread ends, the process continues.
  */
 import { receiveMessageOnPort, type MessagePort, type Worker } from 'node:worker_threads'
 import { CoordinationError, zeroZxid, type Zxid } from '@conclave/core/internal'
@@ -27,7 +27,7 @@ import type { FollowedSeries, Reading, SeriesReader } from './thread-state.ts'
 const maxTurnMs = 2
 /** Number of messages between two checks of the clock. */
 const messagesPerLook = 64
-/** Maximum time for which a question blocks the application's thread. */
+/** Maximum time for which a request blocks the application's thread. */
 const maxUrgentMs = 5_000
 
 interface Asked {
@@ -63,7 +63,7 @@ export class WorkerChannel {
   #onMessage: (message: PeerMessage) => void = () => undefined
   #afterTurn: () => void = () => undefined
   #lastNumber = 0
-  /** True if an urgent question timed out and no answer has arrived since. */
+  /** True if an urgent request timed out and no answer has arrived since. */
   #isOverdue = false
   readonly #inbox: Mail[] = []
   /** Number of messages that were read from the first mail. */
@@ -119,7 +119,10 @@ export class WorkerChannel {
     this.#outbox.add(message)
   }
 
-  /** Asks a question, and resolves with the answer. If `signal` aborts, the peer's thread still answers. */
+  /**
+   * Sends a request, and resolves with the answer. If `signal` aborts, the peer's thread still
+   * answers.
+   */
   ask(request: WorkerRequest, signal?: Call['signal']): Promise<unknown> {
     if (this.#over !== undefined) return Promise.reject(this.#over)
     const number = (this.#lastNumber += 1)
@@ -133,10 +136,10 @@ export class WorkerChannel {
   }
 
   /**
-   * Asks a question, and blocks this thread until the answer is there. Throws the peer's error, or `TIMEOUT`.
-   * Other messages wait for the next turn, so that nothing else changes within a statement.
+   * Sends a request, and blocks this thread until the answer is there. Throws the peer's error, or
+   * `TIMEOUT`. Other messages wait for the next turn, so that nothing else changes within a statement.
    *
-   * After a timeout, later questions do not wait until the peer's thread has answered again. It may have
+   * After a timeout, later requests do not wait until the peer's thread has answered again. It may have
    * crashed, and this thread learns that only in its next turn.
    */
   askNow(request: UrgentRequest): unknown {
@@ -150,7 +153,7 @@ export class WorkerChannel {
       const received = receiveMessageOnPort(this.#parts.urgentPort) as
         { readonly message: UrgentAnswer } | undefined
       if (received !== undefined) this.#isOverdue = false
-      // This can also be the late answer to a question that timed out.
+      // This can also be the late answer to a request that timed out.
       if (received?.message.number === number) return valueOf(received.message.reply)
       if (received !== undefined) continue
       const leftMs = this.#isOverdue ? 0 : askedMs + maxUrgentMs - this.#clock.nowMs()

@@ -19,7 +19,10 @@ import type { Inquiry } from '../../peer/inspection.ts'
 import type { PeerEvents, Status } from '../../peer/peer.ts'
 import type { PackedError } from './packed-errors.ts'
 
-/** A question that is answered later. Its abort signal cannot be sent; `give-up` is sent when it aborts. */
+/**
+ * A request that is answered later. Its abort signal cannot be sent; `give-up` is sent when it
+ * aborts.
+ */
 export type WorkerRequest =
   | { readonly type: 'ready'; readonly timeoutMs: number | undefined }
   | {
@@ -30,12 +33,12 @@ export type WorkerRequest =
   | { readonly type: 'reconfigure'; readonly options: unknown }
   | { readonly type: 'close'; readonly timeoutMs: number | undefined }
   | { readonly type: 'inspect'; readonly inquiry: Inquiry }
-  /** Asks for the next bytes of a backup, and begins it with the first question. */
+  /** Asks for the next bytes of a backup, and begins it with the first request. */
   | { readonly type: 'backup'; readonly backup: number; readonly timeoutMs: number | undefined }
   | { readonly type: 'end-backup'; readonly backup: number }
   | { readonly type: 'read'; readonly read: StateRead; readonly identities: readonly Identity[] }
 
-/** A question that blocks the application's thread until the answer is there. */
+/** A request that blocks the application's thread until the answer is there. */
 export type UrgentRequest =
   | Extract<WorkerRequest, { readonly type: 'read' }>
   | { readonly type: 'status' }
@@ -87,7 +90,7 @@ export interface SeriesPart {
   readonly error?: PackedError
 }
 
-/** The answer to a question, or its error. */
+/** The answer to a request, or its error. */
 export type Reply =
   { readonly value: unknown; readonly error?: undefined } | { readonly error: PackedError }
 
@@ -132,7 +135,7 @@ export interface Mail {
   readonly messages: readonly ToApplication[]
 }
 
-/** The answer to an urgent question. It is sent on a separate port. */
+/** The answer to an urgent request. It is sent on a separate port. */
 export interface UrgentAnswer {
   readonly number: number
   readonly reply: Reply

@@ -96,7 +96,7 @@ export class SharedPeerState {
     Atomics.notify(this.#words, word.answers)
   }
 
-  /** Number of answered urgent questions. */
+  /** Number of answered urgent requests. */
   get answerCount(): number {
     return Atomics.load(this.#words, word.answers)
   }

@@ -27,7 +27,10 @@ import { packError } from '../messages/packed-errors.ts'
 import { packSetReplies, unpackSets, type PackedSets } from '../messages/packed-sets.ts'
 import { endingIn } from '../../session/local/ending.ts'
 
-/** How often deadlines are written to the boards. They are extended by a tenth of a timeout at a time. */
+/**
+ * How often deadlines are written to the shared state. They are extended by a tenth of a timeout at
+ * a time.
+ */
 const refreshMs = 50
 
 interface Guest {
@@ -45,7 +48,7 @@ export class ApplicationSessions implements GuestSessions {
   readonly #names = new CallNames()
   #driver: Driver | undefined
   #nextLookMs = 0
-  /** Bytes of all watch events that were sent, modulo 2 ** 32 like `taken` of the board. */
+  /** Bytes of all watch events that were sent, modulo 2 ** 32 like `taken` of the shared state. */
   #sentBytes = 0
   #hasOverflown = false
   /** True if too many watch events were unread before this step. The events of one step always fit. */

@@ -45,7 +45,7 @@ class PeerService {
   readonly #urgentPort: MessagePort
   readonly #outbox: Outbox<ToApplication>
   readonly #diagnostics: DiagnosticsSource
-  /** Cancels unanswered questions, by their number. */
+  /** Cancels unanswered requests, by their number. */
   readonly #controllers = new Map<number, AbortController>()
 
   constructor(

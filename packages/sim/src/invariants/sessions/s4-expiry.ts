@@ -1,5 +1,5 @@
 /**
- * S4: a leader expires a session only if, by its own clock, it has received no proof of life for
+ * S4: a leader expires a session only if, by its own clock, it has received no session heartbeat for
  * the session's timeout, and both the leader's epoch and the session are at least that old.
  */
 import {
@@ -12,7 +12,7 @@ import {
 import type { Invariant, Observed, ObservedPeer, Step } from '../../observed/observation.ts'
 import { demand } from '../../kernel/violation.ts'
 
-/** The proofs of life that one peer has received since its start, by its own clock. */
+/** The session heartbeats that one peer has received since its start, by its own clock. */
 interface Knowledge {
   nowMs: number
   epoch: number
