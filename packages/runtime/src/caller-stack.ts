@@ -11,7 +11,7 @@ export function withCaller<T>(call: Promise<T>): Promise<T> {
 
 /** V8 finds the awaiting functions through the promise, so nothing has to be captured for a call that succeeds. */
 function addCaller(error: unknown): never {
-  if (error instanceof CoordinationError && typeof error.stack === 'string') {
+  if (isOurs(error) && typeof error.stack === 'string') {
     const { stack } = error
     const here: { stack?: unknown } = {}
     Error.captureStackTrace(here, addCaller)
@@ -22,4 +22,13 @@ function addCaller(error: unknown): never {
     Reflect.set(error, 'stack', [stack, ...frames].join('\n'))
   }
   throw error
+}
+
+function isOurs(error: unknown): error is CoordinationError {
+  try {
+    return error instanceof CoordinationError
+  } catch {
+    // A function of the application can throw anything, also a revoked proxy.
+    return false
+  }
 }

@@ -25,6 +25,7 @@ import type {
   Watch,
   WatchOptions,
 } from '@conclave/core'
+import { withCaller } from '@conclave/runtime'
 import {
   callKeys,
   checkBag,
@@ -89,25 +90,25 @@ export class ApplicationSession implements Session {
     data?: Bytes,
     options?: CreateOptions,
   ): Promise<{ readonly path: string; readonly stat: Stat }> {
-    return attempt(() =>
+    return traced(() =>
       this.#backend.perform(createRequestOf(path, data, options, this.#limits), options),
     )
   }
 
   set(path: string, data: Bytes, options?: SetOptions): Promise<Stat> {
-    return attempt(() =>
+    return traced(() =>
       this.#backend.perform(setRequestOf(path, data, options, this.#limits), options),
     )
   }
 
   delete(path: string, options?: DeleteOptions): Promise<void> {
-    return attempt(() =>
+    return traced(() =>
       this.#backend.perform(deleteRequestOf(path, options, this.#limits), options),
     )
   }
 
   setAcl(path: string, acl: readonly AclLine[], options?: SetAclOptions): Promise<Stat> {
-    return attempt(() =>
+    return traced(() =>
       this.#backend.perform(setAclRequestOf(path, acl, options, this.#limits), options),
     )
   }
@@ -133,7 +134,7 @@ export class ApplicationSession implements Session {
     paths: readonly string[],
     options?: ReadOptions,
   ): Promise<readonly (ReadResult | undefined)[]> {
-    return attempt(() => {
+    return traced(() => {
       const checked = checkPaths(paths, this.#limits)
       return this.#read({ type: 'findAll', path: checked[0] ?? '/', paths: checked }, options)
     })
@@ -210,7 +211,11 @@ export class ApplicationSession implements Session {
   }
 
   close(call?: Call): Promise<void> {
-    return this.#call(() => ({ type: 'close-session' }), call)
+    // Not traced: every call returns the same promise.
+    return attempt(() => {
+      checkBag(call, callKeys)
+      return this.#backend.perform({ type: 'close-session' }, call)
+    })
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -240,7 +245,7 @@ export class ApplicationSession implements Session {
     read: Read,
     options: ReadOptions | undefined,
   ): Promise<CallAnswers[Read['type']]> {
-    return attempt(() => {
+    return traced(() => {
       checkRead(read.path, options, this.#limits)
       return this.#backend.perform(read, options)
     })
@@ -251,9 +256,14 @@ export class ApplicationSession implements Session {
     checked: () => Asked,
     options: Call | undefined,
   ): Promise<CallAnswers[Asked['type']]> {
-    return attempt(() => {
+    return traced(() => {
       checkBag(options, callKeys)
       return this.#backend.perform(checked(), options)
     })
   }
+}
+
+/** Begins a call that never throws, and whose error shows the caller. */
+function traced<T>(begin: () => Promise<T>): Promise<T> {
+  return withCaller(attempt(begin))
 }
