@@ -38,7 +38,9 @@ const addonAsAsset: Plugin = {
 }
 
 /** The executable has no files, so the program of its threads is an asset. */
-const workerAsAsset = withWorkerScript(() => "{ text: require('node:sea').getAsset('worker', 'utf8') }")
+const workerAsAsset = withWorkerScript(
+  () => "{ text: require('node:sea').getAsset('worker', 'utf8') }",
+)
 
 /** Runs a program with Node. Shows its output only if it fails. */
 function run(...args: readonly string[]): void {
