@@ -29,15 +29,18 @@ const ofPeers = [
   'zookeeper/zookeeper-follower',
 ].map((name) => `packages/conclave/test/${name}.test.ts`)
 
-/** Tests that take seconds each: many processes, many seeds, or real timeouts. `npm run test:long` runs them. */
+/** Tests that take seconds each: many peers or processes, many seeds, or real timeouts. `npm run test:long` runs them. */
 const long = [
-  'packages/cli/test/{serve,serve-life,serve-tls,program-processes,timeouts}',
-  'packages/conclave/test/{ensemble,standalone,weighted-ensemble}',
-  'packages/conclave/test/{backup,conformance,peer,sharing,thread,zookeeper}/*',
-  'packages/sim/test/runner/*',
-  'packages/storage/test/{snapshot,store}/*',
-  'test/{readme,text}',
-  'test/{differential,examples,processes,simulation}/*',
+  'packages/cli/test/{serve,serve-life,serve-tls,http-port,program,program-processes,timeouts}',
+  'packages/cli/test/{backup-commands,directory-commands,doctor-command}',
+  'packages/conclave/test/{aborted-signals,busy-directory,ensemble,standalone,tls-ensemble,weighted-ensemble}',
+  'packages/conclave/test/{backup,dashboard,http,metrics,peer,recipes,sharing,thread,zookeeper}/*',
+  'packages/conclave/test/conformance/connected',
+  'packages/sim/test/{runner,scenarios}/*',
+  'packages/storage/test/suite',
+  'packages/storage/test/{directory,snapshot,store}/*',
+  'test/{log-thread,readme,text}',
+  'test/{compat,differential,examples,processes,released,simulation}/*',
   'test/recipes/seeds',
 ].map((pattern) => `${pattern}.test.ts`)
 
