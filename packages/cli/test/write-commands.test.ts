@@ -70,10 +70,10 @@ describe('create, set and rm', () => {
   })
 
   test('after a slash at the end, the name of a sequential znode is only its number', async () => {
-    await ask('create', '/queue')
+    await ask('create', '/numbered')
 
-    expect((await ask('create', '/queue/', '--sequential')).out).toBe('/queue/0000000000\n')
-    expect((await ask('create', '/queue/one/')).out).toBe('/queue/one\n')
+    expect((await ask('create', '/numbered/', '--sequential')).out).toBe('/numbered/0000000000\n')
+    expect((await ask('create', '/numbered/one/')).out).toBe('/numbered/one\n')
   })
 
   test('refusals name the flags and commands that help', async () => {

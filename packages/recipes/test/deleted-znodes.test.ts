@@ -11,7 +11,7 @@ const deletions = [
   {
     what: 'its child',
     remove: async (admin: Session) => {
-      const [child = ''] = await admin.children(path)
+      const [child = ''] = await admin.children(path, { read: 'linearizable' })
       await admin.delete(`${path}/${child}`)
     },
   },
