@@ -19,6 +19,8 @@ import { checkReportJob } from './report-job.ts'
 import { checkStacks } from './stacks.ts'
 
 const scratch = mkdtempSync(join(tmpdir(), 'conclave-install-'))
+/** With `--short`, only the tarball is installed: the other ways build the package again. */
+const isShort = process.argv.includes('--short')
 const begunMs = nowMs()
 /** By their names in the npm registry, which has Node for Linux as packages. */
 const nodeVersions = { oldest: '20.19.0', newest: '26.10.0' }
@@ -148,9 +150,11 @@ try {
     checkTarball(tarball, nodes).then(checkBuiltPackages),
     checkWithTools(tarball, nodes),
     // One after the other: the git URL needs as much of the machine as all else.
-    checkInstalled('git', `git+file://${root}`, nodes).then(() =>
-      checkInstalled('folder', root, nodes),
-    ),
+    isShort
+      ? undefined
+      : checkInstalled('git', `git+file://${root}`, nodes).then(() =>
+          checkInstalled('folder', root, nodes),
+        ),
   ])
   for (const check of checks) if (check.status === 'rejected') throw check.reason
 } finally {
