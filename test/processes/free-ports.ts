@@ -1,14 +1,26 @@
 /** Finds free ports on loopback. */
 import { createServer } from 'node:net'
-import { until } from './waiting.ts'
 
+/**
+ * Below the ports that the system picks itself: any connection could take one of those before its server listens. Each
+ * process starts at a different port.
+ */
+let nextPort = 10_000 + ((process.pid * 211) % 20_000)
+
+/** Returns ports that were free a moment ago. */
 export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'))
-  await until('ports are found', () => servers.every((server) => server.listening))
-  const ports = servers.map((server) => {
-    const address = server.address()
-    return typeof address === 'object' && address !== null ? address.port : 0
-  })
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))))
+  const ports: number[] = []
+  while (ports.length < count) {
+    nextPort = nextPort < 30_000 ? nextPort + 1 : 10_000
+    if (await isFree(nextPort)) ports.push(nextPort)
+  }
   return ports
+}
+
+function isFree(port: number): Promise<boolean> {
+  const server = createServer()
+  return new Promise((resolve) => {
+    server.once('error', () => resolve(false))
+    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)))
+  })
 }

@@ -1,6 +1,6 @@
 /** Runs `conclave serve` as a process, reads its log and sends it signals. */
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process'
-import { createServer, connect, type AddressInfo } from 'node:net'
+import { createServer, connect } from 'node:net'
 
 export class ServeProcess {
   /** Everything that the process has printed. */
@@ -62,14 +62,4 @@ export async function word(port: number, letters: string): Promise<string> {
   return Buffer.concat(chunks).toString()
 }
 
-/** Returns ports that were free at this moment. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer())
-  const ports: number[] = []
-  for (const server of servers) {
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-    ports.push((server.address() as AddressInfo).port)
-  }
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))))
-  return ports
-}
+export { freePorts } from '../../../test/processes/free-ports.ts'

@@ -1,10 +1,12 @@
 /** Directories, ports and peers for a single test. */
 import { mkdtemp, rm } from 'node:fs/promises'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { open, type OpenOptions, type Peer } from 'conclave'
 import { onTestFinished } from 'vitest'
+import { freePorts } from '../../../test/processes/free-ports.ts'
+
+export { freePorts }
 
 /** Short timeouts for quick tests, but long enough for a busy machine. */
 export const timing = { heartbeatMs: 50, silentPeerMs: 1_000, electionSettleMs: 50 }
@@ -24,27 +26,6 @@ export async function openPeer(options: OpenOptions): Promise<Peer> {
   const peer = await open({ timing, thread, ...options })
   onTestFinished(() => peer.close({ timeoutMs: 1 }))
   return peer
-}
-
-/** Below the ports that the system picks itself. Each test process starts at a different port. */
-let nextPort = 10_000 + ((process.pid * 211) % 20_000)
-
-/** Returns ports that were free a moment ago. */
-export async function freePorts(count: number): Promise<number[]> {
-  const ports: number[] = []
-  while (ports.length < count) {
-    nextPort = nextPort < 30_000 ? nextPort + 1 : 10_000
-    if (await isFree(nextPort)) ports.push(nextPort)
-  }
-  return ports
-}
-
-function isFree(port: number): Promise<boolean> {
-  const server = createServer()
-  return new Promise((resolve) => {
-    server.once('error', () => resolve(false))
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)))
-  })
 }
 
 /** Returns the options for each peer of an ensemble on this machine. */
