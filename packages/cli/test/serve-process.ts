@@ -1,6 +1,6 @@
 /** Runs `conclave serve` as a process, reads its log and sends it signals. */
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process'
-import { createServer, connect } from 'node:net'
+import { connect } from 'node:net'
 
 export class ServeProcess {
   /** Everything that the process has printed. */
