@@ -46,11 +46,17 @@ describe('on a server without persistent watches', { timeout: 30_000 }, () => {
   readSuite(() => backend)
 })
 
-/** Builds a tree from the changes of a watch that began with all existing znodes. */
-async function follow(watch: Watch, tree: Map<string, string>): Promise<void> {
-  for await (const change of watch) {
+/**
+ * Builds a tree from the changes of a watch that begins with all existing znodes. After a gap, which a znode causes that is
+ * replaced between two reads, it begins again, as an application does.
+ */
+async function follow(begin: () => Watch, tree: Map<string, string>): Promise<void> {
+  for await (const change of begin()) {
+    if (change.type === 'gap') {
+      tree.clear()
+      return follow(begin, tree)
+    }
     expect(isCoherent(tree, change), JSON.stringify(change)).toBe(true)
-    if (change.type === 'gap') continue
     if (change.type === 'deleted') tree.delete(change.path)
     else tree.set(change.path, text(change.data))
   }
@@ -60,9 +66,10 @@ async function follow(watch: Watch, tree: Map<string, string>): Promise<void> {
  * Returns true if the change fits the tree: only existing znodes are changed or deleted, and parents exist
  * longer than their children.
  */
-function isCoherent(tree: ReadonlyMap<string, string>, change: Change): boolean {
-  if (change.type === 'gap') return false
-  const { path, type } = change
+function isCoherent(
+  tree: ReadonlyMap<string, string>,
+  { path, type }: Exclude<Change, { type: 'gap' }>,
+): boolean {
   if (type === 'changed') return tree.has(path)
   if (type !== 'deleted') return !tree.has(path)
   // A znode that was created and deleted between two reads is only reported as deleted.
@@ -104,20 +111,21 @@ async function writeMuch(root: string, seed: number): Promise<void> {
 }
 
 describe('one-shot watches', { timeout: 30_000 }, () => {
-  test('one-shot watches lose no change under many concurrent writes', async () => {
+  test('one-shot watches lose no change without a gap under many concurrent writes', async () => {
     const { root, session } = await placeOn(backend)
     const follower = await session()
     const followed = (['children', 'subtree'] as const).map((depth) => {
-      const watch = follower.watch(root, { depth, initial: true, highWaterMark: 100_000 })
+      const done = new AbortController()
+      const options = { depth, initial: true, highWaterMark: 100_000, signal: done.signal }
       const tree = new Map<string, string>()
-      return { depth, watch, tree, end: follow(watch, tree) }
+      return { depth, done, tree, end: follow(() => follower.watch(root, options), tree) }
     })
     await Promise.all([1, 2, 3].map((seed) => writeMuch(root, seed)))
 
-    for (const { depth, watch, tree, end } of followed) {
+    for (const { depth, done, tree, end } of followed) {
       const there = await read(root, depth)
       await vi.waitFor(() => expect(tree).toEqual(there), { timeout: 10_000 })
-      await watch.return()
+      done.abort()
       await end
     }
   })
