@@ -158,5 +158,5 @@ try {
   ])
   for (const check of checks) if (check.status === 'rejected') throw check.reason
 } finally {
-  rmSync(scratch, { recursive: true, force: true })
+  rmSync(scratch, { recursive: true, force: true, maxRetries: 5 })
 }

@@ -12,7 +12,9 @@ export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = []
   while (ports.length < count) {
     nextPort = nextPort < 30_000 ? nextPort + 1 : 10_000
-    if (await isFree(nextPort)) ports.push(nextPort)
+    // Concurrent calls move `nextPort` during the wait.
+    const port = nextPort
+    if (await isFree(port)) ports.push(port)
   }
   return ports
 }
