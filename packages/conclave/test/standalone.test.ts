@@ -222,7 +222,7 @@ describe('the directory of a peer', () => {
     await expect(peer.session()).resolves.toBeDefined()
   })
 
-  test('open rejects a directory that another process uses', { timeout: 20_000 }, async () => {
+  test('open rejects a directory that another process uses', async () => {
     const options = await standalone()
     const peer = await openPeer(options)
     await peer.ready({ timeoutMs: 5_000 })

@@ -91,7 +91,7 @@ describe('directory', () => {
     const next = await open(path)
     expect(next.followsCrash).toBe(true)
     await next.close()
-  }, 20_000)
+  })
 
   test('followsCrash is true only if the earlier process has certainly ended', async () => {
     const path = temporaryDirectory()

@@ -256,7 +256,7 @@ describe('threads of one process', () => {
       expect((await outcomes).sort()).toEqual(['DIR_LOCKED', 'DIR_LOCKED', 'held'])
       await Promise.all(threads.map((thread) => thread.terminate()))
     }
-  }, 20_000)
+  })
 
   test('get a directory only once if one thread opens it several times at once', async () => {
     const path = temporaryDirectory()

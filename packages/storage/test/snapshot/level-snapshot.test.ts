@@ -114,7 +114,7 @@ describe('level snapshot', () => {
     }
 
     expect(found.size).toBeGreaterThan(1)
-  }, 20_000)
+  })
 
   test('a changed byte that LevelDB returns is damage, at any place', async () => {
     const { directory, replica } = await written()
@@ -146,7 +146,7 @@ describe('level snapshot', () => {
     }
 
     expect(damaged).toBeGreaterThan(20)
-  }, 20_000)
+  })
 
   test('a changed byte in a table is damage, and does not end the process', async () => {
     const { directory } = await written()
@@ -164,7 +164,7 @@ describe('level snapshot', () => {
     }
     writeFileSync(table, good.subarray(0, good.length - 1))
     await expect(open(directory)).rejects.toThrow(CorruptionError)
-  }, 20_000)
+  })
 
   test('a table that MANIFEST does not name is from a crash, and no damage', async () => {
     const { directory, replica } = await written()

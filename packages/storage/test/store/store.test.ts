@@ -292,7 +292,7 @@ describe('damage', () => {
     }
 
     expect(damaged).toBeGreaterThan(3)
-  }, 20_000)
+  })
 
   test('the next start finishes setting damage aside after a crash', async () => {
     const dir = temporaryDirectory()

@@ -304,5 +304,5 @@ describe('snapshots', () => {
       expect((await snapshot.load())?.summary).toStrictEqual(replica.summary)
       await snapshot.close()
     }
-  }, 20_000)
+  })
 })
