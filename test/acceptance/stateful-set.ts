@@ -91,6 +91,8 @@ export const statefulSet: Program = async ({ namedAfterMs }, say) => {
       })
     }
     await step('all stopped at once, and started again', async () => {
+      // A write of the last one to stop would wait for a quorum that has closed.
+      await ensemble.stopWriting()
       await Promise.all(ensemble.services.map((service) => service.close()))
       await together()
     })
