@@ -141,7 +141,7 @@ describe('versions', () => {
     for (const path of manifests) {
       const { dependencies, devDependencies } = readManifest(path)
       for (const [name, version] of Object.entries({ ...dependencies, ...devDependencies })) {
-        const isExact = /^\d+\.\d+\.\d+(-[\w.]+)?$/.test(version)
+        const isExact = /^(npm:[\w-]+@)?\d+\.\d+\.\d+(-[\w.]+)?$/.test(version)
         if (!isExact || (seen.get(name) ?? version) !== version) {
           loose.push(`${path}: ${name} ${version}`)
         }

@@ -37,7 +37,8 @@ export type RecipeQuestion =
 
 /** The events that the service reports without a request. */
 export type RecipeNotice =
-  { readonly type: 'ready' } | { readonly type: 'member-left'; readonly atMs: number }
+  | { readonly type: 'ready' }
+  | { readonly type: 'member-left'; readonly atMs: number }
 
 /** A line of the shared file. */
 export interface OwnershipLine {

@@ -56,6 +56,8 @@ export class Workload {
 
   begin(): void {
     const { seed } = this.#options
+    // `#repeat` calls each with `this`.
+    // oxlint-disable-next-line typescript/unbound-method
     const work = [this.#fight, this.#fight, this.#queue, this.#pair, this.#own, this.#watch]
     for (const [index, step] of work.entries()) {
       this.#clients.push(this.#repeat(step, new Random(seed * 16 + index)))

@@ -138,7 +138,7 @@ export class SharedLimits {
 export function orAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     // The reason belongs to whoever aborted: it is passed on as it is.
-    // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
+    // oxlint-disable-next-line typescript/prefer-promise-reject-errors
     const abort = (): void => reject(signal.reason)
     if (signal.aborted) {
       promise.catch(() => undefined)

@@ -31,7 +31,7 @@ function timer(ms: number, signal?: AbortSignal): Promise<void> {
     const abort = (): void => {
       clearTimeout(handle)
       // The reason belongs to whoever aborted: it is passed on as it is.
-      // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
+      // oxlint-disable-next-line typescript/prefer-promise-reject-errors
       reject(signal?.reason)
     }
     const handle = setTimeout(() => {

@@ -95,7 +95,7 @@ function connected(session: Session, signal: AbortSignal): Promise<void> {
     const onEnd = (): void => {
       stop()
       // The reason belongs to whoever aborted: it is passed on as it is.
-      // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
+      // oxlint-disable-next-line typescript/prefer-promise-reject-errors
       reject(either.signal.reason)
     }
     session.on('state', onState)

@@ -81,7 +81,7 @@ class OneSession implements Sessions {
   readonly session = (signal: AbortSignal): Promise<Session> => {
     const ended = [this.#session.alive, signal].find((one) => one.aborted)
     // The reason belongs to whoever aborted: it is passed on as it is.
-    // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
+    // oxlint-disable-next-line typescript/prefer-promise-reject-errors
     return ended === undefined ? Promise.resolve(this.#session) : Promise.reject(ended.reason)
   }
 

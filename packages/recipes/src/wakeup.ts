@@ -27,7 +27,7 @@ export class Wakeup {
         const leftMs = Math.max(0, untilMs - this.#clock.now())
         this.#clock.sleep(leftMs, timer.signal).then(resolve, (error: unknown) => {
           // The clock of a test ends with its ensemble. Its error is passed on as it is.
-          // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
+          // oxlint-disable-next-line typescript/prefer-promise-reject-errors
           if (!timer.signal.aborted) reject(error)
         })
       })

@@ -10,7 +10,7 @@ export interface ConclaveModuleAsyncOptions extends Pick<DynamicModule, 'imports
   readonly inject?: FactoryProvider['inject']
   /** Returns the options of `forRoot`. */
   // The arguments are those of `inject`, which no type can express. NestJS has the same type.
-  // eslint-disable-next-line @typescript-eslint/no-explicit-any
+  // oxlint-disable-next-line typescript/no-explicit-any
   readonly useFactory: (...args: any[]) => HostedAppOptions | Promise<HostedAppOptions>
 }
 
@@ -58,7 +58,7 @@ const optionsToken = Symbol('options of ConclaveModule')
  * without it.
  */
 // NestJS needs a class.
-// eslint-disable-next-line @typescript-eslint/no-extraneous-class
+// oxlint-disable-next-line typescript/no-extraneous-class
 export class ConclaveModule {
   /** Joins with these options. */
   static forRoot(options: HostedAppOptions): DynamicModule {

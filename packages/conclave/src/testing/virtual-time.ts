@@ -85,7 +85,7 @@ export class VirtualTime {
       const fail = (error: unknown): void => {
         settle()
         // The reason belongs to the caller that aborted: pass it on as it is.
-        // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
+        // oxlint-disable-next-line typescript/prefer-promise-reject-errors
         reject(error)
       }
       const abort = (): void => fail(signal?.reason)

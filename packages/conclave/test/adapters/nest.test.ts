@@ -21,7 +21,7 @@ async function startNest({ options, providers = [] }: Start): Promise<INestAppli
   class Root {}
   const quiet = { logger: false, abortOnError: false } as const
   // NestJS declares its options as a class, and takes any object.
-  // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment
+  // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment
   const nest = await NestFactory.createApplicationContext(Root, quiet)
   onTestFinished(() => nest.close())
   return nest

@@ -109,7 +109,7 @@ export function wireSuite(name: string, servers: () => string | Promise<string>)
 function aborted(signal: AbortSignal): Promise<never> {
   return new Promise((_resolve, reject) => {
     // The reason is an error of the library.
-    // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
+    // oxlint-disable-next-line typescript/prefer-promise-reject-errors
     signal.addEventListener('abort', () => reject(signal.reason))
   })
 }

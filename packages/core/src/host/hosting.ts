@@ -48,7 +48,10 @@ export type WireWatchesEvent = Extract<
   Event,
   {
     type:
-      'wire-watch-added' | 'wire-watches-asked' | 'wire-watches-restored' | 'wire-watches-dropped'
+      | 'wire-watch-added'
+      | 'wire-watches-asked'
+      | 'wire-watches-restored'
+      | 'wire-watches-dropped'
   }
 >
 

@@ -43,7 +43,7 @@ export class Group {
   constructor(session: Session, path: string, options?: GroupOptions)
   /** @internal `join` passes all its sessions. */
   // Only the first signature is public.
-  // eslint-disable-next-line @typescript-eslint/unified-signatures
+  // oxlint-disable-next-line typescript/unified-signatures
   constructor(session: Session | Sessions, path: string, options?: GroupOptions)
   constructor(session: Session | Sessions, path: string, options: GroupOptions = {}) {
     checkOptions(options, ['clock', 'entropy'], 'a group')

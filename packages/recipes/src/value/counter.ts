@@ -47,7 +47,7 @@ export class Counter {
   constructor(session: Session, path: string, options?: CounterOptions)
   /** @internal `join` passes all its sessions. */
   // Only the first signature is public.
-  // eslint-disable-next-line @typescript-eslint/unified-signatures
+  // oxlint-disable-next-line typescript/unified-signatures
   constructor(session: Session | Sessions, path: string, options?: CounterOptions)
   constructor(session: Session | Sessions, path: string, options: CounterOptions = {}) {
     checkOptions(options, ['clock', 'entropy'], 'a counter')

@@ -52,7 +52,7 @@ export class Value<T> implements AsyncDisposable {
   constructor(session: Session, path: string, options: ValueOptions<T>)
   /** @internal `join` passes all its sessions. */
   // Only the first signature is public.
-  // eslint-disable-next-line @typescript-eslint/unified-signatures
+  // oxlint-disable-next-line typescript/unified-signatures
   constructor(session: Session | Sessions, path: string, options: ValueOptions<T>)
   constructor(session: Session | Sessions, path: string, options: ValueOptions<T>) {
     checkOptions(options, optionKeys, 'a value')

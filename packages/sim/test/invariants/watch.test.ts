@@ -125,14 +125,14 @@ describe('W6', () => {
 
   test.each<[string, (readonly [string, string])[]]>([
     ['forgets a change', [['/a', '1:1']]],
-    ['remembers a change that did not happen', [['/a', '1:1'], ['/a/c', '1:2']]], // prettier-ignore
-    ['remembers a change twice', [['/a', '1:1'], ['/a/b', '1:2'], ['/a/b', '1:2']]], // prettier-ignore
+    ['remembers a change that did not happen', [['/a', '1:1'], ['/a/c', '1:2']]], // oxfmt-ignore
+    ['remembers a change twice', [['/a', '1:1'], ['/a/b', '1:2'], ['/a/b', '1:2']]], // oxfmt-ignore
   ])('finds a peer that %s', (_name, remembered) => {
     expect(() => look(remembered)).toThrow(/^W6:/)
   })
 
   test('accepts a peer that remembers exactly the changes in the log', () => {
-    expect(() => look([['/a', '1:1'], ['/a/b', '1:2']])).not.toThrow() // prettier-ignore
+    expect(() => look([['/a', '1:1'], ['/a/b', '1:2']])).not.toThrow() // oxfmt-ignore
   })
 })
 

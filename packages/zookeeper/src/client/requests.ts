@@ -64,7 +64,8 @@ export interface CreatedZnode {
 
 /** The result of one operation of a multi. Servers before ZooKeeper 3.9 send no stat of a new znode. */
 export type MultiPartOutcome =
-  TransactionResult | { readonly type: 'create'; readonly path: string; readonly stat: undefined }
+  | TransactionResult
+  | { readonly type: 'create'; readonly path: string; readonly stat: undefined }
 
 /** The result of a multi: one per operation, or the error of the first operation that failed. */
 export type MultiOutcome =

@@ -128,7 +128,8 @@ class ZooKeeperSource implements EnsembleSource {
       return { ...none, role: 'unreachable' }
     }
     const role = /^Mode: (leader|follower|observer|standalone)$/m.exec(answer)?.[1] as
-      PeerReport['role'] | undefined
+      | PeerReport['role']
+      | undefined
     const zxid = BigInt(/^Zxid: (0x[\da-f]+)$/m.exec(answer)?.[1] ?? 0)
     if (role === undefined) {
       return { ...none, role: isWithoutLeader.test(answer) ? 'looking' : 'unknown' }

@@ -63,7 +63,8 @@ export type BeginningFrom = 'initial' | Zxid | 'now'
 
 /** The first changes of a watch, before those of the host. `later`: another thread sends them. */
 export type Beginning =
-  { readonly now: Iterator<Change, undefined> } | { readonly later: LaterBeginning }
+  | { readonly now: Iterator<Change, undefined> }
+  | { readonly later: LaterBeginning }
 
 /** Passes on the beginning part by part, each before anything that arrives later. */
 export interface LaterBeginning {

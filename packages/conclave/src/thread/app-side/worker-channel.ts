@@ -151,7 +151,8 @@ export class WorkerChannel {
     for (;;) {
       const { answerCount } = this.sharedState
       const received = receiveMessageOnPort(this.#parts.urgentPort) as
-        { readonly message: UrgentAnswer } | undefined
+        | { readonly message: UrgentAnswer }
+        | undefined
       if (received !== undefined) this.#isOverdue = false
       // This can also be the late answer to a request that timed out.
       if (received?.message.number === number) return valueOf(received.message.reply)

@@ -92,7 +92,8 @@ export interface SeriesPart {
 
 /** The answer to a request, or its error. */
 export type Reply =
-  { readonly value: unknown; readonly error?: undefined } | { readonly error: PackedError }
+  | { readonly value: unknown; readonly error?: undefined }
+  | { readonly error: PackedError }
 
 export type ToApplication =
   | { readonly type: 'opened'; readonly status: Status }

@@ -35,7 +35,9 @@ import { readStat, writeStat, type WireStat } from '../stat.ts'
 export type MultiPart =
   | {
       readonly opcode:
-        typeof opcodes.create | typeof opcodes.create2 | typeof opcodes.createContainer
+        | typeof opcodes.create
+        | typeof opcodes.create2
+        | typeof opcodes.createContainer
       readonly request: CreateRequest
     }
   | { readonly opcode: typeof opcodes.createTtl; readonly request: CreateTtlRequest }

@@ -1,0 +1,50 @@
+/**
+ * Our own lint rules, as a plugin of oxlint. Each forbids the syntax that a selector matches, and its
+ * message says how to fix the code. .oxlintrc.jsonc says where each applies. Plain JavaScript, because
+ * Node 20 cannot load TypeScript.
+ */
+
+const sansIo =
+  'core and sim do no I/O: take time from `tick` and randomness from the seed, and return an effect for the rest.'
+
+function forbid(selector, message) {
+  return { create: (context) => ({ [selector]: (node) => context.report({ node, message }) }) }
+}
+
+export default {
+  meta: { name: 'conclave' },
+  rules: {
+    'no-default-export': forbid(
+      'ExportDefaultDeclaration',
+      'Use a named export, so that it has the same name everywhere.',
+    ),
+    'no-export-all': forbid(
+      'ExportAllDeclaration',
+      'List the exported names, so that nothing becomes public by accident.',
+    ),
+    'no-protected': forbid(
+      ':matches(PropertyDefinition, MethodDefinition)[accessibility="protected"]',
+      'We do not use inheritance: make it `#private`, or pass an object.',
+    ),
+    'no-private': forbid(
+      ':matches(PropertyDefinition, MethodDefinition)[accessibility="private"]',
+      'Write `#name`: it is also private at runtime.',
+    ),
+    'no-instanceof-global': forbid(
+      'BinaryExpression[operator="instanceof"][right.name=/^(Error|RangeError|TypeError|Uint8Array|Buffer|AbortSignal)$/]',
+      'Under Jest, our globals differ from those of Node’s own modules: use isError or isBytes of core, or check members.',
+    ),
+    'no-async': forbid(
+      ':function[async=true], AwaitExpression, ForOfStatement[await=true]',
+      `\`step\` runs to completion and never suspends. ${sansIo}`,
+    ),
+    'no-locale': forbid(
+      'MemberExpression[property.name=/^(localeCompare|toLocale[A-Z])/]',
+      'The order of a locale differs between machines: compare with `<`.',
+    ),
+    'no-sleep': forbid(
+      'NewExpression[callee.name="Promise"] CallExpression[callee.name="setTimeout"]',
+      'Tests must not sleep: pass a clock, or wait for the event.',
+    ),
+  },
+}
