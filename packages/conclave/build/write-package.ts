@@ -3,8 +3,20 @@
  * sources of all packages in a few files, as CommonJS, which both `import` and `require` load, with
  * their types and source maps (ADR 0019).
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { createRequire } from 'node:module'
+import { tmpdir } from 'node:os'
+import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { transform } from 'esbuild'
 import { rollup, type Plugin, type RollupLog, type RollupOutput } from 'rollup'
@@ -51,16 +63,19 @@ const outside: Plugin = {
     target.endsWith('/nest-parts.ts') ? { id: './nest-parts.cjs', external: true } : null,
 }
 
+/** Returns the source that an import names, if it names one of our packages. */
+function sourceOfPackage(target: string): string | undefined {
+  const [, name, entry = 'index'] =
+    /^(?:@conclave\/([\w-]+)|conclave)(?:\/([\w-]+))?$/.exec(target) ?? []
+  if (name !== undefined) return join(root, 'packages', name, 'src', `${entry}.ts`)
+  return target.startsWith('conclave') ? entries[entry] : undefined
+}
+
 /** Reads our sources: finds the packages, takes the types away, says where the worker is. */
 const sources: Plugin = {
   name: 'sources',
-  resolveId(target, importer) {
-    const [, name, entry = 'index'] =
-      /^(?:@conclave\/([\w-]+)|conclave)(?:\/([\w-]+))?$/.exec(target) ?? []
-    if (name !== undefined) return join(root, 'packages', name, 'src', `${entry}.ts`)
-    if (target.startsWith('conclave')) return entries[entry]
-    return importer === undefined ? null : join(importer, '..', target)
-  },
+  resolveId: (target, importer) =>
+    sourceOfPackage(target) ?? (importer === undefined ? null : join(importer, '..', target)),
   async transform(code, path) {
     if (workerScriptModule.test(path)) {
       const code = workerScriptOf("{ file: require('node:path').join(__dirname, 'worker.cjs') }")
@@ -133,26 +148,41 @@ async function bundleProgram(): Promise<readonly RollupOutput[]> {
   return [common, imported]
 }
 
-async function bundleTypes(): Promise<readonly RollupOutput[]> {
-  const types = dts({
-    tsconfig: join(root, 'tsconfig.base.json'),
-    compilerOptions: {
-      stripInternal: true,
-      types: ['node'],
-      // Types are checked by `npm run check:types`.
-      noCheck: true,
-      // Found as packages, they would be read anew, each by itself.
-      paths: {
-        '@conclave/*/internal': [join(root, 'packages/*/src/internal.ts')],
-        '@conclave/*': [join(root, 'packages/*/src/index.ts')],
-      },
+/** Writes the declarations of every source into `folder`. Types are checked by `npm run check:types`. */
+async function emitDeclarations(folder: string): Promise<void> {
+  const manifestPath = createRequire(import.meta.url).resolve('typescript-native/package.json')
+  const args = [join(manifestPath, '../bin/tsc'), '-p', 'tsconfig.build.json', '--outDir', folder]
+  const compiler = spawn(process.execPath, args, { cwd: root, stdio: 'inherit' })
+  await once(compiler, 'exit')
+  if (compiler.exitCode !== 0) throw new Error('tsc could not write the declarations')
+}
+
+async function bundleTypes(folder: string): Promise<readonly RollupOutput[]> {
+  await emitDeclarations(folder)
+  const declarationOf = (source: string): string => source.replace(/\.ts$/, '.d.ts')
+  const moved = (source: string): string => declarationOf(join(folder, relative(root, source)))
+  // Given sources, the plugin would compile them itself.
+  const inputOf = (named: Record<string, string>): Record<string, string> =>
+    Object.fromEntries(Object.entries(named).map(([name, source]) => [name, moved(source)]))
+  const declarations: Plugin = {
+    name: 'declarations',
+    resolveId(target, importer) {
+      const source = sourceOfPackage(target)
+      if (source !== undefined) return moved(source)
+      return importer === undefined ? null : declarationOf(join(importer, '..', target))
     },
-  })
-  const bundle = await rollup({ input: entries, external, plugins: [types] })
-  const names = '[name].d.cts'
+  }
+  const plugins = [declarations, dts()]
+  const bundle = await rollup({ input: inputOf(entries), external, plugins })
+  // A shared chunk is named after a module, without its last extension only.
+  const names = ({ name }: { name: string }): string => `${name.replace(/\.d$/, '')}.d.cts`
   const common = await bundle.generate({ dir: dist, entryFileNames: names, chunkFileNames: names })
   await bundle.close()
-  const modules = await rollup({ input: moduleEntries, external, plugins: [outside, types] })
+  const modules = await rollup({
+    input: inputOf(moduleEntries),
+    external,
+    plugins: [outside, ...plugins],
+  })
   const imported = await modules.generate({ dir: dist, entryFileNames: '[name].d.mts' })
   await modules.close()
   return [common, imported]
@@ -192,5 +222,10 @@ function writeForwards(): void {
   write(join(root, 'packages/cli/dist/main.js'), main)
 }
 
-writeDist((await Promise.all([bundleProgram(), bundleTypes()])).flat())
+const scratch = mkdtempSync(join(tmpdir(), 'conclave-types-'))
+try {
+  writeDist((await Promise.all([bundleTypes(scratch), bundleProgram()])).flat())
+} finally {
+  rmSync(scratch, { recursive: true })
+}
 writeForwards()
