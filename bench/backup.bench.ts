@@ -3,10 +3,9 @@
  * measured between two measurements without one, because the speed of a machine changes. Some go nowhere, like one that
  * is sent to another machine. The others go to the disk that the logs of all three peers share here.
  */
-import { freePorts } from '../test/processes/free-ports.ts'
 import type { Bench, Figures } from './harness.ts'
 import { medianRun } from './harness.ts'
-import { LargeTree } from './large-tree.bench.ts'
+import { startTreePeers } from './large-tree.bench.ts'
 import type { BackupFigures, LoadFigures } from './tree-peer.ts'
 
 const znodes = 1_000_000
@@ -14,20 +13,20 @@ const writesPerSecond = 1_000
 const minPauseMs = 5_000
 
 async function measure(seconds: number): Promise<readonly Figures[]> {
-  const tree = new LargeTree(await freePorts(3))
+  const tree = await startTreePeers()
   try {
-    const leader = await tree.found()
-    await tree.ask(leader, { type: 'grow', znodes })
+    const leader = await tree.leader()
+    await leader.ask({ type: 'grow', znodes })
     const underLoad = async <R>(work: () => Promise<R>): Promise<[LoadFigures, R]> => {
-      await tree.ask(leader, { type: 'load', perSecond: writesPerSecond, znodes })
+      await leader.ask({ type: 'load', perSecond: writesPerSecond, znodes })
       const result = await work()
-      return [await tree.ask<LoadFigures>(leader, { type: 'stop' }), result]
+      return [await leader.ask<LoadFigures>({ type: 'stop' }), result]
     }
     const idle = (): Promise<void> =>
       new Promise((resolve) => setTimeout(resolve, Math.max(seconds * 1_000, minPauseMs)))
     const results: Figures[] = []
-    const follower = (leader % 3) + 1
-    for (const [role, id, isWritten] of [
+    const follower = tree.member((leader.id % 3) + 1)
+    for (const [role, member, isWritten] of [
       ['leader', leader, false],
       ['follower', follower, false],
       ['leader', leader, true],
@@ -35,7 +34,7 @@ async function measure(seconds: number): Promise<readonly Figures[]> {
     ] as const) {
       const [before] = await underLoad(idle)
       const [during, taken] = await underLoad(() =>
-        tree.ask<BackupFigures>(id, { type: 'backup', isWritten }),
+        member.ask<BackupFigures>({ type: 'backup', isWritten }),
       )
       const [after] = await underLoad(idle)
       const p99Ms = (before.p99Ms + after.p99Ms) / 2

@@ -19,7 +19,7 @@ import { pageCodec, type Log } from '@conclave/storage'
 import { createHistogram } from 'node:perf_hooks'
 import { openBenchStore } from './bench-store.ts'
 import type { LoadResult } from './load.ts'
-import { answerQuestions } from './answering.ts'
+import { answerRequests } from '../test/processes/ipc.ts'
 
 const leaderId = 3
 const followerIds = [1, 2]
@@ -34,7 +34,7 @@ const txn: Txn = {
 }
 const txns: readonly Txn[] = Array.from({ length: defaultLimits.maxPageTxns }, () => txn)
 
-export type BareQuestion =
+export type BareRequest =
   | {
       readonly type: 'open'
       readonly id: number
@@ -58,9 +58,9 @@ let previous: PageEnd = noPage
 let linked = 0
 let onLinked: () => void = () => undefined
 
-answerQuestions(async (question: BareQuestion): Promise<unknown> => {
-  if (question.type === 'writes') return await writes(question.callers, question.seconds)
-  await open(question)
+answerRequests(async (request: BareRequest): Promise<unknown> => {
+  if (request.type === 'writes') return await writes(request.callers, request.seconds)
+  await open(request)
   return 'open'
 })
 
@@ -68,7 +68,7 @@ async function open({
   id: own,
   dir,
   peers,
-}: Extract<BareQuestion, { type: 'open' }>): Promise<void> {
+}: Extract<BareRequest, { type: 'open' }>): Promise<void> {
   id = own
   const store = await openBenchStore(dir, id, (upTo) => {
     syncs += 1

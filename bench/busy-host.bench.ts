@@ -4,41 +4,41 @@
  * same cores but not the leader's thread pool.
  */
 import type { Bench, Figures } from './harness.ts'
-import { BenchProcess } from './processes.ts'
-import type { ServiceQuestion, WriteResult } from './service-peer.ts'
-import { Services } from './services.ts'
+import { startScript } from './processes.ts'
+import type { ServiceRequest, WriteResult } from './service-peer.ts'
+import { standingsOf, startServices, write } from './services.ts'
 
 const calls = 16
 /** Number of turns for each of the two. */
 const turns = 3
 
 async function measure(seconds: number): Promise<readonly Figures[]> {
-  const services = await Services.start('worker')
-  const beside = await BenchProcess.start('service-peer.ts')
+  const services = await startServices({ thread: 'worker' })
+  const beside = await startScript<ServiceRequest>('service-peer.ts')
   const results: Record<'inside' | 'beside', WriteResult[]> = { inside: [], beside: [] }
   try {
-    const standings = await services.standings()
+    const standings = await standingsOf(services)
     const leader = standings.findIndex(({ role }) => role === 'leader')
-    await services.write(2, leader, { type: 'none' })
+    await write(services, 2, leader, { type: 'none' })
     for (let turn = 0; turn < turns; turn += 1) {
       const time = seconds / turns
-      const inside = await services.write(time, leader, { type: 'hash', calls })
+      const inside = await write(services, time, leader, { type: 'hash', calls })
       results.inside.push(...inside)
-      const question: ServiceQuestion = { type: 'hash', seconds: time, calls }
+      const request: ServiceRequest = { type: 'hash', seconds: time, calls }
       const [others] = await Promise.all([
-        services.write(time, leader, { type: 'none' }),
-        beside.ask(question),
+        write(services, time, leader, { type: 'none' }),
+        beside.ask(request),
       ])
       results.beside.push(...others)
     }
-    const after = await services.standings()
+    const after = await standingsOf(services)
     const elections = Math.max(...after.map(({ epoch }) => epoch)) - (standings[0]?.epoch ?? 0)
     return [
       figuresOf("in the leader's process", results.inside, elections),
       figuresOf('in a process beside it', results.beside, elections),
     ]
   } finally {
-    await beside.end()
+    await beside.kill()
     await services.end()
   }
 }

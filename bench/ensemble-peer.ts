@@ -1,16 +1,16 @@
 /** One process of the `ensemble` bench: a service with an embedded peer, and callers in the same process. */
 import { open, type Peer, type Session } from 'conclave'
 import { runLoad, type LoadResult } from './load.ts'
-import { answerQuestions } from './answering.ts'
+import { answerRequests } from '../test/processes/ipc.ts'
+import type { HostRequest } from './processes.ts'
 import { watchTurns, type LongestTurns } from './loop-watch.ts'
 
 const znodes = 1_000
 const value = new Uint8Array(100).fill(0x61)
 const path = (index: number): string => `/bench/${String(index % znodes).padStart(4, '0')}`
 
-export type PeerQuestion =
-  | { readonly type: 'open'; readonly options: Parameters<typeof open>[0] }
-  | { readonly type: 'role' }
+export type PeerRequest =
+  | HostRequest
   | { readonly type: 'prepare' }
   | { readonly type: 'writes'; readonly callers: number; readonly seconds: number }
   | { readonly type: 'reads'; readonly callers: number; readonly seconds: number }
@@ -24,10 +24,10 @@ export type SteadyResult = LongestTurns & { readonly operations: number; readonl
 let peer: Peer | undefined
 let session: Session | undefined
 
-answerQuestions(async (question: PeerQuestion): Promise<unknown> => {
-  switch (question.type) {
+answerRequests(async (request: PeerRequest): Promise<unknown> => {
+  switch (request.type) {
     case 'open':
-      peer = await open(question.options)
+      peer = await open(request.options)
       await peer.ready({ timeoutMs: 30_000 })
       return 'ready'
     case 'role':
@@ -43,13 +43,13 @@ answerQuestions(async (question: PeerQuestion): Promise<unknown> => {
       return 'prepared'
     }
     case 'writes':
-      return await writes(question.callers, question.seconds)
+      return await writes(request.callers, request.seconds)
     case 'reads':
-      return await reads(question.callers, question.seconds)
+      return await reads(request.callers, request.seconds)
     case 'peeks':
-      return await peeks(question.seconds)
+      return await peeks(request.seconds)
     case 'steady-writes':
-      return await steadyWrites(question.perSecond, question.seconds)
+      return await steadyWrites(request.perSecond, request.seconds)
     case 'cpu': {
       const { user, system } = process.cpuUsage()
       return user + system

@@ -3,12 +3,11 @@
  * event loop during a checkpoint, the time of a restart, and the time to send the whole tree to an empty peer
  * during 5,000 writes per second.
  */
-import { join } from 'node:path'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { freePorts } from '../test/processes/free-ports.ts'
+import { rmSync } from 'node:fs'
+import { Ensemble } from '../test/processes/ensemble.ts'
 import { benchDirectory, medianRun, type Bench, type Figures } from './harness.ts'
-import { BenchProcess } from './processes.ts'
-import type { CheckpointFigures, LoadFigures, MemoryFigures, TreeQuestion } from './tree-peer.ts'
+import { benchLaunch } from './processes.ts'
+import type { CheckpointFigures, LoadFigures, MemoryFigures, TreeRequest } from './tree-peer.ts'
 
 const znodes = 1_000_000
 const dirty = 1_000
@@ -17,81 +16,55 @@ const readyWithinMs = 300_000
 const checkpointRounds = 5
 const conditions = '1,000,000 znodes of 100 B, 3 peers'
 
-/** Three peers in processes that can be stopped and started again. */
-export class LargeTree {
-  readonly #directory = mkdtempSync(join(benchDirectory(), 'large-tree-'))
-  readonly #processes = new Map<number, BenchProcess>()
-  readonly #ensemble: readonly {
-    readonly id: number
-    readonly host: string
-    readonly port: number
-  }[]
+interface TreeState {
+  /** The limits of the next start. */
+  limits: { readonly checkpointZnodes?: number }
+  /** The time from the latest `open` until the peer was ready. */
+  readySeconds: number
+}
 
-  constructor(ports: readonly number[]) {
-    this.#ensemble = ports.map((port, index) => ({ id: index + 1, host: '127.0.0.1', port }))
-  }
-
-  /** Starts every peer. Returns the id of the leader. */
-  async found(): Promise<number> {
-    const ids = this.#ensemble.map(({ id }) => id)
-    await Promise.all(ids.map((id) => this.begin(id)))
-    const roles = await Promise.all(ids.map((id) => this.ask<string>(id, { type: 'role' })))
-    const leader = ids[roles.indexOf('leader')]
-    if (leader === undefined) throw new Error(`there is no leader: ${roles.join(', ')}`)
-    return leader
-  }
-
-  /** Starts a peer with its existing data. Returns the seconds until it is ready. */
-  async begin(id: number, limits: object = {}): Promise<number> {
-    const peer = await BenchProcess.start('tree-peer.ts', ['--expose-gc'])
-    this.#processes.set(id, peer)
-    const dir = join(this.#directory, String(id))
-    const options = { id, dir, ensemble: this.#ensemble, limits, thread: 'inline' }
-    const question = { type: 'open', options, readyWithinMs } as TreeQuestion
-    return (await peer.ask<number>(question)) / 1_000
-  }
-
-  ask<Answer>(id: number, question: TreeQuestion): Promise<Answer> {
-    const peer = this.#processes.get(id)
-    if (peer === undefined) throw new Error(`peer ${String(id)} is not started`)
-    return peer.ask<Answer>(question)
-  }
-
-  async close(id: number): Promise<void> {
-    await this.ask(id, { type: 'close' })
-    await this.#processes.get(id)?.end()
-  }
-
-  lose(id: number): void {
-    rmSync(join(this.#directory, String(id)), { recursive: true })
-  }
-
-  async end(): Promise<void> {
-    await Promise.all([...this.#processes.values()].map((peer) => peer.end()))
-    rmSync(this.#directory, { recursive: true, force: true })
-  }
+/** Starts three peers. A start resolves when the peer is ready. */
+export function startTreePeers(): Promise<Ensemble<TreeRequest, TreeState>> {
+  return Ensemble.start<TreeRequest, TreeState>({
+    parent: benchDirectory(),
+    stateOf: () => ({ limits: {}, readySeconds: Number.NaN }),
+    launch: () => benchLaunch('tree-peer.ts', ['--expose-gc']),
+    async started(member) {
+      const options = { ...member.options, limits: member.state.limits, thread: 'inline' } as const
+      const ms = await member.ask<number>({ type: 'open', options, readyWithinMs })
+      member.state.readySeconds = ms / 1_000
+    },
+    async close(member) {
+      await member.ask({ type: 'close' })
+      await member.kill()
+    },
+    leads: async (member) => (await member.ask({ type: 'role' })) === 'leader',
+  })
 }
 
 async function measure(): Promise<readonly Figures[]> {
-  const tree = new LargeTree(await freePorts(3))
+  const tree = await startTreePeers()
   try {
-    const leader = await tree.found()
-    const empty = await tree.ask<MemoryFigures>(leader, { type: 'memory' })
-    await tree.ask(leader, { type: 'grow', znodes })
-    const full = await tree.ask<MemoryFigures>(leader, { type: 'memory' })
+    const leader = await tree.leader()
+    const empty = await leader.ask<MemoryFigures>({ type: 'memory' })
+    await leader.ask({ type: 'grow', znodes })
+    const full = await leader.ask<MemoryFigures>({ type: 'memory' })
 
-    const other = (leader % 3) + 1
-    await tree.close(other)
-    const restartSeconds = await tree.begin(other, { checkpointZnodes: dirty })
+    const other = tree.member((leader.id % 3) + 1)
+    other.state.limits = { checkpointZnodes: dirty }
+    await other.restart()
+    const restartSeconds = other.state.readySeconds
     const rounds: CheckpointFigures[] = []
     for (let round = 0; round < checkpointRounds; round += 1) {
-      rounds.push(await tree.ask(other, { type: 'checkpoint', dirty, znodes }))
+      rounds.push(await other.ask({ type: 'checkpoint', dirty, znodes }))
     }
-    await tree.close(other)
-    tree.lose(other)
-    await tree.ask(leader, { type: 'load', perSecond: writesPerSecond, znodes })
-    const snapSeconds = await tree.begin(other)
-    const load = await tree.ask<LoadFigures>(leader, { type: 'stop' })
+    await other.close()
+    rmSync(other.dir, { recursive: true })
+    await leader.ask({ type: 'load', perSecond: writesPerSecond, znodes })
+    other.state.limits = {}
+    await other.start()
+    const snapSeconds = other.state.readySeconds
+    const load = await leader.ask<LoadFigures>({ type: 'stop' })
     return [
       memoryFigures(empty, full),
       checkpointFigures(rounds),

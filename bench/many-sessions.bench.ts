@@ -2,13 +2,10 @@
  * One peer has 10,000 sessions and 10,000 watches. Another peer with 5,000 sessions is killed, so all of these
  * expire at once. Measures whether the first peer loses sessions, and how long its writes take.
  */
-import { join } from 'node:path'
-import { mkdtempSync, rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { freePorts } from '../test/processes/free-ports.ts'
-import { benchDirectory, medianRun, type Bench, type Figures } from './harness.ts'
-import { BenchProcess } from './processes.ts'
-import type { ExpiryFigures, SessionsQuestion } from './sessions-peer.ts'
+import { medianRun, type Bench, type Figures } from './harness.ts'
+import { startPeers } from './processes.ts'
+import type { ExpiryFigures, SessionsRequest } from './sessions-peer.ts'
 
 const healthy = 10_000
 const watches = 10_000
@@ -16,35 +13,23 @@ const doomed = 5_000
 const sessionTimeoutMs = 10_000
 
 async function measure(): Promise<readonly Figures[]> {
-  const directory = mkdtempSync(join(benchDirectory(), 'many-sessions-'))
-  const ports = await freePorts(3)
-  const ensemble = ports.map((port, index) => ({ id: index + 1, host: '127.0.0.1', port }))
-  const peers = await Promise.all(ensemble.map(() => BenchProcess.start('sessions-peer.ts')))
-  const ask = <Answer>(peer: BenchProcess, question: SessionsQuestion): Promise<Answer> =>
-    peer.ask<Answer>(question)
+  const peers = await startPeers<SessionsRequest>('sessions-peer.ts', { thread: 'inline' })
   try {
-    await Promise.all(
-      peers.map((peer, index) => {
-        const id = index + 1
-        const dir = join(directory, String(id))
-        return ask(peer, { type: 'open', options: { id, dir, ensemble, thread: 'inline' } })
-      }),
-    )
-    const roles = await Promise.all(peers.map((peer) => ask<string>(peer, { type: 'role' })))
-    const [host, other] = peers.filter((_, index) => roles[index] !== 'leader')
-    if (host === undefined || other === undefined) throw new Error(`roles: ${roles.join(', ')}`)
+    const leader = await peers.leader()
+    const [host, other] = peers.members.filter((member) => member !== leader)
+    if (host === undefined || other === undefined) throw new Error('there are no two followers')
     const begun = performance.now()
     const opening = { type: 'sessions', sessionTimeoutMs } as const
-    await ask(host, { ...opening, count: healthy, under: '/healthy' })
+    await host.ask({ ...opening, count: healthy, under: '/healthy' })
     const openedMs = performance.now() - begun
-    await ask(other, { ...opening, count: doomed, under: '/doomed' })
-    await ask(host, { type: 'watches', count: watches, under: '/doomed' })
-    await ask(host, { type: 'load' })
+    await other.ask({ ...opening, count: doomed, under: '/doomed' })
+    await host.ask({ type: 'watches', count: watches, under: '/doomed' })
+    await host.ask({ type: 'load' })
     await sleep(2_000)
-    await other.end()
+    await other.kill()
     await sleep(sessionTimeoutMs + 5_000)
     const { lost, suspended, reported, reportedWithinMs, writes, worstMs } =
-      await ask<ExpiryFigures>(host, { type: 'stop' })
+      await host.ask<ExpiryFigures>({ type: 'stop' })
     return [
       {
         name: 'sessions opened, with an ephemeral',
@@ -65,8 +50,7 @@ async function measure(): Promise<readonly Figures[]> {
       },
     ]
   } finally {
-    await Promise.all(peers.map((peer) => peer.end()))
-    rmSync(directory, { recursive: true, force: true })
+    await peers.end()
   }
 }
 

@@ -1,67 +1,38 @@
-/** Processes of a bench: they are started, answer one question at a time over IPC, and are killed. */
-import { fork, type ChildProcess } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
-import { killAtExit } from '../test/processes/kill-at-exit.ts'
+/** The processes of a bench: scripts of this folder, each compiled into one file like a deployed application. */
+import type { OpenOptions } from 'conclave'
+import { Ensemble } from '../test/processes/ensemble.ts'
 import { asOneFile } from '../test/processes/one-file.ts'
+import { nodeCommand, ServiceProcess, type Launch } from '../test/processes/service-process.ts'
 import { benchDirectory } from './harness.ts'
 
-const programs = new Map<string, Promise<URL>>()
+/** The requests that `startPeers` needs from a script. */
+export type HostRequest =
+  /** Answers when the peer is ready. */
+  { readonly type: 'open'; readonly options: OpenOptions } | { readonly type: 'role' }
 
-/** A child process that answers each question with one message. */
-export class BenchProcess {
-  readonly #child: ChildProcess
-  readonly #script: string
-  #answer: ((message: unknown) => void) | undefined
-  #fail: ((error: Error) => void) | undefined
+export async function benchLaunch(
+  script: string,
+  nodeArgs: readonly string[] = [],
+): Promise<Launch> {
+  const command = nodeCommand(await asOneFile(`bench/${script}`))
+  command.splice(-1, 0, ...nodeArgs)
+  // With `BENCH_DIR`, its files are deleted with ours.
+  return { command, env: { ...process.env, BENCH_DIR: benchDirectory() }, deadlineMs: Infinity }
+}
 
-  /** Starts a script of this folder, compiled into one file like a deployed application. */
-  static async start(script: string, nodeArgs: readonly string[] = []): Promise<BenchProcess> {
-    const program = programs.get(script) ?? asOneFile(`bench/${script}`)
-    programs.set(script, program)
-    return new BenchProcess(script, await program, nodeArgs)
-  }
+export async function startScript<Request>(script: string): Promise<ServiceProcess<Request>> {
+  return new ServiceProcess(await benchLaunch(script))
+}
 
-  /** Use `start` instead. */
-  constructor(script: string, program: URL, nodeArgs: readonly string[]) {
-    this.#child = fork(fileURLToPath(program), {
-      serialization: 'advanced',
-      // So that its files are deleted with ours.
-      env: { ...process.env, BENCH_DIR: benchDirectory() },
-      execArgv: [...process.execArgv, ...nodeArgs],
-    })
-    killAtExit(this.#child)
-    this.#child.on('message', (message) => this.#answer?.(message))
-    this.#script = script
-    this.#child.on('exit', (code) => this.#fail?.(this.#endedWith(code)))
-  }
-
-  get pid(): number {
-    return this.#child.pid ?? 0
-  }
-
-  ask<Answer>(question: object): Promise<Answer> {
-    return new Promise((resolve, reject) => {
-      if (!this.#child.connected) {
-        reject(this.#endedWith(this.#child.exitCode))
-        return
-      }
-      this.#answer = resolve as (message: unknown) => void
-      this.#fail = reject
-      this.#child.send(question)
-    })
-  }
-
-  end(): Promise<void> {
-    this.#fail = undefined
-    if (this.#child.exitCode !== null || this.#child.signalCode !== null) return Promise.resolve()
-    return new Promise((resolve) => {
-      this.#child.once('exit', () => {
-        resolve()
-      })
-      this.#child.kill('SIGKILL')
-    })
-  }
-  #endedWith(code: number | null): Error {
-    return new Error(`${this.#script} ended with ${String(code)}`)
-  }
+/** Starts three processes with a peer each. Resolves when the peers are ready. */
+export function startPeers<Request>(
+  script: string,
+  options: Partial<OpenOptions>,
+): Promise<Ensemble<Request | HostRequest>> {
+  return Ensemble.start<Request | HostRequest>({
+    parent: benchDirectory(),
+    launch: () => benchLaunch(script),
+    started: (member) => member.ask({ type: 'open', options: { ...member.options, ...options } }),
+    leads: async (member) => (await member.ask({ type: 'role' })) === 'leader',
+  })
 }

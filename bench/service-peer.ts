@@ -4,7 +4,8 @@
  */
 import { pbkdf2 } from 'node:crypto'
 import { open, type Peer, type Session } from 'conclave'
-import { answerQuestions } from './answering.ts'
+import { answerRequests } from '../test/processes/ipc.ts'
+import type { HostRequest } from './processes.ts'
 import { Latencies } from './latencies.ts'
 
 const callers = 8
@@ -17,8 +18,8 @@ export type Nuisance =
   /** Runs this many concurrent `pbkdf2` calls of about 100 ms. */
   | { readonly type: 'hash'; readonly calls: number }
 
-export type ServiceQuestion =
-  | { readonly type: 'open'; readonly options: Parameters<typeof open>[0] }
+export type ServiceRequest =
+  | HostRequest
   | { readonly type: 'standing' }
   | {
       readonly type: 'write'
@@ -49,25 +50,27 @@ export interface WriteResult {
 let peer: Peer | undefined
 let id = 0
 
-answerQuestions(async (question: ServiceQuestion): Promise<unknown> => {
-  switch (question.type) {
+answerRequests(async (request: ServiceRequest): Promise<unknown> => {
+  switch (request.type) {
     case 'open':
-      id = question.options.id
-      peer = await open(question.options)
+      id = request.options.id
+      peer = await open(request.options)
       await peer.ready({ timeoutMs: 30_000 })
       return 'ready'
+    case 'role':
+      return hosting().status().role
     case 'standing': {
       await hosting().ready({ timeoutMs: 30_000 })
       const { role, epoch } = hosting().status()
       return { role, epoch } satisfies ServiceStanding
     }
     case 'write':
-      return write(question)
+      return write(request)
     case 'spin':
-      block({ type: 'block', how: 'spinning', ms: question.seconds * 1_000 })
+      block({ type: 'block', how: 'spinning', ms: request.seconds * 1_000 })
       return 'spun'
     case 'hash':
-      await hash(question.calls, performance.now() + question.seconds * 1_000)
+      await hash(request.calls, performance.now() + request.seconds * 1_000)
       return 'hashed'
   }
 })
@@ -81,7 +84,7 @@ async function write({
   seconds,
   sessionTimeoutMs,
   nuisance,
-}: ServiceQuestion & { readonly type: 'write' }): Promise<WriteResult> {
+}: ServiceRequest & { readonly type: 'write' }): Promise<WriteResult> {
   const latencies = new Latencies()
   const acknowledged = new Array<number>(callers).fill(-1)
   let longestMs = 0

@@ -1,10 +1,10 @@
 /** One process of the `many-sessions` bench: a service with thousands of sessions on its peer. */
 import { open, type Peer, type Session, type Watch } from 'conclave'
-import { answerQuestions } from './answering.ts'
+import { answerRequests } from '../test/processes/ipc.ts'
+import type { HostRequest } from './processes.ts'
 
-export type SessionsQuestion =
-  | { readonly type: 'open'; readonly options: Parameters<typeof open>[0] }
-  | { readonly type: 'role' }
+export type SessionsRequest =
+  | HostRequest
   /** Opens sessions. Each one creates an ephemeral znode below `under`. */
   | {
       readonly type: 'sessions'
@@ -39,22 +39,22 @@ const reportedAtMs: number[] = []
 let isLoaded = false
 let load: Promise<{ readonly writes: number; readonly worstMs: number }> | undefined
 
-answerQuestions(async (question: SessionsQuestion): Promise<unknown> => {
-  switch (question.type) {
+answerRequests(async (request: SessionsRequest): Promise<unknown> => {
+  switch (request.type) {
     case 'open':
-      peer = await open(question.options)
+      peer = await open(request.options)
       await peer.ready({ timeoutMs: 60_000 })
       return 'ready'
     case 'role':
       return peer?.status().role
     case 'sessions':
-      await openSessions(question.count, question.sessionTimeoutMs, question.under)
+      await openSessions(request.count, request.sessionTimeoutMs, request.under)
       return 'opened'
     case 'watches':
-      for (let number = 0; number < question.count; number += 1) {
+      for (let number = 0; number < request.count; number += 1) {
         const session = sessions[number % sessions.length]
         if (session === undefined) throw new Error('ask `sessions` first')
-        follow(session.watch(`${question.under}/${String(number)}`))
+        follow(session.watch(`${request.under}/${String(number)}`))
       }
       return 'watching'
     case 'load':

@@ -3,28 +3,31 @@
  * No session may be lost, and no leader.
  */
 import { availableParallelism } from 'node:os'
+import type { ServiceProcess } from '../test/processes/service-process.ts'
 import type { Bench, Figures } from './harness.ts'
-import { BenchProcess } from './processes.ts'
-import { Services } from './services.ts'
+import { startScript } from './processes.ts'
+import type { ServiceRequest } from './service-peer.ts'
+import { standingsOf, startServices, write } from './services.ts'
 
 const silentPeerTimes = [1_000, 500, 250, 100] as const
 /** Threads per core that keep it busy. */
 const spinnersPerCore = 8
 
 async function measure(silentPeerMs: number, seconds: number): Promise<Figures> {
-  const services = await Services.start('worker', { silentPeerMs, heartbeatMs: silentPeerMs / 10 })
-  const spinners: BenchProcess[] = []
+  const timing = { silentPeerMs, heartbeatMs: silentPeerMs / 10 }
+  const services = await startServices({ thread: 'worker', timing })
+  const spinners: ServiceProcess<ServiceRequest>[] = []
   try {
-    const before = await services.standings()
+    const before = await standingsOf(services)
     for (let count = 0; count < spinnersPerCore * availableParallelism(); count += 1) {
-      spinners.push(await BenchProcess.start('service-peer.ts'))
+      spinners.push(await startScript<ServiceRequest>('service-peer.ts'))
     }
     const spinning = Promise.all(
       spinners.map((one) => one.ask({ type: 'spin', seconds: seconds + 1 })),
     )
-    const results = await services.write(seconds, -1, { type: 'none' }, 3 * silentPeerMs)
+    const results = await write(services, seconds, -1, { type: 'none' }, 3 * silentPeerMs)
     await spinning
-    const after = await services.standings()
+    const after = await standingsOf(services)
     return {
       name: `sessions of ${(3 * silentPeerMs).toLocaleString('en')} ms`,
       conditions: `silentPeerMs ${String(silentPeerMs)}, 3 × 8 callers write`,
@@ -36,7 +39,7 @@ async function measure(silentPeerMs: number, seconds: number): Promise<Figures> 
       },
     }
   } finally {
-    await Promise.all(spinners.map((one) => one.end()))
+    await Promise.all(spinners.map((one) => one.kill()))
     await services.end()
   }
 }

@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises'
 import { open, type Peer, type Session } from 'conclave'
 import { createSyncedFile } from '../packages/cli/src/commands/backups/synced-file.ts'
 import { watchTurns, type LongestTurns } from './loop-watch.ts'
-import { answerQuestions } from './answering.ts'
+import { answerRequests } from '../test/processes/ipc.ts'
 import { benchDirectory } from './harness.ts'
 
 const childrenPerParent = 1_000
@@ -14,7 +14,7 @@ const value = new Uint8Array(100).fill(0x61)
 const parentOf = (index: number): string => `/tree/${String(Math.floor(index / childrenPerParent))}`
 const pathOf = (index: number): string => `${parentOf(index)}/${String(index % childrenPerParent)}`
 
-export type TreeQuestion =
+export type TreeRequest =
   /** Opens the peer and waits until it is ready. Answers with the duration in ms. */
   | {
       readonly type: 'open'
@@ -71,18 +71,18 @@ subscribe('conclave:store', (message) => {
   onCheckpoint()
 })
 
-answerQuestions(async (question: TreeQuestion): Promise<unknown> => {
-  switch (question.type) {
+answerRequests(async (request: TreeRequest): Promise<unknown> => {
+  switch (request.type) {
     case 'open': {
       const begun = performance.now()
-      peer = await open(question.options)
-      await peer.ready({ timeoutMs: question.readyWithinMs })
+      peer = await open(request.options)
+      await peer.ready({ timeoutMs: request.readyWithinMs })
       return performance.now() - begun
     }
     case 'role':
       return peer?.status().role
     case 'grow':
-      await grow(question.znodes)
+      await grow(request.znodes)
       return 'grown'
     case 'memory':
       for (let round = 0; round < 3; round += 1) {
@@ -91,14 +91,14 @@ answerQuestions(async (question: TreeQuestion): Promise<unknown> => {
       }
       return { residentBytes: process.memoryUsage.rss(), fileBytes: residentFileBytes() }
     case 'checkpoint':
-      return await checkpoint(question.dirty, question.znodes)
+      return await checkpoint(request.dirty, request.znodes)
     case 'load':
-      stopLoad = beginLoad(await opened(), question.perSecond, question.znodes)
+      stopLoad = beginLoad(await opened(), request.perSecond, request.znodes)
       return 'begun'
     case 'stop':
       return await stopLoad?.()
     case 'backup':
-      return await backUp(question.isWritten)
+      return await backUp(request.isWritten)
     case 'close':
       await peer?.close()
       return 'closed'

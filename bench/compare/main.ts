@@ -75,7 +75,7 @@ function write(comparison: Comparison, folder: string): void {
   writeFileSync(join(folder, 'compare.svg'), chartOf(comparison))
 }
 
-// Ends the servers and deletes their data: `exit` listeners run, which `kill-at-exit.ts` has begun.
+// Ends the servers and deletes their data: `exit` listeners run, which `service-process.ts` has begun.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130))
 process.once('exit', () =>
   rmSync(benchDirectory(), { recursive: true, force: true, maxRetries: 5 }),

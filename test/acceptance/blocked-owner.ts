@@ -6,14 +6,14 @@ import { until } from '../processes/waiting.ts'
 import type { AfterBlock, Blocking } from './blocked-loop.ts'
 import type { Program } from './programs.ts'
 import type { OwnershipLine } from './recipes-process.ts'
-import { RecipeServices } from './recipe-services.ts'
+import { startRecipeServices } from './recipe-services.ts'
 
 /** Longer than the session timeout of the services, which is 3 s. */
 const blockMs = 5_000
 const kinds = ['leadership', 'lock', 'partition']
 
 export const blockedOwner: Program = async ({ blockCount }, say) => {
-  const services = await RecipeServices.start()
+  const services = await startRecipeServices()
   const ownersSince = (from: number): Map<string, OwnershipLine> => {
     const began = services
       .lines()

@@ -2,17 +2,15 @@
  * Cuts one server off from the quorum, again and again, while sessions of every kind own a lock through it. Each owner's
  * signal must have aborted before the next owner begins. The ensembles mostly wait, so they run beside each other.
  */
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { Proxies } from '../faults/proxies.ts'
-import { apacheClassPath, startApacheZooKeeper } from '../processes/apache-zookeeper.ts'
+import { apacheClassPath, apacheLaunch, untilServing } from '../processes/apache-zookeeper.ts'
+import { Ensemble, type Member } from '../processes/ensemble.ts'
 import { freePorts } from '../processes/free-ports.ts'
 import { asOneFile } from '../processes/one-file.ts'
-import { ServiceProcess } from '../processes/service-process.ts'
+import { nodeCommand, type Launch } from '../processes/service-process.ts'
 import { sleep, until } from '../processes/waiting.ts'
-import type { OwnerOptions, OwnerQuestion } from './owner-process.ts'
+import type { OwnerOptions, OwnerRequest } from './owner-process.ts'
 import type { Program } from './programs.ts'
 import { releasedProgram } from './released-program.ts'
 
@@ -20,7 +18,7 @@ const program = 'test/acceptance/owner-process.ts'
 const sessionTimeoutMs = 4_000
 const ids = [1, 2, 3]
 
-type Service = ServiceProcess<OwnerQuestion, never>
+type Service = Member<OwnerRequest>
 
 /** A kind of session, and how its owner reaches the server with an id. */
 interface Kind {
@@ -30,74 +28,48 @@ interface Kind {
   readonly via?: (id: number) => string
 }
 
-interface Ensemble {
+/** An ensemble behind proxies. */
+interface Subject {
   readonly proxies: readonly Proxies[]
   readonly kinds: readonly Kind[]
   readonly addressOf: (id: number) => string
 }
 
-/** Everything that a run starts. */
-class Resources {
-  readonly #ends: (() => Promise<unknown>)[] = []
-  readonly #ports: number[]
-  readonly folder: string
+/** The functions that end what a run has started. */
+type Ends = (() => Promise<unknown>)[]
 
-  constructor(folder: string, ports: number[]) {
-    this.folder = folder
-    this.#ports = ports
-  }
+function ownerLaunch(file: URL, options: Omit<OwnerOptions, 'sessionTimeoutMs'> = {}): Launch {
+  const command = nodeCommand(file, JSON.stringify({ sessionTimeoutMs, ...options }))
+  // Waiting for a quorum is the purpose here, so it needs no warning.
+  return { command, env: { ...process.env, NODE_NO_WARNINGS: '1' } }
+}
 
-  ports(): Map<number, number> {
-    return new Map(ids.map((id) => [id, this.#ports.pop()!]))
-  }
-
-  service(file: URL, options: Omit<OwnerOptions, 'sessionTimeoutMs'> = {}): Service {
-    const args = [JSON.stringify({ sessionTimeoutMs, ...options })]
-    const ignore = (): void => undefined
-    // Waiting for a quorum is the purpose here, so it needs no warning.
-    const env = { NODE_NO_WARNINGS: '1' }
-    const service: Service = new ServiceProcess({
-      file,
-      args,
-      env,
-      onNotice: ignore,
-      onExit: ignore,
-    })
-    this.atEnd(() => service.kill())
-    return service
-  }
-
-  async proxies(): Promise<Proxies> {
-    const proxies = await Proxies.before(this.ports(), 1)
-    this.atEnd(() => proxies.close())
-    return proxies
-  }
-
-  atEnd(end: () => Promise<unknown>): void {
-    this.#ends.unshift(end)
-  }
-
-  async end(): Promise<void> {
-    for (const end of this.#ends) await end()
-    await rm(this.folder, { recursive: true, force: true })
-  }
+async function openProxies(ends: Ends): Promise<Proxies> {
+  const proxies = await Proxies.open(ids, 1)
+  ends.push(() => proxies.close())
+  return proxies
 }
 
 export const cutOffOwners: Program = async ({ partitionCount }, say) => {
   const [file, older] = [await asOneFile(program), await releasedProgram(program, '00a49da')]
   await apacheClassPath('3.9.5')
-  const resources = new Resources(await mkdtemp(join(tmpdir(), 'cut-off-')), await freePorts(36))
+  const ends: Ends = []
   try {
-    const ensembles = [
-      await apacheEnsemble(resources),
-      await peerEnsemble(resources, file, 'thread'),
-      await peerEnsemble(resources, file, 'inline'),
-      await peerEnsemble(resources, file, 'share()'),
-      await peerEnsemble(resources, older, 'older'),
+    const subjects = [
+      await apacheEnsemble(ends),
+      await peerEnsemble(ends, file, 'thread'),
+      await peerEnsemble(ends, file, 'inline'),
+      await peerEnsemble(ends, file, 'share()'),
+      await peerEnsemble(ends, older, 'older'),
     ]
     const results = await Promise.all(
-      ensembles.map((one) => {
-        return cutOften(one, partitionCount, resources.service(file), resources.service(file))
+      subjects.map(async (one) => {
+        const clients = await Ensemble.start<OwnerRequest>({
+          count: 2,
+          launch: () => ownerLaunch(file),
+        })
+        ends.push(() => clients.end())
+        return cutOften(one, partitionCount, clients.member(1), clients.member(2))
       }),
     )
     const margins = results.flatMap((result) => [...result])
@@ -109,13 +81,13 @@ export const cutOffOwners: Program = async ({ partitionCount }, say) => {
     if (margins.some(([, all]) => all.some((ms) => ms <= 0)))
       throw new Error('two owners at a time')
   } finally {
-    await resources.end()
+    for (const end of ends.reverse()) await end()
   }
 }
 
 /** Returns for each kind the times from the abort of an owner's signal to the start of the next owner. */
 async function cutOften(
-  { proxies, kinds, addressOf }: Ensemble,
+  { proxies, kinds, addressOf }: Subject,
   count: number,
   client: Service,
   next: Service,
@@ -155,62 +127,61 @@ async function cutOften(
 }
 
 async function peerEnsemble(
-  resources: Resources,
+  ends: Ends,
   file: URL,
   how: 'thread' | 'inline' | 'share()' | 'older',
-): Promise<Ensemble> {
-  const proxies = await resources.proxies()
-  const ports = resources.ports()
-  const dirOf = (id: number): string => join(resources.folder, `${how}-${id}`)
-  const hosts = ids.map((id) => {
-    const zookeeper = { host: '127.0.0.1', port: ports.get(id)! }
-    // The bundle of the older version has no program for a thread of its own.
-    const thread =
-      how === 'inline' || how === 'older'
-        ? { thread: 'inline' as const, timing: { silentPeerMs: 1_000 } }
-        : {}
-    const peer = { id, dir: dirOf(id), ...proxies.optionsOf(id), zookeeper, ...thread }
-    return resources.service(file, { peer, isShared: how === 'share()' })
+): Promise<Subject> {
+  const proxies = await openProxies(ends)
+  // The bundle of the older version has no program for a thread of its own.
+  const thread =
+    how === 'inline' || how === 'older'
+      ? { thread: 'inline' as const, timing: { silentPeerMs: 1_000 } }
+      : {}
+  const ensemble = await Ensemble.start<OwnerRequest>({
+    launch({ id, options, clientPort }) {
+      const zookeeper = { host: '127.0.0.1', port: clientPort }
+      const peer = { ...options, ...proxies.optionsOf(id), zookeeper, ...thread }
+      return ownerLaunch(file, { peer, isShared: how === 'share()' })
+    },
   })
-  const addressOf = (id: number): string => `zk://127.0.0.1:${ports.get(id)}`
+  ends.push(() => ensemble.end())
+  const addressOf = (id: number): string => `zk://127.0.0.1:${ensemble.member(id).clientPort}`
   const suffix = how === 'older' ? ' to peers of 00a49da' : ''
   const remote = [
     { name: `zk://${suffix}`, via: addressOf },
-    { name: `unix:${suffix}`, via: (id: number) => `unix:${dirOf(id)}` },
+    { name: `unix:${suffix}`, via: (id: number) => `unix:${ensemble.member(id).dir}` },
   ]
-  const own = { name: how, hosts }
+  const own = { name: how, hosts: ensemble.members }
   const kinds = how === 'older' ? remote : how === 'thread' ? [own, ...remote] : [own]
   return { proxies: [proxies], kinds, addressOf }
 }
 
 /** Its session timeout is the shortest that it grants: two ticks. */
-async function apacheEnsemble(resources: Resources): Promise<Ensemble> {
-  const [quorum, election] = [await resources.proxies(), await resources.proxies()]
-  const ports = resources.ports()
-  const closed = resources.ports()
-  const started: Promise<unknown>[] = []
-  for (const id of ids) {
-    const folder = join(resources.folder, `apache-${id}`)
-    await mkdir(folder)
-    await writeFile(join(folder, 'myid'), String(id))
-    const portTo = (proxies: Proxies, to: number): number => proxies.portBetween(id, to)
-    // A server that is dialled by a lower id dials back, past the proxy. So lower ids get a port that is closed.
-    const servers = ids.map((to) => [
-      `server.${to}`,
-      `127.0.0.1:${portTo(quorum, to)}:${to > id ? closed.get(to) : portTo(election, to)}`,
-    ])
-    const settings = {
-      ...(Object.fromEntries(servers) as Record<string, string>),
-      ...{ tickTime: sessionTimeoutMs / 2, initLimit: 3, syncLimit: 2 },
-      ...{ clientPortAddress: '127.0.0.1', clientPort: ports.get(id)! },
-    }
-    const java = ['-Xmx128m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC']
-    const starting = startApacheZooKeeper(folder, { settings, java })
-    started.push(starting.then((server) => resources.atEnd(() => server.kill())))
-    await until(`server ${id} takes part in elections`, () => listens(portTo(election, id)))
-  }
-  await Promise.all(started)
-  const addressOf = (id: number): string => `zk://127.0.0.1:${ports.get(id)}`
+async function apacheEnsemble(ends: Ends): Promise<Subject> {
+  const [quorum, election] = [await openProxies(ends), await openProxies(ends)]
+  const closed = await freePorts(ids.length)
+  const ensemble = await Ensemble.create({
+    launch({ id, dir, clientPort }) {
+      // A server that is dialled by a lower id dials back, past the proxy. So lower ids get a port that is closed.
+      const servers = ids.map((to) => [
+        `server.${to}`,
+        `127.0.0.1:${quorum.portBetween(id, to)}:${to > id ? closed[to - 1] : election.portBetween(id, to)}`,
+      ])
+      const settings = {
+        ...(Object.fromEntries(servers) as Record<string, string>),
+        ...{ tickTime: sessionTimeoutMs / 2, initLimit: 3, syncLimit: 2 },
+        ...{ clientPortAddress: '127.0.0.1', clientPort },
+      }
+      const java = ['-Xmx128m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC']
+      return apacheLaunch(dir, { settings, java }, id)
+    },
+    started: ({ id }) =>
+      until(`server ${id} takes part in elections`, () => listens(election.portBetween(id, id))),
+  })
+  ends.push(() => ensemble.end())
+  for (const member of ensemble.members) await member.start()
+  for (const { clientPort } of ensemble.members) await untilServing(clientPort)
+  const addressOf = (id: number): string => `zk://127.0.0.1:${ensemble.member(id).clientPort}`
   const kinds = [{ name: 'zk:// to Apache ZooKeeper', via: addressOf }]
   return { proxies: [quorum, election], kinds, addressOf }
 }

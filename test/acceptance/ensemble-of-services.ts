@@ -1,13 +1,10 @@
 /** Services as separate processes, on real disks and sockets. Tests start and kill them. */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import type { OpenOptions } from 'conclave'
-import { freePorts } from '../processes/free-ports.ts'
+import { Ensemble, type Member, type Plan } from '../processes/ensemble.ts'
 import { asOneFile } from '../processes/one-file.ts'
-import { ServiceProcess } from '../processes/service-process.ts'
+import { nodeCommand } from '../processes/service-process.ts'
 import { until } from '../processes/waiting.ts'
-import type { Notice, Question } from './service.ts'
+import type { Notice, Request } from './service.ts'
 
 /** service.ts as one file. With tsx, each start would take two seconds longer. */
 const present = await asOneFile('test/acceptance/service.ts')
@@ -23,13 +20,6 @@ export interface PeerStatus {
   readonly members: readonly { readonly id: number }[]
 }
 
-/** The address of a possible peer. */
-interface Place {
-  readonly id: number
-  readonly host: string
-  readonly port: number
-}
-
 export interface Acknowledged {
   readonly by: number
   readonly id: string
@@ -39,188 +29,111 @@ export interface Acknowledged {
   readonly tookMs: number
 }
 
-/** One service: a directory, and one process after the other that uses it. */
-export class Service {
-  readonly id: number
-  readonly dir: string
-  /** The damage that the peer reported when it opened, or `undefined`. */
-  damaged: string | undefined
-  isReady = false
-  readonly refused: string[] = []
-  /** The program of the process. Default: service.ts. */
+interface ServiceState {
+  /** The corruption that the peer reported when it opened, or `undefined`. */
+  damaged?: string | undefined
+  isReady: boolean
+  readonly refused: string[]
+  /** The program of the next process. Default: service.ts. */
   program: URL | undefined
   /** More environment variables for the next process. */
-  env: Readonly<Record<string, string>> = {}
-  readonly #options: OpenOptions
-  readonly #acknowledged: Acknowledged[]
-  #process: ServiceProcess<Question, Notice> | undefined
-  #opened: () => void = () => undefined
+  env?: Readonly<Record<string, string>>
+}
 
-  constructor(options: OpenOptions, acknowledged: Acknowledged[]) {
-    this.id = options.id
-    this.dir = options.dir
-    this.#options = options
-    this.#acknowledged = acknowledged
-  }
+/** `start` resolves when `open` has resolved, which is before the peer is ready. */
+export type Service = Member<Request, ServiceState>
 
-  get isUp(): boolean {
-    return this.#process?.isUp === true
-  }
+export interface ServicesOptions extends Pick<Plan<Request, ServiceState>, 'addressOf'> {
+  /** Returns more options of `open`. */
+  readonly optionsOf?: (service: Service) => Partial<OpenOptions>
+  /** The first program of each service. */
+  readonly program?: URL
+}
 
-  /** Starts the process. Resolves when `open` has resolved, which is before the peer is ready. */
-  start(): Promise<void> {
-    this.isReady = false
-    return new Promise((resolve, reject) => {
-      this.#opened = resolve
-      this.#process = new ServiceProcess<Question, Notice>({
-        file: this.program ?? present,
-        args: [JSON.stringify(this.#options)],
-        env: this.env,
-        onNotice: (notice) => this.#onNotice(notice),
-        onExit: (how) => reject(new Error(`service ${this.id} ended: ${how}`)),
-      })
-    })
-  }
+export function statusOf(service: Service): Promise<PeerStatus> {
+  return service.ask<PeerStatus>({ type: 'status' })
+}
 
-  #onNotice(notice: Notice): void {
-    switch (notice.type) {
-      case 'opened':
-        this.damaged = notice.damaged
-        this.#opened()
-        return
-      case 'ready':
-        this.isReady = true
-        return
-      case 'acknowledged':
-        this.#acknowledged.push({ by: this.id, ...notice })
-        return
-      case 'refused':
-        this.refused.push(`${notice.code} ${notice.outcome}`)
-        return
-      case 'failed':
-        console.error(`service ${this.id}: ${notice.message}`)
-    }
-  }
-
-  ask<Answer>(question: Question): Promise<Answer> {
-    if (this.#process === undefined) throw new Error(`service ${this.id} was never started`)
-    return this.#process.ask<Answer>(question)
-  }
-
-  status(): Promise<PeerStatus> {
-    return this.ask<PeerStatus>({ type: 'status' })
-  }
-
-  signal(signal: NodeJS.Signals): void {
-    this.#process?.signal(signal)
-  }
-
-  /** Ends the service as a deploy does: it stops its own work, closes its peer, and exits. */
-  async close(): Promise<void> {
-    this.isReady = false
-    await this.ask({ type: 'stop-writing' })
-    await this.ask({ type: 'close' })
-    await this.#process?.exited
-  }
-
-  /** Kills the process with SIGKILL. Resolves when it has ended. */
-  async kill(): Promise<void> {
-    this.isReady = false
-    await this.#process?.kill()
+function note({ id, state }: Service, notice: Notice, acknowledged: Acknowledged[]): void {
+  switch (notice.type) {
+    case 'opened':
+      state.damaged = notice.damaged
+      return
+    case 'ready':
+      state.isReady = true
+      return
+    case 'acknowledged':
+      acknowledged.push({ by: id, ...notice })
+      return
+    case 'refused':
+      state.refused.push(`${notice.code} ${notice.outcome}`)
+      return
+    case 'failed':
+      console.error(`service ${id}: ${notice.message}`)
   }
 }
 
-const founderCount = 3
-
 export class EnsembleOfServices {
-  #services: readonly Service[]
   /** Every acknowledged write, in the order in which the acknowledgements arrived here. */
   readonly acknowledged: Acknowledged[] = []
-  readonly #directory: string
-  readonly #places: readonly Place[]
-  readonly #options: Partial<OpenOptions>
+  readonly launcher: Ensemble<Request, ServiceState>
 
-  constructor(directory: string, places: readonly Place[], options: Partial<OpenOptions>) {
-    this.#directory = directory
-    this.#places = places
-    this.#options = options
-    const founders = places.slice(0, founderCount)
-    this.#services = founders.map(({ id }) => this.#serviceOf(id, founders))
+  /** Has no services yet. */
+  constructor({ optionsOf, program, ...plan }: ServicesOptions) {
+    this.launcher = new Ensemble<Request, ServiceState>({
+      ...plan,
+      parent: process.env['ACCEPTANCE_DIR'],
+      stateOf: () => ({ isReady: false, refused: [], program }),
+      launch: (service) => {
+        const { state, options } = service
+        state.isReady = false
+        const all = JSON.stringify({ ...options, ...optionsOf?.(service) })
+        return {
+          command: nodeCommand(state.program ?? present, all),
+          env: { ...process.env, ...state.env },
+          onNotice: (notice: Notice) => note(service, notice, this.acknowledged),
+        }
+      },
+      started: (service) => service.process.nextNotice(),
+      // As in a deploy: the service stops its own work, closes its peer, and exits.
+      async close(service) {
+        await service.ask({ type: 'stop-writing' })
+        await service.ask({ type: 'close' })
+      },
+      leads: async (service) => (await statusOf(service)).role === 'leader',
+    })
   }
 
-  /**
-   * Starts three services that run `program`, waits until they are ready, and reserves addresses
-   * for `guestCount` more.
-   */
-  static async found(
-    options: Partial<OpenOptions> = {},
-    guestCount = 0,
-    program?: URL,
-  ): Promise<EnsembleOfServices> {
-    const directory = mkdtempSync(join(process.env['ACCEPTANCE_DIR'] ?? tmpdir(), 'conclave-'))
-    const ports = await freePorts(founderCount + guestCount)
-    const places = ports.map((port, index) => ({ id: index + 1, host: '127.0.0.1', port }))
-    const founded = new EnsembleOfServices(directory, places, options)
-    for (const service of founded.services) service.program = program
-    await Promise.all(founded.services.map((service) => service.start()))
-    await founded.ready()
+  /** Starts three services, and waits until they are ready. */
+  static async found(options: ServicesOptions = {}): Promise<EnsembleOfServices> {
+    const founded = new EnsembleOfServices(options)
+    await founded.join(3)
     return founded
   }
 
-  #serviceOf(id: number, ensemble: readonly Place[]): Service {
-    const dir = join(this.#directory, String(id))
-    return new Service({ id, dir, ensemble, ...this.#options }, this.acknowledged)
+  /** Starts more services, whose peers list the present members and themselves, and waits until they are ready. */
+  async join(count = 1): Promise<readonly Service[]> {
+    const added = await this.launcher.add(count)
+    await Promise.all(added.map((service) => service.start()))
+    await this.ready(added)
+    return added
   }
 
-  /** All services that were started and have not left. */
+  /** All services that have not left. */
   get services(): readonly Service[] {
-    return this.#services
-  }
-
-  placeOf(id: number): Place {
-    const place = this.#places.find((one) => one.id === id)
-    if (place === undefined) throw new Error(`there is no place ${id}`)
-    return place
-  }
-
-  /**
-   * Starts another service, whose peer lists the present members and itself, and waits until it is
-   * ready.
-   */
-  async join(id: number): Promise<Service> {
-    const present = this.#services.map((service) => this.placeOf(service.id))
-    const service = this.#serviceOf(id, [...present, this.placeOf(id)])
-    this.#services = [...this.#services, service]
-    await service.start()
-    await until(`service ${id} is ready`, () => service.isReady)
-    return service
-  }
-
-  /** Lets the service stop writing, close its peer, and end. */
-  async leave(id: number): Promise<void> {
-    const service = this.#services.find((one) => one.id === id)
-    if (service === undefined) throw new Error(`there is no service ${id}`)
-    await service.close()
-    this.#services = this.#services.filter((one) => one !== service)
+    return this.launcher.members
   }
 
   get up(): readonly Service[] {
-    return this.services.filter((service) => service.isUp)
+    return this.launcher.up
   }
 
-  async ready(): Promise<void> {
-    await until('every peer that is up is ready', () => this.up.every(({ isReady }) => isReady))
+  ready(services = this.up): Promise<void> {
+    return until('the peers are ready', () => services.every(({ state }) => state.isReady))
   }
 
-  async leader(): Promise<Service> {
-    let leader: Service | undefined
-    await until('there is a leader', async () => {
-      const statuses = await Promise.all(this.up.map((service) => service.status()))
-      leader = this.up[statuses.findIndex(({ role }) => role === 'leader')]
-      return leader !== undefined
-    })
-    if (leader === undefined) throw new Error('there is no leader')
-    return leader
+  leader(): Promise<Service> {
+    return this.launcher.leader()
   }
 
   /**
@@ -246,7 +159,7 @@ export class EnsembleOfServices {
   async converged(): Promise<string> {
     let digest = ''
     await until('all peers have the same state', async () => {
-      const statuses = await Promise.all(this.up.map((service) => service.status()))
+      const statuses = await Promise.all(this.up.map(statusOf))
       const [first] = statuses
       digest = first?.digest ?? ''
       const same = statuses.every(
@@ -273,9 +186,7 @@ export class EnsembleOfServices {
     return `${this.acknowledged.length} acknowledged writes, each once on every peer`
   }
 
-  async end(): Promise<void> {
-    for (const service of this.services) service.signal('SIGCONT')
-    await Promise.all(this.services.map((service) => service.kill()))
-    rmSync(this.#directory, { recursive: true, force: true })
+  end(): Promise<void> {
+    return this.launcher.end()
   }
 }

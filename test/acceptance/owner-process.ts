@@ -1,7 +1,7 @@
 /** A service for cut-off-owners.ts: it may host a peer, and holds locks through that or through another process. */
 import { open, share, type OpenOptions } from 'conclave'
 import { join, type App, type HeldLock } from 'conclave/recipes'
-import { answerQuestions } from '../processes/questions.ts'
+import { answerRequests } from '../processes/ipc.ts'
 import { nowMs } from '../processes/waiting.ts'
 
 export interface OwnerOptions {
@@ -14,7 +14,7 @@ export interface OwnerOptions {
  * `acquire` returns when it has the lock, through the address `via` or else the service's own peer. `aborted` returns when
  * the abort event of the lock came, or `null`.
  */
-export type OwnerQuestion =
+export type OwnerRequest =
   | { readonly type: 'acquire'; readonly lock: string; readonly via: string | undefined }
   | { readonly type: 'aborted' | 'release'; readonly lock: string }
 
@@ -24,12 +24,12 @@ const apps = new Map<string | undefined, Promise<App>>()
 const locks = new Map<string, HeldLock>()
 const abortedMs = new Map<string, number>()
 
-answerQuestions(async (question: OwnerQuestion) => {
-  const { lock } = question
-  if (question.type === 'aborted') return abortedMs.get(lock) ?? null
-  if (question.type !== 'acquire') return locks.get(lock)?.release()
-  const app = apps.get(question.via) ?? joined(question.via)
-  apps.set(question.via, app)
+answerRequests(async (request: OwnerRequest) => {
+  const { lock } = request
+  if (request.type === 'aborted') return abortedMs.get(lock) ?? null
+  if (request.type !== 'acquire') return locks.get(lock)?.release()
+  const app = apps.get(request.via) ?? joined(request.via)
+  apps.set(request.via, app)
   const held = await (await app).acquire(lock)
   const atMs = nowMs()
   locks.set(lock, held)

@@ -5,7 +5,7 @@
 import { until } from '../processes/waiting.ts'
 import type { Program } from './programs.ts'
 import type { OwnershipLine } from './recipes-process.ts'
-import { RecipeServices } from './recipe-services.ts'
+import { startRecipeServices } from './recipe-services.ts'
 
 const partitionCount = 256
 const memberCount = 16
@@ -13,8 +13,8 @@ const memberCount = 16
 const maxUnownedMs = 1_000
 
 export const partitions: Program = async ({ judgesTime }, say) => {
-  const services = await RecipeServices.start()
-  const owned = (): Owners => ownersAfter(services.lines(), services.client.name)
+  const services = await startRecipeServices()
+  const owned = (): Owners => ownersAfter(services.lines(), services.client.state.name)
   try {
     const [watcher] = services.hosts
     if (watcher === undefined) throw new Error('there are no services')
@@ -27,12 +27,12 @@ export const partitions: Program = async ({ judgesTime }, say) => {
 
     const leave = async (how: string, act: () => Promise<unknown>, left: number): Promise<void> => {
       const before = owned()
-      const endCount = watcher.memberEndsMs.length
+      const endCount = watcher.state.memberEndsMs.length
       await act()
-      await until('the member is gone', () => watcher.memberEndsMs.length > endCount)
+      await until('the member is gone', () => watcher.state.memberEndsMs.length > endCount)
       await until('the others have its partitions', () => isSharedOut(owned(), left))
       const moves = movesBetween(before, owned())
-      const unownedMs = moves.latestMs - (watcher.memberEndsMs[endCount] ?? 0)
+      const unownedMs = moves.latestMs - (watcher.state.memberEndsMs[endCount] ?? 0)
       say(
         `${how}: it had ${moves.share} of ${partitionCount} partitions, ${moves.count} moved, all owned ` +
           `${unownedMs.toFixed(0)} ms after the end of its session`,

@@ -12,7 +12,7 @@ import {
 import { join } from 'node:path'
 import { nowMs, sleep, until } from '../processes/waiting.ts'
 import { writtenBytes } from '../processes/written-bytes.ts'
-import { EnsembleOfServices, type Service } from './ensemble-of-services.ts'
+import { EnsembleOfServices, statusOf, type Service } from './ensemble-of-services.ts'
 
 export interface Extent {
   readonly leaderKills: number
@@ -76,24 +76,19 @@ function percentile(values: readonly number[], share: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? Number.NaN
 }
 
-/** Starts three services, which write below `/written`. */
-async function founded(options = {}): Promise<EnsembleOfServices> {
-  return EnsembleOfServices.found(options)
-}
-
 /**
  * Kills the leader again and again while all services write. Acknowledged writes must exist exactly
  * once.
  */
 export const leaderKills: Program = async ({ leaderKills: kills, judgesTime }, say) => {
-  const ensemble = await founded()
+  const ensemble = await EnsembleOfServices.found()
   try {
     await ensemble.write(ensemble.up, 8)
     const failovers: number[] = []
     for (let count = 0; count < kills; count += 1) {
       await sleep(300)
       const leader = await ensemble.leader()
-      const { epoch } = await leader.status()
+      const { epoch } = await statusOf(leader)
       const from = ensemble.acknowledged.length
       const killedMs = nowMs()
       await leader.kill()
@@ -125,7 +120,7 @@ export const leaderKills: Program = async ({ leaderKills: kills, judgesTime }, s
 
 /** Kills all three at once while they write. Acknowledged writes must exist after the restart. */
 export const ensembleKills: Program = async ({ ensembleKills: kills }, say) => {
-  const ensemble = await founded()
+  const ensemble = await EnsembleOfServices.found()
   try {
     for (let count = 0; count < kills; count += 1) {
       await ensemble.write(ensemble.up, 16)
@@ -165,7 +160,9 @@ function newestSegment(service: Service): string {
  * write. A checkpoint follows each `checkpointZnodes` creates.
  */
 async function withStoppedFollower(checkpointZnodes = 500): Promise<[EnsembleOfServices, Service]> {
-  const ensemble = await founded({ limits: { checkpointZnodes } })
+  const ensemble = await EnsembleOfServices.found({
+    optionsOf: () => ({ limits: { checkpointZnodes } }),
+  })
   await ensemble.write(ensemble.up, 16)
   await until('there is a snapshot', () => ensemble.acknowledged.length > 3_000)
   const leader = await ensemble.leader()
@@ -186,10 +183,12 @@ async function recovers(
   await ensemble.ready()
   await ensemble.stopWriting()
   const digest = await ensemble.converged()
-  const { damaged } = await follower.status()
+  const { damaged } = await statusOf(follower)
   if (damaged !== undefined) throw new Error(`still damaged: ${damaged}`)
   const opened =
-    follower.damaged === undefined ? 'opened without damage' : `damaged: ${follower.damaged}`
+    follower.state.damaged === undefined
+      ? 'opened without damage'
+      : `damaged: ${follower.state.damaged}`
   say(`${what}: ${opened}; ${await ensemble.checkWritten()}; digest ${digest}`)
 }
 
@@ -207,11 +206,11 @@ export const damagedLog: Program = async (_, say) => {
     const [kept, stopped] = others as [Service, Service]
     await stopped.kill()
     await follower.start()
-    if (follower.damaged === undefined)
+    if (follower.state.damaged === undefined)
       throw new Error('status().damaged does not report the damage')
     // With its vote, two of three peers would elect a leader.
     await sleep(3_000)
-    const roles = await Promise.all([kept, follower].map((service) => service.status()))
+    const roles = await Promise.all([kept, follower].map(statusOf))
     if (roles.some(({ role }) => role !== 'looking')) throw new Error('a damaged peer voted')
     await stopped.start()
     await recovers(ensemble, follower, say, '64 bytes of a page overwritten')
@@ -243,7 +242,7 @@ export const tornLog: Program = async (_, say) => {
     const segment = newestSegment(follower)
     truncateSync(segment, writtenBytes(segment) - 10)
     await recovers(ensemble, follower, say, 'the last page cut short')
-    if (follower.damaged !== undefined)
+    if (follower.state.damaged !== undefined)
       throw new Error('a torn end of the log was reported as damage')
   } finally {
     await ensemble.end()
@@ -269,7 +268,7 @@ const noticedAfterMs = 4_000
 
 /** Stops a follower while the others write. They must continue, and their memory must not grow. */
 export const stoppedFollower: Program = async ({ stoppedMs, judgesTime }, say) => {
-  const ensemble = await founded()
+  const ensemble = await EnsembleOfServices.found()
   try {
     const leader = await ensemble.leader()
     const follower = ensemble.up.find((service) => service !== leader)
@@ -282,7 +281,7 @@ export const stoppedFollower: Program = async ({ stoppedMs, judgesTime }, say) =
     const before = await memory()
     const from = ensemble.acknowledged.length
     const stoppedAtMs = nowMs()
-    follower.signal('SIGSTOP')
+    follower.process.signal('SIGSTOP')
     let most = before.map(() => 0)
     while (nowMs() - stoppedAtMs < stoppedMs) {
       await sleep(500)
@@ -290,7 +289,7 @@ export const stoppedFollower: Program = async ({ stoppedMs, judgesTime }, say) =
       most = most.map((value, index) => Math.max(value, (now[index] ?? 0) - (before[index] ?? 0)))
     }
     const continuedAtMs = nowMs()
-    follower.signal('SIGCONT')
+    follower.process.signal('SIGCONT')
     const noticedMs = stoppedAtMs + noticedAfterMs
     const during = ensemble.acknowledged
       .slice(from)

@@ -6,7 +6,7 @@
 import { appendFileSync } from 'node:fs'
 import { open, type OpenOptions, type Session } from 'conclave'
 import { join, type App, type Job, type JobRecord, type JobRun, type Owner } from 'conclave/recipes'
-import { answerQuestions, tell } from '../processes/questions.ts'
+import { answerRequests, tell } from '../processes/ipc.ts'
 import { nowMs, sleep } from '../processes/waiting.ts'
 import { blockLoop } from './blocked-loop.ts'
 
@@ -21,7 +21,7 @@ export interface RecipeServiceOptions {
 }
 
 /** The requests of the parent process. */
-export type RecipeQuestion =
+export type RecipeRequest =
   /** Runs jobs that are planned for each second, and last this long. */
   | { readonly type: 'schedule'; readonly jobCount: number; readonly workMs: number }
   | { readonly type: 'last-runs' }
@@ -61,24 +61,24 @@ const jobs: Job[] = []
 const members: App[] = []
 /** What the service owns, or has owned. */
 const owners = new Map<string, Owner>()
-answerQuestions(answer)
+answerRequests(answer)
 say({ type: 'ready' })
 
 function joinAs(id: string): Promise<App> {
   return join(host, path, { id, sessionTimeoutMs })
 }
 
-async function answer(question: RecipeQuestion): Promise<unknown> {
-  switch (question.type) {
+async function answer(request: RecipeRequest): Promise<unknown> {
+  switch (request.type) {
     case 'schedule':
-      schedule(question.jobCount, question.workMs)
+      schedule(request.jobCount, request.workMs)
       return 'scheduled'
     case 'last-runs':
       // This write is applied after everything that a killed process has sent.
-      await first.counter('questions').add()
+      await first.counter('requests').add()
       return Promise.all(jobs.map(lastRun))
     case 'share-out':
-      return assign(question.memberCount, question.partitionCount)
+      return assign(request.memberCount, request.partitionCount)
     case 'leave':
       await members.pop()?.close()
       return 'left'
@@ -89,7 +89,7 @@ async function answer(question: RecipeQuestion): Promise<unknown> {
       own()
       return 'contends'
     case 'block':
-      return blockLoop(question, owners)
+      return blockLoop(request, owners)
   }
 }
 

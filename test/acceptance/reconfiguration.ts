@@ -5,7 +5,7 @@
  * except the killed one.
  */
 import { nowMs, sleep, until } from '../processes/waiting.ts'
-import { EnsembleOfServices, type Service } from './ensemble-of-services.ts'
+import { EnsembleOfServices, statusOf, type Service } from './ensemble-of-services.ts'
 import type { Program } from './programs.ts'
 import type { SessionOfService } from './service.ts'
 
@@ -38,7 +38,7 @@ async function reconfigure(
   by: Service,
 ): Promise<number> {
   const begunMs = nowMs()
-  const change = { add: add.map((id) => ensemble.placeOf(id)), remove }
+  const change = { add: add.map((id) => ensemble.launcher.member(id).address), remove }
   await until(`${JSON.stringify({ add, remove })} is done`, async () => {
     const code = await by.ask<string | null>({ type: 'reconfigure', change })
     return code === null
@@ -50,7 +50,7 @@ async function reconfigure(
 async function agreed(ensemble: EnsembleOfServices, members: readonly number[]): Promise<void> {
   await until(`the members are ${members.join()}`, async () => {
     const statuses = await Promise.all(
-      ensemble.up.map(async (service) => ({ id: service.id, ...(await service.status()) })),
+      ensemble.up.map(async (service) => ({ id: service.id, ...(await statusOf(service)) })),
     )
     return statuses.every((status) => {
       const isMember = members.includes(status.id)
@@ -66,7 +66,7 @@ function longestGap(times: readonly number[]): number {
 }
 
 export const reconfiguration: Program = async ({ steadyMs }, say) => {
-  const ensemble = await EnsembleOfServices.found({}, 5)
+  const ensemble = await EnsembleOfServices.found()
   try {
     const sessions = new Map<number, string | undefined>()
     const begin = async (services: readonly Service[]): Promise<void> => {
@@ -80,9 +80,9 @@ export const reconfiguration: Program = async ({ steadyMs }, say) => {
     const checkSession = async (service: Service): Promise<void> => {
       const { id, state } = await service.ask<SessionOfService>({ type: 'session' })
       const isSame = id === sessions.get(service.id) && state === 'connected'
-      if (isSame && service.refused.length === 0) return
+      if (isSame && service.state.refused.length === 0) return
       throw new Error(
-        `the session of service ${service.id} is ${state}, refused writes: ${service.refused.join()}`,
+        `the session of service ${service.id} is ${state}, refused writes: ${service.state.refused.join()}`,
       )
     }
     await begin(ensemble.up)
@@ -90,7 +90,7 @@ export const reconfiguration: Program = async ({ steadyMs }, say) => {
     let [checked, longestMs] = [0, 0]
     for (const [index, change] of changes.entries()) {
       await sleep(steadyMs)
-      for (const id of change.add ?? []) await begin([await ensemble.join(id)])
+      if (change.add !== undefined) await begin(await ensemble.join(change.add.length))
       const leader = await ensemble.leader()
       const by = ensemble.up.find((one) => one !== leader && !change.remove?.includes(one.id))
       if (by === undefined) throw new Error('there is no service to ask')
@@ -107,12 +107,11 @@ export const reconfiguration: Program = async ({ steadyMs }, say) => {
       }
       await agreed(ensemble, change.members)
       for (const id of change.remove ?? []) {
-        const removed = ensemble.up.find((service) => service.id === id)
-        if (removed === undefined) throw new Error(`service ${id} is not up`)
+        const removed = ensemble.launcher.member(id)
         // It is no longer a member, but its session must live until it leaves.
         await checkSession(removed)
         checked += 1
-        await ensemble.leave(id)
+        await ensemble.launcher.remove(id)
       }
     }
     await sleep(steadyMs)

@@ -3,7 +3,12 @@
  * service stops its own work before it closes its peer. No call of the other two may fail or wait long.
  */
 import { nowMs, sleep } from '../processes/waiting.ts'
-import { EnsembleOfServices, type Acknowledged, type Service } from './ensemble-of-services.ts'
+import {
+  EnsembleOfServices,
+  statusOf,
+  type Acknowledged,
+  type Service,
+} from './ensemble-of-services.ts'
 import type { Program } from './programs.ts'
 
 /** A write of another service must not take longer during a restart. */
@@ -37,7 +42,7 @@ export const rollingRestarts: Program = async ({ rounds, steadyMs, judgesTime },
     await ensemble.stopWriting()
     const digest = await ensemble.converged()
     say(`${rounds} rolling restarts of three services; ${await ensemble.checkWritten()}`)
-    const refused = ensemble.services.flatMap((service) => service.refused)
+    const refused = ensemble.services.flatMap((service) => service.state.refused)
     say(`${refused.length} failed calls; equal digests: ${digest}`)
     if (refused.length > 0) throw new Error(`calls failed: ${refused.join(', ')}`)
     const pauseMs = longest(restarts, 'pauseMs')
@@ -57,7 +62,7 @@ async function work(ensemble: EnsembleOfServices, services: readonly Service[]):
 }
 
 async function restart(ensemble: EnsembleOfServices, service: Service): Promise<Restart> {
-  const ofLeader = (await service.status()).role === 'leader'
+  const ofLeader = (await statusOf(service)).role === 'leader'
   const from = ensemble.acknowledged.length
   const begunMs = nowMs()
   await service.close()

@@ -5,14 +5,14 @@
 import { sleep, until } from '../processes/waiting.ts'
 import type { Program } from './programs.ts'
 import type { LastRun, OwnershipLine } from './recipes-process.ts'
-import { RecipeServices } from './recipe-services.ts'
+import { startRecipeServices, type RecipeServices } from './recipe-services.ts'
 
 /** So long that many kills hit a run. */
 const workMs = 250
 const everyMs = 1_000
 
 export const schedule: Program = async ({ plannedCount, jobCount }, say) => {
-  const services = await RecipeServices.start()
+  const services = await startRecipeServices()
   const jobs = { type: 'schedule', jobCount, workMs } as const
   const started = (): string[] =>
     services.lines().flatMap(({ type, what }) => (type === 'began' ? [what] : []))
@@ -49,7 +49,7 @@ const timeOf = (what: string): number => Number(what.slice(what.lastIndexOf(' ')
 async function killDuringRuns({ hosts }: RecipeServices, killCount: number): Promise<string[]> {
   const [victim, witness] = [hosts[killCount % 3], hosts[(killCount + 1) % 3]]
   if (victim === undefined || witness === undefined) throw new Error('there are no services')
-  const { name } = victim
+  const { name } = victim.state
   // Runs begin in the first 50 ms of a second.
   await sleep(everyMs - (Date.now() % everyMs) + 50 + (killCount % 4) * 75)
   await victim.kill()

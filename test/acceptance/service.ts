@@ -3,14 +3,14 @@
  * public API. Its parent process controls it over IPC, and receives every acknowledged write.
  */
 import { CoordinationError, open, type OpenOptions, type Peer, type Session } from 'conclave'
-import { answerQuestions, tell } from '../processes/questions.ts'
+import { answerRequests, tell } from '../processes/ipc.ts'
 import { nowMs, sleep } from '../processes/waiting.ts'
 
 /** A change of the members. */
 type MemberChange = Parameters<Peer['reconfigure']>[0]
 
 /** The requests of the parent process. */
-export type Question =
+export type Request =
   | { readonly type: 'status' }
   | {
       readonly type: 'write'
@@ -68,17 +68,17 @@ const peer: Peer = await open(options)
 peer.on('failed', (error) => {
   say({ type: 'failed', message: JSON.stringify(error) })
 })
-answerQuestions(answer)
+answerRequests(answer)
 say({ type: 'opened', damaged: peer.status().damaged })
 await peer.ready()
 say({ type: 'ready' })
 
-async function answer(question: Question): Promise<unknown> {
-  switch (question.type) {
+async function answer(request: Request): Promise<unknown> {
+  switch (request.type) {
     case 'status':
       return peer.status()
     case 'write':
-      await beginWriting(peer, question)
+      await beginWriting(peer, request)
       return 'writes'
     case 'read':
       session ??= await peer.session()
@@ -89,7 +89,7 @@ async function answer(question: Question): Promise<unknown> {
       await Promise.all([writers, reader])
       return 'stopped'
     case 'list':
-      return await list(peer, question.parent)
+      return await list(peer, request.parent)
     case 'memory':
       globalThis.gc?.()
       return process.memoryUsage().rss
@@ -97,9 +97,9 @@ async function answer(question: Question): Promise<unknown> {
       return { id: session?.id, state: session?.state } satisfies SessionOfService
     case 'own':
       session ??= await peer.session()
-      return await own(session, question.path)
+      return await own(session, request.path)
     case 'reconfigure':
-      return await reconfigure(peer, question.change)
+      return await reconfigure(peer, request.change)
     case 'close':
       writing = false
       await Promise.all([writers, reader])
@@ -139,7 +139,7 @@ async function reconfigure(host: Peer, change: MemberChange): Promise<string | n
 
 async function beginWriting(
   host: Peer,
-  { outstanding, parent, znodes, pauseMs }: Extract<Question, { type: 'write' }>,
+  { outstanding, parent, znodes, pauseMs }: Extract<Request, { type: 'write' }>,
 ): Promise<void> {
   session ??= await host.session()
   const writer = session

@@ -2,8 +2,7 @@
  * Starts and stops three services in the order of a Kubernetes StatefulSet with `podManagementPolicy: Parallel`. Each
  * new pod has another address and the same name, which the others can resolve only some time later.
  */
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePorts } from '../processes/free-ports.ts'
 import { asOneFile } from '../processes/one-file.ts'
@@ -32,7 +31,7 @@ class Pods {
   async start(service: Service): Promise<void> {
     this.#lastAddress += 1
     const [name, address] = [nameOf(service.id), `127.0.1.${this.#lastAddress}`]
-    service.env = {
+    service.state.env = {
       NODE_OPTIONS: `--import=${this.#preload.href}`,
       POD_NAME: name,
       POD_ADDRESS: address,
@@ -55,15 +54,16 @@ class Pods {
 }
 
 export const statefulSet: Program = async ({ namedAfterMs }, say) => {
-  const directory = mkdtempSync(join(process.env['ACCEPTANCE_DIR'] ?? tmpdir(), 'conclave-'))
   const [port = 0] = await freePorts(1)
-  const places = [1, 2, 3].map((id) => ({ id, host: nameOf(id), port }))
-  // A peer's own thread would not load the names.
-  const options = { secret: 'only for this program', thread: 'inline' } as const
-  const ensemble = new EnsembleOfServices(directory, places, options)
+  const ensemble = new EnsembleOfServices({
+    addressOf: (id) => ({ host: nameOf(id), port }),
+    // A peer's own thread would not load the names.
+    optionsOf: () => ({ secret: 'only for this program', thread: 'inline' }),
+  })
+  await ensemble.launcher.add(3)
   const pods = new Pods(
     await asOneFile('test/acceptance/pod-names.ts'),
-    join(directory, 'names.json'),
+    join(ensemble.launcher.directory, 'names.json'),
     namedAfterMs,
   )
   const [first, second, last] = ensemble.services as readonly [Service, Service, Service]
@@ -109,7 +109,7 @@ export const statefulSet: Program = async ({ namedAfterMs }, say) => {
     await ensemble.stopWriting()
     const digest = await ensemble.converged()
     say(`${await ensemble.checkWritten()}; equal digests: ${digest}`)
-    const refused = ensemble.services.flatMap((service) => service.refused)
+    const refused = ensemble.services.flatMap((service) => service.state.refused)
     if (refused.length > 0) throw new Error(`calls failed: ${refused.join(', ')}`)
   } finally {
     await ensemble.end()

@@ -3,7 +3,7 @@
  * that start, and not after the session timeout of 10 s.
  */
 import { nowMs } from '../processes/waiting.ts'
-import { EnsembleOfServices, type Service } from './ensemble-of-services.ts'
+import { EnsembleOfServices, statusOf, type Service } from './ensemble-of-services.ts'
 import type { Program } from './programs.ts'
 
 /** The longest time from the start of the killed process until there is another owner. */
@@ -42,7 +42,7 @@ export async function losesOwner(
 ): Promise<TakeoverTime> {
   const token = await owner.ask<number>({ type: 'own', path })
   const taken = next.ask<number>({ type: 'own', path })
-  await next.status()
+  await statusOf(next)
   await owner.kill()
   const startedMs = nowMs()
   await owner.start()

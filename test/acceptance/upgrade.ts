@@ -9,7 +9,7 @@ import { releasedProgram } from './released-program.ts'
 import { losesOwner } from './takeover.ts'
 
 export const upgrade: Program = async ({ steadyMs }, say) => {
-  const ensemble = await EnsembleOfServices.found({}, 0, await releasedProgram())
+  const ensemble = await EnsembleOfServices.found({ program: await releasedProgram() })
   try {
     await ensemble.write(ensemble.up, 8)
     for (const service of ensemble.services) {
@@ -68,9 +68,8 @@ export const rollback: Program = async ({ steadyMs, killsOften }, say) => {
 
 /** Closes the peer and opens its directory with another program; `undefined` is this version. */
 async function replace(service: Service, program: URL | undefined): Promise<void> {
-  await service.close()
-  service.program = program
-  await service.start()
+  service.state.program = program
+  await service.restart()
 }
 
 /** Kills the leader. The old and new peers must elect another one and continue to write. */

@@ -17,8 +17,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { connect, type Session } from 'conclave'
-import { ServeProcess, word } from '../../packages/cli/test/serve-process.ts'
-import { freePorts } from '../processes/free-ports.ts'
+import { ServiceProcess, type Launch } from '../processes/service-process.ts'
+import { portOf, roleOf, word } from '../../packages/cli/test/serve-output.ts'
+import { Ensemble } from '../processes/ensemble.ts'
 import { nowMs, sleep, until } from '../processes/waiting.ts'
 
 const scratch = mkdtempSync(join(tmpdir(), 'conclave-binary-'))
@@ -28,11 +29,15 @@ const binary = join(folder, 'conclave')
 const surroundings = { PATH: '/nowhere', TMPDIR: join(scratch, 'tmp') }
 /** The folder in which the executable puts its native addon. */
 const addons = join(surroundings.TMPDIR, `conclave-${process.getuid?.()}`)
-const started: ServeProcess[] = []
+const started: ServiceProcess[] = []
 const begunMs = nowMs()
 
-function conclave(args: readonly string[], env: NodeJS.ProcessEnv = surroundings): ServeProcess {
-  const one = new ServeProcess(binary, args, { cwd: folder, env })
+function launchOf(args: readonly string[], env: NodeJS.ProcessEnv = surroundings): Launch {
+  return { command: [binary, ...args], channel: 'text', cwd: folder, env }
+}
+
+function conclave(args: readonly string[], env?: NodeJS.ProcessEnv): ServiceProcess {
+  const one = new ServiceProcess(launchOf(args, env))
   started.push(one)
   return one
 }
@@ -73,9 +78,9 @@ async function refusesUnsafeAddon(): Promise<void> {
 async function servesAlone(): Promise<void> {
   for (const count of [1, 2]) {
     const one = conclave(['serve', '--port', '0', '--words', 'ruok'])
-    await until('it serves', () => one.role === 'leader')
-    assert.equal(await word(one.port, 'ruok'), 'imok')
-    const session = await connect(`zk://127.0.0.1:${one.port}`, { sessionTimeoutMs: 10_000 })
+    await until('it serves', () => roleOf(one) === 'leader')
+    assert.equal(await word(portOf(one), 'ruok'), 'imok')
+    const session = await connect(`zk://127.0.0.1:${portOf(one)}`, { sessionTimeoutMs: 10_000 })
     await session.create('/run-', '', { sequential: true })
     assert.equal((await session.children('/')).length, count + 1)
     await session.close()
@@ -123,75 +128,47 @@ class Writer {
   }
 }
 
-/** The running peers by their ids, and the address at which each serves clients. */
-class Ensemble {
-  readonly up = new Map<number, ServeProcess>()
-  readonly #ports: readonly number[]
-
-  constructor(ports: readonly number[]) {
-    this.#ports = ports
-  }
-
-  start(id: number): void {
-    const members = [1, 2, 3].map((one) => `${one}=127.0.0.1:${this.#ports[one]}`).join()
-    const place = ['--dir', `peer-${id}`, '--port', String(this.#ports[id + 3])]
-    this.up.set(id, conclave(['serve', '--id', String(id), '--ensemble', members, ...place]))
-  }
-
-  addressOf(id: number): string {
-    return `127.0.0.1:${this.#ports[id + 3]}`
-  }
-
-  /**
-   * Sends the signal to the leader. Resolves when another peer leads, with the id of the old leader
-   * and how it ended.
-   */
-  async endLeader(signal: NodeJS.Signals): Promise<readonly [id: number, how: unknown]> {
-    const [id, leader] = await this.leader()
-    this.up.delete(id)
-    leader.signal(signal)
-    const how = await leader.ended
-    await this.leader()
-    return [id, how]
-  }
-
-  async leader(): Promise<readonly [id: number, leader: ServeProcess]> {
-    const find = () => [...this.up].find(([, { role }]) => role === 'leader')
-    await until('there is a leader', () => find() !== undefined)
-    const found = find()
-    assert.ok(found)
-    return found
-  }
+function startEnsemble(): Promise<Ensemble> {
+  return Ensemble.start({
+    parent: scratch,
+    launch({ id, dir, clientPort, options }) {
+      const members = options.ensemble.map((one) => `${one.id}=${one.host}:${one.port}`).join()
+      const place = ['--dir', dir, '--port', String(clientPort)]
+      return launchOf(['serve', '--id', String(id), '--ensemble', members, ...place])
+    },
+    started: (member) => started.push(member.process),
+    leads: (member) => roleOf(member.process) === 'leader',
+  })
 }
 
 async function survivesItsLeaders(): Promise<void> {
-  const ensemble = new Ensemble(await freePorts(7))
-  const ids = [1, 2, 3]
-  for (const id of ids) ensemble.start(id)
+  const ensemble = await startEnsemble()
   await ensemble.leader()
-  const addresses = ids.map((id) => ensemble.addressOf(id)).join()
-  const session = await connect(`zk://${addresses}`, { sessionTimeoutMs: 10_000 })
+  const session = await connect(`zk://${ensemble.servers}`, { sessionTimeoutMs: 10_000 })
   await session.create('/w')
   await session.create('/mine', '', { mode: 'ephemeral' })
   const writer = new Writer(session)
   await writer.makesProgress()
 
-  const [killed, how] = await ensemble.endLeader('SIGKILL')
-  assert.equal(how, 'SIGKILL')
+  const killed = await ensemble.leader()
+  await killed.kill()
+  assert.equal(await killed.process.ended, 'SIGKILL')
+  await ensemble.leader()
   await writer.makesProgress()
-  say(`peer ${killed} was killed as leader; the others continue`)
+  say(`peer ${killed.id} was killed as leader; the others continue`)
 
-  ensemble.start(killed)
-  await until('the killed peer follows again', () => ensemble.up.get(killed)?.role === 'follower')
-  const [closed, code] = await ensemble.endLeader('SIGTERM')
-  assert.equal(code, 0)
+  await killed.start()
+  await until('the killed peer follows again', () => roleOf(killed.process) === 'follower')
+  const closed = await ensemble.leader()
+  assert.equal(await closed.close(), 0)
+  await ensemble.leader()
   await writer.makesProgress()
   await writer.stop()
-  say(`it is back; the next leader, peer ${closed}, was ended by SIGTERM, with exit code 0`)
+  say(`it is back; the next leader, peer ${closed.id}, was ended by SIGTERM, with exit code 0`)
 
   const { acknowledged, failed } = writer
-  for (const id of ensemble.up.keys()) {
-    await using reader = await connect(`zk://${ensemble.addressOf(id)}`, {
+  for (const { id, clientPort } of ensemble.up) {
+    await using reader = await connect(`zk://127.0.0.1:${clientPort}`, {
       sessionTimeoutMs: 10_000,
     })
     await reader.sync()
@@ -202,9 +179,7 @@ async function survivesItsLeaders(): Promise<void> {
   }
   assert.equal(session.alive.aborted, false)
   await session.close()
-  const last = [...ensemble.up.values()]
-  for (const peer of last) peer.signal('SIGTERM')
-  assert.deepEqual(await Promise.all(last.map(({ ended }) => ended)), [0, 0])
+  assert.deepEqual(await Promise.all(ensemble.up.map((member) => member.close())), [0, 0])
   assert.equal(readdirSync(addons).length, 1)
   say(
     `both other peers have all ${acknowledged.size} acknowledged writes and the session; ${failed} calls failed`,
@@ -233,7 +208,6 @@ try {
   code = 1
   console.log(error, started.map(({ text }) => `\n${text}`).join(''))
 }
-for (const one of started) one.signal('SIGKILL')
-await Promise.all(started.map(({ ended }) => ended))
+await Promise.all(started.map((one) => one.kill()))
 rmSync(scratch, { recursive: true })
 process.exit(code)

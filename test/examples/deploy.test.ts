@@ -11,7 +11,9 @@ import { PodDisruptionBudget } from 'kubernetes-models/policy/v1'
 import { ConfigMap, Service } from 'kubernetes-models/v1'
 import { expect, onTestFinished, test } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
-import { freePorts, ServeProcess } from '../../packages/cli/test/serve-process.ts'
+import { roleOf } from '../../packages/cli/test/serve-output.ts'
+import { freePorts } from '../processes/free-ports.ts'
+import { ServiceProcess } from '../processes/service-process.ts'
 import { bundled } from '../processes/one-file.ts'
 import { until } from '../processes/waiting.ts'
 
@@ -88,7 +90,7 @@ test('the commands of image and unit start an ensemble, and hand over on SIGTERM
     const places = { DATA_DIR: data, CONFIG_FILE: config, SECRET_FILE: secret, CONCLAVE: command }
     return started(program, args, { ...names, ...places })
   })
-  const roles = (): string => peers.map(({ role }) => role).join()
+  const roles = (): string => peers.map(roleOf).join()
   await until('there are a leader and two followers', () => {
     return /^(?=.*leader)(?=.*follower.*follower)/.test(roles())
   })
@@ -130,8 +132,13 @@ function started(
   program: string,
   args: readonly string[],
   env: Readonly<Record<string, string>>,
-): ServeProcess {
-  const peer = new ServeProcess(program, args, { cwd: folder, env: { ...process.env, ...env } })
+): ServiceProcess {
+  const peer = new ServiceProcess({
+    command: [program, ...args],
+    channel: 'text',
+    cwd: folder,
+    env: { ...process.env, ...env },
+  })
   onTestFinished(() => peer.signal('SIGKILL'))
   return peer
 }

@@ -4,15 +4,15 @@
  * path, and removes them at the end.
  */
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { Ensemble as Launcher, type Member } from '../processes/ensemble.ts'
 import { until } from '../processes/waiting.ts'
 import { Namespaces } from './namespaces.ts'
-import { openLoopback, type Network, type NetworkType } from './network.ts'
+import { loopback, type Network, type NetworkType } from './network.ts'
 import { PeerProcess } from './peer-process.ts'
 import { Proxies } from './proxies.ts'
-import type { OpenOptions, ServiceOptions } from './service.ts'
+import type { OpenOptions, Request, ServiceOptions } from './service.ts'
 import { compileShim, Shim } from './shim.ts'
 
 /** The requirements of a fault for its ensemble. */
@@ -58,16 +58,23 @@ export class Ensemble {
   /** Errors that no fault excuses. */
   readonly violations: string[] = []
   readonly say: (line: string) => void
-  readonly #peers: PeerProcess[] = []
   readonly #options: EnsembleOptions
-  readonly #directory: string
+  readonly #launcher: Launcher<Request, PeerProcess>
   readonly #mounts: string[] = []
 
   /** Only for `found`. */
-  constructor(options: EnsembleOptions, directory: string, network: Network) {
+  constructor(options: EnsembleOptions, network: Network) {
     this.#options = options
     this.say = options.say
-    this.#directory = directory
+    this.#launcher = new Launcher<Request, PeerProcess>({
+      parent: process.env['FAULTS_DIR'],
+      stateOf: (member) => this.#peerOf(member),
+      launch: ({ state }) => state.launch(),
+      async leads({ state }) {
+        const status = await state.status(1_000).catch(() => undefined)
+        return status?.role === 'leader' && status.ready
+      },
+    })
     this.network = network
     open.add(this)
   }
@@ -77,11 +84,11 @@ export class Ensemble {
    */
   static async found(options: EnsembleOptions): Promise<Ensemble> {
     madeCount += 1
-    const directory = mkdtempSync(join(process.env['FAULTS_DIR'] ?? tmpdir(), 'conclave-faults-'))
     const network = await openNetwork(options.network, options.seed)
-    const ensemble = new Ensemble(options, directory, network)
+    const ensemble = new Ensemble(options, network)
     try {
-      ensemble.#makePeers()
+      if (options.shim === true) compileShim(ensemble.#library)
+      await ensemble.#launcher.add(peerIds.length)
       await Promise.all(ensemble.peers.map((peer) => peer.start()))
       await ensemble.ready()
       await ensemble.peers[0]?.prepare()
@@ -92,28 +99,26 @@ export class Ensemble {
     }
   }
 
-  #makePeers(): void {
-    const library = join(this.#directory, 'shim.so')
-    if (this.#options.shim === true) compileShim(library)
-    for (const id of peerIds) {
-      const home = join(this.#directory, String(id))
-      mkdirSync(home)
-      this.#mount(home)
-      // Below the mount: faults delete the directory, and fill the disk with a file next to it.
-      const dir = join(home, 'peer')
-      const orders = join(this.#directory, `orders-${id}`)
-      const peer = new PeerProcess({
-        id,
-        dir,
-        service: this.#options.service,
-        optionsOf: (start) => this.#serviceOptions(id, dir, start),
-        command: this.network.commandOf(id),
-        shim: this.#options.shim === true ? new Shim(library, orders, dir) : undefined,
-        keepIn: this.#directory,
-        onViolation: (what) => this.violations.push(what),
-      })
-      this.#peers.push(peer)
-    }
+  get #library(): string {
+    return join(this.#launcher.directory, 'shim.so')
+  }
+
+  #peerOf(member: Member<Request, PeerProcess>): PeerProcess {
+    mkdirSync(member.dir)
+    this.#mount(member.dir)
+    // Below the mount: faults delete the directory, and fill the disk with a file next to it.
+    const dir = join(member.dir, 'peer')
+    const orders = join(this.#launcher.directory, `orders-${member.id}`)
+    return new PeerProcess({
+      member,
+      dir,
+      service: this.#options.service,
+      optionsOf: (start) => this.#serviceOptions(member, dir, start),
+      command: this.network.commandOf(member.id),
+      shim: this.#options.shim === true ? new Shim(this.#library, orders, dir) : undefined,
+      keepIn: this.#launcher.directory,
+      onViolation: (what) => this.violations.push(what),
+    })
   }
 
   #mount(directory: string): void {
@@ -123,11 +128,15 @@ export class Ensemble {
     this.#mounts.push(directory)
   }
 
-  #serviceOptions(id: number, dir: string, start: number): ServiceOptions {
+  #serviceOptions(
+    { id, options }: Member<Request, PeerProcess>,
+    dir: string,
+    start: number,
+  ): ServiceOptions {
     const { seed, limits, valueBytes = 0 } = this.#options
     return {
       open: {
-        id,
+        ...options,
         dir,
         // Peers must survive a fault in both modes.
         thread: seed % 2 === 0 ? 'worker' : 'inline',
@@ -136,12 +145,12 @@ export class Ensemble {
         ...this.network.optionsOf(id),
       },
       workload: { seed: seed * 64 + id * 16 + start, sessionTimeoutMs, valueBytes, thinkMs: 12 },
-      recording: join(this.#directory, `recording-${id}-${start}.jsonl`),
+      recording: join(this.#launcher.directory, `recording-${id}-${start}.jsonl`),
     }
   }
 
   get peers(): readonly PeerProcess[] {
-    return this.#peers
+    return this.#launcher.members.map(({ state }) => state)
   }
 
   get up(): readonly PeerProcess[] {
@@ -196,22 +205,8 @@ export class Ensemble {
 
   /** Returns the established leader among these peers. */
   async leader(among: readonly PeerProcess[] = this.up, deadlineMs = 20_000): Promise<PeerProcess> {
-    let leader: PeerProcess | undefined
-    const isLeader = async (peer: PeerProcess): Promise<boolean> => {
-      const status = await peer.status(1_000).catch(() => undefined)
-      return status?.role === 'leader' && status.ready
-    }
-    await until(
-      'there is a leader',
-      async () => {
-        const leads = await Promise.all(among.map(isLeader))
-        leader = among[leads.indexOf(true)]
-        return leader !== undefined
-      },
-      deadlineMs,
-    )
-    if (leader === undefined) throw new Error('there is no leader')
-    return leader
+    const members = among.map(({ member }) => member)
+    return (await this.#launcher.leader(members, deadlineMs)).state
   }
 
   async follower(): Promise<PeerProcess> {
@@ -254,20 +249,19 @@ export class Ensemble {
    */
   async end(keepsFiles = false): Promise<string | undefined> {
     if (!open.delete(this)) return undefined
-    for (const peer of this.peers) peer.signal('SIGCONT')
     await Promise.all(this.peers.map((peer) => peer.kill()))
     for (const peer of this.peers) peer.shim?.close()
     await this.network.close()
     for (const mount of this.#mounts) execFileSync('umount', [mount])
-    if (!keepsFiles) rmSync(this.#directory, { recursive: true, force: true })
-    return keepsFiles ? this.#directory : undefined
+    if (!keepsFiles) await this.#launcher.end()
+    return keepsFiles ? this.#launcher.directory : undefined
   }
 }
 
 async function openNetwork(type: NetworkType, seed: number): Promise<Network> {
   switch (type) {
     case 'loopback':
-      return openLoopback(peerIds)
+      return loopback
     case 'proxies':
       return Proxies.open(peerIds, seed)
     case 'namespaces':

@@ -2,10 +2,11 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { ServiceProcess } from '../processes/service-process.ts'
+import type { Member } from '../processes/ensemble.ts'
+import { nodeCommand, type Launch } from '../processes/service-process.ts'
 import { until } from '../processes/waiting.ts'
 import { LogKeeper } from './log-keeper.ts'
-import type { Notice, Question, ServiceOptions, ZnodeRead } from './service.ts'
+import type { Notice, Request, ServiceOptions, ZnodeRead } from './service.ts'
 import type { Shim } from './shim.ts'
 
 /** The parts of a peer's status that the faults need. */
@@ -22,7 +23,7 @@ export interface PeerStatus {
 }
 
 export interface PeerProcessOptions {
-  readonly id: number
+  readonly member: Member<Request, PeerProcess>
   readonly dir: string
   readonly service: URL
   /** Returns the options of its n-th process; the first has number 0. */
@@ -39,6 +40,7 @@ export interface PeerProcessOptions {
 const openDeadlineMs = 90_000
 
 export class PeerProcess {
+  readonly member: Member<Request, PeerProcess>
   readonly id: number
   readonly dir: string
   readonly shim: Shim | undefined
@@ -54,12 +56,12 @@ export class PeerProcess {
   mayFail = false
   readonly #options: PeerProcessOptions
   readonly #keeper: LogKeeper
-  #process: ServiceProcess<Question, Notice> | undefined
   #isOpened = false
   #mayEnd = false
 
   constructor(options: PeerProcessOptions) {
-    this.id = options.id
+    this.member = options.member
+    this.id = options.member.id
     this.dir = options.dir
     this.shim = options.shim
     this.#options = options
@@ -75,31 +77,36 @@ export class PeerProcess {
   }
 
   get isUp(): boolean {
-    return this.#process?.isUp === true
+    return this.member.isUp
   }
 
   get pid(): number {
-    return this.#process?.pid ?? 0
+    return this.member.process.pid
   }
 
-  /** Starts a process. Resolves once the peer is open or has reported why it is not. */
-  async start(): Promise<void> {
-    if (this.isUp) throw new Error(`peer ${this.id} is up`)
+  /** Forgets the reports of the last process, and returns the next one. */
+  launch(): Launch {
     const options = this.#options.optionsOf(this.recordings.length)
     this.recordings.push(options.recording)
     this.damaged = this.failure = this.refusal = undefined
     this.#isOpened = this.#mayEnd = this.mayFail = false
-    this.#process = new ServiceProcess<Question, Notice>({
-      file: this.#options.service,
-      args: [JSON.stringify(options)],
-      command: this.#options.command,
-      env: this.shim?.env ?? {},
-      onNotice: (notice) => this.#onNotice(notice),
+    return {
+      command: [
+        ...this.#options.command,
+        ...nodeCommand(this.#options.service, JSON.stringify(options)),
+      ],
+      env: { ...process.env, ...this.shim?.env },
+      onNotice: (notice: Notice) => this.#onNotice(notice),
       onExit: (how) => {
         this.#keeper.stop()
         if (!this.#mayEnd) this.#options.onViolation(`peer ${this.id}: its process ended: ${how}`)
       },
-    })
+    }
+  }
+
+  /** Starts a process. Resolves once the peer is open or has reported why it is not. */
+  async start(): Promise<void> {
+    await this.member.start()
     this.#keeper.start()
     await until(
       `peer ${this.id} opens`,
@@ -109,20 +116,20 @@ export class PeerProcess {
   }
 
   signal(signal: NodeJS.Signals): void {
-    this.#process?.signal(signal)
+    this.member.process.signal(signal)
   }
 
   async kill(): Promise<void> {
     this.#mayEnd = true
     if (!this.isUp) return
-    await this.#process?.kill()
+    await this.member.kill()
     this.#keepLog()
   }
 
   /** Closes the peer as an application would, and waits until the process has ended. */
   async close(): Promise<void> {
     this.#mayEnd = true
-    await this.#ask({ type: 'close' })
+    await this.member.ask({ type: 'close' })
     await until(`the process of peer ${this.id} ends`, () => !this.isUp, 10_000)
     this.#keepLog()
   }
@@ -141,39 +148,39 @@ export class PeerProcess {
 
   /** Reads the wall clock of the process. */
   wallMs(): Promise<number> {
-    return this.#ask<number>({ type: 'wall-clock' })
+    return this.member.ask<number>({ type: 'wall-clock' })
   }
 
   status(deadlineMs?: number): Promise<PeerStatus> {
-    return this.#ask<PeerStatus>({ type: 'status' }, deadlineMs)
+    return this.member.ask<PeerStatus>({ type: 'status' }, deadlineMs)
   }
 
   prepare(): Promise<void> {
-    return this.#ask({ type: 'prepare' })
+    return this.member.ask({ type: 'prepare' })
   }
 
   begin(): Promise<void> {
-    return this.#ask({ type: 'begin' })
+    return this.member.ask({ type: 'begin' })
   }
 
   end(): Promise<void> {
-    return this.#ask({ type: 'end' })
+    return this.member.ask({ type: 'end' })
   }
 
   count(): Promise<number> {
-    return this.#ask<number>({ type: 'count' })
+    return this.member.ask<number>({ type: 'count' })
   }
 
   memory(): Promise<number> {
-    return this.#ask<number>({ type: 'memory' })
+    return this.member.ask<number>({ type: 'memory' })
   }
 
   stall(ms: number): Promise<void> {
-    return this.#ask({ type: 'stall', ms })
+    return this.member.ask({ type: 'stall', ms })
   }
 
   readAll(): Promise<readonly ZnodeRead[]> {
-    return this.#ask<readonly ZnodeRead[]>({ type: 'read-all' })
+    return this.member.ask<readonly ZnodeRead[]>({ type: 'read-all' })
   }
 
   #keepLog(): void {
@@ -185,11 +192,6 @@ export class PeerProcess {
     const directory = join(this.#options.keepIn, `log-${this.id}-${this.keptLogs.length}`)
     this.keptLogs.push(directory)
     return directory
-  }
-
-  #ask<Answer>(question: Question, deadlineMs?: number): Promise<Answer> {
-    if (this.#process === undefined) throw new Error(`peer ${this.id} was never started`)
-    return this.#process.ask<Answer>(question, deadlineMs)
   }
 
   #onNotice(notice: Notice): void {

@@ -51,13 +51,7 @@ export class Proxies implements Network {
 
   static async open(ids: readonly number[], seed: number): Promise<Proxies> {
     const free = await freePorts(ids.length)
-    return Proxies.before(new Map(ids.map((id, index) => [id, free[index] ?? 0])), seed)
-  }
-
-  /** Opens proxies for peers that listen on these ports. */
-  static async before(ports: ReadonlyMap<number, number>, seed: number): Promise<Proxies> {
-    const ids = [...ports.keys()]
-    const proxies = new Proxies(ids, ports, seed)
+    const proxies = new Proxies(ids, new Map(ids.map((id, index) => [id, free[index] ?? 0])), seed)
     for (const from of ids) {
       for (const to of ids) if (to !== from) await proxies.#listen(from, to)
     }

@@ -4,7 +4,7 @@
  * errors, because a peer must never cause one in its host.
  */
 import { CoordinationError, open, type OpenOptions, type Peer, type Status } from 'conclave'
-import { answerQuestions, tell } from '../processes/questions.ts'
+import { answerRequests, tell } from '../processes/ipc.ts'
 import { nowMs } from '../processes/waiting.ts'
 import { textOfData } from '@conclave/sim'
 import { Recorder } from './recorder.ts'
@@ -21,7 +21,7 @@ export interface ServiceOptions {
 }
 
 /** The requests of the parent process. */
-export type Question =
+export type Request =
   | { readonly type: 'status' }
   | { readonly type: 'prepare' }
   | { readonly type: 'begin' }
@@ -66,7 +66,7 @@ process.on('unhandledRejection', (reason) => {
   const message = reason instanceof Error ? (reason.stack ?? reason.message) : String(reason)
   say({ type: 'uncaught', message: `unhandled rejection: ${message}` })
 })
-answerQuestions(answer)
+answerRequests(answer)
 await openPeer()
 
 async function openPeer(): Promise<void> {
@@ -86,8 +86,8 @@ function opened(): Peer {
   return peer
 }
 
-async function answer(question: Question): Promise<unknown> {
-  switch (question.type) {
+async function answer(request: Request): Promise<unknown> {
+  switch (request.type) {
     case 'status': {
       const status: Status = opened().status()
       return status
@@ -108,7 +108,7 @@ async function answer(question: Question): Promise<unknown> {
     case 'wall-clock':
       return Date.now()
     case 'stall': {
-      const end = nowMs() + question.ms
+      const end = nowMs() + request.ms
       while (nowMs() < end);
       return null
     }

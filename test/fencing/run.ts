@@ -12,9 +12,9 @@ import { Pool } from 'pg'
 import { changeBalance } from '../../examples/fencing.ts'
 import { freePorts } from '../processes/free-ports.ts'
 import { asOneFile } from '../processes/one-file.ts'
-import { ServiceProcess } from '../processes/service-process.ts'
+import { nodeCommand, ServiceProcess } from '../processes/service-process.ts'
 import { startPostgres } from './postgres-server.ts'
-import type { OwnerNotice, OwnerQuestion } from './stalled-owner.ts'
+import type { OwnerRequest } from './stalled-owner.ts'
 
 const directory = mkdtempSync(joinPath(tmpdir(), 'conclave-fencing-'))
 const [port = 0] = await freePorts(1)
@@ -24,23 +24,19 @@ const [program, server, peer] = await Promise.all([
   open({ id: 1, dir: directory, ensemble: 'standalone', zookeeper: { port } }),
 ])
 const database = new Pool({ connectionString: server.address })
-let stalled: ServiceProcess<OwnerQuestion, OwnerNotice> | undefined
+let stalled: ServiceProcess<OwnerRequest> | undefined
 try {
   await database.query(readFileSync(new URL('../../examples/fencing.sql', import.meta.url), 'utf8'))
   await database.query("INSERT INTO accounts (id) VALUES ('alice')")
-  await new Promise<void>((resolve, reject) => {
-    stalled = new ServiceProcess<OwnerQuestion, OwnerNotice>({
-      file: program,
-      args: [`zk://127.0.0.1:${port}`, server.address],
-      onNotice: () => resolve(),
-      onExit: (how) => reject(new Error(`the owner ended: ${how}`)),
-    })
+  stalled = new ServiceProcess({
+    command: nodeCommand(program, `zk://127.0.0.1:${port}`, server.address),
   })
-  stalled?.signal('SIGSTOP')
+  await stalled.nextNotice()
+  stalled.signal('SIGSTOP')
   const app = await join(peer, '/bank')
   await changeBalance(app, database, 'alice', (balance) => balance + 1)
-  stalled?.signal('SIGCONT')
-  const outcome = await stalled?.ask<string>({ type: 'write' })
+  stalled.signal('SIGCONT')
+  const outcome = await stalled.ask<string>({ type: 'write' })
   assert.equal(outcome, 'account alice has a later owner: nothing was written')
   const { rows } = await database.query('SELECT balance FROM accounts')
   assert.deepEqual(rows, [{ balance: 1 }])

@@ -2,27 +2,25 @@
 import { join } from 'conclave/recipes'
 import { Pool } from 'pg'
 import { changeBalance } from '../../examples/fencing.ts'
-import { answerQuestions, tell } from '../processes/questions.ts'
+import { answerRequests, tell } from '../processes/ipc.ts'
 
 const [servers = '', connectionString = ''] = process.argv.slice(2)
 
-export type OwnerNotice = 'has-read'
-
 /** Lets the service write. The answer is the error of that, or `written`. */
-export interface OwnerQuestion {
+export interface OwnerRequest {
   readonly type: 'write'
 }
 
 const app = await join(servers, '/bank', { sessionTimeoutMs: 3_000 })
 let write: (balance: number) => void = () => undefined
 const changed = changeBalance(app, new Pool({ connectionString }), 'alice', () => {
-  tell('has-read' satisfies OwnerNotice)
+  tell('has-read')
   return new Promise((resolve) => (write = resolve))
 }).then(
   () => 'written',
   (error: unknown) => (error as Error).message,
 )
-answerQuestions(() => {
+answerRequests(() => {
   write(100)
   return changed
 })

@@ -4,7 +4,8 @@ import { execFile, spawn, type ChildProcess } from 'node:child_process'
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
-import { ServeProcess, word } from '../../packages/cli/test/serve-process.ts'
+import { ServiceProcess } from '../processes/service-process.ts'
+import { portOf, roleOf, word } from '../../packages/cli/test/serve-output.ts'
 import { until } from '../processes/waiting.ts'
 
 interface Surroundings {
@@ -88,10 +89,16 @@ export class Project {
     const data = mkdtempSync(join(this.folder, 'served-'))
     const args = ['conclave', 'serve', '--port', '0', '--dir', data, '--words', 'ruok']
     const env = { ...clean, ...this.#with(node) }
-    const served = new ServeProcess('npx', args, { cwd: this.folder, env, detached: true })
+    const served = new ServiceProcess({
+      command: ['npx', ...args],
+      channel: 'text',
+      cwd: this.folder,
+      env,
+      isGroup: true,
+    })
     try {
-      await until('conclave serve leads', () => served.role === 'leader')
-      assert.equal(await word(served.port, 'ruok'), 'imok')
+      await until('conclave serve leads', () => roleOf(served) === 'leader')
+      assert.equal(await word(portOf(served), 'ruok'), 'imok')
     } finally {
       served.signal('SIGTERM')
       await served.ended

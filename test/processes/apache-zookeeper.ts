@@ -1,13 +1,13 @@
 /** Starts a server of Apache ZooKeeper in its own process. Maven downloads it. */
-import { execFile, spawn } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { once } from 'node:events'
-import { readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { installed } from './installed.ts'
-import { killAtExit } from './kill-at-exit.ts'
+import { ServiceProcess, type Launch } from './service-process.ts'
 import { until } from './waiting.ts'
 
 export const zooKeeperVersions = ['3.9.5', '3.8.0'] as const
@@ -32,11 +32,6 @@ export interface ApacheSettings {
 
 export interface ApacheServer {
   readonly port: number
-  readonly pid: number
-  /** `standalone`, `leader` or `follower`. */
-  readonly mode: string
-  /** Kills the server, which can be started again on its folder. */
-  kill(): Promise<void>
   /** Kills the server and deletes its folder. */
   close(): Promise<void>
 }
@@ -53,11 +48,14 @@ export async function apacheClassPath(version: ApacheVersion): Promise<string> {
   return join(folder, '*')
 }
 
-/** Starts a server on this folder. Resolves once it serves. It never outlives this process. */
-export async function startApacheZooKeeper(
+/** Writes the configuration into this folder, and returns the process of a server. `id` is for a member of an ensemble. */
+export async function apacheLaunch(
   folder: string,
   { settings, java, version = '3.9.5' }: ApacheSettings,
-): Promise<ApacheServer> {
+  id?: number,
+): Promise<Launch> {
+  await mkdir(folder, { recursive: true })
+  if (id !== undefined) await writeFile(join(folder, 'myid'), String(id))
   const all = { 'admin.enableServer': false, maxClientCnxns: 0, dataDir: folder, ...settings }
   const lines = Object.entries(all).map(([name, value]) => `${name}=${String(value)}\n`)
   const file = join(folder, 'zoo.cfg')
@@ -72,34 +70,37 @@ export async function startApacheZooKeeper(
     await apacheClassPath(version),
   ]
   const main = 'org.apache.zookeeper.server.quorum.QuorumPeerMain'
-  const child = spawn('java', [...options, main, file], { stdio: 'ignore' })
-  killAtExit(child)
-  const ended = once(child, 'exit')
-  const onGone = (code: number | null, signal: string | null): void => {
-    throw new Error(`Apache ZooKeeper has ended: ${String(code ?? signal)}`)
+  return {
+    command: ['java', ...options, main, file],
+    channel: 'none',
+    onExit(how, isKilled) {
+      if (!isKilled) throw new Error(`Apache ZooKeeper has ended: ${how}`)
+    },
   }
-  child.once('exit', onGone)
-  const kill = async (): Promise<void> => {
-    child.off('exit', onGone)
-    child.kill('SIGKILL')
-    await ended
-  }
+}
+
+/** Starts a standalone server on this folder. Resolves once it serves. */
+export async function startApacheZooKeeper(
+  folder: string,
+  how: ApacheSettings,
+): Promise<ApacheServer> {
+  const server = new ServiceProcess(await apacheLaunch(folder, how))
   const close = async (): Promise<void> => {
-    await kill()
+    await server.kill()
     await rm(folder, { recursive: true, force: true })
   }
-  const port = settings.clientPort
-  let mode: string | undefined
+  const port = how.settings.clientPort
   try {
-    await until('Apache ZooKeeper serves', async () => {
-      mode = await modeOf(port)
-      return mode !== undefined
-    })
+    await untilServing(port)
   } catch (error) {
     await close()
     throw error
   }
-  return { port, pid: child.pid ?? 0, mode: mode ?? '', kill, close }
+  return { port, close }
+}
+
+export function untilServing(port: number): Promise<void> {
+  return until(`a server at port ${port} serves`, async () => (await modeOf(port)) !== undefined)
 }
 
 /**

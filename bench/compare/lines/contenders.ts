@@ -1,14 +1,21 @@
 /** The running systems that one group of lines compares. */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+import type { Ensemble } from '../../../test/processes/ensemble.ts'
+import type { ServiceProcess } from '../../../test/processes/service-process.ts'
 import { benchDirectory } from '../../harness.ts'
-import type { Ensemble } from '../systems/ensemble.ts'
-import type { LoadProcess, System } from '../systems/system.ts'
+import type { LoadRequest } from '../load/requests.ts'
+import type { System } from '../systems/system.ts'
 
 export interface Contender {
   readonly name: string
-  readonly ensemble: Ensemble
-  readonly load: LoadProcess
+  readonly ensemble: Ensemble<object>
+  readonly load: ServiceProcess<LoadRequest>
+}
+
+/** Returns the ports for clients, the leader's first. */
+export async function portsOf(ensemble: Ensemble<object>): Promise<readonly number[]> {
+  const leader = ensemble.members.indexOf(await ensemble.leader())
+  const ports = ensemble.members.map(({ clientPort }) => clientPort)
+  return [...ports.slice(leader), ...ports.slice(0, leader)]
 }
 
 /**
@@ -19,17 +26,15 @@ export async function withContenders<Result>(
   systems: readonly System[],
   use: (contenders: readonly Contender[]) => Promise<Result>,
 ): Promise<Result> {
-  const directory = mkdtempSync(join(benchDirectory(), 'compare-'))
   const started: Contender[] = []
   try {
     for (const system of systems) {
-      const ensemble = await system.found(mkdtempSync(join(directory, 'ensemble-')))
+      const ensemble = await system.found(benchDirectory())
       started.push({ name: system.name, ensemble, load: await system.startLoad() })
     }
     return await use(started)
   } finally {
-    await Promise.all(started.flatMap(({ ensemble, load }) => [load.end(), ensemble.end()]))
-    rmSync(directory, { recursive: true, force: true })
+    await Promise.all(started.flatMap(({ ensemble, load }) => [load.kill(), ensemble.end()]))
   }
 }
 

@@ -1,8 +1,8 @@
 /** The lines about requests per second, and about the time of one request. */
-import { inRounds, type Contender } from './contenders.ts'
-import { cpuMicrosOf } from '../systems/ensemble.ts'
+import { inRounds, portsOf, type Contender } from './contenders.ts'
+import { cpuMicrosOf } from './resources.ts'
 import type { Line, LineOptions } from './all-lines.ts'
-import type { LoadShape, Turn } from '../load/questions.ts'
+import type { LoadShape, Turn } from '../load/requests.ts'
 import type { Row } from '../report/rows.ts'
 
 interface Shape extends LoadShape {
@@ -84,7 +84,7 @@ async function runUnreported(
 ): Promise<void> {
   const { connections } = shape
   for (const { ensemble, load } of contenders) {
-    await load.ask({ type: 'connect', ports: await ensemble.ports(), connections })
+    await load.ask({ type: 'connect', ports: await portsOf(ensemble), connections })
   }
   await inRounds(contenders, 1, (contender) => runTurn(contender, shape, seconds))
 }
@@ -134,12 +134,14 @@ async function runTurn(
   { operation, valueBytes, outstanding }: Shape,
   seconds: number,
 ): Promise<Measured> {
-  const before = [ensemble.cpuMicros(), cpuMicrosOf(load.pid)] as const
+  const membersMicros = (): number =>
+    ensemble.up.reduce((sum, member) => sum + cpuMicrosOf(member.process.pid), 0)
+  const before = [membersMicros(), cpuMicrosOf(load.pid)] as const
   const turn = await load.ask<Turn>({ type: 'run', operation, valueBytes, outstanding, seconds })
   if (turn.errors > 0) throw new Error(`${name}: ${String(turn.errors)} requests failed`)
   return {
     ...turn,
-    membersMicros: (ensemble.cpuMicros() - before[0]) / turn.answers,
+    membersMicros: (membersMicros() - before[0]) / turn.answers,
     loadMicros: (cpuMicrosOf(load.pid) - before[1]) / turn.answers,
   }
 }

@@ -2,15 +2,15 @@
  * The load for ZooKeeper's protocol, in a process of its own. It serves Conclave, Apache ZooKeeper and the
  * stub.
  */
-import { answerQuestions } from '../../answering.ts'
+import { answerRequests } from '../../../test/processes/ipc.ts'
 import { Latencies } from '../../latencies.ts'
 import {
   childrenPerParent,
-  type LoadQuestion,
+  type LoadRequest,
   type LoadShape,
   type Operation,
   type Turn,
-} from './questions.ts'
+} from './requests.ts'
 import {
   childrenRequest,
   createAllRequest,
@@ -35,19 +35,19 @@ setInterval(() => {
   for (const wire of wires) wire.ping()
 }, 5_000)
 
-answerQuestions(async (question: LoadQuestion): Promise<unknown> => {
-  switch (question.type) {
+answerRequests(async (request: LoadRequest): Promise<unknown> => {
+  switch (request.type) {
     case 'connect':
-      return await connect(question.ports, question.connections)
+      return await connect(request.ports, request.connections)
     case 'run':
-      await prepare(question)
-      return await run(question)
+      await prepare(request)
+      return await run(request)
     case 'watch':
       return await watch()
     case 'fill':
-      return await fill(question.znodes)
+      return await fill(request.znodes)
     case 'first-write':
-      return await firstWrite(question.ports)
+      return await firstWrite(request.ports)
   }
 })
 
@@ -133,7 +133,7 @@ async function run({
   valueBytes,
   outstanding,
   seconds,
-}: LoadQuestion & { readonly type: 'run' }): Promise<Turn> {
+}: LoadRequest & { readonly type: 'run' }): Promise<Turn> {
   const latencies = new Latencies()
   const warmMs = performance.now() + seconds * 100
   const endMs = warmMs + seconds * 1_000

@@ -3,7 +3,7 @@
  * can produce.
  */
 import { createServer, type Socket } from 'node:net'
-import { answerQuestions } from '../../answering.ts'
+import { answerRequests } from '../../../test/processes/ipc.ts'
 import {
   connectResponse,
   constantReply,
@@ -70,7 +70,7 @@ const server = createServer((socket) => {
   })
 })
 
-answerQuestions(async ({ port }: { readonly port: number }) => {
+answerRequests(async ({ port }: { readonly port: number }) => {
   await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve))
   return 'ready'
 })

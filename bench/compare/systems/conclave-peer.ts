@@ -1,8 +1,8 @@
 /** One member of Conclave: a service with an embedded peer and a port for ZooKeeper clients. */
 import { open } from 'conclave'
-import { answerQuestions } from '../../answering.ts'
+import { answerRequests } from '../../../test/processes/ipc.ts'
 
-answerQuestions(async (options: Parameters<typeof open>[0]): Promise<unknown> => {
+answerRequests(async (options: Parameters<typeof open>[0]): Promise<unknown> => {
   const peer = await open(options)
   await peer.ready({ timeoutMs: 300_000 })
   return 'ready'

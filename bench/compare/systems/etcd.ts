@@ -1,14 +1,11 @@
 /** etcd as a system of the comparison: three members with default settings, asked through its own client. */
-import { execFile, spawn, type ChildProcess } from 'node:child_process'
-import { join } from 'node:path'
+import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { freePorts } from '../../../test/processes/free-ports.ts'
+import { Ensemble, type Member } from '../../../test/processes/ensemble.ts'
 import { goProgram } from '../../../test/processes/go-program.ts'
-import { killAtExit } from '../../../test/processes/kill-at-exit.ts'
+import { ServiceProcess } from '../../../test/processes/service-process.ts'
 import { until } from '../../../test/processes/waiting.ts'
-import { Ensemble, memberCount, type Member } from './ensemble.ts'
-import { LineProcess } from '../load/line-process.ts'
 import { requireProgram, type System } from './system.ts'
 
 /** The module with the load, whose go.mod also names the version of the members. */
@@ -24,61 +21,41 @@ export async function findEtcd(): Promise<System> {
   return {
     name: 'etcd',
     about: `etcd ${version}, asked through its client for Go`,
-    found: (directory) => found(command, directory),
-    startLoad: async () => new LineProcess(load),
+    found: (parent) => found(command, parent),
+    startLoad: async () =>
+      new ServiceProcess({ command: [load], channel: 'lines', deadlineMs: Infinity }),
   }
 }
 
-async function found(command: string, directory: string): Promise<Ensemble> {
-  const all = await freePorts(2 * memberCount)
-  const ports = all.slice(memberCount)
-  const url = (port: number | undefined): string => `http://127.0.0.1:${String(port)}`
-  const members = ports.map((_, index) => `member-${String(index + 1)}=${url(all[index])}`).join()
-  return Ensemble.found({
-    ports,
-    start(index, port) {
-      const name = `member-${String(index + 1)}`
-      return startMember(command, port, {
-        name,
-        'data-dir': join(directory, name),
-        'listen-client-urls': url(port),
-        'advertise-client-urls': url(port),
-        'listen-peer-urls': url(all[index]),
-        'initial-advertise-peer-urls': url(all[index]),
-        'initial-cluster': members,
+function found(command: string, parent: string): Promise<Ensemble<object>> {
+  const url = (port: number): string => `http://127.0.0.1:${String(port)}`
+  return Ensemble.start<object>({
+    parent,
+    launch({ id, dir, address, clientPort, options }) {
+      const settings = {
+        name: `member-${id}`,
+        'data-dir': dir,
+        'listen-client-urls': url(clientPort),
+        'advertise-client-urls': url(clientPort),
+        'listen-peer-urls': url(address.port),
+        'initial-advertise-peer-urls': url(address.port),
+        'initial-cluster': options.ensemble
+          .map((one) => `member-${one.id}=${url(one.port)}`)
+          .join(),
         // The default, 2 GiB, is full after some minutes of writes.
         'quota-backend-bytes': String(8 * 2 ** 30),
-      })
+      }
+      const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`)
+      return { command: [command, ...flags], channel: 'none' }
     },
-    isLeader,
+    started: (member) => until('etcd serves', () => serves(member), 300_000),
+    leads: ({ clientPort }) => isLeader(clientPort),
   })
 }
 
-async function startMember(
-  command: string,
-  port: number,
-  settings: Readonly<Record<string, string>>,
-): Promise<Member> {
-  const options = Object.entries(settings).map(([name, value]) => `--${name}=${value}`)
-  const child = spawn(command, options, { stdio: 'ignore' })
-  killAtExit(child)
-  const ended = new Promise((resolve) => child.once('exit', resolve))
-  const kill = async (): Promise<void> => {
-    child.kill('SIGKILL')
-    await ended
-  }
-  try {
-    await until('etcd serves', () => serves(child, port), 300_000)
-  } catch (error) {
-    await kill()
-    throw error
-  }
-  return { pid: child.pid ?? 0, kill }
-}
-
-async function serves(child: ChildProcess, port: number): Promise<boolean> {
-  if (child.exitCode !== null) throw new Error(`etcd has ended: ${String(child.exitCode)}`)
-  return (await ask(port, 'health'))?.['health'] === 'true'
+async function serves(member: Member<object>): Promise<boolean> {
+  if (!member.isUp) throw new Error(`etcd has ended: ${await member.process.ended}`)
+  return (await ask(member.clientPort, 'health'))?.['health'] === 'true'
 }
 
 async function isLeader(port: number): Promise<boolean> {

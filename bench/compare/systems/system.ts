@@ -1,24 +1,18 @@
 /** What the comparison needs from each system: an ensemble, and a process that loads it. */
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import type { Ensemble } from './ensemble.ts'
-import type { LoadQuestion } from '../load/questions.ts'
+import type { Ensemble } from '../../../test/processes/ensemble.ts'
+import type { ServiceProcess } from '../../../test/processes/service-process.ts'
+import type { LoadRequest } from '../load/requests.ts'
 
 export interface System {
   /** As in the table. */
   readonly name: string
   /** The system with its version and settings. */
   readonly about: string
-  /** Starts the members with fsync on. They have their data in this directory. */
-  found(directory: string): Promise<Ensemble>
-  startLoad(): Promise<LoadProcess>
-}
-
-/** A process that answers one question at a time. */
-export interface LoadProcess {
-  readonly pid: number
-  ask<Answer>(question: LoadQuestion): Promise<Answer>
-  end(): Promise<void>
+  /** Starts the members with fsync on. Their data is below `parent`. A member has started once it serves. */
+  found(parent: string): Promise<Ensemble<object>>
+  startLoad(): Promise<ServiceProcess<LoadRequest>>
 }
 
 /** Its message says what is missing, and how to get it. */

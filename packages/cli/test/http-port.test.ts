@@ -7,6 +7,7 @@ import { configurationOf } from '../src/configuration/configuration.ts'
 import { readFlags } from '../src/configuration/serve-flags.ts'
 import { isOwnBrowser } from '../src/http-port.ts'
 import { conclave } from './serve-from-sources.ts'
+import { roleOf } from './serve-output.ts'
 import { folderWith } from './temporary-folder.ts'
 
 const patience = { timeout: 60_000, interval: 100 }
@@ -76,7 +77,7 @@ test(
       'dataDir=data\nclientPort=0\nclientPortAddress=127.0.0.1\nadmin.serverPort=1\nadmin.commandURL=/ask'
     const file = join(await folderWith({ 'zoo.cfg': text }), 'zoo.cfg')
     const first = conclave('serve', '--config', file, '--http-port', '0')
-    await vi.waitFor(() => expect(first.role).toBe('leader'), patience)
+    await vi.waitFor(() => expect(roleOf(first)).toBe('leader'), patience)
     const [, url = ''] = /commands at (\S+)/.exec(first.text) ?? []
     const read = async (path: string): Promise<string> => (await fetch(`${url}${path}`)).text()
 
@@ -97,7 +98,7 @@ test(
     onTestFinished(() => void taken.close())
     const port = String((taken.address() as AddressInfo).port)
     const second = conclave('serve', '--config', file, '--http-port', port)
-    await vi.waitFor(() => expect(second.role).toBe('leader'), patience)
+    await vi.waitFor(() => expect(roleOf(second)).toBe('leader'), patience)
     expect(second.text).toMatch(/ warning no port for HTTP at \S+: .*EADDRINUSE/)
     second.signal('SIGTERM')
     expect(await second.ended).toBe(0)

@@ -1,12 +1,15 @@
 /** Starts the command `conclave` from the sources, and kills it at the end of the test. */
 import { onTestFinished } from 'vitest'
 import { bundled } from '../../../test/processes/one-file.ts'
-import { ServeProcess } from './serve-process.ts'
+import { ServiceProcess } from '../../../test/processes/service-process.ts'
 
 const main = await bundled('packages/cli/src/main.ts')
 
-export function conclave(...args: readonly string[]): ServeProcess {
-  const started = new ServeProcess(process.execPath, [main, ...args], {})
+export function conclave(...args: readonly string[]): ServiceProcess {
+  const started = new ServiceProcess({
+    command: [process.execPath, main, ...args],
+    channel: 'text',
+  })
   onTestFinished(() => started.signal('SIGKILL'))
   return started
 }

@@ -3,7 +3,8 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { conclave } from './serve-from-sources.ts'
-import { freePorts, word } from './serve-process.ts'
+import { freePorts } from '../../../test/processes/free-ports.ts'
+import { portOf, roleOf, word } from './serve-output.ts'
 import { folderWith } from './temporary-folder.ts'
 
 const patience = { timeout: 60_000, interval: 100 }
@@ -14,10 +15,10 @@ test(
   async () => {
     const dir = join(await folderWith({}), 'data')
     const one = conclave('serve', '--dir', dir, '--port', '0')
-    await vi.waitFor(() => expect(one.role).toBe('leader'), patience)
+    await vi.waitFor(() => expect(roleOf(one)).toBe('leader'), patience)
     one.hangUp()
 
-    expect(await word(one.port, 'srvr')).toContain('Mode: standalone')
+    expect(await word(portOf(one), 'srvr')).toContain('Mode: standalone')
     one.signal('SIGTERM')
     expect(await one.ended).toBe(0)
   },

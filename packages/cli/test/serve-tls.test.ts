@@ -8,7 +8,9 @@ import { expect, test, vi } from 'vitest'
 import { configurationOf } from '../src/configuration/configuration.ts'
 import { readFlags } from '../src/configuration/serve-flags.ts'
 import { conclave } from './serve-from-sources.ts'
-import { freePorts, word, type ServeProcess } from './serve-process.ts'
+import { freePorts } from '../../../test/processes/free-ports.ts'
+import type { ServiceProcess } from '../../../test/processes/service-process.ts'
+import { portOf, roleOf, word } from './serve-output.ts'
 import { folderWith } from './temporary-folder.ts'
 
 const patience = { timeout: 60_000, interval: 100 }
@@ -34,7 +36,7 @@ function nameAt(port: number): Promise<string> {
 }
 
 /** Returns the TLS port for clients, from the log. */
-function securePort({ text }: ServeProcess): number {
+function securePort({ text }: ServiceProcess): number {
   return Number(/:(\d+) over TLS;/.exec(text)?.[1] ?? 0)
 }
 
@@ -56,7 +58,7 @@ ssl.trustStore.type=PEM
     }
     const folder = await folderWith(files)
     const one = conclave('serve', '--config', join(folder, 'zoo.cfg'))
-    await vi.waitFor(() => expect(one.role).toBe('leader'), patience)
+    await vi.waitFor(() => expect(roleOf(one)).toBe('leader'), patience)
     const port = securePort(one)
 
     expect(await nameAt(port)).toBe('server')
@@ -83,7 +85,7 @@ test('uses the certificate files that a JSON file names', { timeout: 120_000 }, 
     'authority.pem': pem('authority'),
   })
   const one = conclave('serve', '--config', join(folder, 'peer.json'))
-  await vi.waitFor(() => expect(one.role).toBe('leader'), patience)
+  await vi.waitFor(() => expect(roleOf(one)).toBe('leader'), patience)
 
   expect(await nameAt(securePort(one))).toBe('server')
   one.signal('SIGINT')
@@ -104,7 +106,7 @@ ssl.quorum.keyStore.location=own.pem
 ssl.quorum.trustStore.location=authority.pem
 ssl.quorum.clientAuth=need
 `
-    const start = async (id: number, cfg: string): Promise<ServeProcess> => {
+    const start = async (id: number, cfg: string): Promise<ServiceProcess> => {
       const port = String(ports[id + 5])
       const base = `dataDir=data\nclientPort=${port}\nclientPortAddress=127.0.0.1\n${servers}\n`
       const folder = await folderWith({
@@ -124,10 +126,10 @@ ssl.quorum.clientAuth=need
     const three = await start(3, tls)
     // An ensemble is founded only when all voters are there.
     await vi.waitFor(() => {
-      const roles = [one, two, three].map(({ role }) => role)
+      const roles = [one, two, three].map(roleOf)
       expect(roles.sort()).toEqual(['follower', 'follower', 'leader'])
     }, patience)
-    expect(await word(three.port, 'srvr')).toMatch(/\nMode: (leader|follower)\n/)
+    expect(await word(portOf(three), 'srvr')).toMatch(/\nMode: (leader|follower)\n/)
     one.signal('SIGHUP')
     await vi.waitFor(() => expect(one.text).toContain('reloaded the certificates'), patience)
   },

@@ -4,7 +4,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test, vi } from 'vitest'
 import { conclave } from './serve-from-sources.ts'
-import { freePorts, word } from './serve-process.ts'
+import { freePorts } from '../../../test/processes/free-ports.ts'
+import { portOf, roleOf, word } from './serve-output.ts'
 import { folderWith } from './temporary-folder.ts'
 import { imageZooCfg, operatorZooCfg, sampleZooCfg } from './usual-zoo-cfg.ts'
 
@@ -30,11 +31,11 @@ test(
       }),
     )
     await vi.waitFor(() => {
-      expect(processes.map(({ role }) => role).sort()).toEqual(['follower', 'follower', 'leader'])
+      expect(processes.map(roleOf).sort()).toEqual(['follower', 'follower', 'leader'])
     }, patience)
-    const leader = processes.find(({ role }) => role === 'leader')!
+    const leader = processes.find((one) => roleOf(one) === 'leader')!
     const [follower] = processes.filter((one) => one !== leader)
-    const ask = (letters: string): Promise<string> => word(follower!.port, letters)
+    const ask = (letters: string): Promise<string> => word(portOf(follower!), letters)
 
     expect(await ask('ruok')).toBe('imok')
     expect(await ask('isro')).toBe('rw')
@@ -45,12 +46,12 @@ test(
       /\nClients:\n \/127\.0\.0\.1:\d+\[0\]\(queued=0,recved=1,sent=0\)\n\n/,
     )
     expect(await ask('envi')).toContain('\nzookeeper.version=3.9.5-conclave, ')
-    expect(await word(leader.port, 'mntr')).toContain('zk_synced_followers\t2\n')
+    expect(await word(portOf(leader), 'mntr')).toContain('zk_synced_followers\t2\n')
     expect(await ask('conf')).toMatch(
       /\ntickTime=2000\nmaxClientCnxns=60\nminSessionTimeout=4000\nmaxSessionTimeout=40000\nclientPortListenBacklog=-1\nserverId=\d\ninitLimit=10\nsyncLimit=5\nelectionAlg=3\nelectionPort=\d+\nquorumPort=\d+\npeerType=0\nmembership: \nserver\.1=127\.0\.0\.1:\d+:\d+:participant\n/,
     )
 
-    const list = processes.map(({ port }) => `127.0.0.1:${String(port)}`).join(',')
+    const list = processes.map((one) => `127.0.0.1:${portOf(one)}`).join(',')
     await using session = await connect(`zk://${list}`, { sessionTimeoutMs: 10_000 })
     await session.create('/e', 'x', { mode: 'ephemeral' })
     leader.signal('SIGTERM')
@@ -89,7 +90,7 @@ test(
     )
 
     await vi.waitFor(() => {
-      expect(processes.map(({ port }) => port)).toEqual(clients)
+      expect(processes.map(portOf)).toEqual(clients)
     }, patience)
     for (const one of processes) {
       one.signal('SIGTERM')
@@ -106,9 +107,9 @@ describe('conclave', () => {
       const options = { dir: 'data', zookeeper: { port: 2181, fourLetterWords: ['conf'] } }
       const folder = await folderWith({ 'peer.json': JSON.stringify(options) })
       const one = conclave('serve', '--config', join(folder, 'peer.json'), '--port', '0')
-      await vi.waitFor(() => expect(one.role).toBe('leader'), patience)
+      await vi.waitFor(() => expect(roleOf(one)).toBe('leader'), patience)
 
-      expect(await word(one.port, 'conf')).toContain(
+      expect(await word(portOf(one), 'conf')).toContain(
         `\ndataDir=${join(folder, 'data', 'snapshot')}\n`,
       )
       const other = conclave('serve', '--dir', join(folder, 'data'), '--port', '0')

@@ -1,5 +1,5 @@
-// Package main loads etcd through its own client for Go. It answers the questions of
-// questions.ts, one line of JSON each.
+// Package main loads etcd through its own client for Go. It answers the requests of
+// requests.ts, one line of JSON each.
 package main
 
 import (

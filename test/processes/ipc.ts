@@ -1,32 +1,30 @@
-/**
- * The service's end of the messages between a service and its parent process (service-process.ts).
- */
+/** The service's end of the messages between a service and its parent process (service-process.ts). */
 
-export interface ToService<Question> {
+export interface ToService<Request> {
   readonly number: number
-  readonly question: Question
+  readonly request: Request
 }
 
-export type ToParent<Notice> =
-  | { readonly type: 'notice'; readonly notice: Notice }
+export type ToParent =
+  | { readonly type: 'notice'; readonly notice: unknown }
   | { readonly type: 'answer'; readonly number: number; readonly value: unknown }
   | { readonly type: 'error'; readonly number: number; readonly message: string }
 
-function send(message: ToParent<unknown>): void {
+function send(message: ToParent): void {
   if (process.connected) process.send?.(message, () => undefined)
 }
 
-/** Sends a notice to the parent, without a question. */
+/** Sends a notice to the parent, without a request. */
 export function tell(notice: unknown): void {
   send({ type: 'notice', notice })
 }
 
-/** Answers the parent's questions from now on. The process ends when its parent does. */
-export function answerQuestions(answer: (question: never) => unknown): void {
+/** Answers the parent's requests from now on. The process ends when its parent does. */
+export function answerRequests(answer: (request: never) => unknown): void {
   process.on('message', (message) => {
-    const { number, question } = message as ToService<never>
+    const { number, request } = message as ToService<never>
     void Promise.resolve()
-      .then(() => answer(question))
+      .then(() => answer(request))
       .then(
         (value) => send({ type: 'answer', number, value }),
         (error: unknown) => {

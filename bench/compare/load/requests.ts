@@ -21,7 +21,7 @@ export interface LoadShape {
   readonly outstanding: number
 }
 
-export type LoadQuestion =
+export type LoadRequest =
   /** Connects to the ports by turns, after closing all earlier connections. */
   | { readonly type: 'connect'; readonly ports: readonly number[]; readonly connections: number }
   /** Sends requests on all connections. Answers with a `Turn`. */

@@ -1,0 +1,18 @@
+/** The memory and CPU time of the processes that are compared. */
+import { readFileSync } from 'node:fs'
+
+/** Returns the resident memory of a process. Linux only; NaN elsewhere. */
+export function residentBytesOf(pid: number): number {
+  if (process.platform !== 'linux') return Number.NaN
+  const status = readFileSync(`/proc/${String(pid)}/status`, 'utf8')
+  return Number(/^VmRSS:\s*(\d+) kB$/m.exec(status)?.[1]) * 1_024
+}
+
+/** Returns the user and system time of a process, in steps of 10 ms. Linux only; NaN elsewhere. */
+export function cpuMicrosOf(pid: number): number {
+  if (process.platform !== 'linux') return Number.NaN
+  const stat = readFileSync(`/proc/${String(pid)}/stat`, 'utf8')
+  // The fields from number 3 on follow the name, which may contain spaces.
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+  return (Number(fields[11]) + Number(fields[12])) * 10_000
+}
