@@ -34,7 +34,7 @@ import type { JobFunction } from '../schedule/job-loop.ts'
 import type { JobOptions } from '../schedule/schedule.ts'
 import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
-import { acquireAcross, askBriefly, leadOnce, runOwning, type Ran } from './owned-work.ts'
+import { acquireAcross, leadOnce, runAcross, tryAcross, type Ran } from './owned-work.ts'
 import type { SessionWork, SupervisedWork, Work, WorkHealth, WorkOptions } from './work.ts'
 
 /** The time that `close` gives to functions that still run, in ms. */
@@ -105,14 +105,13 @@ export class App implements AsyncDisposable {
    */
   async lock<T>(name: string, fn: (held: HeldLock) => T | PromiseLike<T>, call?: Call): Promise<T> {
     const path = this.#pathOf('locks', name)
-    const ran = await runOwning(
+    return runAcross(
       this.#reconnecting,
       `lock ${name}`,
       (session, limits) => new Lock(session, path, this.#queueOptions).acquire(limits),
       fn,
       call,
     )
-    return (ran as Ran<T>).result
   }
 
   /**
@@ -121,13 +120,12 @@ export class App implements AsyncDisposable {
    */
   async acquire(name: string, call?: Call): Promise<HeldLock> {
     const path = this.#pathOf('locks', name)
-    const held = await acquireAcross(
+    return acquireAcross(
       this.#reconnecting,
       `lock ${name}`,
       (session, limits) => new Lock(session, path, this.#queueOptions).acquire(limits),
       call,
     )
-    return held as HeldLock
   }
 
   /**
@@ -142,13 +140,12 @@ export class App implements AsyncDisposable {
     call?: Call,
   ): Promise<Ran<T> | undefined> {
     const path = this.#pathOf('locks', name)
-    return runOwning(
+    return tryAcross(
       this.#reconnecting,
       `lock ${name}`,
       (session, limits) => new Lock(session, path, this.#queueOptions).tryAcquire(limits),
       fn,
       call,
-      askBriefly,
     )
   }
 
@@ -162,7 +159,7 @@ export class App implements AsyncDisposable {
     call?: Call,
   ): Promise<T> {
     const path = this.#pathOf('locks', name)
-    const ran = await runOwning(
+    return runAcross(
       this.#reconnecting,
       `read lock ${name}`,
       (session, limits) =>
@@ -170,7 +167,6 @@ export class App implements AsyncDisposable {
       fn,
       call,
     )
-    return (ran as Ran<T>).result
   }
 
   /** Runs `fn` with one of the `size` permits of the semaphore `name`. Otherwise like `lock()`. */
@@ -181,14 +177,13 @@ export class App implements AsyncDisposable {
     call?: Call,
   ): Promise<T> {
     const path = this.#pathOf('semaphores', name)
-    const ran = await runOwning(
+    return runAcross(
       this.#reconnecting,
       `semaphore ${name}`,
       (session, limits) => new Semaphore(session, path, size, this.#queueOptions).acquire(limits),
       fn,
       call,
     )
-    return (ran as Ran<T>).result
   }
 
   /**

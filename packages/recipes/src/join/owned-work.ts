@@ -1,11 +1,11 @@
 /** Runs functions of the application while this process owns something: once, or again and again. */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import { checkCall, onAbort } from '@conclave/runtime'
+import { checkCall } from '@conclave/runtime'
 import { follow, limitCall, orAborted, restOfCall } from '../abort-signals.ts'
 import type { Election } from '../election/election.ts'
-import { HeldLeadership, type Leadership } from '../election/leadership.ts'
-import { Holding, type HeldLock } from '../lock/held-lock.ts'
+import type { Leadership } from '../election/leadership.ts'
+import { interruptWith, runHolding, type HeldLock } from '../lock/held-lock.ts'
 import { callKeys, checkFunction, checkOptions } from '../option-checks.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 
@@ -13,7 +13,7 @@ import type { ReconnectingSession } from './reconnecting-session.ts'
 const briefTimeoutMs = 4_000
 
 /** Asks for a lock in one session. Returns `undefined` if it is taken, and the caller does not want to wait. */
-export type Ask = (session: Session, call: Call) => Promise<HeldLock | undefined>
+type Ask<H> = (session: Session, call: Call) => Promise<H>
 
 /** The result of a function that ran. */
 export interface Ran<T> {
@@ -21,41 +21,42 @@ export interface Ran<T> {
   readonly result: T
 }
 
-/**
- * Asks for a lock, in a new session if one ends during the wait, and runs `fn` with it. Releases the lock after `fn` has
- * settled. Returns `undefined` if `ask` does. `asking` decides for how long it asks.
- */
-export async function runOwning<T>(
+/** Asks for a lock, in a new session if one ends during the wait, and runs `fn` with it. `asking` decides for how long it asks. */
+export async function runAcross<T, H extends HeldLock | undefined>(
   reconnecting: ReconnectingSession,
   what: string,
-  ask: Ask,
-  fn: (held: HeldLock) => T | PromiseLike<T>,
+  ask: Ask<H>,
+  fn: (held: NonNullable<H>) => T | PromiseLike<T>,
   call: Call = {},
-  asking = askAcross,
-): Promise<Ran<T> | undefined> {
-  checkFunction(fn, what)
+  asking = askAcross<H>,
+): Promise<T | Extract<H, undefined>> {
   checkOptions(call, callKeys, what)
   checkCall(call)
-  return reconnecting.owning(what, undefined, async (closing) => {
-    const held = await asking(reconnecting, what, ask, call, closing)
-    if (held === undefined) return undefined
-    const release = interruptWith(closing, held)
-    try {
-      return { result: await fn(held) }
-    } finally {
-      release()
-      await held.release()
-    }
-  })
+  return reconnecting.owning(what, undefined, (closing) =>
+    runHolding(() => asking(reconnecting, what, ask, call, closing), fn, what, closing),
+  )
+}
+
+/** Runs `fn` if `ask` gets the lock at once. Returns `undefined` otherwise. */
+export async function tryAcross<T>(
+  reconnecting: ReconnectingSession,
+  what: string,
+  ask: Ask<HeldLock | undefined>,
+  fn: (held: HeldLock) => T | PromiseLike<T>,
+  call?: Call,
+): Promise<Ran<T> | undefined> {
+  checkFunction(fn, what)
+  const run = async (held: HeldLock): Promise<Ran<T>> => ({ result: await fn(held) })
+  return runAcross(reconnecting, what, ask, run, call, askBriefly)
 }
 
 /** Asks for a lock, in a new session if one ends during the wait. The caller releases it. */
 export function acquireAcross(
   reconnecting: ReconnectingSession,
   what: string,
-  ask: Ask,
+  ask: Ask<HeldLock>,
   call: Call = {},
-): Promise<HeldLock | undefined> {
+): Promise<HeldLock> {
   checkOptions(call, callKeys, what)
   checkCall(call)
   return reconnecting.owning(what, undefined, (closing) =>
@@ -89,20 +90,11 @@ export async function leadOnce(
   }
 }
 
-/** Aborts the signal of the owner when `stopping` aborts. The ownership itself lasts until it is released. */
-function interruptWith(stopping: AbortSignal, held: HeldLock): () => void {
-  if (!(held instanceof Holding || held instanceof HeldLeadership)) return () => undefined
-  const interrupt = (): void => held.interrupt(stopping.reason)
-  if (!stopping.aborted) return onAbort(stopping, interrupt)
-  interrupt()
-  return () => undefined
-}
-
 /** Asks for a caller that does not want to wait. Rejects with `TIMEOUT` and the reason if the ensemble does not answer. */
-export async function askBriefly(
+async function askBriefly(
   reconnecting: ReconnectingSession,
   what: string,
-  ask: Ask,
+  ask: Ask<HeldLock | undefined>,
   { signal, timeoutMs = briefTimeoutMs }: Call,
   closing: AbortSignal,
 ): Promise<HeldLock | undefined> {
@@ -134,13 +126,13 @@ function reasonForSilence({ present, openingError }: ReconnectingSession): strin
   return `${noQuorum}, or it is overloaded`
 }
 
-async function askAcross(
+async function askAcross<H>(
   reconnecting: ReconnectingSession,
   what: string,
-  ask: Ask,
+  ask: Ask<H>,
   { signal, timeoutMs }: Call,
   closing: AbortSignal,
-): Promise<HeldLock | undefined> {
+): Promise<H> {
   const { clock } = reconnecting
   const beganMs = clock.now()
   const either = signal === undefined ? follow(closing) : follow(closing, signal)

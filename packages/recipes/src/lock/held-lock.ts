@@ -1,7 +1,7 @@
 /** What a contender holds after its turn has come, and how it gets there. All recipes with a queue use this. */
 import { CoordinationError, type Call } from '@conclave/core'
 import { assert } from '@conclave/core/internal'
-import { checkCall } from '@conclave/runtime'
+import { checkCall, onAbort } from '@conclave/runtime'
 import { limitCall, orAborted } from '../abort-signals.ts'
 import { callKeys, checkFunction, checkOptions } from '../option-checks.ts'
 import type { Owner, OwnershipProof } from '../owner.ts'
@@ -132,19 +132,37 @@ export async function tryAcquire(
   return contend(request, call, false)
 }
 
-/** Runs `fn` with what `acquired` resolves with, and releases it after `fn` has settled. */
-export async function runHolding<T, H extends HeldLock>(
+/**
+ * Runs `fn` with what `acquired` resolves with, and releases it after `fn` has settled. Returns `undefined` if `acquired`
+ * does. `stopping` aborts the signal of `fn`.
+ */
+export async function runHolding<T, H extends HeldLock | undefined>(
   acquired: () => Promise<H>,
-  fn: (held: H) => T | PromiseLike<T>,
+  fn: (held: NonNullable<H>) => T | PromiseLike<T>,
   what: string,
-): Promise<T> {
+  stopping?: AbortSignal,
+): Promise<T | Extract<H, undefined>> {
   checkFunction(fn, what)
   const held = await acquired()
+  if (held === undefined) return held as Extract<H, undefined>
+  const stopListening = stopping && interruptWith(stopping, held)
   try {
     return await fn(held)
   } finally {
+    stopListening?.()
     await held.release()
   }
+}
+
+/** Aborts the signal of the owner when `stopping` aborts. The ownership itself lasts until it is released. */
+export function interruptWith(
+  stopping: AbortSignal,
+  held: HeldLock & Partial<Pick<Holding, 'interrupt'>>,
+): () => void {
+  const interrupt = (): void => held.interrupt?.(stopping.reason)
+  if (!stopping.aborted) return onAbort(stopping, interrupt)
+  interrupt()
+  return () => undefined
 }
 
 async function contend(
