@@ -1,6 +1,8 @@
 /** `join`: the entrance to all recipes of a group of processes. */
+import { emitWarning, pid } from 'node:process'
+import { hostname } from 'node:os'
 import type { Call } from '@conclave/core'
-import { validatePath } from '@conclave/core/internal'
+import { messageOf, textPropertyOf, validatePath } from '@conclave/core/internal'
 import { badOption, checkCall, withCaller } from '@conclave/runtime'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
@@ -8,7 +10,6 @@ import { callKeys, checkOptions } from '../option-checks.ts'
 import { encodeMember, type MemberDetails } from '../group/member.ts'
 import { App } from './app.ts'
 import { ReconnectingSession } from './reconnecting-session.ts'
-import { defaultMemberId, warn } from './process.ts'
 import { reportingOpener } from './reporting-opener.ts'
 import { openerOf, type SessionSource } from './session-source.ts'
 
@@ -93,4 +94,15 @@ export async function join(
     onError,
   })
   return new App(path, id, reconnecting, member)
+}
+
+/** Returns a name that people recognize, and that no other process has. */
+function defaultMemberId(entropy: Entropy): string {
+  return `${hostname()}-${String(pid)}-${entropy.id().slice(0, 6)}`
+}
+
+/** Reports an error that no caller can receive. */
+function warn(error: unknown, work: string): void {
+  const text = textPropertyOf(error, 'stack') ?? messageOf(error)
+  emitWarning(`${work} failed: ${text}`, 'ConclaveWarning')
 }

@@ -21,7 +21,6 @@ import type { Clock } from '../clock.ts'
 import type { Entropy } from '../entropy.ts'
 import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
 import { Backoff } from '../backoff.ts'
-import { formatWriters, maxWriters, readWriters } from './writers.ts'
 
 /** The backoff after a conflict with another writer. */
 const afterConflict = { fromMs: 1, upToMs: 100 }
@@ -217,4 +216,30 @@ export function textOf(znode: ReadResult | undefined): string | undefined {
 function isConflict(error: unknown): boolean {
   const code = codeOf(error)
   return code === 'BAD_VERSION' || code === 'NODE_EXISTS' || code === 'BUSY'
+}
+
+/**
+ * The number of writers that are kept, those that wrote last. A writer can find out what became of a write unless this
+ * many others have written since.
+ */
+const maxWriters = 64
+
+/**
+ * Returns the number of the last change of each writer, by the writer's id. Each has a line, such as
+ * `8c1f03a96bd24e57 12`. Ignores lines in another form.
+ */
+function readWriters(data: Uint8Array | undefined): ReadonlyMap<string, number> {
+  const writers = new Map<string, number>()
+  for (const line of new TextDecoder().decode(data).split('\n')) {
+    const [, id, change] = /^(\w+) (\d+)$/.exec(line) ?? []
+    if (id !== undefined) writers.set(id, Number(change))
+  }
+  return writers
+}
+
+/** Returns the text after one more change. Leaves out the writers that have not written for longest. */
+function formatWriters(writers: ReadonlyMap<string, number>, id: string, change: number): string {
+  const others = [...writers].filter(([other]) => other !== id)
+  const kept = [...others, [id, change] as const].slice(-maxWriters)
+  return kept.map((line) => line.join(' ')).join('\n')
 }

@@ -8,7 +8,6 @@
 import { laneOf, type Message, type PeerId } from '@conclave/core/internal'
 import { Hindrances } from './hindrances.ts'
 import { Link, linkDownReasons, type Connection, type Lane, type Parting } from './link.ts'
-import { bytesOf } from './message-bytes.ts'
 import { Random, streamNames, type StreamName } from '../kernel/prng.ts'
 import { millisecondUs, secondUs, type Microseconds, type Scheduler } from '../kernel/scheduler.ts'
 
@@ -397,4 +396,32 @@ export class Network {
 /** Returns the number of a direction. Peer ids are at most 255. */
 function pairOf(from: PeerId, to: PeerId): number {
   return from * 256 + to
+}
+
+/** A frame without pages, chunks or requests. */
+const plainBytes = 60
+/** A chunk of a snapshot. In the simulator it is only a small number. */
+const chunkBytes = 1_000
+const requestBytes = 150
+
+/** Estimates the size of messages on the wire, for limits of bandwidth and queues. */
+function bytesOf(messages: readonly Message[]): number {
+  let bytes = 0
+  for (const message of messages) bytes += plainBytes + contentBytes(message)
+  return bytes
+}
+
+function contentBytes(message: Message): number {
+  switch (message.type) {
+    case 'proposal':
+      return message.page.bytes.length
+    case 'snap-chunk':
+      return chunkBytes
+    case 'requests':
+    case 'session-requests':
+    case 'session-moves':
+      return message.requests.length * requestBytes
+    default:
+      return 0
+  }
 }

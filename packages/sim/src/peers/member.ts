@@ -18,8 +18,7 @@ import {
 import { isEventAt, isEffectAt, type CrashPoint } from './crash-points.ts'
 import { Disk } from '../disk/disk.ts'
 import { isForDisk } from '../disk/disk-effects.ts'
-import { drawOrder } from './effect-order.ts'
-import { InterruptedStep } from './interrupted-step.ts'
+import type { Network } from '../network/network.ts'
 import type { LogImage } from '../disk/log-image.ts'
 import { stepCore, type SimulatedCore } from '../kernel/machine.ts'
 import { MemberClock } from './member-clock.ts'
@@ -392,5 +391,64 @@ export class Member implements ObservedPeer {
     network().stop(this.id, parting)
     oracle().onStop(this, false)
     listener.onStopped(this, how)
+  }
+}
+
+/**
+ * Draws the order in which a driver performs the effects of a step. Every order is allowed, except
+ * that effects for the disk keep theirs, `open-session` comes first, and the end of the peer last.
+ * Leaves out the appends, which the disk already has.
+ */
+function drawOrder(effects: readonly Effect[], random: Random): readonly Effect[] {
+  const others = effects.filter((effect) => effect.type !== 'append-log')
+  if (others.length < 2) return others
+  return shuffled(others, random).sort((a, b) => placeOf(a) - placeOf(b))
+}
+
+function shuffled(effects: readonly Effect[], random: Random): Effect[] {
+  const order = [...effects]
+  if (random.chance(0.5)) return order
+  for (let at = order.length - 1; at > 0; at -= 1) {
+    const other = random.integer(0, at)
+    const moved = order[at] as Effect
+    order[at] = order[other] as Effect
+    order[other] = moved
+  }
+  const forDisk = effects.filter(isForDisk)
+  return order.map((effect) => (isForDisk(effect) ? (forDisk.shift() as Effect) : effect))
+}
+
+function placeOf(effect: Effect): number {
+  if (effect.type === 'open-session') return 0
+  return effect.type === 'finish-close' || effect.type === 'fail' ? 2 : 1
+}
+
+/**
+ * The remaining effects of a step that a pause has interrupted. They are performed after the pause,
+ * except those for a link that has been replaced: they are lost with it, as in a real transport.
+ */
+class InterruptedStep {
+  #left: (() => readonly Effect[]) | null = null
+
+  /** True while effects wait. The peer and its applications do nothing during that time. */
+  get isWaiting(): boolean {
+    return this.#left !== null
+  }
+
+  /** Keeps these effects until the peer continues. */
+  keep(effects: readonly Effect[], peer: PeerId, network: Network): void {
+    const linkOf = (effect: Effect): unknown => {
+      if (effect.type === 'send') return network.connectionAt(peer, effect.to)
+      return effect.type === 'disconnect' ? network.connectionAt(peer, effect.peer) : null
+    }
+    const links = new Map(effects.map((effect) => [effect, linkOf(effect)]))
+    this.#left = () => effects.filter((effect) => linkOf(effect) === links.get(effect))
+  }
+
+  /** Removes and returns the effects that can still be performed. */
+  take(): readonly Effect[] {
+    const left = this.#left?.() ?? []
+    this.#left = null
+    return left
   }
 }

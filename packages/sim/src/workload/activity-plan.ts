@@ -8,9 +8,8 @@ import type {
   PlannedOperation,
   PlannedWrite,
 } from './activities.ts'
-import { drawMoves } from './moves.ts'
 import { Random } from '../kernel/prng.ts'
-import type { Microseconds } from '../kernel/scheduler.ts'
+import { millisecondUs, type Microseconds } from '../kernel/scheduler.ts'
 import { activityTypes, type WorkloadProfile } from './workload-profile.ts'
 
 /** Returns the activities of a run, ordered by time. All are before `until`. */
@@ -158,4 +157,25 @@ class Planner {
     const length = this.#random.chance(0.1) ? this.#random.integer(100, 600) : 0
     return `${this.#client}/${this.#written}`.padEnd(length, '.')
   }
+}
+
+/** Possible values for the mean time between two moves. */
+const usualMeansUs: readonly Microseconds[] = [100, 500, 2_000].map((ms) => ms * millisecondUs)
+
+/** Returns the moves of a run, ordered by time. */
+function drawMoves(seed: number, clientCount: number, until: Microseconds): readonly Activity[] {
+  const random = new Random(seed, 'roaming', 1)
+  const meanUs = random.pick(usualMeansUs)
+  const activities: Activity[] = []
+  for (let at = random.exponential(meanUs); at < until; at += 1 + random.exponential(meanUs)) {
+    activities.push({
+      at,
+      client: random.integer(0, clientCount - 1),
+      choice: random.integer(0, 255),
+      type: 'move',
+      twice: random.chance(0.2),
+      givesUp: random.chance(0.1),
+    })
+  }
+  return activities
 }

@@ -18,7 +18,6 @@ import type { EndpointHost, HostedClient } from './words/endpoint-host.ts'
 import { OpenRequests, type PeerRequest } from './open-requests.ts'
 import type { Outstanding } from './outstanding.ts'
 import type { ReadContext, WireRead } from './read-requests.ts'
-import { addWatch } from './add-watch.ts'
 import type { WrittenLists } from './written-lists.ts'
 
 export interface SessionListener {
@@ -253,4 +252,20 @@ export class ClientSession implements HostedClient, ReadContext {
     this.#listener.onEnded(this)
     connection?.finish()
   }
+}
+
+/**
+ * Sets a watch, which takes effect before the next change is applied. Returns false if the session or the
+ * peer has too many. Setting a watch again needs no capacity.
+ */
+function addWatch(
+  host: EndpointHost,
+  session: SessionId,
+  path: string,
+  mode: WireWatchMode,
+): boolean {
+  if (!host.watches.has(session, path, mode) && !host.hasWatchCapacity(session)) return false
+  // Also if it is set already: a queued event may remove it before.
+  host.submit({ type: 'wire-watch-added', session, path, mode })
+  return true
 }

@@ -6,6 +6,7 @@
  * client-session.ts orders the requests, replies and watch events of a session; requests.ts reads the
  * requests.
  */
+import { timingSafeEqual } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { SecureContextOptions } from 'node:tls'
 import {
@@ -18,19 +19,21 @@ import {
 import type { MalformedError } from '../jute/malformed-error.ts'
 import { JuteReader } from '../jute/reader.ts'
 import {
+  countingVersion,
   expiredResponse,
   readConnectRequest,
   writeConnectResponse,
   type ConnectRequest,
+  type ConnectResponse,
 } from '../messages/connect.ts'
 import { Admission } from './admission.ts'
-import { ClientConnection, type ConnectionListener } from './client-connection.ts'
+import { ClientConnection, localAddress, type ConnectionListener } from './client-connection.ts'
 import { ClientListener, type ListenerOwner, type ListenPlace } from './client-listener.ts'
 import { ClientSession, type SessionListener, type SharedBySessions } from './client-session.ts'
 import { dismissLocal } from './dismissal.ts'
 import type { EndpointHost } from './words/endpoint-host.ts'
 import type { EndpointLimits } from './endpoint-limits.ts'
-import { isCounting, isSame, responseOf, sessionIdOf } from './handshakes.ts'
+import type { Long } from '../jute/long.ts'
 import type { EndpointSettings, EndpointView } from './words/endpoint-view.ts'
 import { answerWord, fourLetterWordOf } from './words/four-letter-words.ts'
 import { Output } from './output.ts'
@@ -385,5 +388,36 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
       if (session !== null && session.isReadOnly === standing.isServing) connection.destroy()
     }
     this.#cancelCheck = clock.after(leaderlessMs / 4, () => this.#checkLeader())
+  }
+}
+
+/** Returns the id as a session id of Conclave; `undefined` if it cannot be one. */
+function sessionIdOf(id: Long): SessionId | undefined {
+  return typeof id === 'number' && id > 0 ? (id as SessionId) : undefined
+}
+
+/** Compares two passwords. */
+function isSame(one: Uint8Array, other: Uint8Array | null): boolean {
+  return other?.length === one.length && timingSafeEqual(one, other)
+}
+
+/** Returns true if this client counts its writes. Other programs could only do so by mistake. */
+function isCounting({ address }: ClientConnection, { protocolVersion }: ConnectRequest): boolean {
+  return protocolVersion === countingVersion && address === localAddress
+}
+
+/** Returns the response to a client that has this session now. `readOnly` is from its request. */
+function responseOf(
+  session: ClientSession,
+  { countsWrites }: ClientConnection,
+  readOnly: boolean | undefined,
+): ConnectResponse {
+  return {
+    protocolVersion: countsWrites ? countingVersion : 0,
+    timeoutMs: session.timeoutMs,
+    sessionId: session.wireId,
+    password: session.password,
+    readOnly: readOnly === undefined ? undefined : session.isReadOnly,
+    lastRequestId: countsWrites ? session.lastRequestId : undefined,
   }
 }

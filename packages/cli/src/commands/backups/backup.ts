@@ -1,12 +1,12 @@
 /** `conclave backup`: saves all data of a peer, which runs or not, as one file. */
+import { basename, dirname, isAbsolute, join, sep } from 'node:path'
 import { randomBytes } from 'node:crypto'
-import { rm } from 'node:fs/promises'
+import { lstat, open, readlink, realpath, rename, rm } from 'node:fs/promises'
 import { pipeline } from 'node:stream/promises'
 import type { PeerDirectory } from '../../directory/peer-directory.ts'
 import { reasonOf, UsageError } from '../../configuration/usage-error.ts'
 import { defineCommand, type Limits } from '../../frame/command.ts'
 import { Unanswered } from '../../frame/silence.ts'
-import { renameDurably, targetOf } from './backup-target.ts'
 import { backupJson, backupText } from './backup-text.ts'
 import { createSyncedFile } from './synced-file.ts'
 
@@ -69,4 +69,36 @@ async function* bytesOf(directory: PeerDirectory, limits: Limits): AsyncGenerato
       `the peer in ${directory.dir} has sent no data for ${String(limits.timeoutMs / 1_000)} s. If it has had no quorum since its start, stop it and repeat this command, which then reads its directory. Otherwise raise --timeout`,
     )
   }
+}
+
+/** As many as Linux follows. */
+const maxLinks = 40
+
+/**
+ * Follows symbolic links, also to a file that does not exist yet, because the rename would replace a link or a device
+ * itself. Throws a `UsageError` unless a file can be there.
+ */
+async function targetOf(file: string): Promise<string> {
+  let path = file
+  for (let count = 0; count < maxLinks; count += 1) {
+    const folder = await realpath(dirname(path)).catch((error: unknown) => {
+      throw new Error(`${file} cannot be written: ${reasonOf(error)}; create its directory first`)
+    })
+    path = join(folder, basename(path))
+    const found = await lstat(path).catch(() => undefined)
+    if (found === undefined || found.isFile()) return path
+    if (!found.isSymbolicLink()) break
+    const link = await readlink(path)
+    path = isAbsolute(link) ? link : `${folder}${sep}${link}`
+  }
+  throw new UsageError(`${file} is no regular file: name one, or write to stdout with -`)
+}
+
+/** Renames a file, so that the new name survives a loss of power. */
+async function renameDurably(from: string, to: string): Promise<void> {
+  await rename(from, to)
+  // Windows, and some network file systems, cannot sync a directory.
+  const folder = await open(dirname(to)).catch(() => undefined)
+  await folder?.sync().catch(() => undefined)
+  await folder?.close()
 }

@@ -1,10 +1,9 @@
 /** `conclave create`: a new znode. */
-import type { Mode } from 'conclave'
+import type { Mode, Session } from 'conclave'
 import { UsageError } from '../../configuration/usage-error.ts'
 import { secondsFlag } from '../../frame/arguments.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { whileWaiting } from '../../frame/silence.ts'
-import { untilEnd } from './until-end.ts'
 import { fileFlag, valueFrom } from './value-argument.ts'
 import { pathFrom } from './walk-flags.ts'
 import { written } from './written.ts'
@@ -56,4 +55,16 @@ function modeOf(flags: {
   if (flags.ttl !== undefined) modes.push({ ttlMs: secondsFlag(flags.ttl, '--ttl') })
   if (modes.length > 1) throw new UsageError('pass one of --ephemeral, --container and --ttl')
   return modes[0] ?? 'persistent'
+}
+
+/** Resolves when `signal` aborts. Rejects if the session ends before. */
+function untilEnd(session: Session, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject: (error: Error) => void) => {
+    const listen = (one: AbortSignal, then: () => void): void => {
+      if (one.aborted) then()
+      else one.addEventListener('abort', then, { once: true })
+    }
+    listen(signal, resolve)
+    listen(session.alive, () => reject(session.alive.reason as Error))
+  })
 }

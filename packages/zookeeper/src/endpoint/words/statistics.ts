@@ -2,7 +2,6 @@
  * Counters of an endpoint and of each connection, for the four-letter words. They start at zero, and an
  * operator can reset them.
  */
-import { Latency } from './latency.ts'
 
 /** Counters of one connection. `cons` shows them, `crst` resets them. */
 export class ConnectionStatistics {
@@ -65,5 +64,25 @@ export class Statistics {
     this.lastReplyBytes = -1
     this.minReplyBytes = -1
     this.maxReplyBytes = -1
+  }
+}
+
+/** Minimum, average and maximum latency of requests, for `srvr`, `cons` and `mntr`. */
+class Latency {
+  #minMs = Infinity
+  #maxMs = 0
+  #sumMs = 0
+  #count = 0
+
+  add(ms: number): void {
+    this.#count += 1
+    this.#sumMs += ms
+    if (ms < this.#minMs) this.#minMs = ms
+    if (ms > this.#maxMs) this.#maxMs = ms
+  }
+
+  figures(): { readonly minMs: number; readonly averageMs: number; readonly maxMs: number } {
+    if (this.#count === 0) return { minMs: 0, averageMs: 0, maxMs: 0 }
+    return { minMs: this.#minMs, averageMs: this.#sumMs / this.#count, maxMs: this.#maxMs }
   }
 }
