@@ -125,9 +125,9 @@ describe('packages', () => {
   })
 
   test('the models of the simulator and of the differential import only types from the core', () => {
-    const judges = /^(packages\/sim\/src\/(model|histories)|test\/differential\/model)\//
+    const oracles = /^(packages\/sim\/src\/(model|histories)|test\/differential\/model)\//
     const shared = sources
-      .filter((file) => judges.test(file.fileName))
+      .filter((file) => oracles.test(file.fileName))
       .flatMap((file) =>
         file.statements.filter(
           (statement) =>

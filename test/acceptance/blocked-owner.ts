@@ -34,7 +34,7 @@ export const blockedOwner: Program = async ({ blockCount }, say) => {
       const blocking: Blocking = { ms: blockMs, isSpinning: count % 2 === 1 }
       const after = await owner.ask<AfterBlock>({ type: 'block', ...blocking })
       await until('another service owns all', () => ownersSince(from).size === kinds.length)
-      say(judge(after, before, ownersSince(from)))
+      say(check(after, before, ownersSince(from)))
       owner = owner === first ? second : first
     }
   } finally {
@@ -45,7 +45,7 @@ export const blockedOwner: Program = async ({ blockCount }, say) => {
 type Owners = ReadonlyMap<string, OwnershipLine>
 
 /** Throws unless the others took over during the block, and each callback after it noticed that. */
-function judge({ endedMs, owned, callbacks }: AfterBlock, before: Owners, next: Owners): string {
+function check({ endedMs, owned, callbacks }: AfterBlock, before: Owners, next: Owners): string {
   if (owned.length !== kinds.length) throw new Error(`it only owned ${owned.join(', ')}`)
   for (const { name, stillOwned } of callbacks) {
     if (stillOwned.length > 0) throw new Error(`${name}: still owns ${stillOwned.join(', ')}`)

@@ -1,5 +1,5 @@
 /**
- * Sixteen members on three peers share out partitions. One is killed, another one closes. Only their partitions may
+ * Sixteen members on three peers distribute partitions. One is killed, another one closes. Only their partitions may
  * move, the others must have them soon, and no partition may have two owners.
  */
 import { until } from '../processes/waiting.ts'
@@ -12,17 +12,17 @@ const memberCount = 16
 /** The longest time from the end of a member's session until all its partitions have owners. */
 const maxUnownedMs = 1_000
 
-export const partitions: Program = async ({ judgesTime }, say) => {
+export const partitions: Program = async ({ checksTime }, say) => {
   const services = await startRecipeServices()
   const owned = (): Owners => ownersAfter(services.lines(), services.client.state.name)
   try {
     const [watcher] = services.hosts
     if (watcher === undefined) throw new Error('there are no services')
     await services.client.start()
-    const joining = { type: 'share-out', partitionCount } as const
+    const joining = { type: 'assign', partitionCount } as const
     await services.client.ask({ ...joining, memberCount: 1 })
     for (const host of services.hosts) await host.ask({ ...joining, memberCount: 5 })
-    await until('all members have their shares', () => isSharedOut(owned(), memberCount))
+    await until('all members have their shares', () => isBalanced(owned(), memberCount))
     await watcher.ask({ type: 'watch-members' })
 
     const leave = async (how: string, act: () => Promise<unknown>, left: number): Promise<void> => {
@@ -30,7 +30,7 @@ export const partitions: Program = async ({ judgesTime }, say) => {
       const endCount = watcher.state.memberEndsMs.length
       await act()
       await until('the member is gone', () => watcher.state.memberEndsMs.length > endCount)
-      await until('the others have its partitions', () => isSharedOut(owned(), left))
+      await until('the others have its partitions', () => isBalanced(owned(), left))
       const moves = movesBetween(before, owned())
       const unownedMs = moves.latestMs - (watcher.state.memberEndsMs[endCount] ?? 0)
       say(
@@ -38,7 +38,7 @@ export const partitions: Program = async ({ judgesTime }, say) => {
           `${unownedMs.toFixed(0)} ms after the end of its session`,
       )
       if (moves.count > moves.share * 1.05) throw new Error('too many partitions have moved')
-      if (judgesTime && unownedMs > maxUnownedMs) throw new Error(`more than ${maxUnownedMs} ms`)
+      if (checksTime && unownedMs > maxUnownedMs) throw new Error(`more than ${maxUnownedMs} ms`)
     }
     await leave('killed', () => services.client.kill(), memberCount - 1)
     const leaving = services.hosts[1]
@@ -76,7 +76,7 @@ function ownersAfter(lines: readonly OwnershipLine[], killed: string): Owners {
 }
 
 /** Returns true if all partitions have owners, and each member has its share. */
-function isSharedOut(owners: Owners, memberCount: number): boolean {
+function isBalanced(owners: Owners, memberCount: number): boolean {
   const sizes = new Map<string, number>()
   for (const { by } of owners.values()) sizes.set(by, (sizes.get(by) ?? 0) + 1)
   const difference = Math.max(...sizes.values()) - Math.min(...sizes.values())

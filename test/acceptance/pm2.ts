@@ -92,7 +92,7 @@ function longestCall(lines: readonly Line[]): number {
   return Math.max(0, ...lines.map((line) => (line.type === 'calls' ? line.longestMs : 0)))
 }
 
-export const pm2: Program = async ({ rounds, judgesTime }, say) => {
+export const pm2: Program = async ({ rounds, checksTime }, say) => {
   const reloads = Math.ceil(rounds / 4)
   const services = await Services.start()
   try {
@@ -131,7 +131,7 @@ export const pm2: Program = async ({ rounds, judgesTime }, say) => {
     say(`${calls} calls, ${failures.length} failed; load average ${loadavg()[0]?.toFixed(1)}`)
     if (failures.length > 0) throw new Error(failures.slice(0, 20).join('\n'))
     const worstMs = Math.max(...takeovers)
-    if (judgesTime && worstMs > maxTakeoverMs) throw new Error(`a takeover took ${worstMs} ms`)
+    if (checksTime && worstMs > maxTakeoverMs) throw new Error(`a takeover took ${worstMs} ms`)
   } finally {
     await services.end()
   }

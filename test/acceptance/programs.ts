@@ -26,7 +26,7 @@ export interface Extent {
   readonly killsOften: boolean
   /** How long the services write between two changes of the members. */
   readonly steadyMs: number
-  /** How many planned times each of `jobCount` jobs has, one in each second. */
+  /** How many scheduled times each of `jobCount` jobs has, one in each second. */
   readonly plannedCount: number
   readonly jobCount: number
   /** How often an owner blocks its event loop. */
@@ -37,7 +37,7 @@ export interface Extent {
    * Whether times have limits. The short form only prints them, because it shares the machine with
    * other tests.
    */
-  readonly judgesTime: boolean
+  readonly checksTime: boolean
 }
 
 export const fullExtent: Extent = {
@@ -52,7 +52,7 @@ export const fullExtent: Extent = {
   jobCount: 10,
   blockCount: 6,
   partitionCount: 50,
-  judgesTime: true,
+  checksTime: true,
 }
 export const shortExtent: Extent = {
   leaderKills: 3,
@@ -66,7 +66,7 @@ export const shortExtent: Extent = {
   jobCount: 20,
   blockCount: 1,
   partitionCount: 2,
-  judgesTime: false,
+  checksTime: false,
 }
 
 export type Program = (extent: Extent, say: (line: string) => void) => Promise<void>
@@ -80,7 +80,7 @@ function percentile(values: readonly number[], share: number): number {
  * Kills the leader again and again while all services write. Acknowledged writes must exist exactly
  * once.
  */
-export const leaderKills: Program = async ({ leaderKills: kills, judgesTime }, say) => {
+export const leaderKills: Program = async ({ leaderKills: kills, checksTime }, say) => {
   const ensemble = await EnsembleOfServices.found()
   try {
     await ensemble.write(ensemble.up, 8)
@@ -111,8 +111,8 @@ export const leaderKills: Program = async ({ leaderKills: kills, judgesTime }, s
       `${kills} leaders killed; failover median ${median.toFixed(0)} ms, worst ${worst.toFixed(0)} ms`,
     )
     say(`equal digests: ${digest}`)
-    if (judgesTime && median >= 150) throw new Error('the median failover takes 150 ms or longer')
-    if (judgesTime && worst >= 1_000) throw new Error('the worst failover takes 1 s or longer')
+    if (checksTime && median >= 150) throw new Error('the median failover takes 150 ms or longer')
+    if (checksTime && worst >= 1_000) throw new Error('the worst failover takes 1 s or longer')
   } finally {
     await ensemble.end()
   }
@@ -187,13 +187,13 @@ async function recovers(
   if (damaged !== undefined) throw new Error(`still damaged: ${damaged}`)
   const opened =
     follower.state.damaged === undefined
-      ? 'opened without damage'
+      ? 'opened without corruption'
       : `damaged: ${follower.state.damaged}`
   say(`${what}: ${opened}; ${await ensemble.checkWritten()}; digest ${digest}`)
 }
 
 /**
- * (a) Overwrites a page after the snapshot. The peer must report the damage, and must not vote
+ * (a) Overwrites a page after the snapshot. The peer must report the corruption, and must not vote
  * until it is repaired.
  */
 export const damagedLog: Program = async (_, say) => {
@@ -207,11 +207,11 @@ export const damagedLog: Program = async (_, say) => {
     await stopped.kill()
     await follower.start()
     if (follower.state.damaged === undefined)
-      throw new Error('status().damaged does not report the damage')
+      throw new Error('status().damaged does not report the corruption')
     // With its vote, two of three peers would elect a leader.
     await sleep(3_000)
     const roles = await Promise.all([kept, follower].map(statusOf))
-    if (roles.some(({ role }) => role !== 'looking')) throw new Error('a damaged peer voted')
+    if (roles.some(({ role }) => role !== 'looking')) throw new Error('a corrupt peer voted')
     await stopped.start()
     await recovers(ensemble, follower, say, '64 bytes of a page overwritten')
   } finally {
@@ -243,7 +243,7 @@ export const tornLog: Program = async (_, say) => {
     truncateSync(segment, writtenBytes(segment) - 10)
     await recovers(ensemble, follower, say, 'the last page cut short')
     if (follower.state.damaged !== undefined)
-      throw new Error('a torn end of the log was reported as damage')
+      throw new Error('a torn end of the log was reported as corruption')
   } finally {
     await ensemble.end()
   }
@@ -267,7 +267,7 @@ export const emptiedDirectory: Program = async (_, say) => {
 const noticedAfterMs = 4_000
 
 /** Stops a follower while the others write. They must continue, and their memory must not grow. */
-export const stoppedFollower: Program = async ({ stoppedMs, judgesTime }, say) => {
+export const stoppedFollower: Program = async ({ stoppedMs, checksTime }, say) => {
   const ensemble = await EnsembleOfServices.found()
   try {
     const leader = await ensemble.leader()
@@ -311,8 +311,8 @@ export const stoppedFollower: Program = async ({ stoppedMs, judgesTime }, say) =
         `${worst.toFixed(0)} ms, once noticed ${later.toFixed(0)} ms; memory grew by at most ` +
         `${grown.toFixed(0)} MiB; caught up, digest ${digest}`,
     )
-    if (judgesTime && worst > 500) throw new Error('a gap of more than 500 ms')
-    if (judgesTime && later > 200)
+    if (checksTime && worst > 500) throw new Error('a gap of more than 500 ms')
+    if (checksTime && later > 200)
       throw new Error('a gap of more than 200 ms after the others had noticed')
     if (grown >= 128) throw new Error('memory grew by 128 MiB or more')
   } finally {

@@ -25,8 +25,8 @@ export type RecipeRequest =
   /** Runs jobs that are planned for each second, and last this long. */
   | { readonly type: 'schedule'; readonly jobCount: number; readonly workMs: number }
   | { readonly type: 'last-runs' }
-  /** Joins with several members, which share out partitions. */
-  | { readonly type: 'share-out'; readonly memberCount: number; readonly partitionCount: number }
+  /** Joins with several members, which distribute partitions. */
+  | { readonly type: 'assign'; readonly memberCount: number; readonly partitionCount: number }
   /** Closes one of these members. */
   | { readonly type: 'leave' }
   /** Reports each session of a member that ends. */
@@ -43,7 +43,7 @@ export type RecipeNotice =
 /** A line of the shared file. */
 export interface OwnershipLine {
   readonly type: 'began' | 'ended'
-  /** What is owned, such as a partition or a planned time. */
+  /** What is owned, such as a partition or a scheduled time. */
   readonly what: string
   readonly by: string
   readonly token: number
@@ -77,7 +77,7 @@ async function answer(request: RecipeRequest): Promise<unknown> {
       // This write is applied after everything that a killed process has sent.
       await first.counter('requests').add()
       return Promise.all(jobs.map(lastRun))
-    case 'share-out':
+    case 'assign':
       return assign(request.memberCount, request.partitionCount)
     case 'leave':
       await members.pop()?.close()

@@ -23,7 +23,7 @@ interface Restart {
   readonly pauseMs: number
 }
 
-export const rollingRestarts: Program = async ({ rounds, steadyMs, judgesTime }, say) => {
+export const rollingRestarts: Program = async ({ rounds, steadyMs, checksTime }, say) => {
   const ensemble = await EnsembleOfServices.found()
   try {
     await work(ensemble, ensemble.services)
@@ -49,7 +49,7 @@ export const rollingRestarts: Program = async ({ rounds, steadyMs, judgesTime },
     say(
       `longest pause of a write ${pauseMs} ms; ${summary(restarts, true)}; ${summary(restarts, false)}`,
     )
-    if (judgesTime && pauseMs >= maxBackoffMs) throw new Error(`a write took ${pauseMs} ms`)
+    if (checksTime && pauseMs >= maxBackoffMs) throw new Error(`a write took ${pauseMs} ms`)
   } finally {
     await ensemble.end()
   }

@@ -1,5 +1,5 @@
 /**
- * Kills the members of scheduled jobs and starts them again. Each planned time must run once: never twice, and it may
+ * Kills the members of scheduled jobs and starts them again. Each scheduled time must run once: never twice, and it may
  * only be missing if its owner died during the run.
  */
 import { sleep, until } from '../processes/waiting.ts'
@@ -36,7 +36,7 @@ export const schedule: Program = async ({ plannedCount, jobCount }, say) => {
     const times = Array.from({ length: plannedCount }, (_, at) => fromMs + at * everyMs)
     const planned = names.flatMap((name) => times.map((time) => `${name} ${time}`))
     say(`${killCount} kills cut ${cutShort.size} runs short`)
-    say(judge(planned, services.lines(), cutShort))
+    say(check(planned, services.lines(), cutShort))
   } finally {
     await services.end()
   }
@@ -59,8 +59,8 @@ async function killDuringRuns({ hosts }: RecipeServices, killCount: number): Pro
   return runs.flatMap((run) => (run?.state === 'running' && run.by === name ? [run.what] : []))
 }
 
-/** Throws if a planned time has run twice, or is missing without a reason. Returns a summary. */
-function judge(
+/** Throws if a scheduled time has run twice, or is missing without a reason. Returns a summary. */
+function check(
   planned: readonly string[],
   lines: readonly OwnershipLine[],
   cutShort: ReadonlySet<string>,
@@ -71,7 +71,7 @@ function judge(
   const missed = planned.filter((what) => !once.has(what))
   const lost = missed.filter((what) => !cutShort.has(what))
   const summary =
-    `${planned.length} planned times: ${twice} ran twice, ${missed.length} did not run, ` +
+    `${planned.length} scheduled times: ${twice} ran twice, ${missed.length} did not run, ` +
     `${lost.length} of them although no owner had died`
   if (twice > 0 || lost.length > 0) throw new Error(`${summary}: ${lost.join(', ')}`)
   return summary

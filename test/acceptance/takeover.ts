@@ -17,7 +17,7 @@ export const takeover: Program = async (extent, say) => {
       const next = ensemble.services.find((service) => service !== owner) as Service
       const { startMs, openMs } = await losesOwner(owner, next, `/owner-${kill}`)
       say(`another owner ${startMs} ms after the start, ${openMs} ms after open()`)
-      if (extent.judgesTime && startMs > maxTakeoverMs) {
+      if (extent.checksTime && startMs > maxTakeoverMs) {
         throw new Error(`${startMs} ms, more than ${maxTakeoverMs}`)
       }
       owner = next

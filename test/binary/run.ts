@@ -26,13 +26,13 @@ const scratch = mkdtempSync(join(tmpdir(), 'conclave-binary-'))
 const folder = join(scratch, 'alone')
 const binary = join(folder, 'conclave')
 /** The whole environment of each process. */
-const surroundings = { PATH: '/nowhere', TMPDIR: join(scratch, 'tmp') }
+const environment = { PATH: '/nowhere', TMPDIR: join(scratch, 'tmp') }
 /** The folder in which the executable puts its native addon. */
-const addons = join(surroundings.TMPDIR, `conclave-${process.getuid?.()}`)
+const addons = join(environment.TMPDIR, `conclave-${process.getuid?.()}`)
 const started: ServiceProcess[] = []
 const begunMs = nowMs()
 
-function launchOf(args: readonly string[], env: NodeJS.ProcessEnv = surroundings): Launch {
+function launchOf(args: readonly string[], env: NodeJS.ProcessEnv = environment): Launch {
   return { command: [binary, ...args], channel: 'text', cwd: folder, env }
 }
 
@@ -53,7 +53,7 @@ async function printsVersionAndHelp(): Promise<void> {
     ['serve', 1, /^conclave: .* from \/nowhere\/.*; set TMPDIR to .*\n$/],
   ] as const
   for (const [word, code, text] of expectations) {
-    const one = conclave([word], { ...surroundings, TMPDIR: '/nowhere' })
+    const one = conclave([word], { ...environment, TMPDIR: '/nowhere' })
     assert.equal(await one.ended, code)
     assert.match(one.text, text)
   }
@@ -188,7 +188,7 @@ async function survivesItsLeaders(): Promise<void> {
 
 async function run(): Promise<void> {
   mkdirSync(folder)
-  mkdirSync(surroundings.TMPDIR)
+  mkdirSync(environment.TMPDIR)
   copyFileSync(fileURLToPath(new URL('../../dist/conclave', import.meta.url)), binary)
   await printsVersionAndHelp()
   await servesAlone()

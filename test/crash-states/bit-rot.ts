@@ -1,14 +1,14 @@
 /**
  * Disks that return wrong data: flips every byte of a small store in turn, cuts every file at every
  * length, and replaces blocks and segments by others or by older ones. The store must have exactly
- * the acknowledged data, or report damage, or refuse to open.
+ * the acknowledged data, or report corruption, or refuse to open.
  *
  * Two changes cannot be detected. If the last segment ends early, at the end of an append, and the
  * snapshot needs nothing after that, then the log has an earlier content. If a purged segment is
  * there again, the log starts where it started before. Neither may lead to any other content.
  */
 import type { Found } from './facts.ts'
-import { judge, expectationAfter, nothingTold, type Expectation } from './judge.ts'
+import { checkRecovered, expectationAfter, nothingTold, type Expectation } from './oracle.ts'
 import { crashImages } from './models.ts'
 import { bytesOfContent, type Content, type Image, type Recording } from './operations.ts'
 import { peerPath } from './record.ts'
@@ -20,7 +20,7 @@ export interface RotReport {
   readonly name: string
   readonly count: number
   /**
-   * How many of the changed stores were right, reported damage, refused to open, or had an earlier
+   * How many of the changed stores were right, reported corruption, refused to open, or had an earlier
    * content.
    */
   readonly outcomes: ReadonlyMap<Outcome, number>
@@ -183,9 +183,9 @@ async function check(
   const wrong: string[] = []
   const checkOne = async ({ what, image, isCut }: Rotten): Promise<void> => {
     const found = await readers.read(image, peerPath)
-    const reason = judge(expected, found, { orCorruption: true, orEarlier: isCut })
-    const outcome = outcomeOf(found, judge(expected, found) === null)
-    // The store may refuse a damaged conclave.json: people can read and repair this file.
+    const reason = checkRecovered(expected, found, { orCorruption: true, orEarlier: isCut })
+    const outcome = outcomeOf(found, checkRecovered(expected, found) === null)
+    // The store may refuse a corrupt conclave.json: people can read and repair this file.
     const isRefused = outcome === 'refused' && what.includes('conclave.json')
     if (reason !== null && !isRefused) wrong.push(`${what}: ${reason}`)
     else outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1)

@@ -1,5 +1,5 @@
 /** Opens every state of a recording, and compares its content with what was acknowledged. */
-import { judge } from './judge.ts'
+import { checkRecovered } from './oracle.ts'
 import { models, type Model } from './models.ts'
 import type { Recording } from './operations.ts'
 import { peerPath } from './record.ts'
@@ -20,16 +20,16 @@ export interface Report {
   /** The number of different states under each model, and in each chapter of the life. */
   readonly byModel: ReadonlyMap<string, number>
   readonly byChapter: ReadonlyMap<string, number>
-  /** States that LevelDB does not survive, so the store reports that it is damaged. */
+  /** States that LevelDB does not survive, so the store reports that it is corrupt. */
   readonly damaged: ReadonlyMap<string, number>
   readonly findings: readonly Finding[]
 }
 
 /**
- * Returns whether the store may report damage under this model, because LevelDB does not survive it
+ * Returns whether the store may report corruption under this model, because LevelDB does not survive it
  * (ADR 0011). No known file system reorders two changes of one directory.
  */
-function mayReportDamage(model: Model): boolean {
+function mayReportCorruption(model: Model): boolean {
   return model === 'unordered'
 }
 
@@ -48,7 +48,7 @@ export async function checkStates(
     const named = new Set<Model>()
     for (const { model, moment, expected } of occasions) {
       if (named.has(model)) continue
-      const wrong = judge(expected, found, { orCorruption: mayReportDamage(model) })
+      const wrong = checkRecovered(expected, found, { orCorruption: mayReportCorruption(model) })
       if (wrong === null) continue
       named.add(model)
       const files = [...image].map(([path, content]) => `${path} ${content?.id ?? ''}`)

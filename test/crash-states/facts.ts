@@ -1,6 +1,6 @@
 /**
  * The facts that a store under test reports between its system calls, one per line: what it was
- * asked to do, and what it has acknowledged. judge.ts knows nothing else.
+ * asked to do, and what it has acknowledged. oracle.ts knows nothing else.
  */
 import type { Configuration, PageEnd, SnapshotSummary } from '@conclave/core/internal'
 

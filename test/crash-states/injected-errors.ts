@@ -11,7 +11,7 @@ import type { Store } from '@conclave/storage'
 import type { MapReplica } from '@conclave/storage/suite'
 import type { Fact } from './facts.ts'
 import { failingFiles, failures, type Failure } from './failing-files.ts'
-import { expectationAfter, judge, nothingTold } from './judge.ts'
+import { expectationAfter, checkRecovered, nothingTold } from './oracle.ts'
 import { lives } from './lives.ts'
 import type { Content, Image } from './operations.ts'
 import { lived, peerPath } from './record.ts'
@@ -26,7 +26,7 @@ export interface ErrorReport {
 }
 
 /** Returns what is wrong with the reported facts or with the store after a restart, or `null`. */
-async function judgeRest(
+async function checkRest(
   facts: readonly Fact[],
   directory: string,
   readers: Readers,
@@ -39,7 +39,7 @@ async function judgeRest(
     if (type === 'failed') hasFailed = true
   }
   const expected = facts.reduce(expectationAfter, nothingTold)
-  return judge(expected, await readers.read(imageOf(directory), peerPath))
+  return checkRecovered(expected, await readers.read(imageOf(directory), peerPath))
 }
 
 /** Returns the current content of the disk. */
@@ -90,7 +90,7 @@ async function liveWith(
     else if (isOpening && !isClear(error)) wrong = `unclear error: ${String(error)}`
   }
   for (const store of opened) await store.close().catch(() => undefined)
-  wrong ??= await judgeRest(facts, directory, readers)
+  wrong ??= await checkRest(facts, directory, readers)
   rmSync(directory, { recursive: true })
   return { call: failing.failed(), count: failing.count(), wrong }
 }
@@ -184,7 +184,7 @@ async function processWith(
   const lines = readFileSync(factsPath, 'utf8').trimEnd().split('\n').filter(Boolean)
   const facts = lines.map((line) => JSON.parse(line) as Fact)
   const isReached = readFileSync(report, 'latin1').includes('(INJECTED)')
-  const reason = isReached ? await judgeRest(facts, directory, readers) : null
+  const reason = isReached ? await checkRest(facts, directory, readers) : null
   for (const path of [directory, factsPath, report]) rmSync(path, { recursive: true })
   return { isReached, reason }
 }

@@ -3,7 +3,7 @@
  * had left out one kind of sync. It must lead to a state that does not open or has lost data.
  */
 import type { Found } from './facts.ts'
-import { judge } from './judge.ts'
+import { checkRecovered } from './oracle.ts'
 import type { Model } from './models.ts'
 import type { Operation, Recording } from './operations.ts'
 import { peerPath } from './record.ts'
@@ -102,7 +102,7 @@ export async function findSpoiled(
       if (spoiled !== null) return
       const reading = read.get(key) ?? readers.read(image, peerPath)
       read.set(key, reading)
-      const wrong = judge(expected, await reading)
+      const wrong = checkRecovered(expected, await reading)
       if (wrong !== null) spoiled ??= `state ${String(read.size)}, ${expected.chapter}: ${wrong}`
     }
   }

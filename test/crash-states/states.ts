@@ -1,7 +1,7 @@
 /**
  * All different states of a recording: each image once, with every moment at which it can occur.
  */
-import { expectationAfter, nothingTold, type Expectation } from './judge.ts'
+import { expectationAfter, nothingTold, type Expectation } from './oracle.ts'
 import { crashImages, type Model } from './models.ts'
 import type { Content, Image, Operation, Recording } from './operations.ts'
 import { isIn, type Sample } from './sample.ts'

@@ -76,9 +76,9 @@ export type Command =
       readonly identities: readonly Identity[]
     }
   | { readonly type: 'sync'; readonly who: Who }
-  /** The caller of the newest write or sync gives up. */
+  /** The caller of the newest write or sync cancels. */
   | { readonly type: 'abort' }
-  /** The session gets no more proofs of life. */
+  /** The session gets no more heartbeats. */
   | { readonly type: 'abandon'; readonly who: Who }
   /** ZooKeeper's kinds of watches. */
   | {
@@ -217,7 +217,7 @@ function commandText(command: Command): string {
     case 'abandon':
       return `${whoText(command.who)}: ${command.type}`
     case 'abort':
-      return 'the caller of the newest call gives up'
+      return 'the caller of the newest call cancels'
     case 'zk-watch':
       return `${whoText(command.who)}: zk-watch ${command.path} ${command.mode}`
     case 'zk-check':

@@ -1,6 +1,6 @@
 /**
  * Several hosts send requests again to each new leader, while sessions move between them. The log must be the one
- * that the simulator's model makes of the same requests, judged one by one.
+ * that the simulator's model makes of the same requests, decided one by one.
  *
  * There is no agreement here: the test appoints leaders, and says what is committed.
  */
@@ -18,7 +18,7 @@ import type {
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { TestPeers, wordsOf } from '../../packages/core/test/host/test-peers.ts'
-import { inOneOrder, judge } from '../../packages/sim/src/model/judge.ts'
+import { inOneOrder, decide } from '../../packages/sim/src/model/decide.ts'
 import { StateModel, type ModelSession } from '../../packages/sim/src/model/state-model.ts'
 import { requestOf } from './program.ts'
 import { anyWrite } from './programs.ts'
@@ -195,7 +195,7 @@ class Run {
   }
 }
 
-/** C1, R2: the log has each write once and in order, as the model judges it, and callers know its outcome. */
+/** C1, R2: the log has each write once and in order, as the model decides it, and callers know its outcome. */
 function expectAccounted(run: Run, outcomes: ReadonlyMap<CallId, string>): StateModel {
   const state = new StateModel()
   const written = run.calls.filter(({ call, request }) => {
@@ -211,15 +211,15 @@ function expectAccounted(run: Run, outcomes: ReadonlyMap<CallId, string>): State
       const [call] = written.splice(index, 1)
       const asker = { session: txn.session, identities: [] }
       const head = { timeMs: txn.timeMs, session: txn.session, requestId: lastRequestId + 1 }
-      const judged = judge(call!.request!, asker, state.tree, run.peers.limits)
-      expect(inOneOrder(txn)).toEqual(inOneOrder({ ...head, ...judged }))
+      const decided = decide(call!.request!, asker, state.tree, run.peers.limits)
+      expect(inOneOrder(txn)).toEqual(inOneOrder({ ...head, ...decided }))
       const outcome = outcomes.get(call!.call)!
       const word = txn.type === 'refuse' ? txn.code : wordOfResult(txn)
       expect([word, 'ABORTED unknown']).toContain(outcome)
     }
     state.apply(txn, zxid)
   }
-  // Sent, then given up by its caller, and dropped because its session ended or moved first.
+  // Sent, then cancelled by its caller, and dropped because its session ended or moved first.
   for (const { call, session, since } of written) {
     expect(outcomes.get(call)).toBe('ABORTED unknown')
     expect(liveSession(state, session)?.hostedSince).not.toBe(since)

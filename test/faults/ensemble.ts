@@ -182,7 +182,7 @@ export class Ensemble {
     await peer.begin()
   }
 
-  /** Waits until every peer is synced with a leader, and none reports damage. */
+  /** Waits until every peer is synced with a leader, and none reports corruption. */
   async ready(deadlineMs = 40_000): Promise<void> {
     const told = new Map<number, string>()
     const isReady = async (peer: PeerProcess): Promise<boolean> => {

@@ -273,7 +273,7 @@ function wallClock(offsetS: number): Fault {
 }
 
 /**
- * Flips bits while the peer is down. The peer must start, report the damage, and recover from the
+ * Flips bits while the peer is down. The peer must start, report the corruption, and recover from the
  * others.
  */
 function rotten(kind: FileKind, count: number): Fault {
@@ -290,7 +290,7 @@ function rotten(kind: FileKind, count: number): Fault {
 }
 
 /**
- * Damages the file that says which peer owns the directory. The peer must refuse to open, and then
+ * Corrupts the file that says which peer owns the directory. The peer must refuse to open, and then
  * the directory is deleted.
  */
 const rottenIdentity: Fault = {

@@ -1,6 +1,6 @@
 /**
  * Compares the final content of the peers with the answers that the clients received. The order of
- * the calls is checked elsewhere: judge.ts.
+ * the calls is checked elsewhere: oracle.ts.
  */
 import type { CallEntry, EntryStat } from '@conclave/sim'
 import type { Recorded, SessionLine } from './recorder.ts'

@@ -1,7 +1,7 @@
 /**
  * Saves the segments that a peer removes from its log, because only they may contain some pages. A
- * peer that was far behind starts a new log after a snapshot, and a damaged peer sets its log
- * aside.
+ * peer that was far behind starts a new log after a snapshot, and a corrupt peer quarantines
+ * its log.
  *
  * Each segment is opened as soon as it is seen, and copied once it has no name in the file system.
  */

@@ -4,7 +4,7 @@
  */
 import { until } from '../processes/waiting.ts'
 import { Ensemble, type EnsembleOptions } from './ensemble.ts'
-import { judge } from './judge.ts'
+import { checkEvidence } from './oracle.ts'
 import { committedLog } from './peer-logs.ts'
 import type { PeerProcess } from './peer-process.ts'
 import { nowUs, readRecordings, type Recorded } from './recorder.ts'
@@ -47,7 +47,7 @@ export async function runRound(round: Round): Promise<void> {
       ensemble.peers.flatMap((peer) => peer.keptLogs),
       lastApplied,
     )
-    const wrong = [...ensemble.violations, ...judge({ ...recorded, contents, log }, say)]
+    const wrong = [...ensemble.violations, ...checkEvidence({ ...recorded, contents, log }, say)]
     const gapMs = Math.max(0, ...spared.map((peer) => longestGapMs(peer, fromUs, upToUs)))
     const growth = Math.max(...grown.map((bytes, index) => bytes - (memory[index] ?? bytes)))
     say(

@@ -8,12 +8,12 @@ import { ServiceProcess } from '../processes/service-process.ts'
 import { portOf, roleOf, word } from '../../packages/cli/test/serve-output.ts'
 import { until } from '../processes/waiting.ts'
 
-interface Surroundings {
+interface Context {
   readonly cwd?: string
   readonly env?: NodeJS.ProcessEnv
 }
 
-interface Start extends Surroundings {
+interface Start extends Context {
   readonly args?: readonly string[]
 }
 
@@ -31,7 +31,7 @@ const clean = {
 export async function run(
   command: string,
   args: readonly string[],
-  { cwd, env }: Surroundings = {},
+  { cwd, env }: Context = {},
 ): Promise<string> {
   try {
     const options = { cwd, env: { ...clean, ...env }, maxBuffer: 1 << 26 }

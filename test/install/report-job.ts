@@ -12,7 +12,7 @@ import { until } from '../processes/waiting.ts'
 import { readCode } from '../source-files.ts'
 import type { Project } from './project.ts'
 
-/** What the program prints for each planned time. */
+/** What the program prints for each scheduled time. */
 const report = /^process ([123]) writes the report of (.+)$/
 /** On a busy machine, the first process can wait so long for the others that it says so. */
 const waitWarning = /\[CONCLAVE_WAITING\]|--trace-warnings/

@@ -10,7 +10,7 @@ export function sleep(ms: number): Promise<void> {
 }
 
 /**
- * Repeats the question until the answer is true. Fails after the deadline, and names what it waited
+ * Polls until the condition holds. Fails after the deadline, and names what it waited
  * for.
  */
 export async function until(

@@ -25,10 +25,10 @@ function storyOf({ failure }: Outcome): string {
  * seeds are other runs; the stories tell the old bugs.
  */
 const regressions: readonly (readonly [seed: number, seconds: number, story: string])[] = [
-  [4, 20, 'Z19: a peer without its store counted as undamaged as soon as it had one page'],
+  [4, 20, 'Z19: a peer without its store counted as intact as soon as it had one page'],
   [142, 30, 'V2: pages that waited for a checkpoint were applied only after the next commit'],
   [396, 60, 'Z8: a leader drafted a page before it had applied those that waited for a checkpoint'],
-  [2000, 60, 'S4: an expiry that waited for the next page ignored a proof of life'],
+  [2000, 60, 'S4: an expiry that waited for the next page ignored a heartbeat'],
   [2261, 60, 'Z12: an empty peer repeated a vote for itself, with a history that it had lost'],
 ]
 

@@ -106,7 +106,7 @@ function oddRequest(random: Random, slot: number): Action {
 }
 
 /**
- * Damages a request. ACLs are not changed, because the result could contain unknown permissions.
+ * Corrupts a request. ACLs are not changed, because the result could contain unknown permissions.
  */
 function damage(random: Random, hasList: boolean): Damage {
   const drawn = random.unit()

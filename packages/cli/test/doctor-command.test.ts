@@ -1,4 +1,4 @@
-/** `doctor`, for a running and a stopped peer, an empty directory, and from afar. The limits are judged apart. */
+/** `doctor`, for a running and a stopped peer, an empty directory, and from afar. The limits are tested apart. */
 import { mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { open } from 'conclave'

@@ -58,7 +58,7 @@ describe('lock', () => {
     expect(notes).toMatch(/^conclave: ended sh, because its ownership is lost/)
   })
 
-  test('gives up after --wait, and says who has the lock', async () => {
+  test('times out after --wait, and says who has the lock', async () => {
     const held = await new Lock(shared().session, '/l/busy', { id: 'billing' }).acquire()
     const atOnce = await ask('lock', '/l/busy', '--wait', '0', '--', 'true')
     const later = await ask('lock', '/l/busy', '--wait', '0.1', '--', 'true')

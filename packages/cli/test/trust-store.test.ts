@@ -1,4 +1,4 @@
-/** Trust stores: every authority in the file is used, and a damaged file is refused. */
+/** Trust stores: every authority in the file is used, and a corrupt file is refused. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'

@@ -27,8 +27,8 @@ function followersOf(peers: readonly Peer[]): readonly Peer[] {
   return peers.filter((peer) => peer.role === 'follower')
 }
 
-/** Flips a bit in the log of a closed peer. When the peer opens next, it sets the damaged log aside. */
-async function damageLog(dir: string): Promise<void> {
+/** Flips a bit in the log of a closed peer. When the peer opens next, it quarantines the corrupt log. */
+async function corruptLog(dir: string): Promise<void> {
   const path = join(dir, 'log', '0000000001.log')
   const bytes = await readFile(path)
   bytes[100] = bytes[100]! ^ 0x04
@@ -306,23 +306,23 @@ describe('peers that must not join', () => {
 
   test.each([
     ['the directory', false],
-    ['the damaged directory', true],
+    ['the corrupt directory', true],
   ])(
     '%s of another ensemble is refused, and ready() reports it',
     { timeout: 40_000 },
-    async (_which, isDamaged) => {
+    async (_which, isCorrupt) => {
       const [ours, theirs] = await Promise.all([founded(), founded()])
       const own = followersOf(ours.peers)[0]!
       const other = theirs.peers[own.id - 1]!
       await Promise.all([own.close(), other.close()])
       const { dir } = theirs.options[own.id - 1]!
-      if (isDamaged) await damageLog(dir)
+      if (isCorrupt) await corruptLog(dir)
 
       const stray = await openPeer({ ...ours.options[own.id - 1]!, dir })
       const error = (await rejectionOf(stray.ready({ timeoutMs: 1_500 }))) as CoordinationError
       await stray.close({ timeoutMs: 1 })
 
-      expect(stray.status().damaged !== undefined).toBe(isDamaged)
+      expect(stray.status().damaged !== undefined).toBe(isCorrupt)
       expect(error.code).toBe('TIMEOUT')
       expect(error.message).toContain('ensemble')
       expect(error.cause).toMatchObject({ code: 'PEER_REFUSED' })

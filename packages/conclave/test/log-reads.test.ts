@@ -56,7 +56,7 @@ describe('a log that cannot be read', () => {
     expect(failures).toEqual([])
   })
 
-  test('damage in the log stops the peer', async () => {
+  test('corruption in the log stops the peer', async () => {
     const { heard, failures } = await reading(new CorruptionError('no page where one was written'))
     expect(heard).toEqual([])
     expect(failures).toMatchObject([{ code: 'STORAGE_FAILED' }])

@@ -57,7 +57,7 @@ describe('Lock', { timeout: 30_000 }, () => {
     expect(await other.tryAcquire()).toBeDefined()
   })
 
-  test('a caller that gives up leaves no znode in the queue', async () => {
+  test('a caller that cancels leaves no znode in the queue', async () => {
     await using group = await ensemble()
     const sessions = await sessionsOf(group)
     const { clock } = group
@@ -74,7 +74,7 @@ describe('Lock', { timeout: 30_000 }, () => {
     await held.release()
   })
 
-  test('a caller that gives up during a partition is told that its znode may remain', async () => {
+  test('a caller that cancels during a partition is told that its znode may remain', async () => {
     await using group = await ensemble()
     const sessions = await sessionsOf(group)
     const { clock } = group
@@ -152,7 +152,7 @@ describe('Lock', { timeout: 30_000 }, () => {
     expect((await waiting).signal.aborted).toBe(false)
   })
 
-  test('a contender does not get the lock when the one before it gives up', async () => {
+  test('a contender does not get the lock when the one before it cancels', async () => {
     await using group = await ensemble()
     const [a, b, c] = await sessionsOf(group)
     const { clock } = group

@@ -98,7 +98,7 @@ describe('overview', { timeout: 30_000 }, () => {
     expect([jobs, partitions]).toEqual([[], []])
   })
 
-  test('a job has its last run and its next planned time', async () => {
+  test('a job has its last run and its next scheduled time', async () => {
     await using group = await ensemble()
     const [app] = (await joinAll(group)) as [App]
     const [session] = await sessionsOf(group)

@@ -62,7 +62,7 @@ class Members {
 }
 
 describe('Partitioner', { timeout: 60_000 }, () => {
-  test('shares out all partitions by weight, and moves only what must move', async () => {
+  test('assigns all partitions by weight, and moves only what must move', async () => {
     await using group = await ensemble()
     const members = new Members(group)
     const a = await members.start(1, { count: 30 })

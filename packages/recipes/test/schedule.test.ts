@@ -21,14 +21,14 @@ function start(
   return schedule
 }
 
-/** Returns a function that notes the planned times. */
+/** Returns a function that notes the scheduled times. */
 function noting(): { fn: JobFunction; times: string[] } {
   const times: string[] = []
   return { fn: ({ plannedAt }) => times.push(plannedAt.toISOString().slice(11, 19)), times }
 }
 
 describe('Schedule', { timeout: 60_000 }, () => {
-  test('each planned time runs in one member, also if all begin at the same moment', async () => {
+  test('each scheduled time runs in one member, also if all begin at the same moment', async () => {
     await using group = await ensemble()
     const { fn, times } = noting()
     const entropy = { fraction: () => 0, id: () => randomBytes(16).toString('hex') }
@@ -39,7 +39,7 @@ describe('Schedule', { timeout: 60_000 }, () => {
     expect(times).toEqual(['22:14:00', '22:15:00', '22:16:00'])
   })
 
-  test('members whose clocks differ do not run a planned time again', async () => {
+  test('members whose clocks differ do not run a scheduled time again', async () => {
     await using group = await ensemble()
     const { fn, times } = noting()
     for (const [index, peer] of group.peers.entries()) {
@@ -89,7 +89,7 @@ describe('Schedule', { timeout: 60_000 }, () => {
     expect(times).toEqual(expected)
   })
 
-  test('a planned time that comes during a run does not run beside it', async () => {
+  test('a scheduled time that comes during a run does not run beside it', async () => {
     await using group = await ensemble()
     let running = 0
     const counts: number[] = []
@@ -106,7 +106,7 @@ describe('Schedule', { timeout: 60_000 }, () => {
     expect(new Set(counts)).toEqual(new Set([1]))
   })
 
-  test('lastRun shows the planned time, where it ran, how long, and how it ended', async () => {
+  test('lastRun shows the scheduled time, where it ran, how long, and how it ended', async () => {
     await using group = await ensemble()
     const errors: unknown[] = []
     const error = new RangeError('no paper')

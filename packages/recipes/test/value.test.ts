@@ -79,7 +79,7 @@ describe('Value', { timeout: 30_000 }, () => {
     await expect(name.ready()).rejects.toMatchObject({ code: 'SESSION_EXPIRED' })
   })
 
-  test('an update that is given up says whether it can still take effect', async () => {
+  test('an update that is cancelled says whether it can still take effect', async () => {
     await using group = await ensemble()
     const session = await group.peer(1).session()
     const value = new Value(session, path, { initial: 0, clock: group.clock })
@@ -118,7 +118,7 @@ describe('Counter', { timeout: 30_000 }, () => {
     expect((await session.get('/n')).stat.version).toBeLessThan(5)
   })
 
-  test('a call that is given up says whether it can still count', async () => {
+  test('a call that is cancelled says whether it can still count', async () => {
     await using group = await ensemble()
     const counter = new Counter(await group.peer(1).session(), '/n', { clock: group.clock })
     await counter.add()

@@ -1,4 +1,4 @@
-/** Every record of the protocol: written and read, damaged, and replaced by random bytes. */
+/** Every record of the protocol: written and read, corrupt, and replaced by random bytes. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { JuteReader, JuteWriter, MalformedError } from '@conclave/zookeeper'
@@ -37,7 +37,7 @@ describe.each(recordKinds)('$name', (kind) => {
     )
   })
 
-  test('a damaged record is read or refused, and never read past its frame', () => {
+  test('a corrupt record is read or refused, and never read past its frame', () => {
     const change = fc.record({ at: fc.nat(), byte: fc.nat(255) })
     fc.assert(
       fc.property(

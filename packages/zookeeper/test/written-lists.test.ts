@@ -42,7 +42,7 @@ describe('written lists of children', () => {
     expect(readBack(lists, changed.znode)).toEqual(changed.znode.childNames)
   })
 
-  test('the lists that were written first make room for others', () => {
+  test('the lists that were written first are evicted for others', () => {
     const lists = new WrittenLists(1_000)
     const first = listed('/a', 50, 1)
     const second = listed('/b', 50, 2)
@@ -57,7 +57,7 @@ describe('written lists of children', () => {
     expect(first.asked.count).toBe(2)
   })
 
-  test('a list that is larger than all room is not kept', () => {
+  test('a list that is larger than the capacity is not kept', () => {
     const lists = new WrittenLists(100)
     const { znode } = listed('/large', 1_000, 1)
     expect(readBack(lists, znode)).toHaveLength(1_000)

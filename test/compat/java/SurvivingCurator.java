@@ -24,7 +24,7 @@ import org.apache.zookeeper.KeeperException;
  */
 public class SurvivingCurator {
   /**
-   * Longer than any time without a leader, because Curator itself gives up a session after this
+   * Longer than any time without a leader, because Curator itself abandons a session after this
    * time without a connection.
    */
   private static final int SESSION_MS = 20_000;

@@ -17,7 +17,7 @@ import type {
   Zxid,
 } from '@conclave/core/internal'
 import { mayDo } from '../../../packages/sim/src/model/access.ts'
-import { judge, type ModelLimits } from '../../../packages/sim/src/model/judge.ts'
+import { decide, type ModelLimits } from '../../../packages/sim/src/model/decide.ts'
 import { ephemeralsOf } from '../../../packages/sim/src/model/overlay.ts'
 import { TreeModel } from '../../../packages/sim/src/model/tree-model.ts'
 import { isDue, statOf, type ModelChange } from '../../../packages/sim/src/model/znode.ts'
@@ -52,7 +52,7 @@ function deletesInOrder(paths: readonly string[], order: readonly string[]): Tre
   return order.map((path) => ({ type: 'delete', path }))
 }
 
-/** A session may expire this much before its timeout, because its last proof of life can be older, in ms. */
+/** A session may expire this much before its timeout, because its last heartbeat can be older, in ms. */
 const slackMs = 1_500
 
 export class Model {
@@ -102,7 +102,7 @@ export class Model {
     session.syncs.push(call)
   }
 
-  /** The caller gives up. Its request was sent, so it may still be applied. */
+  /** The caller cancels. Its request was sent, so it may still be applied. */
   abort(call: number): void {
     const wish = this.#wishes.find((one) => one.call === call && !one.isAbandoned)
     if (wish !== undefined) {
@@ -238,7 +238,7 @@ export class Model {
       if (!write.isAbandoned) this.#tell(id, answer)
     }
     const asker = { session: id as SessionId, identities }
-    const outcome = judge(request, asker, this.tree, this.#limits)
+    const outcome = decide(request, asker, this.tree, this.#limits)
     if (outcome.type === 'refuse') {
       const { code, path, operation, limit } = outcome
       const refusal = { code, path, operation, limit }
@@ -265,7 +265,7 @@ export class Model {
     const index = this.#wishes.findIndex((wish) => wish.password === password)
     demand(index >= 0, 'a session is opened that nobody wished for')
     const [{ call, timeoutMs, isAbandoned }] = this.#wishes.splice(index, 1) as [Wish]
-    // The caller has given up, so no application has the session, and it will expire.
+    // The caller has cancelled, so no application has the session, and it will expire.
     const abandonedMs = isAbandoned ? this.nowMs : null
     this.sessions.set(zxid, {
       ...{ id: zxid, timeoutMs, identities: [], lastRequestId: 0, abandonedMs },

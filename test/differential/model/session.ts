@@ -68,6 +68,6 @@ export interface ModelSession {
   readonly watches: Watch[]
   readonly writes: Write[]
   readonly syncs: number[]
-  /** The time of the last proof of life, or `null` while the application is there. */
+  /** The time of the last heartbeat, or `null` while the application is there. */
   abandonedMs: number | null
 }

@@ -25,7 +25,7 @@ describe('once', { timeout: 30_000 }, () => {
 })
 
 describe('schedule', { timeout: 30_000 }, () => {
-  test('runs each planned time in one process, with a time zone and a record', async () => {
+  test('runs each scheduled time in one process, with a time zone and a record', async () => {
     await using group = await ensemble()
     const sent: string[] = []
     const sendInvoices = async ({ plannedAt }: JobRun): Promise<void> => {

@@ -3,7 +3,7 @@ import { join, type App } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
 
-test('partitions share out streams, and no entry counts twice', { timeout: 30_000 }, async () => {
+test('partitions distribute streams, and no entry counts twice', { timeout: 30_000 }, async () => {
   await using group = await ensemble()
   const streams = Array.from({ length: 12 }, () => 20)
   const read = async (stream: number, from: number): Promise<number | undefined> => {

@@ -229,7 +229,7 @@ export const agreementMutants: readonly Mutant[] = [
     origin: 'ZOOKEEPER-1082, 335',
     expects: ['Z8', 'Z11', 'Z10', 'D1'],
     edits: [...voteIgnoresEpoch, leaderSkipsRecency],
-    mask: 'a leader gives up if a follower has a more recent history (M14)',
+    mask: 'a leader steps down if a follower has a more recent history (M14)',
     found: swarm(300),
   },
   {

@@ -134,7 +134,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
     mask: 'counts and digest of a snapshot are compared with its summary',
     found: failing(
       `${storage}/test/snapshot/received-snapshot.test.ts`,
-      'is rejected if a chunk is damaged or missing',
+      'is rejected if a chunk is corrupt or missing',
     ),
   },
   {
@@ -197,7 +197,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
     mask: 'a page has a CRC of its own',
     found: failing(
       `${storage}/test/wal/recovery.test.ts`,
-      'a flipped byte in an earlier segment is damage',
+      'a flipped byte in an earlier segment is corruption',
     ),
   },
   {

@@ -38,7 +38,7 @@ export const capacityMutants: readonly Mutant[] = [
   {
     id: 'X73',
     bug: 'outstanding creates do not count for a quota',
-    origin: 'ZooKeeper judges by what is applied',
+    origin: 'ZooKeeper validates by what is applied',
     expects: ['D5'],
     edits: [
       {

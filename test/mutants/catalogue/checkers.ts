@@ -51,7 +51,7 @@ export const checkerMutants: readonly Mutant[] = [
   },
   {
     id: 'CM3',
-    bug: 'the znodes of one transaction are judged separately',
+    bug: 'the znodes of one transaction are checked separately',
     origin: '',
     expects: ['C11'],
     edits: [
@@ -117,7 +117,7 @@ export const checkerMutants: readonly Mutant[] = [
   },
   {
     id: 'CM6',
-    bug: 'a search that gave up counts as a pass',
+    bug: 'a search that reached its limit counts as a pass',
     origin: '',
     expects: ['C11'],
     edits: [
@@ -129,7 +129,7 @@ export const checkerMutants: readonly Mutant[] = [
     ],
     found: failing(
       `${sim}/test/histories/black-box.test.ts`,
-      'a search that gives up is not a pass',
+      'a search that reaches its limit is not a pass',
     ),
   },
 ]

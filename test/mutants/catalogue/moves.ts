@@ -49,7 +49,7 @@ export const moveMutants: readonly Mutant[] = [
   },
   {
     id: 'X111',
-    bug: 'waiting requests of the former host are judged after the move',
+    bug: 'waiting requests of the former host are validated after the move',
     origin: 'S7',
     expects: ['S7', 'R2', 'C1', 'D5'],
     edits: [

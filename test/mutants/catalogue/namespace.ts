@@ -115,7 +115,7 @@ export const namespaceMutants: readonly Mutant[] = [
   },
   {
     id: 'X88',
-    bug: 'a request is judged by the identities that its session has later, when the txn is made',
+    bug: 'a request is validated by the identities that its session has later, when the txn is made',
     origin: 'C5',
     expects: ['D5'],
     edits: [

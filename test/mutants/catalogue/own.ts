@@ -83,7 +83,7 @@ export const ownMutants: readonly Mutant[] = [
   },
   {
     id: 'X06',
-    bug: 'an expiry that waited for a page ignores a proof of life that arrived meanwhile',
+    bug: 'an expiry that waited for a page ignores a heartbeat that arrived meanwhile',
     origin: 'S4',
     expects: ['S4', 'S8'],
     edits: [
@@ -111,7 +111,7 @@ export const ownMutants: readonly Mutant[] = [
   },
   {
     id: 'X08',
-    bug: 'proofs of life are acknowledged without a quorum round',
+    bug: 'session heartbeats are acknowledged without a quorum round',
     origin: 'S8',
     expects: ['S8'],
     edits: [
@@ -159,7 +159,7 @@ export const ownMutants: readonly Mutant[] = [
   },
   {
     id: 'X11',
-    bug: 'a repeated request is judged again',
+    bug: 'a repeated request is validated again',
     origin: 'R2',
     expects: ['R2'],
     edits: [
@@ -316,7 +316,7 @@ export const ownMutants: readonly Mutant[] = [
   },
   {
     id: 'X21',
-    bug: 'the leader judges requests by the applied state, without outstanding changes',
+    bug: 'the leader validates requests by the applied state, without outstanding changes',
     origin: 'ZooKeeper: outstandingChanges',
     expects: ['D5', 'D3', 'Q1'],
     edits: [
@@ -361,7 +361,7 @@ export const ownMutants: readonly Mutant[] = [
   },
   {
     id: 'X24',
-    bug: 'requests from a host that has lost the session are judged',
+    bug: 'requests from a host that has lost the session are validated',
     origin: 'S7',
     expects: ['S7'],
     edits: [

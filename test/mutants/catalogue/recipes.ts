@@ -100,7 +100,7 @@ export const recipeMutants: readonly Mutant[] = [
   },
   {
     id: 'X129',
-    bug: 'a run begins although another member has just run this planned time',
+    bug: 'a run begins although another member has just run this scheduled time',
     origin: '',
     expects: [],
     edits: [
@@ -112,12 +112,12 @@ export const recipeMutants: readonly Mutant[] = [
     ],
     found: failing(
       `${tests}/schedule.test.ts`,
-      'each planned time runs in one member, also if all begin at the same moment',
+      'each scheduled time runs in one member, also if all begin at the same moment',
     ),
   },
   {
     id: 'X130',
-    bug: 'the release of a former leadership gives up the one that has replaced it',
+    bug: 'the release of a former leadership ends the one that has replaced it',
     origin: '',
     expects: [],
     edits: [

@@ -110,7 +110,7 @@ export const stateMutants: readonly Mutant[] = [
   },
   {
     id: 'M30',
-    bug: "proofs of life from followers do not reach the leader's expiry",
+    bug: "session heartbeats from followers do not reach the leader's expiry",
     origin: 'ClickHouse #121361',
     expects: ['S4'],
     edits: [
@@ -152,7 +152,7 @@ export const stateMutants: readonly Mutant[] = [
   },
   {
     id: 'M35a',
-    bug: 'a quorum round that began before the question answers it',
+    bug: 'a quorum round that began before the request answers it',
     origin: 'etcd #20418',
     expects: ['C8', 'C7'],
     edits: [

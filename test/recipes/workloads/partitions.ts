@@ -1,5 +1,5 @@
 /**
- * Members share out partitions. No partition ever has two owners whose signals have not aborted, and tokens rise. Some
+ * Members distribute partitions. No partition ever has two owners whose signals have not aborted, and tokens rise. Some
  * members leave and join again, and some functions end by themselves or are slow to end.
  *
  * Liveness: after the faults all partitions are served, also if all functions of one member fail for ever.

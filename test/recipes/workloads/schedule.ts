@@ -1,5 +1,5 @@
 /**
- * `Schedule`: a planned time runs at most once, never two at a time, in rising order. With `all`, none is left out,
+ * `Schedule`: a scheduled time runs at most once, never two at a time, in rising order. With `all`, none is left out,
  * except by a member that loses its session when it begins a run.
  *
  * Liveness: whatever the function throws, the job has caught up a minute after the faults.

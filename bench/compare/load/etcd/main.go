@@ -10,8 +10,8 @@ import (
 	"os"
 )
 
-// question has the fields of all questions.
-type question struct {
+// request has the fields of all requests.
+type request struct {
 	Type        string
 	Ports       []int
 	Connections int
@@ -24,11 +24,11 @@ type question struct {
 
 func main() {
 	answers := json.NewEncoder(os.Stdout)
-	questions := bufio.NewScanner(os.Stdin)
+	requests := bufio.NewScanner(os.Stdin)
 	load := &load{}
-	for questions.Scan() {
-		var asked question
-		err := json.Unmarshal(questions.Bytes(), &asked)
+	for requests.Scan() {
+		var asked request
+		err := json.Unmarshal(requests.Bytes(), &asked)
 		if err != nil {
 			log.Fatalln(err)
 		}
@@ -42,7 +42,7 @@ func main() {
 	}
 }
 
-func (load *load) answer(asked question) (any, error) {
+func (load *load) answer(asked request) (any, error) {
 	switch asked.Type {
 	case "connect":
 		return "connected", load.connect(asked.Ports, asked.Connections)
@@ -55,6 +55,6 @@ func (load *load) answer(asked question) (any, error) {
 	case "first-write":
 		return "written", firstWrite(asked.Ports)
 	default:
-		return nil, fmt.Errorf("unknown question %q", asked.Type)
+		return nil, fmt.Errorf("unknown request %q", asked.Type)
 	}
 }

@@ -35,7 +35,7 @@ func milliseconds(took time.Duration) float64 {
 	return float64(took) / float64(time.Millisecond)
 }
 
-func (load *load) run(asked question) (turn, error) {
+func (load *load) run(asked request) (turn, error) {
 	content := value(asked.ValueBytes)
 	if err := load.prepare(asked.Operation, content); err != nil {
 		return turn{}, err

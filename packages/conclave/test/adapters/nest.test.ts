@@ -71,7 +71,7 @@ describe('ConclaveModule', { timeout: 30_000 }, () => {
 })
 
 describe('@Once()', { timeout: 30_000 }, () => {
-  test('one of two processes runs each planned time', async () => {
+  test('one of two processes runs each scheduled time', async () => {
     // Not a test ensemble, whose time runs ahead of that of the jobs.
     const peer = await openPeer({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
     let runCount = 0

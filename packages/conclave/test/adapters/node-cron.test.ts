@@ -41,7 +41,7 @@ function replacing(session: Session, { create }: Pick<Session, 'create'>): Sessi
 }
 
 describe('runCoordinator', { timeout: 30_000 }, () => {
-  test('one process runs a fire, and a later question does not change that', async () => {
+  test('one process runs a fire, and a later request does not change that', async () => {
     await using group = await ensemble()
     const apps = await Promise.all(group.peers.map((peer) => join(peer, '/billing')))
     for (const app of apps) onTestFinished(() => app.close())

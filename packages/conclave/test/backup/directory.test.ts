@@ -110,7 +110,7 @@ async function changeBit(folder: string): Promise<void> {
   await writeFile(path, bytes)
 }
 
-test.each(['log', 'snapshot'] as const)('checkDirectory finds a damaged %s', async (part) => {
+test.each(['log', 'snapshot'] as const)('checkDirectory finds a corrupt %s', async (part) => {
   const { dir } = await stoppedPeer()
   if (part === 'snapshot') await rm(join(dir, 'snapshot', '1', 'CURRENT'))
   else await changeBit(join(dir, 'log'))
@@ -138,7 +138,7 @@ test('a directory that lacks its log is never read as an empty one', async () =>
   expect(await rejectionOf(piecesOf(backupDirectory(dir)))).toMatchObject(lost)
 })
 
-test('a store that replaces a damaged one is neither sound nor backed up', async () => {
+test('a store that replaces a corrupt one is neither sound nor backed up', async () => {
   const { dir } = await stoppedPeer()
   await changeBit(join(dir, 'log'))
   // A single voter cannot heal it, so it stays without data.

@@ -33,7 +33,7 @@ test('restore never writes into a directory that has data', async () => {
   expect(await readdir(folder)).toEqual(['notes.txt'])
 })
 
-test('a restore from a damaged file leaves nothing, and the next one succeeds', async () => {
+test('a restore from a corrupt file leaves nothing, and the next one succeeds', async () => {
   const { backup } = await smallBackup()
   const dir = join(await temporaryFolder(), 'new')
   const cut = restore(streamOf(backup.subarray(0, backup.length - 1)), { ...alone, dir })

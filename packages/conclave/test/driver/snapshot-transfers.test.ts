@@ -172,7 +172,7 @@ test('a peer that cannot open more files now tries to receive the snapshot again
 })
 
 test.each(['open', 'read 2'])(
-  'Z19: damage in the snapshot in use is reported: %s',
+  'Z19: corruption in the snapshot in use is reported: %s',
   async (fails) => {
     const noted = new NotedSnapshot()
     noted.fails = fails
@@ -187,7 +187,7 @@ test.each(['open', 'read 2'])(
   },
 )
 
-test('a read error without damage only ends the transfer', async () => {
+test('a read error without corruption only ends the transfer', async () => {
   const noted = new NotedSnapshot()
   noted.fails = 'read 1'
 

@@ -158,7 +158,7 @@ describe('limits', () => {
     ['maxChildren', 'spread them over more parents'],
     ['maxTreeBytes', 'delete something, or raise it on every peer'],
     ['maxTxnBytes', 'write less at a time'],
-  ] as const)('%s: the leader names it, and the mend is told', async (limit, hint) => {
+  ] as const)('%s: the leader names it, and the error has the hint', async (limit, hint) => {
     const host = new ScriptedHost()
     const created = host.session.create('/a')
     const refusal = { code: 'LIMIT_EXCEEDED', path: '/a', operation: 0, limit } as const

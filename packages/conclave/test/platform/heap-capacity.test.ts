@@ -13,22 +13,22 @@ const use = (usedMib: number) => ({ usedBytes: usedMib * mib, limitBytes })
 /** 320 bytes each. */
 const znodesIn = (count: number): number => Math.floor((count * mib) / 320)
 
-describe('the room in a heap', () => {
+describe('the capacity in a heap', () => {
   test('is three quarters of it, however much garbage it contains', () => {
-    const room = new HeapCapacity()
+    const capacity = new HeapCapacity()
 
-    expect(room.measure(use(20), 1_000)).toBe(znodesIn(75))
-    expect(room.measure(use(95), 2_000)).toBe(znodesIn(75))
+    expect(capacity.measure(use(20), 1_000)).toBe(znodesIn(75))
+    expect(capacity.measure(use(95), 2_000)).toBe(znodesIn(75))
   })
 
   test('is what a collection leaves, plus the znodes that existed then', () => {
-    const room = new HeapCapacity()
-    room.measure(use(80), 50_000)
+    const capacity = new HeapCapacity()
+    capacity.measure(use(80), 50_000)
 
-    expect(room.measure(use(45), 60_000)).toBe(60_000 + znodesIn(30))
+    expect(capacity.measure(use(45), 60_000)).toBe(60_000 + znodesIn(30))
     // Garbage again: nothing new is known.
-    expect(room.measure(use(70), 70_000)).toBe(60_000 + znodesIn(30))
-    expect(room.measure(use(74), 90_000)).toBe(60_000 + znodesIn(30))
+    expect(capacity.measure(use(70), 70_000)).toBe(60_000 + znodesIn(30))
+    expect(capacity.measure(use(74), 90_000)).toBe(60_000 + znodesIn(30))
   })
 
   test('is there while a quarter is unused, however many small znodes were loaded', () => {
@@ -36,10 +36,10 @@ describe('the room in a heap', () => {
   })
 
   test('suffices for a small tree, even if the application fills the heap', () => {
-    const room = new HeapCapacity()
-    room.measure(use(99), 10)
+    const capacity = new HeapCapacity()
+    capacity.measure(use(99), 10)
 
-    expect(room.measure(use(98), 10)).toBe(znodesIn(5))
+    expect(capacity.measure(use(98), 10)).toBe(znodesIn(5))
   })
 })
 

@@ -41,7 +41,7 @@ test('a busy directory is not tried again after another error', async () => {
   expect(directory.timeoutError(300)).toBeNull()
 })
 
-test('a busy directory that is given up reports who uses it, and leaves no timer', async () => {
+test('a cancelled wait for a busy directory reports who uses it, and leaves no timer', async () => {
   const clock = new ManualClock()
   const directory = new BusyDirectory(clock)
   const opened = directory.retry(() => Promise.reject(locked))

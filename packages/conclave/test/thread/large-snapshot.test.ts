@@ -70,7 +70,7 @@ test('a peer reports why it cannot read a large snapshot directly from its files
   subscribe('conclave:store', note)
   onTestFinished(() => void unsubscribe('conclave:store', note))
 
-  // The damaged store is set aside.
+  // The corrupt store is quarantined.
   await (await open(options)).close()
 
   const reason = expect.stringContaining(table) as string

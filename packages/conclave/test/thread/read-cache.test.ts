@@ -27,7 +27,7 @@ describe('ReadCache', () => {
     expect(answers.znode('/a')).toBeUndefined()
   })
 
-  test('an answer is not kept if the znode has changed since the question', () => {
+  test('an answer is not kept if the znode has changed since the request', () => {
     versions.set('/a', 1)
     answers.keep({ type: 'get', path: '/a' }, 0, znodeOf('old'))
 
@@ -43,7 +43,7 @@ describe('ReadCache', () => {
     expect(answers.answerTo({ type: 'children', path: '/a' })).toBeUndefined()
   })
 
-  test('an answer serves other questions about the same znode', () => {
+  test('an answer serves other requests about the same znode', () => {
     answers.keep({ type: 'find', path: '/a' }, 0, znodeOf('one'))
     expect(answers.answerTo({ type: 'exists', path: '/a' })).toEqual({ value: stat })
 

@@ -1,4 +1,4 @@
-/** The state that the application's thread reads: its cache, and questions to the peer's thread. */
+/** The state that the application's thread reads: its cache, and requests to the peer's thread. */
 import type { Stat } from '@conclave/core'
 import { zeroZxid } from '@conclave/core/internal'
 import { expect, test } from 'vitest'

@@ -131,7 +131,7 @@ test('a client that does not read its answers does not delay the end of the peer
   const { client } = await clientOf(dir)
   await create(client, 1, 500_000)
   client.pause()
-  // The reads wait for the write. After it, there is room for the answers of some of them.
+  // The reads wait for the write. After it, there is capacity for the answers of some of them.
   client.inOnePiece(() => {
     void create(client, 2)
     for (let count = 0; count < 200; count += 1) void get(client, '/a-0000000000')

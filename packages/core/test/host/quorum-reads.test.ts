@@ -15,8 +15,8 @@ function sync(peers: TestPeers, at: number, session: SessionId, call: number): v
   peers.step(peers.peer(at))
 }
 
-/** Number of questions on their way to the leader. */
-function questions(peers: TestPeers): number {
+/** Number of requests on their way to the leader. */
+function requestCount(peers: TestPeers): number {
   return peers.mail.filter(({ message }) => message.type === 'sync-request').length
 }
 
@@ -76,7 +76,7 @@ describe('quorum reads', () => {
     expect(wordsOf(leader.toldTo(own))).toEqual(['1 create', '2 synced'])
   })
 
-  test('callers of one step share a question; a later caller gets another one', () => {
+  test('callers of one step share a request; a later caller gets another one', () => {
     const { peers, session } = led()
     const host = peers.peer(2)
     const request = { type: 'sync-requested', session } as const
@@ -86,7 +86,7 @@ describe('quorum reads', () => {
     sync(peers, 2, session, 3)
     peers.step(host)
 
-    expect(questions(peers)).toBe(2)
+    expect(requestCount(peers)).toBe(2)
     peers.deliver()
     peers.confirmRound()
     peers.deliver()
@@ -108,14 +108,14 @@ describe('quorum reads', () => {
     peers.collect(host)
     expect(host.toldTo(session)).toEqual([])
 
-    expect(questions(peers)).toBe(1)
+    expect(requestCount(peers)).toBe(1)
     peers.deliver()
     peers.confirmRound()
     peers.deliver()
     expect(wordsOf(host.toldTo(session))).toEqual(['1 synced'])
   })
 
-  test('C8: a question whose reply is not applied yet is asked again after a change of leader', () => {
+  test('C8: a request whose reply is not applied yet is asked again after a change of leader', () => {
     const { peers, session } = led()
     const host = peers.peer(2)
     sync(peers, 2, session, 1)
@@ -123,7 +123,7 @@ describe('quorum reads', () => {
     peers.elect(3)
     peers.step(host)
 
-    expect(questions(peers)).toBe(1)
+    expect(requestCount(peers)).toBe(1)
   })
 
   test('callers wait while there is no leader; cancelled ones are dropped', () => {
@@ -139,17 +139,17 @@ describe('quorum reads', () => {
     expect(wordsOf(host.toldTo(session))).toEqual(['1 ABORTED not-applied', '2 synced'])
   })
 
-  test('at most 64 questions are open; later callers share the next one', () => {
+  test('at most 64 requests are open; later callers share the next one', () => {
     const { peers, session } = led()
     const host = peers.peer(2)
     for (let call = 0; call < 200; call += 1) sync(peers, 2, session, call)
-    expect(questions(peers)).toBe(64)
+    expect(requestCount(peers)).toBe(64)
 
     peers.settle()
     expect(host.toldTo(session)).toHaveLength(200)
   })
 
-  test('the leader drops the questions of a learner whose link is gone', () => {
+  test('the leader drops the requests of a learner whose link is gone', () => {
     const { peers, session } = led()
     sync(peers, 2, session, 1)
     peers.deliver()

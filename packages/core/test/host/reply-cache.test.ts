@@ -70,7 +70,7 @@ describe('R4: a counted write that is sent again', () => {
     expect(told.slice(0, 2).map(resultOf)).toEqual(former.toldTo(session).map(resultOf))
   })
 
-  test('is new if the leader has not judged it before its host was restarted', () => {
+  test('is new if the leader has not validated it before its host was restarted', () => {
     const { peers, session } = withSession()
     send(peers.peer(2), session, 1, create('/a'))
     peers.settle()
@@ -110,7 +110,7 @@ test('R2: a write behind one that its host refused is not forwarded, because it 
   ])
 })
 
-describe('kept answers', () => {
+describe('cached replies', () => {
   const answer = (zxid: number): KeptAnswer => {
     return { type: 'reply', call: 0, zxid: zxid as Zxid, result: { type: 'delete' } }
   }

@@ -26,7 +26,7 @@ describe('the end of a session, at its host', () => {
     expect(host.server.sessionDeadlineMs(session)).toBeUndefined()
   })
 
-  test('S4, S5: a session without proofs of life expires, a session with proofs does not', () => {
+  test('S4, S5: a session without heartbeats expires, a session with heartbeats does not', () => {
     const peers = new TestPeers(2)
     peers.elect(1)
     const silent = peers.session(2, 5_000)

@@ -149,7 +149,7 @@ test('a watch above maxHostedWatches is never silently not set, also if it is th
   expect(told()).toEqual(['wire gap'])
 })
 
-test('setting a watch again needs no room', () => {
+test('setting a watch again needs no capacity', () => {
   const { watch, told } = hosted({ maxSessionWatches: 1 })
   watch('/a', 'data')
   watch('/a', 'data')
@@ -157,7 +157,7 @@ test('setting a watch again needs no room', () => {
   expect(told()).toEqual([])
 })
 
-test('queued watches count for the room of the next one', () => {
+test('queued watches count for the capacity of the next one', () => {
   const { peers, session, watch } = hosted({ maxSessionWatches: 4, maxHostedWatches: 5 })
   const other = peers.session(2)
   const { server } = peers.peer(2)

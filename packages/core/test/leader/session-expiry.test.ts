@@ -1,4 +1,4 @@
-/** Deadlines of sessions at the leader, and acknowledged proofs of life (S4, S8). */
+/** Deadlines of sessions at the leader, and acknowledged session heartbeats (S4, S8). */
 import { describe, expect, test } from 'vitest'
 import { SessionExpiry } from '../../src/leader/session-expiry.ts'
 import type { SessionId, SessionRecord } from '../../src/internal.ts'

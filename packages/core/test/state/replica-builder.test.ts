@@ -1,4 +1,4 @@
-/** How a snapshot is loaded, and how a damaged one is recognized. */
+/** How a snapshot is loaded, and how a corrupt one is recognized. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {

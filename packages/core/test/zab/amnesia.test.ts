@@ -99,7 +99,7 @@ describe('an empty store', () => {
   })
 })
 
-describe('a damaged store', () => {
+describe('a corrupt store', () => {
   test('is reported until it is healed', () => {
     const ensemble = founded(3, 'a')
     const peer = wiped(ensemble)

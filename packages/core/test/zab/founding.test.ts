@@ -145,7 +145,7 @@ describe('a standalone peer', () => {
     expect(ensemble.peer(1).machine.applied).toEqual(['a'])
   })
 
-  test('Z19: does not lead with a damaged store, because no other peer can heal it', () => {
+  test('Z19: does not lead with a corrupt store, because no other peer can heal it', () => {
     const ensemble = new TestEnsemble(1).start().settle().propose('a').crash(1)
     ensemble.peer(1).disk.damage('a flipped bit')
 

@@ -111,7 +111,7 @@ describe('a follower', () => {
 })
 
 describe('before the leader is established', () => {
-  test('a leader without learners gives up after a silent-peer deadline', () => {
+  test('a leader without learners steps down after a silent-peer deadline', () => {
     const ensemble = new TestEnsemble(3).start().ready().crash(1, 2, 3)
     for (const id of [1, 2]) ensemble.network.holdLane(id, 3, 'data')
     ensemble.start().run(900)

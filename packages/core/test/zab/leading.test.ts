@@ -52,7 +52,7 @@ describe('a leader is established', () => {
     expect(alone.done()).toEqual(['applies 1:1 (a) after 0:0', 'leads epoch 2'])
   })
 
-  test('and after a pause reads the messages that arrived before it judges silence', () => {
+  test('and after a pause reads the messages that arrived before it checks for silence', () => {
     const leader = promisedOf().sync().receive(1, ackNewLeader)
     leader.done()
     leader.nowMs += 5_000
@@ -63,7 +63,7 @@ describe('a leader is established', () => {
     expect(leader.done('ping')).toEqual([])
   })
 
-  test('and does not judge silence in the first step after a pause', () => {
+  test('and does not check for silence in the first step after a pause', () => {
     const leader = promisedOf().sync().receive(1, ackNewLeader)
     leader.done()
     leader.nowMs += 5_000
@@ -75,7 +75,7 @@ describe('a leader is established', () => {
     expect(leader.done('ping')).toEqual([])
   })
 
-  test('but judges it after a second pause', () => {
+  test('but checks for it after a second pause', () => {
     const leader = promisedOf().sync().receive(1, ackNewLeader)
 
     leader.peer.step(leader.nowMs + 5_000)

@@ -158,9 +158,9 @@ describe('phase 1, discovery', () => {
     expect(ensemble.sent('ack-epoch')[0]).toMatch(/ack-epoch 2, of epoch 1 up to 1:1$/)
   })
 
-  test('l.1.2: a leader without the most recent history of a quorum gives up', () => {
+  test('l.1.2: a leader without the most recent history of a quorum steps down', () => {
     // Deviation, the same as in ZooKeeper: no history is sent to a leader. It was elected because
-    // it should have the most recent history, and gives up if another peer has a newer one.
+    // it should have the most recent history, and steps down if another peer has a newer one.
     const ensemble = founded().propose('a')
     ensemble.peer(2).slowDisk = true
     ensemble.peer(3).slowDisk = true

@@ -1,4 +1,4 @@
-/** Quorum rounds prove that a leader still led at some moment after a question. */
+/** Quorum rounds prove that a leader still led at some moment after a request. */
 import { describe, expect, test } from 'vitest'
 import { MajorityQuorum } from '../../src/ensemble/quorum.ts'
 import { Rounds } from '../../src/zab/rounds.ts'

@@ -36,9 +36,9 @@ describe('memory', () => {
     ['a promise without an epoch', recordsOf(1, 3, []).slice(0, 2), false, true],
     ['an epoch without a page', recordsOf(1, 3, []), true, true],
     ['a history', recordsOf(1, 3, pages), true, false],
-    ['a damaged store', [{ type: 'damage-found', reason: 'x' }], false, false],
+    ['a corrupt store', [{ type: 'damage-found', reason: 'x' }], false, false],
     [
-      'a damaged store that has a history again',
+      'a corrupt store that has a history again',
       [{ type: 'damage-found', reason: 'x' }, ...recordsOf(1, 3, pages)],
       false,
       false,

@@ -83,7 +83,7 @@ export class TestDisk {
     this.#pages = []
   }
 
-  /** Sets the store aside, as recovery does with a damaged one. */
+  /** Quarantines the store, as recovery does with a corrupt one. */
   damage(reason: string): void {
     const { ensembleId } = this
     this.wipe()

@@ -335,7 +335,7 @@ describe('hostile frames', { timeout: 60_000 }, () => {
     }
   }
 
-  test('20,000 damaged, cut or random frames are decoded or refused, without other effects', () => {
+  test('20,000 corrupt, cut or random frames are decoded or refused, without other effects', () => {
     const random = randoms(20_261_122)
     const next = (below: number): number => Math.floor(random.next().value * below)
     const valid = sampleMessages.map((message): Uint8Array =>

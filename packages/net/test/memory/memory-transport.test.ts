@@ -121,7 +121,7 @@ describe('a network in memory', () => {
     expect(two.heard.downReasons(1)).toEqual([])
   })
 
-  test('if one side gives up during a silence, the other side learns it only afterwards', async () => {
+  test('if one side disconnects during a silence, the other side learns it only afterwards', async () => {
     const network = new MemoryNetwork()
     const [one, two] = await openPair(network)
 

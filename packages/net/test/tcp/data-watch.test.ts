@@ -58,7 +58,7 @@ describe('the watch over the data connection', () => {
     expect(ticks).toBe(ticksPerDeadline + 2)
   })
 
-  test('a peer that is completely silent or was blocked is not judged here', () => {
+  test('a peer that is completely silent or was blocked is not checked here', () => {
     const watch = new DataWatch()
     watch.onCount({ sent: 0, received: 100 }, 100)
     watch.tick({ sent: 500, received: 0 })

@@ -266,7 +266,7 @@ describe('two processes with one id', () => {
 
 describe('a peer that sends invalid data loses its link, and learns why', () => {
   const control = (content: unknown): Uint8Array => encodeFrame('control', pack(content))
-  const damaged = (bytes: Uint8Array): Uint8Array => bytes.with(-1, (bytes.at(-1) ?? 0) ^ 1)
+  const corrupt = (bytes: Uint8Array): Uint8Array => bytes.with(-1, (bytes.at(-1) ?? 0) ^ 1)
   const header = (hex: string): Buffer => Buffer.from(hex, 'hex')
 
   test.each<[string, string, Uint8Array]>([
@@ -274,10 +274,10 @@ describe('a peer that sends invalid data loses its link, and learns why', () => 
     ['FRAME_UNKNOWN', 'a frame of an unknown type', header('000000016300000000')],
     ['FRAME_UNKNOWN', 'a handshake after the handshake', encodeFrame('hello', new Uint8Array(76))],
     ['FRAME_UNKNOWN', 'a heartbeat on the data lane', encodeFrame('liveness', pack([0, 0]))],
-    ['FRAME_CORRUPT', 'a damaged frame', damaged(control([[26, 1]]))],
+    ['FRAME_CORRUPT', 'a corrupt frame', corrupt(control([[26, 1]]))],
     ['MESSAGE_MALFORMED', 'a message of an unknown type', control([[99]])],
     ['MESSAGE_MALFORMED', 'an invalid zxid', control([[26, -1]])],
-    ['PAGE_INVALID', 'a damaged page', encodeFrame('page', damaged(samplePage(1).bytes))],
+    ['PAGE_INVALID', 'a corrupt page', encodeFrame('page', corrupt(samplePage(1).bytes))],
   ])('%s: %s', async (code, _, bytes) => {
     const { one, two } = await openLinked()
 

@@ -30,7 +30,7 @@ const anyMembers = fc
   .array(anyWeight, { minLength: 1, maxLength: 20 })
   .map((weights) => weights.map((weight, at) => ({ id: `m${String(at)}`, weight })))
 const anyPartitions = fc.integer({ min: 0, max: 300 }).map(named)
-/** What a damaged or foreign znode could say: unknown members and partitions, and some twice. */
+/** What a corrupt or foreign znode could say: unknown members and partitions, and some twice. */
 const anyAssignment: fc.Arbitrary<Assignment> = fc
   .array(
     fc.tuple(

@@ -62,7 +62,7 @@ describe('nextSteps', () => {
 })
 
 describe('planOf', () => {
-  test('the oldest member shares out its own partitions', () => {
+  test('the oldest member assigns its own partitions', () => {
     const plan = planOf(stateOf(['a', 'b'], { a: ['p', 'old'] }), ownState('a'))
 
     expect(plan).toMatchObject({ rank: 0, isUrgent: true })
@@ -72,7 +72,7 @@ describe('planOf', () => {
     ])
   })
 
-  test('a younger member only shares out what the oldest one has shared out', () => {
+  test('a younger member only assigns what the oldest one has assigned', () => {
     const settled = stateOf(['a', 'b'], { a: ['old'], b: ['p'] })
     const lost = stateOf(['a', 'b'], { gone: ['old'], b: ['p'] })
 

@@ -15,7 +15,7 @@ import type {
   Zxid,
 } from '@conclave/core/internal'
 import { superuser } from '../model/access.ts'
-import { judge } from '../model/judge.ts'
+import { decide } from '../model/decide.ts'
 import { StateModel } from '../model/state-model.ts'
 import { sessionText, type LoggedTxn } from './committed-order.ts'
 import {
@@ -93,7 +93,7 @@ class LogDraft {
       return null
     }
     // Histories do not say what a session has proved, so no list forbids anything here.
-    const outcome = judge(requestOf(call), { session, identities: [superuser] }, tree)
+    const outcome = decide(requestOf(call), { session, identities: [superuser] }, tree)
     if (outcome.type === 'refuse') {
       return `at its zxid, this would be refused (${outcome.code}): ${describeCall(call)}`
     }

@@ -1,5 +1,5 @@
 /**
- * Changes on top of a tree that stays as it is. `judge` drops them, `TreeModel` keeps them. A change that
+ * Changes on top of a tree that stays as it is. `decide` drops them, `TreeModel` keeps them. A change that
  * the tree does not allow throws a `Violation`.
  */
 import type { SessionId, TreeTxn, Zxid } from '@conclave/core/internal'

@@ -157,7 +157,7 @@ test('a crash keeps the first records of a torn append', () => {
   expect(found).toEqual(new Set([0, 1, 2, 3, 4, 5]))
 })
 
-describe('a damaged record', () => {
+describe('a corrupt record', () => {
   test.each(logRots)('in the log (%s) is found by the next start', (kind) => {
     const { disk, after, append } = diskOf(5)
     append(1, ...asRecords)

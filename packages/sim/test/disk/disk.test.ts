@@ -184,7 +184,7 @@ describe('the log', () => {
     expect(answers).toHaveLength(2)
   })
 
-  test('a wiped store is empty, and a damaged one has the reason', () => {
+  test('a wiped store is empty, and a corrupt one has the reason', () => {
     const { disk, after, append } = diskOf(6)
     append(1, ...asRecords)
     after(secondUs)

@@ -192,7 +192,7 @@ describe('a call without an answer', () => {
     expect(verdictOf(story)).toBe('ok')
   })
 
-  test('can have its effect long after its session gave up', () => {
+  test('can have its effect long after its session cancelled it', () => {
     const story = begun()
       .unknown('p', 10, set('/a', 'p'))
       .ok('q', [20, 30], get('/a'), read('0', 0))
@@ -334,7 +334,7 @@ describe('the limit of steps', () => {
     return story.ok('q', [95, 99], { type: 'get', path: '/a', read: 'linearizable' }, read('x', 12))
   }
 
-  test('a search that gives up is not a pass', () => {
+  test('a search that reaches its limit is not a pass', () => {
     const report = checkBlackBox(hard().entries, { maxSteps: 5 })
 
     expect(report.verdict).toBe('unknown')

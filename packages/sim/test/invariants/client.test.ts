@@ -278,7 +278,7 @@ describe('S3', () => {
 describe('S4', () => {
   const expiry: Page = pageAt('2:1', undefined, [closing('expired')])
 
-  /** Expires the session at `nowMs`. Its last proof of life was at `heardMs`. */
+  /** Expires the session at `nowMs`. Its last heartbeat was at `heardMs`. */
   function expire(heardMs: number, nowMs: number, establishedMs = 0): void {
     const run = new SyntheticRun()
     run.apply(zxid('1:1'), createSession)
@@ -297,11 +297,11 @@ describe('S4', () => {
     invariant.onAppend(leader, asRecords(expiry))
   }
 
-  test('a session without a proof of life for its timeout may expire', () => {
+  test('a session without a heartbeat for its timeout may expire', () => {
     expect(() => expire(500, 1_500)).not.toThrow()
   })
 
-  test('finds the expiry of a session with a recent proof of life', () => {
+  test('finds the expiry of a session with a recent heartbeat', () => {
     expect(() => expire(500, 1_400)).toThrow(/^S4:/)
   })
 

@@ -1,4 +1,4 @@
-/** The bytes of a backup: a reader accepts exactly what was written, and names the place of every damage. */
+/** The bytes of a backup: a reader accepts exactly what was written, and names the place of any corruption. */
 import { crc32, gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import { packBackup } from '../../src/backup/backup-file.ts'
@@ -112,7 +112,7 @@ describe('a backup', () => {
     expect(accepted).toEqual([])
   })
 
-  test('names the place of the damage', async () => {
+  test('names the place of the corruption', async () => {
     const bytes = await backup()
     const first = bytes.indexOf('\n', 20) + 5
     const changed = Buffer.from(bytes)

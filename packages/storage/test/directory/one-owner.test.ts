@@ -205,7 +205,7 @@ describe('an open directory', () => {
   )
 
   test.runIf(process.platform !== 'win32')(
-    'Z12: is given up by an owner that lost the lock to a process it cannot see',
+    'Z12: is released by an owner that lost the lock to a process it cannot see',
     async () => {
       const path = temporaryDirectory()
       const { store, told, addPages } = await openTestStore(path)

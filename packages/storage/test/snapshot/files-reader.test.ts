@@ -149,7 +149,7 @@ describe('a snapshot that is read from its files', () => {
     expect(sizes).toEqual([2_048, 2_048, 924])
   })
 
-  test('is damage if a table is not as it was written', async () => {
+  test('is corruption if a table is not as it was written', async () => {
     const { directory } = await written()
     await (await open(directory)).close()
     const table = fileIn(join(directory, '1'), '.ldb')

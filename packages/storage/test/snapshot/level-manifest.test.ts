@@ -75,7 +75,7 @@ describe('an edit of MANIFEST whose table is missing', () => {
     }
   })
 
-  test('does not hide damage in a table that it replaces, also from a thread that reads the files', async () => {
+  test('does not hide corruption in a table that it replaces, also from a thread that reads the files', async () => {
     const before = await tablesOf()
     await (await open()).close()
     const [table = 0] = [...(await tablesOf())].filter((one) => !before.has(one))
@@ -95,21 +95,21 @@ describe('an edit of MANIFEST whose table is missing', () => {
     ).rejects.toThrow(CorruptionError)
   })
 
-  test('is damage if another edit follows', async () => {
+  test('is corruption if another edit follows', async () => {
     const [table = 0] = await tablesOf()
     appendFileSync(manifest(), Buffer.concat([edit(99), edit(table)]))
 
     await expect(open()).rejects.toThrow(CorruptionError)
   })
 
-  test('is damage if the beginning of another edit follows', async () => {
+  test('is corruption if the beginning of another edit follows', async () => {
     appendFileSync(manifest(), Buffer.concat([edit(99), edit(98).subarray(0, 9)]))
 
     await expect(open()).rejects.toThrow(CorruptionError)
   })
 
   test.each(['table', 'log'])(
-    'is damage if a %s of the version before it is missing, too',
+    'is corruption if a %s of the version before it is missing, too',
     async (kind) => {
       const [table = 0] = await tablesOf()
       appendFileSync(manifest(), edit(99, table))

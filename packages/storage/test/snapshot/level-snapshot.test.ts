@@ -47,7 +47,7 @@ describe('level snapshot', () => {
     await snapshot.close()
   })
 
-  test('a missing snapshot is damage, not an empty one (ZOOKEEPER-2325)', async () => {
+  test('a missing snapshot is corruption, not an empty one (ZOOKEEPER-2325)', async () => {
     const { directory } = await written()
     await expect(open(directory, '2')).rejects.toThrow(CorruptionError)
     await expect(open(join(directory, 'none'))).rejects.toThrow(CorruptionError)
@@ -116,7 +116,7 @@ describe('level snapshot', () => {
     expect(found.size).toBeGreaterThan(1)
   })
 
-  test('a changed byte that LevelDB returns is damage, at any place', async () => {
+  test('a changed byte that LevelDB returns is corruption, at any place', async () => {
     const { directory, replica } = await written()
     // Open it once more, so that everything is in a table. LevelDB never checks the checksums of tables.
     await (await open(directory)).close()
@@ -148,7 +148,7 @@ describe('level snapshot', () => {
     expect(damaged).toBeGreaterThan(20)
   })
 
-  test('a changed byte in a table is damage, and does not end the process', async () => {
+  test('a changed byte in a table is corruption, and does not end the process', async () => {
     const { directory } = await written()
     await (await open(directory)).close()
     const table = fileIn(join(directory, '1'), '.ldb')
@@ -166,7 +166,7 @@ describe('level snapshot', () => {
     await expect(open(directory)).rejects.toThrow(CorruptionError)
   })
 
-  test('a table that MANIFEST does not name is from a crash, and no damage', async () => {
+  test('a table that MANIFEST does not name is from a crash, and no corruption', async () => {
     const { directory, replica } = await written()
     writeFileSync(join(directory, '1', '000099.ldb'), 'the beginning of a table')
 
@@ -187,7 +187,7 @@ describe('level snapshot', () => {
     await snapshot.close()
   })
 
-  test('a snapshot that does not match its summary is damage', async () => {
+  test('a snapshot that does not match its summary is corruption', async () => {
     const directory = join(temporaryDirectory(), 'snapshot')
     await createLevelSnapshot(directory)
     const snapshot = await open(directory)
@@ -260,7 +260,7 @@ describe('level snapshot', () => {
     await snapshot.close()
   })
 
-  test('a table that is cut short while the snapshot is open is damage, and does not end the process', async () => {
+  test('a table that is cut short while the snapshot is open is corruption, and does not end the process', async () => {
     const { directory, replica } = await written()
     // The next open writes a table.
     await (await open(directory)).close()
@@ -278,7 +278,7 @@ describe('level snapshot', () => {
     await snapshot.close()
   })
 
-  test('damage is not sent to a learner', async () => {
+  test('corruption is not sent to a learner', async () => {
     const { directory } = await written()
     await (await open(directory)).close()
     const table = fileIn(join(directory, '1'), '.ldb')

@@ -1,4 +1,4 @@
-/** A machine where LevelDB's native part is missing: the data is not damaged. */
+/** A machine where LevelDB's native part is missing: the data is not corrupt. */
 import { Worker } from 'node:worker_threads'
 import { expect, test } from 'vitest'
 import { temporaryDirectory } from '../temporary-directory.ts'
@@ -19,7 +19,7 @@ const contents = `
 `
 const level = `throw new Error('libstdc++.so.6: cannot open shared object file: No such file or directory')`
 
-test('the error keeps its code, and is no damage', async () => {
+test('the error keeps its code, and is no corruption', async () => {
   const program = await bundled(contents, {
     alias: { level: `data:text/javascript,${encodeURIComponent(level)}` },
     logLevel: 'silent',

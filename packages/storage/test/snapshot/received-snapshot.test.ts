@@ -61,7 +61,7 @@ describe('a received snapshot', () => {
     }
   })
 
-  test('is rejected if a chunk is damaged or missing', async () => {
+  test('is rejected if a chunk is corrupt or missing', async () => {
     const { chunks } = await transferred()
     expect(chunks.length).toBeGreaterThan(1)
     const { directory } = await written(5)

@@ -54,7 +54,7 @@ describe('snapshot transfer', () => {
     )
   })
 
-  test('a damaged, missing, repeated or additional chunk is rejected', () => {
+  test('a corrupt, missing, repeated or additional chunk is rejected', () => {
     const big = (fill: number): Entry => [
       Uint8Array.of(fill),
       new Uint8Array(chunkBytes).fill(fill),

@@ -60,7 +60,7 @@ describe('a snapshot that another thread reads', () => {
     await again.close()
   })
 
-  test('damage that it finds is a CorruptionError here', async () => {
+  test('corruption that it finds is a CorruptionError here', async () => {
     const { directory } = await written()
     // Open it once more, so that everything is in a table.
     await (await opened(directory, testedThreads())).close()

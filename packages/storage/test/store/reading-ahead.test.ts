@@ -38,7 +38,7 @@ test('if there are several snapshots, the log says which one is read', async () 
   expect(workers).toHaveLength(1)
 })
 
-test('Z19: damage in the log ends the thread before the store is set aside', async () => {
+test('Z19: corruption in the log ends the thread before the store is quarantined', async () => {
   const dir = temporaryDirectory()
   await liveABit(dir)
   const log = join(dir, 'log', '0000000001.log')

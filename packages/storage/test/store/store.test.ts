@@ -93,7 +93,7 @@ describe('store', () => {
     await (await openTestStore(dir, { ensembleId: 4711 })).store.close()
   })
 
-  test('an error of the system is STORAGE_FAILED, and nothing is set aside', async () => {
+  test('an error of the system is STORAGE_FAILED, and nothing is quarantined', async () => {
     const dir = temporaryDirectory()
     writeFileSync(join(dir, 'file'), '')
     expect(await codeOf(openTestStore(join(dir, 'file')))).toBe('STORAGE_FAILED')
@@ -108,8 +108,8 @@ describe('store', () => {
   })
 })
 
-describe('damage', () => {
-  test('Z19: damage in the log sets everything aside, and is reported until it is healed', async () => {
+describe('corruption', () => {
+  test('Z19: corruption in the log quarantines everything, and is reported until it is healed', async () => {
     const dir = temporaryDirectory()
     await liveABit(dir)
     flip(join(dir, 'log', '0000000001.log'), 300)
@@ -135,7 +135,7 @@ describe('damage', () => {
     await healed.store.close()
   })
 
-  test('only the newest store that was set aside is kept', async () => {
+  test('only the newest store that was quarantined is kept', async () => {
     const dir = temporaryDirectory()
     const kept: string[] = []
     for (let round = 0; round < 3; round += 1) {
@@ -154,7 +154,7 @@ describe('damage', () => {
     expect(new Set(kept).size).toBeGreaterThan(1)
   })
 
-  test('a damaged store that a user moved back is set aside again', async () => {
+  test('a corrupt store that a user moved back is quarantined again', async () => {
     const dir = temporaryDirectory()
     await liveABit(dir)
     flip(join(dir, 'log', '0000000001.log'), 300)
@@ -185,7 +185,7 @@ describe('damage', () => {
     await store.close()
   })
 
-  test('a replacement that is damaged before it is healed does not displace the original store', async () => {
+  test('a replacement that is corrupt before it is healed does not displace the original store', async () => {
     const dir = temporaryDirectory()
     await liveABit(dir)
     flip(join(dir, 'log', '0000000001.log'), 300)
@@ -228,7 +228,7 @@ describe('damage', () => {
     await store.close()
   })
 
-  test('Z17: a log that ends before the snapshot is damage', async () => {
+  test('Z17: a log that ends before the snapshot is corruption', async () => {
     const dir = temporaryDirectory()
     const early = join(temporaryDirectory(), 'early')
     const { store, addPages } = await openTestStore(dir)
@@ -250,7 +250,7 @@ describe('damage', () => {
     await again.store.close()
   })
 
-  test('a snapshot of another history is damage', async () => {
+  test('a snapshot of another history is corruption', async () => {
     const dir = temporaryDirectory()
     const { store, addPages } = await openTestStore(dir)
     const page = new History().page()
@@ -294,7 +294,7 @@ describe('damage', () => {
     expect(damaged).toBeGreaterThan(3)
   })
 
-  test('the next start finishes setting damage aside after a crash', async () => {
+  test('the next start finishes the quarantine after a crash', async () => {
     const dir = temporaryDirectory()
     await liveABit(dir)
     const settingAside = { reason: 'a flipped bit', to: 'damaged-x' }

@@ -1,6 +1,6 @@
 /**
  * A log that loses power again and again, at any moment, on a disk that keeps no more than POSIX
- * promises. All acknowledged appends must be found, in order, and nothing may be reported as damage.
+ * promises. All acknowledged appends must be found, in order, and nothing may be reported as corruption.
  */
 import { samePageEnd, type LogRecord, type PageEnd } from '@conclave/core/internal'
 import fc from 'fast-check'

@@ -61,12 +61,12 @@ describe('valid records that do not fit together', () => {
     return { type: 'truncate', to: { last, crc } }
   }
 
-  test.each(wrong)('%s is damage', async (_, records) => {
+  test.each(wrong)('%s is corruption', async (_, records) => {
     const files = await forged({ state: none, records })
     await expect(openLog(files)).rejects.toThrow(CorruptionError)
   })
 
-  test('a segment that restates another state than those before it have is damage', async () => {
+  test('a segment that restates another state than those before it have is corruption', async () => {
     const tail = { last: second.last, crc: second.crc }
     const records = [pageOf(first), pageOf(second)]
     const good = await forged({ state: none, records }, { state: { ...none, tail }, records: [] })
@@ -78,7 +78,7 @@ describe('valid records that do not fit together', () => {
     }
   })
 
-  test('a record of another log, at its old offset, is damage', async () => {
+  test('a record of another log, at its old offset, is corruption', async () => {
     // Promises do not name the record before them. Only the chain does.
     const path = `${directory}/${segmentName(1)}`
     const logs = [1, 2].map(async (leader) => {
@@ -96,7 +96,7 @@ describe('valid records that do not fit together', () => {
     await expect(openLog(mixed)).rejects.toThrow(/does not belong to the one before/)
   })
 
-  test('a log of a later format is rejected, and is no damage', async () => {
+  test('a log of a later format is rejected, and is no corruption', async () => {
     const files = new MemoryFiles()
     const options = { directory, peerId: 1, files, segmentBytes: 0 }
     const writer = await SegmentWriter.begin(options, none, [])

@@ -167,9 +167,9 @@ describe('a torn tail', () => {
   })
 })
 
-describe('damage', () => {
+describe('corruption', () => {
   test.each([true, false])(
-    'a flipped byte is damage, or removes the last append (mark: %s)',
+    'a flipped byte is corruption, or removes the last append (mark: %s)',
     async (mark) => {
       const { files, ends, states } = await writeLog(someAppends(), mark)
       const content = files.content(path(1))
@@ -190,7 +190,7 @@ describe('damage', () => {
     20_000,
   )
 
-  test('zeros over any append except the last are damage', async () => {
+  test('zeros over any append except the last are corruption', async () => {
     const { files, ends } = await writeLog(someAppends(), true)
     const content = files.content(path(1))
 
@@ -201,7 +201,7 @@ describe('damage', () => {
     }
   })
 
-  test('an append that a disk wrote over another one is damage', async () => {
+  test('an append that a disk wrote over another one is corruption', async () => {
     const pages = new History().pages(6)
     const { files, ends } = await writeLog(
       pages.map((page) => [pageRecord(page)]),
@@ -232,7 +232,7 @@ describe('damage', () => {
     return files
   }
 
-  test('an earlier segment that is cut short or longer is damage', async () => {
+  test('an earlier segment that is cut short or longer is corruption', async () => {
     const files = await writeSegments()
     const content = files.content(path(2))
 
@@ -246,7 +246,7 @@ describe('damage', () => {
     await expect(openLog(longer)).rejects.toThrow(CorruptionError)
   })
 
-  test('a flipped byte in an earlier segment is damage', async () => {
+  test('a flipped byte in an earlier segment is corruption', async () => {
     const files = await writeSegments()
     for (const segment of [1, 3]) {
       const content = files.content(path(segment))
@@ -260,7 +260,7 @@ describe('damage', () => {
     }
   })
 
-  test('a missing segment is damage, unless it is the first or the last', async () => {
+  test('a missing segment is corruption, unless it is the first or the last', async () => {
     const files = await writeSegments()
     const count = files.paths().length
 
@@ -274,14 +274,14 @@ describe('damage', () => {
     expect((await openLog(later)).log.recovered.start).not.toEqual(noPage)
   })
 
-  test('a segment in the place of another is damage', async () => {
+  test('a segment in the place of another is corruption', async () => {
     const files = await writeSegments()
     const moved = files.copy()
     moved.put(path(3), files.content(path(2)))
     await expect(openLog(moved)).rejects.toThrow(CorruptionError)
   })
 
-  test('a segment of another history is damage, even if it is valid', async () => {
+  test('a segment of another history is corruption, even if it is valid', async () => {
     const one = await writeSegments()
     const other = await writeSegments()
     const end = (await openLog(one.copy())).log.recovered.pageEnds.at(-1) ?? noPage
@@ -302,7 +302,7 @@ describe('damage', () => {
     await expect(openLog(one)).rejects.toThrow(CorruptionError)
   })
 
-  test('the only remaining segment is damage without its header, since earlier ones were deleted', async () => {
+  test('the only remaining segment is corruption without its header, since earlier ones were deleted', async () => {
     const files = await writeSegments()
     const { log } = await openLog(files)
     log.purge(makeZxid(1, 12))

@@ -134,7 +134,7 @@ describe('write-ahead log', () => {
     expect(await readAll(again.log)).toStrictEqual([next])
   })
 
-  test('damage is remembered until it is healed', async () => {
+  test('corruption is remembered until it is healed', async () => {
     const files = new MemoryFiles()
     const { log } = await openLog(files, { damaged: 'a flipped bit' })
     expect(log.recovered.damaged).toBe('a flipped bit')

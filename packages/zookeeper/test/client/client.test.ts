@@ -308,7 +308,7 @@ describe('a connection', () => {
   })
 })
 
-describe('giving up', () => {
+describe('cancelling', () => {
   test('cancel drops unsent requests and ignores late replies', () => {
     const world = upWorld({ limits: { maxSentRequests: 1 } })
     const sent = get(world, '/a')

@@ -5,7 +5,7 @@
 import { formatZxid, type Reconfiguration, type Txn, type Zxid } from '@conclave/core/internal'
 import type { Call } from '../../observed/history.ts'
 import { superuser } from '../../model/access.ts'
-import { inOneOrder, judge } from '../../model/judge.ts'
+import { inOneOrder, decide } from '../../model/decide.ts'
 import type { Invariant, Observed } from '../../observed/observation.ts'
 import { demand } from '../../kernel/violation.ts'
 
@@ -36,7 +36,7 @@ export class Outcomes implements Invariant {
     }
     const identities = this.#observed.history.sessionOf(txn, model)?.identities ?? [superuser]
     const { timeMs, session, requestId } = txn
-    const outcome = judge(request, { session, identities }, model.tree)
+    const outcome = decide(request, { session, identities }, model.tree)
     demand(
       isSame(inOneOrder(txn), inOneOrder({ timeMs, session, requestId, ...outcome })),
       this.id,

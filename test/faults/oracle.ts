@@ -12,7 +12,7 @@ export interface Evidence extends Recorded {
 }
 
 /** Returns what is wrong; an empty list if nothing is. An undecided check counts as wrong. */
-export function judge(evidence: Evidence, say: (line: string) => void): string[] {
+export function checkEvidence(evidence: Evidence, say: (line: string) => void): string[] {
   const { entries, contents, log } = evidence
   const wrong = checkFinal(evidence, contents)
   if (typeof log === 'string') wrong.push(`the committed log is incomplete: ${log}`)

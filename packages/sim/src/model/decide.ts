@@ -71,7 +71,7 @@ export type Outcome =
   | ({ readonly type: 'refuse' } & Refusal)
 
 /** Validates one request. The tree stays as it is. */
-export function judge(
+export function decide(
   request: TreeRequest,
   asker: Asker,
   tree: Znodes,
@@ -79,7 +79,7 @@ export function judge(
 ): Outcome {
   const oracle = new RequestOracle(asker, tree, limits)
   try {
-    return oracle.judge(request)
+    return oracle.decide(request)
   } catch (error) {
     if (!(error instanceof Refused)) throw error
     const { code, limit } = error
@@ -129,7 +129,7 @@ class RequestOracle {
     this.#tree = new Overlay(tree)
   }
 
-  judge(request: TreeRequest): Outcome {
+  decide(request: TreeRequest): Outcome {
     switch (request.type) {
       case 'create':
         return request.parents ? this.#createWithParents(request) : this.#create(request)

@@ -1,7 +1,7 @@
 /** The model of the rules by which a write is refused. The differential compares it with the core. */
 import { describe, expect, test } from 'vitest'
 import type { Identity, Operation, TreeRequest } from '@conclave/core/internal'
-import { judge, noLimits, type ModelLimits } from '../../src/model/judge.ts'
+import { decide, noLimits, type ModelLimits } from '../../src/model/decide.ts'
 import { TreeModel } from '../../src/model/tree-model.ts'
 import { zxid } from '../pages.ts'
 import { create, createRequest, session } from '../txns.ts'
@@ -25,7 +25,7 @@ function outcomeOf(
   identities: readonly Identity[] = [],
   limits: Partial<ModelLimits> = {},
 ): string {
-  const outcome = judge(request, { session, identities }, tree(), { ...noLimits, ...limits })
+  const outcome = decide(request, { session, identities }, tree(), { ...noLimits, ...limits })
   if (outcome.type === 'refuse') {
     const { code, limit, path, operation } = outcome
     return `${limit ?? code} ${path} at ${operation}`
@@ -38,7 +38,7 @@ function outcomeOf(
 const set = { type: 'set', path: '/a', data: null, version: -1 } as const
 const remove = { type: 'delete', path: '/a', version: -1, recursive: false } as const
 
-describe('judge', () => {
+describe('decide', () => {
   test.each<[string, TreeRequest, string]>([
     ['create', createRequest('/x'), 'create /x'],
     ['create without a parent', createRequest('/x/y'), 'NO_NODE /x/y at 0'],
@@ -103,7 +103,7 @@ describe('judge', () => {
     ]
     const unchanged = tree()
 
-    const outcome = judge(
+    const outcome = decide(
       { type: 'transaction', operations },
       { session, identities: [] },
       unchanged,
@@ -133,7 +133,7 @@ describe('judge', () => {
   test('set-acl stores the identities that `auth` stands for, and counts versions', () => {
     const request: TreeRequest = { type: 'set-acl', path: '/a', acl: mine, version: 0 }
 
-    expect(judge(request, { session, identities: [me] }, tree())).toEqual({
+    expect(decide(request, { session, identities: [me] }, tree())).toEqual({
       ...{ type: 'set-acl', path: '/a', aversion: 1, acl: [{ permissions: 31, ...me }] },
     })
     expect(outcomeOf({ ...request, version: 1 }, [me])).toBe('BAD_VERSION /a at 0')
@@ -145,8 +145,8 @@ describe('judge', () => {
     const old = new TreeModel([{ ...worn, owner: 0 }])
     const asker = { session, identities: [] }
 
-    expect(judge({ ...set, path: '/w' }, asker, old)).toMatchObject({ version: 0 })
-    expect(judge(createRequest('/w/x'), asker, old)).toMatchObject({
+    expect(decide({ ...set, path: '/w' }, asker, old)).toMatchObject({ version: 0 })
+    expect(decide(createRequest('/w/x'), asker, old)).toMatchObject({
       parentCreateCount: -(2 ** 31),
     })
   })

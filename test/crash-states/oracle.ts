@@ -103,14 +103,14 @@ export function expectationAfter(expected: Expectation, fact: Fact): Expectation
 
 /** Exceptions that a test allows. */
 export interface Leniency {
-  /** The store may report damage, or fall back to an older snapshot. */
+  /** The store may report corruption, or fall back to an older snapshot. */
   readonly orCorruption?: boolean
   /** The log may end where it ended earlier. */
   readonly orEarlier?: boolean
 }
 
 /** Returns what is wrong with the found content, or `null`. */
-export function judge(
+export function checkRecovered(
   expected: Expectation,
   found: Found,
   { orCorruption = false, orEarlier = false }: Leniency = {},
@@ -118,7 +118,7 @@ export function judge(
   if (found.type === 'refused') return `does not open: ${found.code}: ${found.message}`
   if (found.type === 'broken') return `breaks: ${found.message}`
   if (found.log.damaged !== null && expected.logs.every(({ log }) => log.damaged === null)) {
-    if (orCorruption) return isEmpty(found) ? null : 'reports damage, but is not empty'
+    if (orCorruption) return isEmpty(found) ? null : 'reports corruption, but is not empty'
     return `reports damage: ${found.log.damaged}`
   }
   const possible = orEarlier ? [...expected.before, ...expected.logs] : expected.logs
@@ -138,7 +138,7 @@ export function judge(
 }
 
 /**
- * Returns whether a damaged store is empty, as it must be: a peer starts again without promises and
+ * Returns whether a corrupt store is empty, as it must be: a peer starts again without promises and
  * data.
  */
 function isEmpty({ log, summary }: Extract<Found, { type: 'opened' }>): boolean {
