@@ -34,7 +34,7 @@ const long = [
   'packages/cli/test/{serve,serve-life,serve-tls,http-port,program,program-processes,timeouts}',
   'packages/cli/test/{backup-commands,directory-commands,doctor-command}',
   'packages/conclave/test/{aborted-signals,busy-directory,ensemble,standalone,tls-ensemble,weighted-ensemble}',
-  'packages/conclave/test/{backup,dashboard,http,metrics,peer,recipes,sharing,thread,zookeeper}/*',
+  'packages/conclave/test/{backup,dashboard,discovery,http,metrics,peer,recipes,sharing,thread,zookeeper}/*',
   'packages/conclave/test/conformance/connected',
   'packages/sim/test/{runner,scenarios}/*',
   'packages/storage/test/suite',

@@ -19,4 +19,10 @@ export {
   type StoppedPeer,
   type StoredZnode,
 } from './admin/backup/read-directory.ts'
+export {
+  orderRecovery,
+  recover,
+  type Recovered,
+  type RecoverOptions,
+} from './admin/backup/recover.ts'
 export { restore, type Restored, type RestoreOptions } from './admin/backup/restore.ts'

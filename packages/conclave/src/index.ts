@@ -14,7 +14,8 @@ export {
 } from './peer/sharing/share.ts'
 export type { PeerPlace } from './peer/sharing/peer-keeper.ts'
 export { open } from './open.ts'
-export type { OpenOptions } from './options/options.ts'
+export type { OpenOptions, ReplicaOptions } from './options/options.ts'
+export type { DiscoveryOptions } from './options/discovery-options.ts'
 export type { EnsembleMember } from './options/member-options.ts'
 export type { LinkTlsOptions, RenewedCertificates, TlsCredentials } from './options/tls-options.ts'
 export type {
@@ -27,6 +28,8 @@ export type {
   LostSession,
   Member,
   Membership,
+  MembershipChange,
+  OtherEnsemble,
   Peer,
   PeerEvents,
   PeerReport,

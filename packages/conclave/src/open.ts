@@ -1,4 +1,5 @@
 /** Opens a peer, in its own thread or on the application's event loop. */
+import { emitWarning, env } from 'node:process'
 import type { Worker } from 'node:worker_threads'
 import type { CoordinationError } from '@conclave/core'
 import { systemClock, withCaller } from '@conclave/runtime'
@@ -9,9 +10,10 @@ import {
   type Cancellation,
 } from './platform/cancellation.ts'
 import { WaitReports } from './platform/wait-reports.ts'
+import { recoverIfOrdered } from './admin/backup/recover.ts'
 import { adminHandler } from './admin/http/routing.ts'
 import { openHere } from './peer/open-here.ts'
-import { resolveOptions, type OpenOptions } from './options/options.ts'
+import { resolveOptions, type OpenOptions, type ReplicaOptions } from './options/options.ts'
 import type { Peer } from './peer/peer.ts'
 import { BusyDirectory } from './peer/busy-directory.ts'
 import { openInThread } from './thread/app-side/open-in-thread.ts'
@@ -25,21 +27,42 @@ import { openInThread } from './thread/app-side/open-in-thread.ts'
  * - `BAD_OPTION`: an option is invalid.
  * - `DIR_LOCKED`, `DIR_FOREIGN`, `DIR_FORMAT`, `STORAGE_FAILED`: the directory cannot be used.
  *   While another peer uses it, `open` tries again until `timeoutMs` is over, if that is given.
- * - `CONFIG_MISMATCH`: the ensemble was founded with other members than `ensemble` lists.
+ * - `CONFIG_MISMATCH`: the ensemble was founded with other members than `ensemble` lists, or discovery finds the
+ *   data of a standalone peer in the directory.
  * - `LISTEN_FAILED`: the address cannot be used.
  */
-export function open(options: OpenOptions): Promise<Peer> {
-  return withCaller(openWith(options))
+export function open(options: OpenOptions | ReplicaOptions): Promise<Peer> {
+  return withCaller(openWith(options).then(warningIfAlone(options)))
+}
+
+let hasWarned = false
+
+/** Returns a function that passes its argument on, and warns once if production seems to lack the option `ensemble`. */
+export function warningIfAlone(options: OpenOptions | ReplicaOptions): <T>(opened: T) => T {
+  return (opened) => {
+    const isAlone = options.ensemble === 'standalone' && options.id === undefined
+    if (!isAlone || env['NODE_ENV'] !== 'production' || hasWarned) return opened
+    hasWarned = true
+    emitWarning(
+      "ensemble is 'standalone' in production: other machines have their own locks, and run their own jobs. Pass discovery, such as 'dns://name:7000', or id: 1 if there is only this machine",
+      { type: 'ConclaveWarning', code: 'CONCLAVE_STANDALONE' },
+    )
+    return opened
+  }
 }
 
 /** Does the same as `open`, in a thread of `startThread` if one is given. */
-export async function openWith(options: OpenOptions, readyThread?: Worker): Promise<Peer> {
+export async function openWith(
+  options: OpenOptions | ReplicaOptions,
+  readyThread?: Worker,
+): Promise<Peer> {
   const resolved = resolveOptions(options)
   const { call, dir } = resolved
   const early = cancelledBefore(call)
   if (early !== undefined) throw openingCancelled(early, dir)
   let thread = readyThread
-  const openOnce = (): Promise<Peer> => {
+  const openOnce = async (): Promise<Peer> => {
+    if (resolved.discovery !== null) await recoverIfOrdered(resolved)
     if (resolved.thread !== 'worker') {
       return openHere(resolved, adminHandler).then(({ peer }) => peer)
     }

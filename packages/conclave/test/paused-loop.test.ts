@@ -67,6 +67,7 @@ class HeldEnsemble {
       disconnect,
       setIdentity: ignore,
       setPeers: ignore,
+      probe: () => Promise.reject(new Error('the peers are listed')),
       close,
     })
   }

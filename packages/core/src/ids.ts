@@ -10,6 +10,12 @@ export type PeerId = number
  */
 export type EnsembleId = number
 
+/**
+ * The identity of a peer that uses discovery: 32 random hexadecimal digits, stored in its directory. Its
+ * number can change, and can later belong to another directory.
+ */
+export type DirectoryId = string
+
 declare const sessionIdBrand: unique symbol
 /**
  * A session's id: the zxid of the txn that created it, so it is never used again (S1). 0 means no

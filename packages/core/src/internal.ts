@@ -26,10 +26,18 @@ export {
 export {
   countAlike,
   flawOf,
+  formatAddress,
   formatMembers,
+  isBound,
+  isBoundToOther,
+  isWildcard,
+  maxCauseLength,
   maxHostLength,
   maxPeerId,
   maxWeight,
+  maxZoneLength,
+  memberWith,
+  sameAddress,
   sameMembers,
   votersOf,
   type Configuration,
@@ -38,8 +46,24 @@ export {
   type MemberRole,
   type Membership,
 } from './ensemble/configuration.ts'
-export { memberTuple } from './ensemble/member-tuple.ts'
-export { JointQuorum, MajorityQuorum, quorumOf, type Quorum } from './ensemble/quorum.ts'
+export { addressFields, discoveryFields, memberTuple } from './ensemble/member-tuple.ts'
+export {
+  failuresTolerated,
+  JointQuorum,
+  MajorityQuorum,
+  quorumOf,
+  type Quorum,
+} from './ensemble/quorum.ts'
+export type { Announcement, DirectoryMark, ProbeResult } from './step/announcement.ts'
+export type { FormationView } from './formation/formation.ts'
+export {
+  maxSuperseded,
+  recoveryRefusal,
+  silentAnnouncement,
+  type Survivor,
+} from './formation/recovery.ts'
+export type { DirectoryId } from './ids.ts'
+export type { FormationEffect } from './step/effects.ts'
 export {
   formatSessionId,
   isReadOnlySession,
@@ -60,7 +84,7 @@ export {
 export type { LogRecord } from './step/log-record.ts'
 export { PeerCore, type CoreView } from './peer/peer-core.ts'
 export { isBytes, isError, messageOf, textPropertyOf } from './realms.ts'
-export { type PeerCoreOptions } from './step/recovered-state.ts'
+export type { FormationOptions, PeerCoreOptions } from './step/recovered-state.ts'
 export type { RecoveredState } from './step/recovered-state.ts'
 export { CallQueue } from './host/call-queue.ts'
 export type { SessionEvent } from './host/hosting.ts'

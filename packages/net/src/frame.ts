@@ -22,6 +22,7 @@ export const frameTypes = {
   proof: 3,
   welcome: 4,
   refusal: 5,
+  announcement: 6,
   liveness: 16,
   control: 17,
   page: 18,

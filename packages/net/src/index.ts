@@ -10,7 +10,12 @@ export type { Schedule } from './tcp/notices.ts'
 export { PeerTls, type PeerTlsOptions } from './tcp/peer-tls.ts'
 export { ProtocolError, type ProtocolErrorCode } from './protocol-error.ts'
 export { refusalCodes, type RefusalCode, type VersionRange } from './refusal.ts'
-export { openTcpTransport, type TcpTransportOptions } from './tcp/tcp-transport.ts'
+export { Prober } from './tcp/probe.ts'
+export {
+  openTcpTransport,
+  type ListeningTransport,
+  type TcpTransportOptions,
+} from './tcp/tcp-transport.ts'
 export type {
   Identity,
   PeerAddress,

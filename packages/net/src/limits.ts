@@ -68,6 +68,8 @@ export const defaultTransportLimits: TransportLimits = {
 
 /** Maximum size of a handshake frame, which is all that a stranger can make us store. */
 export const maxHandshakeBytes = kib
+/** Maximum size of an announcement, whose configuration may have 255 members with long names. */
+export const maxAnnouncementBytes = 256 * kib
 /** Maximum size of the frame that says why a link is closed. */
 export const maxFarewellBytes = kib
 /**

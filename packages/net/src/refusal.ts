@@ -36,6 +36,10 @@ export const refusalCodes = {
   CERTIFICATE_OF_ANOTHER: 14,
   /** No connection can be made to the address. Never sent, since there is no connection. */
   UNREACHABLE: 15,
+  /** The number of the other side is bound to another directory. */
+  REPLACED: 16,
+  /** A probe has reached a peer with a list of members. */
+  NO_DISCOVERY: 17,
   /** A reason that only a later version knows. */
   UNKNOWN_REASON: 255,
 } as const
@@ -90,7 +94,9 @@ const renewIt = 'renew it, and check the clocks of both peers'
 const sameAuthority =
   'have one authority sign the certificates of all peers, for servers and clients alike, and pass it as `tls.ca`'
 const nameHost =
-  'have it issued for the host that `ensemble` lists for this peer, or turn `tls.hostnameVerification` off'
+  'have it issued for the host that `ensemble` lists for this peer (with discovery: for that name, or `tls.servername`), or turn `tls.hostnameVerification` off'
+const learnsMembers = 'this ends once both know the present members'
+const sameForm = 'restart every peer with discovery, one after the other'
 
 function refusedByUs(facts: RefusalFacts, them: string): [what: string, fix: string] {
   switch (facts.code) {
@@ -133,6 +139,10 @@ function refusedByUs(facts: RefusalFacts, them: string): [what: string, fix: str
       return [`${them} shows a certificate for another host`, nameHost]
     case 'UNREACHABLE':
       return unreachable(facts, them)
+    case 'REPLACED':
+      return [`${them} uses a number that is bound to another directory`, learnsMembers]
+    case 'NO_DISCOVERY':
+      return [`${them} uses discovery, we have a list of members`, sameForm]
     case 'UNKNOWN_REASON':
       return [`${them} was refused`, 'run the same version on all peers']
   }
@@ -189,6 +199,10 @@ function refusedByThem(facts: RefusalFacts, them: string): [what: string, fix: s
       return [`${them} refused us: its authority has not signed our certificate`, sameAuthority]
     case 'CERTIFICATE_OF_ANOTHER':
       return [`${them} refused us: our certificate is for another host`, nameHost]
+    case 'REPLACED':
+      return [`${them} refused us: it has our number for another directory`, learnsMembers]
+    case 'NO_DISCOVERY':
+      return [`${them} has a list of members, we use discovery`, sameForm]
     case 'UNREACHABLE':
     case 'UNKNOWN_REASON':
       return [

@@ -3,7 +3,16 @@
  * It breaks instead of losing, repeating or reordering messages. `tcp-transport.ts` uses sockets,
  * `memory-transport.ts` works within one process; `suite.ts` tests both.
  */
-import type { Configuration, EnsembleId, Message, PeerId } from '@conclave/core/internal'
+import type {
+  Announcement,
+  Configuration,
+  DirectoryId,
+  EnsembleId,
+  MemberAddress,
+  Message,
+  PeerId,
+  ProbeResult,
+} from '@conclave/core/internal'
 import type { RefusalCode } from './refusal.ts'
 
 /**
@@ -21,6 +30,8 @@ export interface TransportListener {
   onMessages(from: PeerId, messages: readonly Message[]): void
   /** A link was refused, by us or by the other side. The same refusal is reported once a minute. */
   onRefused(refusal: LinkRefusal): void
+  /** A peer has probed this one. */
+  onAnnounced?(announcement: Announcement): void
 }
 
 /** The identity of the other side when the link was made, proved with the secret. */
@@ -31,6 +42,8 @@ export interface RemotePeer {
   readonly ensembleId: EnsembleId
   /** 0 if the peer knew no configuration. */
   readonly configurationVersion: number
+  /** Only for a peer with discovery. */
+  readonly directoryId?: DirectoryId | undefined
 }
 
 /** Why a connection did not become a link. For diagnostics, and for the error of `ready()`. */
@@ -47,10 +60,13 @@ export interface LinkRefusal {
 
 /** The identity of a peer in a handshake. It changes when the peer learns its ensemble. */
 export interface Identity {
+  /** 0 while a peer with discovery is no member. It has no links then. */
   readonly id: PeerId
   /** 0 matches any. */
   readonly ensembleId: EnsembleId
   readonly configuration: Configuration | null
+  /** Only for a peer with discovery. */
+  readonly directoryId?: DirectoryId | undefined
 }
 
 /** The address of a peer. */
@@ -72,7 +88,7 @@ export interface Transport {
    * Delivers sent messages, then breaks the link. `onLinkDown` follows, and the peer is dialled again.
    */
   disconnect(peer: PeerId, reason: string): void
-  /** Changes the identity for later handshakes. Breaks links to peers of another ensemble. */
+  /** Changes the identity for later handshakes. Breaks links to peers of another ensemble, and all links if the id changes. */
   setIdentity(identity: Identity): void
   /**
    * Changes the addresses of the other peers. A peer that is listed with several addresses is dialled at
@@ -80,6 +96,8 @@ export interface Transport {
    * dialled. Its link stays, and it may make another one, as any guest may that knows the secret.
    */
   setPeers(peers: readonly PeerAddress[]): void
+  /** Exchanges announcements with the peer at an address, which may be this one. Only with discovery. Never rejects. */
+  probe(address: MemberAddress): Promise<ProbeResult>
   /** Delivers sent messages, then frees sockets and timers. Idempotent. */
   close(): Promise<void>
 }

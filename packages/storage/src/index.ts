@@ -8,11 +8,12 @@ export {
   type RestoredStore,
   type RestoredStoreOptions,
 } from './backup/restored-store.ts'
+export { seedStore } from './backup/seed-store.ts'
 export { backupStopped } from './backup/stopped-backup.ts'
 export { StoppedStore } from './backup/stopped-store.ts'
-export { assertOwner, isInUse } from './directory/directory.ts'
+export { assertOwner, isInUse, readIdentity } from './directory/directory.ts'
 export { isElsewhere, ownProcess } from './directory/former-owner.ts'
-export { blockingFiles, pooledFiles, type Files, type LogFile } from './files/files.ts'
+export { blockingFiles, pooledFiles, replaceFile, type Files, type LogFile } from './files/files.ts'
 export type { Log, LogListener, RecoveredLog } from './wal/log.ts'
 export { prepareLogThread } from './wal/log-thread.ts'
 export { MemoryLog } from './memory/memory-log.ts'

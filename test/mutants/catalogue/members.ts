@@ -171,7 +171,7 @@ export const memberMutants: readonly Mutant[] = [
       },
       {
         file: `${core}/zab/discovery.ts`,
-        from: 'return counts && (acceptedLeader !== 0 || founds)',
+        from: 'return counts && (acceptedLeader !== 0 || founds || this.#state.isBound)',
         to: 'return counts',
       },
     ],
@@ -249,8 +249,8 @@ export const memberMutants: readonly Mutant[] = [
     edits: [
       {
         file: quorum,
-        from: 'const others = groups.get(group) ?? []\n      groups.set(group, [...others, { id, weight }])',
-        to: 'const others = groups.get(0) ?? []\n      groups.set(0, [...others, { id, weight }])',
+        from: 'groups.set(group, [...(groups.get(group) ?? []), { id, weight }])',
+        to: 'groups.set(0, [...(groups.get(0) ?? []), { id, weight }])',
       },
     ],
     found: swarm(100),

@@ -144,7 +144,7 @@ export const stateMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/peer/request-router.ts`,
-        from: 'if (upstream instanceof RequestProcessor) upstream.receiveReadIndex(this.#options.id, sync)',
+        from: 'if (upstream instanceof RequestProcessor) upstream.receiveReadIndex(this.#hosting.id, sync)',
         to: 'if (upstream instanceof RequestProcessor) this.onSyncReply(sync, upstream.lastCommitted)',
       },
     ],

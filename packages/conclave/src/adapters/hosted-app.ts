@@ -2,7 +2,7 @@
 import { join, type App, type JoinOptions, type SessionSource } from '@conclave/recipes'
 import { CoordinationError } from '@conclave/core'
 import { refuseUnknownKeys, requireBag } from '@conclave/runtime'
-import type { OpenOptions } from '../options/options.ts'
+import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import type { Peer } from '../peer/peer.ts'
 import { connect } from '../session/remote/connect.ts'
 import { open } from '../open.ts'
@@ -15,7 +15,7 @@ export interface HostedAppOptions {
    * The options of `open()`, or a peer that is open. It closes with the application. Default: none; `source`
    * is then required.
    */
-  readonly peer?: OpenOptions | Peer | undefined
+  readonly peer?: OpenOptions | ReplicaOptions | Peer | undefined
   /**
    * What opens sessions, as for `join`: a peer, which stays open; the address of servers; or a function.
    * Default: none; `peer` is then required.

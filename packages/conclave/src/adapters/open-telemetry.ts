@@ -29,9 +29,9 @@ export async function instrument(peer: Peer, options: InstrumentOptions = {}): P
   const meter = provider.getMeter('conclave')
   const instruments = new Map(metricDefinitions.flatMap((metric) => instrumentsOf(meter, metric)))
   const before = new Map<string, HistogramReading>()
-  const attributes = { 'conclave.peer.id': peer.id }
 
   const report: BatchObservableCallback = async (result) => {
+    const attributes = { 'conclave.peer.id': peer.id }
     const observe = (name: string, value: number): void => {
       const instrument = instruments.get(name)
       if (instrument !== undefined) result.observe(instrument, value, attributes)

@@ -8,16 +8,23 @@ import type { Peer } from '../peer/peer.ts'
 import { metricDefinitions, type MetricDefinition, type Readings } from '../peer/readings.ts'
 import { histogramSamples, prometheusName } from '../admin/metrics/prometheus-text.ts'
 
-/** The peers of a registry, by their ids, which are a label of each value. */
+/** The peers of a registry. Their ids are a label of each value. */
 class RegisteredPeers {
-  readonly #peers = new Map<number, Peer & InspectedPeer>()
+  readonly #peers = new Set<Peer & InspectedPeer>()
+  readonly #failed = new WeakSet<Peer>()
   #reading: Promise<readonly Readings[]> | undefined
 
   /** Adds a peer until it is closed. One that has failed stays, and is shown as not ready. */
   add(peer: Peer): void {
-    this.#peers.set(peer.id, inspected(peer))
+    const added = inspected(peer)
+    // One that is opened again replaces the failed one. With discovery, it has no id yet.
+    for (const other of this.#peers) {
+      if (peer.id === 0 ? this.#failed.has(other) : other.id === peer.id) this.#peers.delete(other)
+    }
+    this.#peers.add(added)
     void peer.closed.then((error) => {
-      if (error === undefined && this.#peers.get(peer.id) === peer) this.#peers.delete(peer.id)
+      if (error === undefined) this.#peers.delete(added)
+      else this.#failed.add(added)
     })
   }
 

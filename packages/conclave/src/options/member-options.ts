@@ -2,6 +2,7 @@
 import {
   CoordinationError,
   flawOf,
+  isWildcard,
   maxPeerId,
   maxWeight,
   type Member,
@@ -67,12 +68,12 @@ const keys = ['id', 'host', 'port', 'role', 'weight', 'group', 'clientAddress']
 export type ListedMember = Member & { readonly address: MemberAddress }
 
 /** Checks the option `ensemble` of the peer with the id `ownId`. Throws `BAD_OPTION`. */
-export function ensembleOption(value: unknown, ownId: PeerId): readonly ListedMember[] {
+export function ensembleOption(value: unknown, ownId: unknown): readonly ListedMember[] {
   if (!Array.isArray(value) || value.length === 0) {
     throw badOption(
       'ensemble',
       value,
-      "list every peer as { id, host, port }, or pass 'standalone'",
+      "list every peer as { id, host, port }, or pass 'standalone', or where to discover them: 'dns://name:7000'",
     )
   }
   const members = value.map((one: unknown, index) =>
@@ -173,9 +174,4 @@ function refuseTwice(
 /** Checks the id of a peer. */
 export function peerIdOption(value: unknown, key: string): PeerId {
   return integerOption(value, key, { min: 1, max: maxPeerId, what: 'the id of a peer' })
-}
-
-/** Returns true for an address to listen on that nobody can connect to, such as `0.0.0.0`. */
-export function isWildcard(host: string): boolean {
-  return host === '0.0.0.0' || /^[0:]+$/.test(host)
 }

@@ -1,25 +1,18 @@
 /** Checks the options of `open`, before anything is opened, and fills in the defaults. */
 import { resolve } from 'node:path'
-import { TextEncoder } from 'node:util'
 import {
-  CoordinationError,
   defaultLimits,
   defaultTiming,
-  isBytes,
   type Limits,
   type Member,
   type PeerId,
   type Timing,
 } from '@conclave/core/internal'
 import type { Bytes, Call } from '@conclave/core'
-import type { PeerTls } from '@conclave/net'
 import {
   badOption,
   checkCall,
-  flagOption,
-  hostOption,
   integerOption,
-  portOption,
   refuseUnknownKeys,
   requireBag,
   wordOption,
@@ -27,20 +20,26 @@ import {
 } from '@conclave/runtime'
 import { warnOfWait, type WaitHandler } from '../platform/wait-reports.ts'
 import {
-  ensembleOption,
-  isWildcard,
-  peerIdOption,
-  type EnsembleMember,
-  type ListedMember,
-} from './member-options.ts'
+  discoveryOption,
+  usesDiscovery,
+  type Discovery,
+  type DiscoveryOptions,
+} from './discovery-options.ts'
+import { ensembleOption, peerIdOption, type EnsembleMember } from './member-options.ts'
+import {
+  discoveredNetwork,
+  listedNetwork,
+  refuseNetworkOptions,
+  type NetworkOptions,
+} from './network-options.ts'
 import { minEpochOption } from './min-token.ts'
 import { maxSessionTimeoutMs, minSessionTimeoutMs } from './session-options.ts'
 import { sendableLimitsOf } from './raised-limits.ts'
-import { linkTlsOption, type LinkTlsOptions } from './tls-options.ts'
+import type { LinkTlsOptions } from './tls-options.ts'
 import { onWaitOption } from './wait-options.ts'
 import { zooKeeperOption, type ZooKeeperOptions, type ZooKeeperPort } from './zookeeper-options.ts'
 
-/** Options of `open`. */
+/** Options of `open`, for a peer with an id. Identical replicas use `ReplicaOptions`. */
 export interface OpenOptions extends Call {
   /** The id of this peer, as `ensemble` lists it; from 1 to 255. */
   readonly id: number
@@ -53,7 +52,8 @@ export interface OpenOptions extends Call {
   readonly ensemble: 'standalone' | readonly EnsembleMember[]
   /**
    * A secret that all peers of the ensemble share, such as 32 random bytes. Peers on different machines need
-   * it, or `tls`. A peer with a list knows each secret in it: use one to change the secret. Default: none.
+   * it, or `tls`. A peer with a list knows each secret in it: use one to change the secret. A standalone peer
+   * ignores it. Default: none.
    */
   readonly secret?: Bytes | readonly Bytes[] | undefined
   /** Encrypts all links between peers. Every peer of the ensemble needs it, or none. Default: no TLS. */
@@ -65,7 +65,7 @@ export interface OpenOptions extends Call {
   readonly insecure?: boolean | undefined
   /**
    * The address to listen on, if it is not the one in `ensemble`: behind a NAT, or for all interfaces.
-   * Default: the address in `ensemble`.
+   * Default: the address in `ensemble`; with discovery and without its `address`, all interfaces and the discovered port.
    */
   readonly listen?:
     | {
@@ -103,10 +103,23 @@ export interface OpenOptions extends Call {
   readonly limits?: Partial<Limits> | undefined
 }
 
+/** Options of `open`, for identical replicas: those of `OpenOptions` without an id. */
+export interface ReplicaOptions extends Omit<OpenOptions, 'id' | 'ensemble'> {
+  /** Leave it out: the ensemble gives out the ids. Default: 1 for a standalone peer. */
+  readonly id?: undefined
+  /**
+   * Where the replicas discover each other: `DiscoveryOptions`, or only their `discover`, such as
+   * `'dns://shop.internal:7000'`. They form an ensemble and replace its members by themselves. Or `'standalone'`.
+   */
+  readonly ensemble: string | readonly string[] | DiscoveryOptions
+}
+
 /** The checked options, with all defaults. */
 export interface PeerOptions {
+  /** 0 with discovery, and `members` is empty. */
   readonly id: PeerId
   readonly dir: string
+  readonly discovery: Discovery | null
   readonly members: readonly Member[]
   /** `null` for a standalone peer, which has no network. */
   readonly network: NetworkOptions | null
@@ -120,21 +133,6 @@ export interface PeerOptions {
   /** The lowest epoch for `minToken`; 0 without it. */
   readonly minEpoch: number
   readonly call: Call
-}
-
-export interface NetworkOptions {
-  readonly listen: { readonly host: string; readonly port: number }
-  /** The listed addresses of all peers, including this one. */
-  readonly addresses: readonly {
-    readonly id: PeerId
-    readonly host: string
-    readonly port: number
-  }[]
-  /** `null` only on loopback, with `tls`, or when `insecure` says so. */
-  readonly secret: readonly Uint8Array[] | null
-  /** `null` for links without encryption. */
-  readonly tls: PeerTls | null
-  readonly insecure: boolean
 }
 
 /** Longer than usual: a busy application delays the peer on its event loop. */
@@ -165,7 +163,6 @@ export function resolveOptions(given: unknown): PeerOptions {
   refuseUnknownKeys(bag, openKeys)
   checkCall(bag)
   const options = bag as { readonly [K in keyof OpenOptions]: unknown }
-  const id = peerIdOption(options.id, 'id')
   const dir = dirOption(options.dir)
   const thread = threadOption(bag)
   const timing = timingOption(options.timing, thread === 'inline' ? inlineTiming : defaultTiming)
@@ -173,22 +170,41 @@ export function resolveOptions(given: unknown): PeerOptions {
   const zookeeper = zooKeeperOption(options.zookeeper, timing)
   const onWait = onWaitOption(options.onWait) ?? warnOfWait
   const minEpoch = minEpochOption(options.minToken)
-  const rest = { thread, timing, limits, zookeeper, onWait, minEpoch, call: given as Call }
-  if (options.ensemble === 'standalone') {
-    refuseNetworkOptions(bag)
-    return { id, dir, members: [{ id, role: 'voter' }], network: null, ...rest }
+  const rest = { dir, thread, timing, limits, zookeeper, onWait, minEpoch, call: given as Call }
+  const membership = membershipOptions(bag, timing)
+  // A peer that lists only itself sends its writes to nobody, like a standalone one.
+  const sendable = membership.members.length === 1 ? limits : sendableLimitsOf(limits)
+  return { ...rest, ...membership, limits: sendable }
+}
+
+/** Checks `id` and `ensemble`, and the options of the network that they need. */
+function membershipOptions(
+  bag: Bag,
+  { silentPeerMs }: Timing,
+): Pick<PeerOptions, 'id' | 'members' | 'discovery' | 'network'> {
+  const { id: givenId, ensemble } = bag
+  // With an id, an array is meant as a list of members.
+  if (usesDiscovery(ensemble) && !(Array.isArray(ensemble) && givenId !== undefined)) {
+    const discovery = discoveryOption(ensemble, silentPeerMs)
+    if (givenId !== undefined) {
+      throw badOption('id', givenId, 'with discovery the directory is the identity; leave id out')
+    }
+    return { id: 0, members: [], discovery, network: discoveredNetwork(bag, discovery) }
   }
-  const listed = ensembleOption(options.ensemble, id)
+  if (ensemble === 'standalone') {
+    const id = givenId === undefined ? 1 : peerIdOption(givenId, 'id')
+    refuseNetworkOptions(bag)
+    return { id, members: [{ id, role: 'voter' }], discovery: null, network: null }
+  }
+  const listed = ensembleOption(ensemble, givenId)
+  const id = peerIdOption(givenId, 'id')
   const self = listed.find((member) => member.id === id)
   if (self === undefined) {
     const ids = listed.map((member) => member.id).join(', ')
     throw badOption('id', id, `ensemble lists only the ids ${ids}; add it there, or correct id`)
   }
   const members = [...listed].sort((a, b) => a.id - b.id)
-  const network = networkOptions(bag, listed, self)
-  // A peer that lists only itself sends its writes to nobody, like a standalone one.
-  const sendable = members.length === 1 ? limits : sendableLimitsOf(limits)
-  return { id, dir, members, network, ...rest, limits: sendable }
+  return { id, members, discovery: null, network: listedNetwork(bag, listed, self) }
 }
 
 /** Checks options that have only `signal` and `timeoutMs`. */
@@ -215,90 +231,6 @@ function threadOption(bag: Bag): 'worker' | 'inline' {
     throw badOption('onAppStall', onAppStall, hint)
   }
   return thread
-}
-
-/** Refuses network options of a standalone peer, which has no network. */
-function refuseNetworkOptions(bag: Bag): void {
-  for (const key of ['listen', 'secret', 'tls', 'insecure']) {
-    if (bag[key] === undefined) continue
-    throw new CoordinationError(
-      'BAD_OPTION',
-      `option ${key} is given, but ensemble is 'standalone', which has no network: leave ${key} out, or list the peers in ensemble`,
-    )
-  }
-}
-
-function networkOptions(
-  bag: Bag,
-  listed: readonly ListedMember[],
-  self: ListedMember,
-): NetworkOptions {
-  const listen = listenOption(bag['listen'], self)
-  const secret = secretOption(bag['secret'])
-  const tls = bag['tls'] === undefined ? null : linkTlsOption(bag['tls'])
-  const insecure = flagOption(bag['insecure'], 'insecure')
-  const addresses = listed.map(({ id, address }) => ({ id, ...address }))
-  const network = { listen, addresses, secret, tls, insecure }
-  refuseExposure(network, listed)
-  return network
-}
-
-/**
- * Throws `BAD_OPTION` if peers on other machines could connect without a secret, a certificate, or the
- * application's word that this is intended. A member at a wildcard address is on no other machine that
- * this peer could reach; that peer checks where it listens itself.
- */
-export function refuseExposure(
-  { listen, secret, tls, insecure }: NetworkOptions,
-  places: readonly { readonly address?: { readonly host: string } }[],
-): void {
-  const hosts = places.flatMap(({ address }) => (address === undefined ? [] : [address.host]))
-  const reached = [...hosts.filter((host) => !isWildcard(host)), listen.host]
-  const exposed = reached.find((host) => !isLoopback(host))
-  if (secret !== null || tls !== null || exposed === undefined || insecure) return
-  throw new CoordinationError(
-    'BAD_OPTION',
-    `option secret is missing, but other machines can reach ${exposed}: give every peer the same secret, or use tls, or pass insecure: true on a private network`,
-  )
-}
-
-function listenOption(
-  value: unknown,
-  self: ListedMember,
-): { readonly host: string; readonly port: number } {
-  const { host, port } = self.address
-  if (value === undefined) return { host, port }
-  const bag = requireBag(value, 'option listen')
-  refuseUnknownKeys(bag, ['host', 'port'], 'listen.')
-  return {
-    host: bag['host'] === undefined ? host : hostOption(bag['host'], 'listen.host'),
-    port: bag['port'] === undefined ? port : portOption(bag['port'], 'listen.port'),
-  }
-}
-
-/** Checks the secret. Errors do not show its value: they end up in logs. */
-function secretOption(value: unknown): readonly Uint8Array[] | null {
-  if (value === undefined) return null
-  if (Array.isArray(value) && value.length > 0) return value.map(secretBytes)
-  return [secretBytes(value)]
-}
-
-function secretBytes(value: unknown): Uint8Array {
-  if (typeof value === 'string' && value !== '') return new TextEncoder().encode(value)
-  if (isBytes(value) && value.length > 0) return Uint8Array.from(value)
-  throw new CoordinationError(
-    'BAD_OPTION',
-    'option secret is empty, or of another type: give every peer the same string or Uint8Array',
-  )
-}
-
-/** Returns true if only this machine can reach the address. */
-function isLoopback(host: string): boolean {
-  return (
-    host.toLowerCase() === 'localhost' ||
-    /^(::ffff:)?127\.\d{1,3}\.\d{1,3}\.\d{1,3}$/i.test(host) ||
-    /^(0{0,4}:){1,7}0{0,3}1$/.test(host)
-  )
 }
 
 function timingOption(value: unknown, missing: Timing): Timing {

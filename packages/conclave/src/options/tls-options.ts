@@ -39,6 +39,11 @@ export interface LinkTlsOptions extends TlsCredentials {
    * `ssl.quorum.hostnameVerification`. Default: true.
    */
   readonly hostnameVerification?: boolean | undefined
+  /**
+   * With discovery: the name that the certificate of every replica must be for. Default: the name in `discover`, without
+   * the `_service._tcp` of an SRV name; for a list, any of its hosts. A function requires it.
+   */
+  readonly servername?: string | undefined
 }
 
 /** Checked credentials. */
@@ -92,12 +97,13 @@ export function requireUsable(options: SecureContextOptions, key: string): void 
   }
 }
 
-/** Checks the option `tls`. Throws `BAD_OPTION`. */
-export function linkTlsOption(given: unknown): PeerTls {
-  const bag = requireBag(given, 'option tls')
-  refuseUnknownKeys(bag, ['hostnameVerification', ...credentialKeys], 'tls.')
+/** Checks the option `tls`. With discovery, each certificate must be for one of the `names`. Throws `BAD_OPTION`. */
+export function linkTlsOption(bag: Bag, names: readonly string[] | undefined): PeerTls {
+  const named = names === undefined ? [] : ['servername']
+  refuseUnknownKeys(bag, ['hostnameVerification', ...named, ...credentialKeys], 'tls.')
   const { hostnameVerification: isVerified } = bag
   return new PeerTls({
+    names,
     credentials: linkCredentials(bag),
     hostnameVerification:
       isVerified === undefined || flagOption(isVerified, 'tls.hostnameVerification'),

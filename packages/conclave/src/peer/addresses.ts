@@ -5,15 +5,16 @@
  *
  * A peer that was restarted cannot know which of the two is newer. So it tries both, one after the other.
  */
-import type {
-  Configuration,
-  CoreView,
-  Member,
-  MemberAddress,
-  PeerId,
+import {
+  isWildcard,
+  sameAddress,
+  type Configuration,
+  type CoreView,
+  type Member,
+  type MemberAddress,
+  type PeerId,
 } from '@conclave/core/internal'
 import type { PeerAddress, Transport } from '@conclave/net'
-import { isWildcard } from '../options/member-options.ts'
 import type { PeerOptions } from '../options/options.ts'
 import type { Member as ShownMember } from './peer.ts'
 
@@ -53,12 +54,7 @@ export class MemberAddresses {
 
   /** Returns the members as `status()` shows them, with the addresses that this peer uses first. */
   shown(members: readonly Member[]): readonly ShownMember[] {
-    return members.map((member) => {
-      const { id, role, weight = 1, group, clientAddress } = member
-      const [address] = this.#of(member)
-      const counts = { weight: role === 'voter' ? weight : undefined, group }
-      return { id, role, ...counts, host: address?.host, port: address?.port, clientAddress }
-    })
+    return members.map((member) => shownMember(member, this.#of(member)[0]))
   }
 
   /**
@@ -99,13 +95,19 @@ export class MemberAddresses {
     // A wildcard says nothing about the machine, so the member is still on the one that is known.
     const listed = isWildcard(address.host) ? { host: own.host, port: address.port } : address
     const first = this.#first.get(id)
-    const hasMoved = first !== undefined && !isSame(first, address)
+    const hasMoved = first !== undefined && !sameAddress(first, address)
     return hasMoved ? [listed, own] : [own, listed]
   }
 }
 
-function isSame(a: MemberAddress, b: MemberAddress): boolean {
-  return a.host === b.host && a.port === b.port
+/** Returns a member as `status()` shows it. */
+export function shownMember(member: Member, address = member.address): ShownMember {
+  const { id, role, weight = 1, group, clientAddress, directoryId, zone } = member
+  const counts = { weight: role === 'voter' ? weight : undefined, group }
+  const place = { host: address?.host, port: address?.port, clientAddress }
+  const bound =
+    directoryId === undefined ? {} : { directoryId, zone, hasLeft: member.hasLeft ?? false }
+  return { id, role, ...counts, ...place, ...bound }
 }
 
 /** Returns true if both lists have the same peers, in the same order and with the same addresses. */
@@ -114,7 +116,7 @@ function sameAddresses(a: readonly PeerAddress[], b: readonly PeerAddress[]): bo
     a.length === b.length &&
     a.every((one, index) => {
       const other = b[index]
-      return other?.id === one.id && isSame(one, other)
+      return other?.id === one.id && sameAddress(one, other)
     })
   )
 }

@@ -3,12 +3,7 @@ import type { Quotas } from '@conclave/core/internal'
 import { quotaChannel } from '../platform/diagnostics.ts'
 
 export class ExceededQuotas {
-  readonly #peer: number
   #exceeded: ReadonlySet<string> = new Set()
-
-  constructor(peer: number) {
-    this.#peer = peer
-  }
 
   /** The paths with an exceeded quota, sorted. */
   get paths(): readonly string[] {
@@ -16,7 +11,7 @@ export class ExceededQuotas {
   }
 
   /** Publishes each quota that was exceeded, or is kept again, since the last call. */
-  update(quotas: Quotas): void {
+  update(quotas: Quotas, id: number): void {
     const { exceeded } = quotas
     const before = this.#exceeded
     if (exceeded === before) return
@@ -26,7 +21,7 @@ export class ExceededQuotas {
       if (before.has(path) === exceeded.has(path)) continue
       const type = exceeded.has(path) ? 'exceeded' : 'kept'
       const { limits, usage } = quotas.get(path) ?? { limits: null, usage: null }
-      quotaChannel.publish({ type, id: this.#peer, path, limits, usage })
+      quotaChannel.publish({ type, id, path, limits, usage })
     }
   }
 }

@@ -13,7 +13,7 @@ import { lockWaits, readMetrics, type Readings } from './readings.ts'
 
 /** What the probes of an orchestrator need. */
 export interface Health {
-  /** True if the peer has been ready since its start, even if it is not at this moment, and is not closing. */
+  /** True if the peer has been ready since its start, even if it is not at this moment, is not closing, and has found no second ensemble. */
   readonly isReady: boolean
   /** True if the peer has stopped itself. Only opening it again helps. */
   readonly hasFailed: boolean
@@ -85,6 +85,11 @@ export async function answerInquiry(
   if (inquiry.about === 'status') return status
   if (inquiry.about === 'health') {
     if (over !== undefined) return healthOfEnded(over)
+    const rival = status.otherEnsembles.find(({ hasLeader }) => hasLeader)
+    if (rival !== undefined) {
+      const reason = `a second ensemble works at ${rival.address ?? 'a discovered address'}, so locks and jobs exist twice: stop the replicas of one of the two, and empty their directories`
+      return { isReady: false, hasFailed: false, reason }
+    }
     const isReady = driver.measured.electionCount > 0
     return { isReady, hasFailed: false, reason: missing(status) }
   }

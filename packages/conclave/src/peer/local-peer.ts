@@ -4,6 +4,7 @@
  */
 import {
   configPath,
+  failuresTolerated,
   zeroZxid,
   type Configuration,
   type CoordinationError,
@@ -28,7 +29,7 @@ import { ExceededQuotas } from './exceeded-quotas.ts'
 import { checkSuccessor, splitHandOver, type HandOverOptions } from './hand-over.ts'
 import { answerInquiry, type Findings, type InspectedPeer, type Inquiry } from './inspection.ts'
 import { closedError, settled } from './driver/failures.ts'
-import { onCancelled, refuseAborted } from '../platform/cancellation.ts'
+import { onCancelled } from '../platform/cancellation.ts'
 import type { LocalSession } from '../session/local/local-session.ts'
 import { resolveCall, type PeerOptions } from '../options/options.ts'
 import { openSession } from '../session/local/session-opening.ts'
@@ -44,8 +45,7 @@ import {
   type ReconfigureOptions,
 } from './reconfiguration.ts'
 import { splitWait, type WaitOptions } from '../options/wait-options.ts'
-import { WaitReports, type WaitHandler } from '../platform/wait-reports.ts'
-import { waitReasonsOf } from './wait-reasons.ts'
+import { closeTimeoutMs, PeerCalls } from './peer-calls.ts'
 import { RefusedLinks } from './refused-links.ts'
 import { renewCertificates, type RenewedCertificates } from '../options/tls-options.ts'
 
@@ -59,17 +59,22 @@ export interface PeerParts {
   readonly closeStore: () => Promise<void>
 }
 
+/** A closing peer waits this long for the other processes that share it: they may be closing too. */
+const heirsMs = 500
+const heirsLookMs = 50
+
 export class LocalPeer implements Peer, InspectedPeer, DriverListener {
-  readonly id: number
+  /** Called when the peer has another id. */
+  onRenumbered: () => void = () => undefined
   readonly closed: Promise<CoordinationError | undefined>
   readonly #options: PeerOptions
   readonly #clock: Clock
   readonly #entropy: Entropy
   readonly #events = createEmitter<PeerEvents>()
   readonly #readyWaits: ReadyWaits
-  readonly #waitReports: WaitReports
+  readonly #calls: PeerCalls
   readonly #others: OtherPeers
-  readonly #refusedLinks: RefusedLinks
+  readonly #refusedLinks = new RefusedLinks()
   readonly #backups: Backups
   #parts: PeerParts | undefined
   #standing: Standing | undefined
@@ -77,7 +82,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   /** The epoch in which `handOver()` was called. It must wait until the peer is ready in another epoch. */
   #handsOverEpoch: number | undefined
   #purgeFailure: string | undefined
-  readonly #exceededQuotas: ExceededQuotas
+  readonly #exceededQuotas = new ExceededQuotas()
   /** The state of the core when the peer stopped. */
   #lastView: CoreView | undefined
   /** Set when the peer is closed or has failed. Later calls throw this. */
@@ -86,16 +91,13 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   #settleClosed: (error: CoordinationError | undefined) => void = () => undefined
 
   constructor(options: PeerOptions, clock: Clock, entropy: Entropy) {
-    this.id = options.id
-    this.#exceededQuotas = new ExceededQuotas(options.id)
-    this.#refusedLinks = new RefusedLinks(options.id)
     this.#options = options
     this.#clock = clock
     this.#entropy = entropy
     this.#addresses = new MemberAddresses(options)
     this.#others = new OtherPeers(clock)
     this.#readyWaits = new ReadyWaits(clock, () => this.status())
-    this.#waitReports = new WaitReports(clock, () => waitReasonsOf(this.status()))
+    this.#calls = new PeerCalls(this, options, clock, () => this.#tooLate())
     this.#backups = new Backups(clock)
     this.closed = new Promise((resolve) => {
       this.#settleClosed = resolve
@@ -107,6 +109,10 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     this.#parts = parts
     if (parts.transport !== null) this.#others.start(parts.transport, () => this.#report())
     if (peerChannel.hasSubscribers) peerChannel.publish({ type: 'opened', id: this.id })
+  }
+
+  get id(): number {
+    return this.#parts?.core.id ?? this.#options.id
   }
 
   get role(): Role {
@@ -124,27 +130,39 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
 
   async ready(options?: WaitOptions): Promise<void> {
     const { call, onWait } = splitWait(options)
-    const checked = this.#begin('ready()', call)
-    if (this.#standing?.ready === true) return
-    await this.#reported('ready()', this.#readyWaits.add('ready()', checked), onWait)
+    const checked = this.#calls.begin('ready()', call)
+    if (isReady(this.#standing)) return
+    await this.#calls.reported('ready()', this.#readyWaits.add('ready()', checked), onWait)
   }
 
   status(): Status {
     const view = this.#view()
     const { standing } = view
     const isOver = this.#over !== undefined
-    const members = this.#addresses.shown(view.configuration?.members ?? this.#options.members)
+    const listed = view.configuration?.members ?? this.#options.members
+    const members = this.#addresses.shown(listed)
+    const alive = listed.filter(({ id }) => id === this.id || this.#others.seemsSynced(id))
+    const tolerated = failuresTolerated(listed, new Set(alive.map(({ id }) => id)))
+    const ready = !isOver && isReady(standing)
+    const reason = this.#over?.message ?? standing.reason
     const isSilent = ({ id, role }: Member): boolean =>
       role === 'voter' && id !== this.id && !this.#others.isLinked(id)
     return {
       id: this.id,
+      ensembleId: view.ensembleId,
+      failuresTolerated: !isOver && standing.ready ? Math.max(0, tolerated) : 0,
+      waitsFor: ready ? undefined : reason,
+      directoryId: view.formation?.directoryId,
+      discoveryFailure: view.formation?.discoveryFailure ?? undefined,
+      changes: view.formation?.changes ?? [],
+      otherEnsembles: view.formation?.otherEnsembles ?? [],
       thread: this.#options.thread,
       role: isOver ? 'looking' : roleIn(standing),
       leader: isOver || standing.leader === 0 ? undefined : standing.leader,
       epoch: standing.epoch,
       phase: isOver ? 'election' : standing.phase,
-      ready: !isOver && standing.ready,
-      reason: this.#over?.message ?? standing.reason,
+      ready,
+      reason,
       lastLogged: view.lastLogged,
       lastCommitted: view.lastCommitted,
       lastApplied: view.lastApplied,
@@ -182,19 +200,19 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
       tooLate: this.#tooLate(),
       opener: () => this.#started().driver,
     })
-    return this.#reported('session()', opening, options?.onWait)
+    return this.#calls.reported('session()', opening, options?.onWait)
   }
 
   async handOver(options?: HandOverOptions): Promise<void> {
     const { to, call } = splitHandOver(options)
-    const checked = this.#begin('handOver()', call)
+    const checked = this.#calls.begin('handOver()', call)
     const status = this.status()
     if (status.role !== 'leader') return
     const { driver, core } = this.#started()
     checkSuccessor(to, status, core.syncedLearners)
     this.#handsOverEpoch = status.epoch
     driver.request({ type: 'hand-over-requested', to })
-    await this.#reported('handOver()', this.#readyWaits.add('handOver()', checked))
+    await this.#calls.reported('handOver()', this.#readyWaits.add('handOver()', checked))
   }
 
   async reconfigure(given: ReconfigureOptions): Promise<Reconfigured> {
@@ -207,7 +225,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   }
 
   async *backup(call?: Call): AsyncGenerator<Uint8Array, void, undefined> {
-    const checked = this.#begin('backup()', call)
+    const checked = this.#calls.begin('backup()', call)
     if (!this.#backups.isAllowed) await this.ready(checked)
     const { id } = this
     yield* this.#backups.take({ ...this.#started(), id, over: () => this.#tooLate() }, checked)
@@ -252,7 +270,12 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     const role = roleIn(standing)
     this.#standing = standing
     const { core, transport } = this.#started()
-    if (transport !== null) this.#addresses.update(transport, core.inspect())
+    if (this.#options.discovery !== null) this.#onFormed(before, standing)
+    else if (transport !== null) this.#addresses.update(transport, core.inspect())
+    // At once, because the others count the failures that the ensemble tolerates by it.
+    if (transport !== null && before?.ready !== standing.ready) {
+      this.#others.tell(transport, this.#report())
+    }
     if (electionChannel.hasSubscribers) {
       const { phase, leader, epoch, reason } = standing
       electionChannel.publish({ type: 'role', id: this.id, role, phase, leader, epoch, reason })
@@ -267,10 +290,17 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     }
     if (!standing.ready) return
     this.#backups.isAllowed = true
-    this.#started().driver.measured.onReady(standing.epoch)
     this.#refusedLinks.clear()
+    if (!standing.hasJoined) return
+    this.#started().driver.measured.onReady(standing.epoch)
     if (standing.epoch !== this.#handsOverEpoch) this.#readyWaits.resolveAll()
-    if (before?.ready !== true) this.#emit('ready')
+    if (!isReady(before)) this.#emit('ready')
+  }
+
+  #onFormed(before: Standing | undefined, { id }: Standing): void {
+    if (before?.id !== id) this.onRenumbered()
+    const members = this.#view().configuration?.members ?? []
+    this.#refusedLinks.keepOnly((peer) => peer === 0 || members.some((one) => one.id === peer))
   }
 
   onLink(peer: number, isUp: boolean): void {
@@ -286,12 +316,12 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   }
 
   onStepped(replica: Replica): void {
-    this.#exceededQuotas.update(replica.tree.quotas)
+    this.#exceededQuotas.update(replica.tree.quotas, this.id)
     this.#backups.onStepped()
   }
 
   onRefused(refusal: LinkRefusal): void {
-    this.#refusedLinks.note(refusal)
+    this.#refusedLinks.note(refusal, this.id)
   }
 
   onFailed(error: CoordinationError, flightRecord: readonly string[]): void {
@@ -327,19 +357,31 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   #handOver(call: Call): Promise<void> {
     if (call.signal?.aborted === true) return Promise.resolve()
     const { driver } = this.#started()
-    const timeoutMs = call.timeoutMs ?? 2 * this.#options.timing.silentPeerMs
+    const timeoutMs = call.timeoutMs ?? closeTimeoutMs(this.#options)
     return new Promise((resolve) => {
       const release = onCancelled({ signal: call.signal, timeoutMs }, this.#clock, () => resolve())
       // Without a leader, sessions cannot be closed. They expire, as after a crash.
-      const isReady = this.#standing?.ready === true
-      const closing = isReady ? driver.sessions.map((session) => session.close()) : []
-      void Promise.allSettled([...closing, isReady && driver.clients.dismissLocal?.()])
-        .then(() => driver.handOver())
-        .then(() => {
-          release?.()
-          resolve()
-        })
+      const isSynced = this.#standing?.ready === true
+      const closing = isSynced ? driver.sessions.map((session) => session.close()) : []
+      const handOver = async (): Promise<void> => {
+        const stays = this.#options.discovery !== null && (await this.#isInherited())
+        await Promise.allSettled([...closing, isSynced && driver.clients.dismissLocal?.()])
+        await driver.handOver(stays)
+        release?.()
+        resolve()
+      }
+      // The sessions are closed in any case.
+      void Promise.allSettled([...closing, handOver()])
     })
+  }
+
+  /** Returns true if another process will open this directory, so that the peer does not leave the ensemble. */
+  async #isInherited(): Promise<boolean> {
+    const { clients } = this.#started().driver
+    for (let ms = 0; ms < heirsMs && clients.hasHeirs(); ms += heirsLookMs) {
+      await new Promise<void>((resolve) => this.#clock.after(heirsLookMs, resolve))
+    }
+    return clients.hasHeirs()
   }
 
   /** Rejects waiting and later calls with `error`. Only the first error counts. */
@@ -360,21 +402,6 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     freed.push(await settled(closeStore()))
     const failed = freed.find((one) => one.status === 'rejected')
     if (failed !== undefined) throw failed.reason
-  }
-
-  /** Settles like `waiting`, and reports why if that takes long. */
-  #reported<T>(name: string, waiting: Promise<T>, onWait?: WaitHandler): Promise<T> {
-    const what = `${name} of peer ${String(this.id)}`
-    return this.#waitReports.during(what, waiting, onWait ?? this.#options.onWait)
-  }
-
-  /** Checks the options of a call. Throws if the peer is closed or the signal is already aborted. */
-  #begin(name: string, call: Call | undefined): Call {
-    const checked = resolveCall(call)
-    const tooLate = this.#tooLate()
-    if (tooLate !== undefined) throw tooLate
-    refuseAborted(checked, `${name} of peer ${String(this.id)}`)
-    return checked
   }
 
   /** Returns the error for new calls if the peer is closing, closed or failed. */
@@ -403,6 +430,10 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
       this.#events.emit<keyof PeerEvents>(event, ...args)
     })
   }
+}
+
+function isReady(standing: Standing | undefined): boolean {
+  return standing !== undefined && standing.ready && standing.hasJoined
 }
 
 /** Returns `looking` until the peer is ready. An elected leader may still fail to get a quorum of followers. */

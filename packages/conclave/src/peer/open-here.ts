@@ -1,23 +1,21 @@
 /** Opens a peer on this thread's event loop, with a directory on disk, TCP links and the system's clock. */
 import type { RequestListener } from 'node:http'
-import {
-  openTcpTransport,
-  type Identity,
-  type Transport,
-  type TransportListener,
-} from '@conclave/net'
+import type { MemberAddress } from '@conclave/core/internal'
+import { openTcpTransport, type ListeningTransport } from '@conclave/net'
 import { openStore, pageCodec } from '@conclave/storage'
 import { systemClock } from '@conclave/runtime'
 import { storeChannel } from '../platform/diagnostics.ts'
 import { systemEntropy } from '../platform/entropy.ts'
 import { startProgramThread } from '../platform/program-thread.ts'
 import type { GuestSessions } from './driver/guest-sessions.ts'
+import { listenCandidates } from '../options/network-options.ts'
 import type { PeerOptions } from '../options/options.ts'
 import { linkLimitsOf } from '../options/raised-limits.ts'
+import { lookUp } from './look-up.ts'
 import type { Peer } from './peer.ts'
 import { watchHeap } from './heap-watch.ts'
 import { openSocketFiles } from './socket-files.ts'
-import { startPeer, type StartedPeer } from './start-peer.ts'
+import { startPeer, type Dependencies, type StartedPeer } from './start-peer.ts'
 import { openZooKeeperPort } from './zookeeper-port.ts'
 
 /** From this size on, reading a snapshot takes longer than starting a thread for it. */
@@ -25,21 +23,26 @@ const largeSnapshotBytes = 16 * 1024 * 1024
 
 /**
  * Opens a peer, with its socket files and its port for ZooKeeper clients. `adminHandler` answers on
- * `admin.address`. `guests` are the sessions of another thread.
+ * `admin.address`. `application` is for a peer in a thread of its own: the sessions of the other thread, which also runs
+ * discovery.
  */
 export async function openHere(
   options: PeerOptions,
   adminHandler: (peer: Peer) => RequestListener,
-  guests?: GuestSessions,
+  application?: {
+    readonly guests: GuestSessions
+    readonly lookUp: () => Promise<readonly MemberAddress[]>
+  },
 ): Promise<StartedPeer> {
   const { dir, id } = options
   const started = await startPeer(options, {
     clock: systemClock,
     entropy: systemEntropy,
-    openStore: (replicas, listener) =>
+    openStore: (replicas, listener, newDirectoryId) =>
       openStore({
         dir,
         peerId: id,
+        newDirectoryId,
         codec: pageCodec,
         ...replicas,
         listener,
@@ -52,8 +55,8 @@ export async function openHere(
             storeChannel.publish({ type: 'snapshot-files-unused', reason }),
         },
       }),
-    openTransport: (identity, listener) => openTransport(options, identity, listener),
-    guests,
+    ...networkOf(options, application?.lookUp ?? (() => lookUp(options))),
+    guests: application?.guests,
   })
   watchHeap(started, systemClock)
   try {
@@ -66,24 +69,43 @@ export async function openHere(
   }
 }
 
-async function openTransport(
-  { network, timing, limits }: PeerOptions,
-  identity: Identity,
-  listener: TransportListener,
-): Promise<Transport | null> {
-  if (network === null) return null
-  return openTcpTransport(
-    {
-      identity,
-      listen: network.listen,
-      peers: network.addresses,
-      parsePage: (bytes) => pageCodec.parse(bytes),
-      silentPeerMs: timing.silentPeerMs,
-      limits: linkLimitsOf(limits),
-      tls: network.tls,
-      clock: systemClock,
-      ...(network.secret === null ? {} : { secret: network.secret }),
+/** Returns TCP and discovery. If only discovery knows the port, the transport listens after the first lookup that has one. */
+function networkOf(
+  { network, discovery, timing, limits }: PeerOptions,
+  find: () => Promise<readonly MemberAddress[]>,
+): Pick<Dependencies, 'openTransport' | 'discover'> {
+  let transport: ListeningTransport | undefined
+  const listen = async (discovered: readonly MemberAddress[]): Promise<void> =>
+    transport?.listenOn(listenCandidates(network?.listen ?? {}, discovered))
+  return {
+    async openTransport(identity, listener, announce) {
+      if (network === null) return null
+      const links = {
+        identity,
+        announce,
+        listen: null,
+        peers: [],
+        parsePage: (bytes: Uint8Array) => pageCodec.parse(bytes),
+        silentPeerMs: timing.silentPeerMs,
+        limits: linkLimitsOf(limits),
+        tls: network.tls,
+        clock: systemClock,
+        ...(network.secret === null ? {} : { secret: network.secret }),
+      }
+      transport = await openTcpTransport(links, listener)
+      try {
+        await listen(discovery?.source.type === 'list' ? discovery.source.addresses : [])
+      } catch (error) {
+        await transport.close()
+        throw error
+      }
+      transport.setPeers(network.addresses)
+      return transport
     },
-    listener,
-  )
+    async discover() {
+      const addresses = await find()
+      await listen(addresses)
+      return addresses
+    },
+  }
 }

@@ -30,11 +30,15 @@ export class OtherPeers {
   /** Begins to tell the others about this peer. */
   start(transport: Transport, own: () => PeerReport): void {
     this.#cancel = this.#clock.after(reportMs, () => {
-      const { role = 'looking', behind = null, loopDelayMs = 0 } = own()
-      const report = { type: 'report', role, behind, loopDelayMs } as const
-      for (const peer of this.#links.keys()) transport.send(peer, [report])
+      this.tell(transport, own())
       this.start(transport, own)
     })
+  }
+
+  tell(transport: Transport, own: PeerReport): void {
+    const { role = 'looking', behind = null, loopDelayMs = 0 } = own
+    const report = { type: 'report', role, behind, loopDelayMs } as const
+    for (const peer of this.#links.keys()) transport.send(peer, [report])
   }
 
   /** Stops telling. */
@@ -53,6 +57,12 @@ export class OtherPeers {
 
   isLinked(peer: number): boolean {
     return this.#links.has(peer)
+  }
+
+  /** Returns true if there is a link to the peer, and no sign that it is frozen or has no leader. */
+  seemsSynced(peer: number): boolean {
+    if (this.#links.get(peer) === undefined) return this.isLinked(peer)
+    return (this.#reportOf(peer).role ?? 'looking') !== 'looking'
   }
 
   /** Returns what is known of the members, and `own`, the report of this peer. */

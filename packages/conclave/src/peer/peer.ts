@@ -42,6 +42,32 @@ export interface Member {
         readonly port: number
       }
     | undefined
+  /** With discovery: the identity of the member's directory, which its id is bound to. */
+  readonly directoryId?: string | undefined
+  /** With discovery: the zone that the member has named. */
+  readonly zone?: string | undefined
+  /** With discovery: true for a voter that has closed while no other replica could take its vote. */
+  readonly hasLeft?: boolean | undefined
+}
+
+/** A change of the members that an ensemble with discovery has made. */
+export interface MembershipChange {
+  /** The `configurationVersion` after it. */
+  readonly version: number
+  /** When this peer learned of it, in ms since 1970. */
+  readonly atMs: number
+  /** What has changed and why: a sentence for people. */
+  readonly cause: string
+}
+
+/** Another ensemble that answers among the discovered replicas. */
+export interface OtherEnsemble {
+  /** Its id. */
+  readonly ensembleId: number
+  /** The `host:port` of one of its peers. */
+  readonly address: string | undefined
+  /** True if it works. Then locks and jobs exist twice, and `/readyz` fails. */
+  readonly hasLeader: boolean
 }
 
 /**
@@ -93,8 +119,22 @@ export interface LostSession {
 
 /** What a peer knows at one moment. Start with `ready` and `reason`. */
 export interface Status {
-  /** The id of the peer. */
+  /** The id of the peer; with discovery, 0 while it is no member. */
   readonly id: number
+  /** The id of the ensemble; 0 until the peer belongs to one. */
+  readonly ensembleId: number
+  /** How many more voters may fail now without stopping writes, as far as this peer sees; 0 without a leader. */
+  readonly failuresTolerated: number
+  /** What the peer waits for, as a sentence for people; `undefined` if it is ready. */
+  readonly waitsFor: string | undefined
+  /** With discovery: the identity of this peer's directory. Otherwise `undefined`. */
+  readonly directoryId: string | undefined
+  /** Why the last lookup of discovery has failed; `undefined` if it has not. */
+  readonly discoveryFailure: string | undefined
+  /** With discovery: the last changes of the members since this peer started, at most 20, the latest first. */
+  readonly changes: readonly MembershipChange[]
+  /** Other ensembles with data that discovery has found. There should be none. */
+  readonly otherEnsembles: readonly OtherEnsemble[]
   /** Where the peer runs: in its own thread, or on the application's event loop. */
   readonly thread: 'worker' | 'inline'
   /** The role of the peer. */
@@ -105,7 +145,7 @@ export interface Status {
   readonly epoch: number
   /** The phase of the replication protocol. In `broadcast`, writes are possible. */
   readonly phase: 'election' | 'discovery' | 'synchronization' | 'broadcast'
-  /** True if there is a leader and this peer is synced with it. */
+  /** True if there is a leader and this peer is synced with it. With discovery, see `ready()` for the first time. */
   readonly ready: boolean
   /** Why the peer is in this phase: a sentence for people. */
   readonly reason: string
@@ -180,7 +220,7 @@ export interface PeerEvents {
  * process, or throws outside of a call. It prints nothing but the warning of a long wait: see `onWait`.
  */
 export interface Peer extends AsyncDisposable {
-  /** The id of the peer. */
+  /** The id of the peer. With discovery it is 0 until the peer is a member, and changes if the peer was replaced. */
   readonly id: number
   /** The role at this moment. */
   readonly role: Role
@@ -195,6 +235,9 @@ export interface Peer extends AsyncDisposable {
   /**
    * Waits until there is a leader and this peer is synced with it. The `TIMEOUT` error names the voters that
    * do not answer and the links that were refused. So does `onWait`, after 5 s.
+   *
+   * With discovery, the first time also waits until the next replica may be stopped: this peer votes, or all voters are
+   * synced.
    */
   ready(call?: WaitOptions): Promise<void>
   /** Returns what the peer knows now. Also works after `close()`. */
@@ -213,7 +256,7 @@ export interface Peer extends AsyncDisposable {
    * - `NEW_CONFIG_NO_QUORUM`: too few of the new voters are synced. Start them first.
    * - `RECONFIG_IN_PROGRESS`: another change is not committed yet.
    * - `BAD_VERSION`: another change came first.
-   * - `BAD_ARGUMENT`: the change does not fit the present members.
+   * - `BAD_ARGUMENT`: the change does not fit the present members, or the ensemble uses discovery.
    */
   reconfigure(options: ReconfigureOptions): Promise<Reconfigured>
   /**
@@ -239,10 +282,10 @@ export interface Peer extends AsyncDisposable {
   renewCertificates(renewed: RenewedCertificates): void
   /**
    * Closes this peer: ends its sessions, hands over to the other peers, then frees sockets and files. Calling
-   * it again has no effect.
+   * it again has no effect. With discovery the peer leaves the ensemble, and gives its vote to another replica.
    *
    * `timeoutMs` and `signal` limit the first part. The peer is closed in any case; the other peers then handle
-   * it like a crash. Default: twice `timing.silentPeerMs`.
+   * it like a crash. Default: twice `timing.silentPeerMs`; with discovery, at least 10,000.
    */
   close(call?: Call): Promise<void>
   /** Calls `close()`, at the end of a block with `await using`. */

@@ -75,6 +75,36 @@ const ofEnsemble: readonly ReadMetric[] = [
   gauge('conclave.voters', '{voter}', 'Voters of the ensemble.', ({ status }) => {
     return status.members.filter(({ role }) => role === 'voter').length
   }),
+  gauge('conclave.observers', '{observer}', 'Observers of the ensemble.', ({ status }) => {
+    return status.members.filter(({ role }) => role === 'observer').length
+  }),
+  gauge('conclave.peer.voter', '', '1 if the peer is a voter.', ({ status }) =>
+    Number(status.membership === 'voter'),
+  ),
+  gauge(
+    'conclave.failures_tolerated',
+    '{voter}',
+    'Voters that may fail now without stopping writes.',
+    ({ status }) => status.failuresTolerated,
+  ),
+  gauge(
+    'conclave.configuration.version',
+    '',
+    'Version of the members. It grows with each change.',
+    ({ status }) => status.configurationVersion,
+  ),
+  gauge(
+    'conclave.other_ensembles',
+    '{ensemble}',
+    'Other ensembles with a leader among the discovered replicas.',
+    ({ status }) => status.otherEnsembles.filter(({ hasLeader }) => hasLeader).length,
+  ),
+  gauge(
+    'conclave.discovery.failing',
+    '',
+    '1 while the lookup of the replicas fails.',
+    ({ status }) => Number(status.discoveryFailure !== undefined),
+  ),
   gauge(
     'conclave.silent_voters',
     '{voter}',

@@ -7,6 +7,7 @@ import {
   flawOf,
   formatMembers,
   InvariantError,
+  isBound,
   show,
   type Configuration,
   type Member as ListedMember,
@@ -15,7 +16,8 @@ import type { Call } from '@conclave/core'
 import { badOption, checkCall, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import type { LocalSession } from '../session/local/local-session.ts'
 import { memberOption, type EnsembleMember } from '../options/member-options.ts'
-import { refuseExposure, type PeerOptions } from '../options/options.ts'
+import { refuseExposure } from '../options/network-options.ts'
+import type { PeerOptions } from '../options/options.ts'
 import type { Member } from './peer.ts'
 
 /**
@@ -90,6 +92,11 @@ export async function changeMembers(
     await session.perform({ type: 'sync' }, call)
     const before = current()
     if (before === null) throw new InvariantError('Z18: an ensemble has a configuration')
+    if (isBound(before)) {
+      throw misuse(
+        'with discovery the ensemble chooses its members: start or stop replicas, or change ensemble.voters',
+      )
+    }
     const members = membersAfter(options, before, peer)
     const version = options.version ?? before.version
     return await session.reconfigure({ type: 'reconfigure', members, version }, call)

@@ -6,13 +6,8 @@ import { peerChannel } from '../platform/diagnostics.ts'
 const maxRefusals = 16
 
 export class RefusedLinks {
-  readonly #peer: number
   /** The last refusal for each peer, code and refusing side. */
   readonly #refusals = new Map<string, LinkRefusal>()
-
-  constructor(peer: number) {
-    this.#peer = peer
-  }
 
   /** Returns the reasons. A peer that has a link now, as `isLinked` says, can be reached again. */
   reasons(isLinked: (peer: number) => boolean): readonly string[] {
@@ -21,7 +16,7 @@ export class RefusedLinks {
     )
   }
 
-  note(refusal: LinkRefusal): void {
+  note(refusal: LinkRefusal, id: number): void {
     const { code, by, peer, address, reason } = refusal
     // The key has no address, because each attempt comes from another port.
     const key = `${by} ${String(peer)} ${code}`
@@ -29,8 +24,13 @@ export class RefusedLinks {
     this.#refusals.set(key, refusal)
     if (peerChannel.hasSubscribers) {
       const type = code === 'UNREACHABLE' ? 'unreachable' : 'refused'
-      peerChannel.publish({ type, id: this.#peer, peer, address, reason })
+      peerChannel.publish({ type, id, peer, address, reason })
     }
+  }
+
+  /** Forgets the reasons about peers that are no members any more. */
+  keepOnly(isKept: (peer: number) => boolean): void {
+    for (const [key, { peer }] of this.#refusals) if (!isKept(peer)) this.#refusals.delete(key)
   }
 
   /** Forgets all reasons, because the peer is ready now. */

@@ -8,6 +8,7 @@
  * A peer also opens if it can have no socket. `status().socketFailure` then has the reason.
  */
 import { createServer, type RequestListener } from 'node:http'
+import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { messageOf } from '@conclave/core/internal'
 import { clientServer, type Endpoint } from '@conclave/zookeeper'
@@ -22,6 +23,13 @@ export async function openSocketFiles(
   answerAdmin: RequestListener,
 ): Promise<void> {
   const admin = createServer(answerAdmin)
+  const connections = new Set<Socket>()
+  admin.on('connection', (socket) => {
+    connections.add(socket)
+    socket.once('close', () => connections.delete(socket))
+  })
+  // They hold a connection, and never send anything: see sharing/peer-keeper.ts.
+  clients.hasHeirs = () => [...connections].some(({ bytesRead }) => bytesRead === 0)
   const clientFile = new SocketFile(clientServer(endpoint), join(dir, clientsSocket))
   const files = [clientFile, new SocketFile(admin, join(dir, adminSocket))]
   clients.dismissLocal = () => {

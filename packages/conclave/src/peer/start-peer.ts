@@ -5,12 +5,17 @@
  */
 import {
   CoordinationError,
+  countAlike,
   formatMembers,
   PeerCore,
   Replica,
   ReplicaBuilder,
   sameMembers,
+  type Announcement,
   type Configuration,
+  type DirectoryId,
+  type FormationOptions,
+  type MemberAddress,
   type PageEnd,
 } from '@conclave/core/internal'
 import type { Identity, Transport, TransportListener } from '@conclave/net'
@@ -18,7 +23,8 @@ import { pageCodec, type LogListener, type SnapshotSink, type Store } from '@con
 import type { Clock } from '@conclave/runtime'
 import { Driver } from './driver/driver.ts'
 import { endEarlierSessions } from './driver/earlier-sessions.ts'
-import type { Entropy } from '../platform/entropy.ts'
+import { newDirectoryId, type Entropy } from '../platform/entropy.ts'
+import { formationWork } from './driver/formation-work.ts'
 import type { GuestSessions } from './driver/guest-sessions.ts'
 import { LocalPeer } from './local-peer.ts'
 import type { PeerOptions } from '../options/options.ts'
@@ -34,9 +40,20 @@ export interface ReplicaFactory {
 export interface Dependencies {
   readonly clock: Clock
   readonly entropy: Entropy
-  openStore(replicas: ReplicaFactory, listener: LogListener): Promise<Store<Replica>>
-  /** Returns `null` for a standalone peer. */
-  openTransport(identity: Identity, listener: TransportListener): Promise<Transport | null>
+  /** `newDirectoryId` is given with discovery, for a store that has none. */
+  openStore(
+    replicas: ReplicaFactory,
+    listener: LogListener,
+    newDirectoryId: DirectoryId | undefined,
+  ): Promise<Store<Replica>>
+  /** Returns `null` for a standalone peer. `announce` is given with discovery. */
+  openTransport(
+    identity: Identity,
+    listener: TransportListener,
+    announce: (() => Announcement) | undefined,
+  ): Promise<Transport | null>
+  /** With discovery: returns the addresses of the replicas. */
+  discover(): Promise<readonly MemberAddress[]>
   /** Sessions of another thread, which the peer hosts. */
   readonly guests?: GuestSessions | undefined
 }
@@ -53,24 +70,28 @@ export async function startPeer(
   options: PeerOptions,
   dependencies: Dependencies,
 ): Promise<StartedPeer> {
-  const { id, members, limits, timing, minEpoch } = options
+  const { id, members, limits, timing, minEpoch, discovery } = options
   const { clock, entropy } = dependencies
   const peer = new LocalPeer(options, clock, entropy)
   const driver = new Driver(clock, limits, timing, peer, dependencies.guests)
-  const store = await dependencies.openStore(replicasOf(driver), driver.logListener)
+  const newId = discovery === null ? undefined : newDirectoryId(entropy)
+  const store = await dependencies.openStore(replicasOf(driver), driver.logListener, newId)
   try {
     const { log, snapshot, recovered } = store
     const { ensembleId, configuration } = recovered
     refuseOtherMembers(configuration, options)
+    const formation = formationOptions(options, store)
     const core = new PeerCore(
-      { id, members, seed: entropy.seed(), codec: pageCodec, limits, timing, minEpoch },
+      { id, members, seed: entropy.seed(), codec: pageCodec, limits, timing, minEpoch, formation },
       recovered,
     )
-    const identity = { id, ensembleId, configuration }
-    const transport = await dependencies.openTransport(identity, driver.transportListener)
+    const identity = { id, ensembleId, configuration, directoryId: formation?.directoryId }
+    const announce = formation && (() => core.announce())
+    const transport = await dependencies.openTransport(identity, driver.transportListener, announce)
     peer.start({ driver, core, transport, snapshot, closeStore: () => store.close() })
-    if (store.followsCrash) peer.once('ready', () => endEarlierSessions(driver, id))
-    driver.start({ core, log, snapshot, transport })
+    if (store.followsCrash) peer.once('ready', () => endEarlierSessions(driver, core.id))
+    const form = formationWork({ transport, store, discover: () => dependencies.discover() })
+    driver.start({ core, log, snapshot, transport, form })
     return { peer, driver, core }
   } catch (error) {
     // Report the first error, not one from closing the store.
@@ -98,6 +119,27 @@ function refuseOtherMembers(configuration: Configuration | null, options: PeerOp
     'CONFIG_MISMATCH',
     `the ensemble in ${options.dir} was founded with the peers ${founded}, but the option ensemble lists ${listed}: ${remedy}, or pass the dir of another ensemble`,
   )
+}
+
+/**
+ * Returns the core's options for discovery, if it is used. Throws `CONFIG_MISMATCH` for the data of a standalone peer: it is
+ * a quorum alone, so three replicas that once ran alone would be three ensembles.
+ */
+function formationOptions(
+  { discovery, dir }: PeerOptions,
+  { identity, recovered }: Store<Replica>,
+): FormationOptions | undefined {
+  if (discovery === null || identity === null) return undefined
+  const members = recovered.configuration?.members ?? []
+  const refusal = members.some((one) => (one.address ?? one.directoryId) === undefined)
+    ? `has the data of a standalone peer: to begin the ensemble with it, run \`conclave recover --dir ${dir}\` on one replica; start the others on empty directories`
+    : countAlike(members)
+      ? null
+      : 'belongs to an ensemble with weights or groups: open it with its list, and remove those with reconfigure() first'
+  if (refusal === null) return { ...discovery, ...identity }
+  throw new CoordinationError('CONFIG_MISMATCH', `ensemble uses discovery, but ${dir} ${refusal}`, {
+    path: dir,
+  })
 }
 
 /**

@@ -3,7 +3,7 @@ import type { WaitReason } from '../platform/wait-reports.ts'
 import type { Status } from './peer.ts'
 
 export function waitReasonsOf(status: Status): readonly WaitReason[] {
-  const { ready, reason, silentVoters, refusals, members } = status
+  const { ready, reason, silentVoters, refusals, members, discoveryFailure } = status
   // Rounds and votes change all the time, and so does the cause of the last election, which is in brackets.
   const state = ready
     ? named('the peer is ready, but no answer comes: check the load and the disks of the peers')
@@ -17,7 +17,11 @@ export function waitReasonsOf(status: Status): readonly WaitReason[] {
     )
   // Each connection comes from another port.
   const refused = refusals.map((text) => ({ key: text.replace(/:\d+(?=[) ])/, ''), text }))
-  return [state, ...silent, ...refused]
+  const failing =
+    discoveryFailure === undefined || reason.includes(discoveryFailure)
+      ? []
+      : [named(`discovery fails: ${discoveryFailure}`)]
+  return [state, ...silent, ...refused, ...failing]
 }
 
 function named(text: string): WaitReason {

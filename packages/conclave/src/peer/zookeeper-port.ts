@@ -20,7 +20,8 @@ import {
 import { peerChannel } from '../platform/diagnostics.ts'
 import type { Entropy } from '../platform/entropy.ts'
 import { clientPassword } from '../platform/session-passwords.ts'
-import { refuseExposure, type PeerOptions } from '../options/options.ts'
+import { refuseExposure } from '../options/network-options.ts'
+import type { PeerOptions } from '../options/options.ts'
 import { clientLimitsOf } from '../options/raised-limits.ts'
 import type { StartedPeer } from './start-peer.ts'
 import { withoutPorts, type ZooKeeperPort } from '../options/zookeeper-options.ts'
@@ -82,8 +83,8 @@ function settingsOf(
             initLimit: settings['initLimit'] ?? limit,
             syncLimit: settings['syncLimit'] ?? limit,
             electionAlg: 3,
-            electionPort: settings['electionPort'] ?? network.listen.port,
-            quorumPort: settings['quorumPort'] ?? network.listen.port,
+            electionPort: settings['electionPort'] ?? network.listen.port ?? 0,
+            quorumPort: settings['quorumPort'] ?? network.listen.port ?? 0,
             peerType: isObserver ? 1 : 0,
           },
   }
@@ -92,7 +93,7 @@ function settingsOf(
 function hostOf(
   { peer, driver, core }: StartedPeer,
   entropy: Entropy,
-  { id, network, dir }: PeerOptions,
+  { network, dir }: PeerOptions,
   { superDigest, reconfigEnabled }: ZooKeeperPort,
 ): EndpointHost {
   return {
@@ -106,7 +107,7 @@ function hostOf(
     get standing() {
       const { standing } = peer
       return {
-        id,
+        id: peer.id,
         isServing: standing?.ready === true,
         mode: network === null ? 'standalone' : modeOf(standing),
         epoch: standing?.epoch ?? 0,
@@ -130,7 +131,7 @@ function hostOf(
     moveSession: (session, replaces, asker) => driver.clients.move(session, replaces, asker),
     onClientRefused: (address, reason) => {
       if (peerChannel.hasSubscribers) {
-        peerChannel.publish({ type: 'client-refused', id, address, reason })
+        peerChannel.publish({ type: 'client-refused', id: peer.id, address, reason })
       }
     },
     fail: (cause) => driver.fail(cause),

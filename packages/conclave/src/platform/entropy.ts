@@ -17,3 +17,8 @@ export const systemEntropy: Entropy = {
   seed: () => randomBytes(seedBytes).readUIntBE(0, seedBytes),
   password: () => new Uint8Array(randomBytes(passwordBytes)),
 }
+
+/** Returns the identity for a new directory. */
+export function newDirectoryId(entropy: Entropy): string {
+  return Buffer.from(entropy.password()).toString('hex')
+}

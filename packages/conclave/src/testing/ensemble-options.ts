@@ -1,12 +1,18 @@
 /** Checks the options of `ensemble()`, and makes the options of each peer from them. */
 import type { Limits, Timing } from '@conclave/core/internal'
 import { integerOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import type { DiscoveryOptions } from '../options/discovery-options.ts'
 import { resolveOptions, type PeerOptions } from '../options/options.ts'
 
 /** Options of `ensemble`. */
 export interface EnsembleOptions {
-  /** Number of peers, from 1 to 9. All are voters, with the ids 1, 2 and so on. Default: 3. */
+  /** Number of peers, from 1 to 9. Without `discovery`, all are voters, with the ids 1, 2 and so on. Default: 3. */
   readonly peers?: number | undefined
+  /**
+   * Makes the peers identical replicas that discover each other, with these options of `ensemble`. The test can then
+   * `add` and `replace` replicas. Default: false.
+   */
+  readonly discovery?: boolean | Pick<DiscoveryOptions, 'voters' | 'replaceAfterMs'> | undefined
   /**
    * The source of all randomness, an integer from 0. The same test with the same seed runs the same way.
    * Default: 1.
@@ -24,29 +30,40 @@ export interface EnsembleSettings {
   readonly peers: readonly PeerOptions[]
 }
 
+/** The host of every peer. */
+export const memoryHost = 'memory'
+
 const maxPeers = 9
 
 /** Checks the options of `ensemble()`. Throws `BAD_OPTION` for the first invalid one. */
 export function resolveEnsembleOptions(given: EnsembleOptions = {}): EnsembleSettings {
   const bag = requireBag(given, 'the argument of ensemble()')
-  refuseUnknownKeys(bag, ['peers', 'seed', 'timing', 'limits'])
-  const { peers = 3, seed = 1, timing, limits } = given
+  refuseUnknownKeys(bag, ['peers', 'discovery', 'seed', 'timing', 'limits'])
+  const { peers = 3, discovery = false, seed = 1, timing, limits } = given
+  const policy = typeof discovery === 'boolean' ? {} : requireBag(discovery, 'option discovery')
+  refuseUnknownKeys(policy, ['voters', 'replaceAfterMs'], 'discovery.')
+  const replica = discovery === false ? null : replicaOptions(policy, { timing, limits })
   const count = integerOption(peers, 'peers', {
-    min: 1,
+    min: replica === null ? 1 : (replica.discovery?.voters ?? 3),
     max: maxPeers,
-    what: 'the number of peers',
+    what: replica === null ? 'the number of peers' : 'at least as many peers as voters',
   })
   integerOption(seed, 'seed', { min: 0, max: Number.MAX_SAFE_INTEGER, what: 'a seed' })
   const ids = Array.from({ length: count }, (_, index) => index + 1)
-  const ensemble = ids.map((id) => ({ id, host: 'memory', port: id }))
-  const options = { dir: 'memory', ensemble, insecure: true, timing, limits }
-  return {
-    seed,
-    // A test causes its waits on purpose. `TestEnsemble` warns of those that never end.
-    peers: ids.map((id) => ({
-      ...resolveOptions({ id, ...options }),
-      thread: 'inline',
-      onWait: null,
-    })),
-  }
+  const ensemble = ids.map((id) => ({ id, host: memoryHost, port: id }))
+  return { seed, peers: ids.map((id) => replica ?? inMemory({ id, ensemble, timing, limits })) }
+}
+
+/** Returns the options of a replica. Its test, not `discover`, says where the others are. */
+export function replicaOptions(
+  policy: Omit<DiscoveryOptions, 'discover'>,
+  others: Pick<EnsembleOptions, 'timing' | 'limits'>,
+): PeerOptions {
+  return inMemory({ ensemble: { ...policy, discover: () => [] }, ...others })
+}
+
+function inMemory(options: object): PeerOptions {
+  const resolved = resolveOptions({ dir: 'memory', insecure: true, ...options })
+  // A test causes its waits on purpose. `TestEnsemble` warns of those that never end.
+  return { ...resolved, thread: 'inline', onWait: null }
 }

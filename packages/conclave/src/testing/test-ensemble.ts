@@ -1,17 +1,19 @@
 /** An ensemble under test: its members, the network between them, the time that they share, and faults. */
 import { emitWarning } from 'node:process'
 import { CoordinationError, type Session } from '@conclave/core'
-import type { PeerId } from '@conclave/core/internal'
+import type { MemberAddress } from '@conclave/core/internal'
 import { MemoryNetwork } from '@conclave/net'
 import type { Clock } from '@conclave/recipes'
 import { Random, type HistoryEntry } from '@conclave/sim'
+import { zoneOption } from '../options/discovery-options.ts'
+import type { PeerOptions } from '../options/options.ts'
 import type { Peer } from '../peer/peer.ts'
 import { ApplicationSession } from '../session/application-session.ts'
 import { checkHistory, type CheckOptions } from './check-history.ts'
-import type { EnsembleSettings } from './ensemble-options.ts'
+import { memoryHost, type EnsembleSettings } from './ensemble-options.ts'
 import { RecordedSession } from './recorded-session.ts'
 import { Recorder } from './recorder.ts'
-import { TestMember, type Inside } from './test-member.ts'
+import { TestMember, type Inside, type MemberDependencies } from './test-member.ts'
 import { quietMs, VirtualTime } from './virtual-time.ts'
 
 /** The duration of each step in the delivery of a message. */
@@ -36,7 +38,11 @@ export class TestEnsemble implements AsyncDisposable {
   readonly #time: VirtualTime
   readonly #network: MemoryNetwork
   readonly #recorder: Recorder
-  readonly #members: readonly TestMember[]
+  readonly #dependencies: MemberDependencies
+  /** The options of a new replica; `undefined` without discovery. */
+  readonly #replica: PeerOptions | undefined
+  #members: readonly TestMember[]
+  #lastPlace: number
   #closing: Promise<void> | undefined
   #hasWarned = false
 
@@ -54,8 +60,15 @@ export class TestEnsemble implements AsyncDisposable {
       time.after(random.integer(messageUs.from, messageUs.upTo) / 1_000, task)
     })
     this.#recorder = new Recorder(time)
-    const dependencies = { seed, time, network: this.#network, recorder: this.#recorder }
-    this.#members = peers.map((options) => new TestMember(options, dependencies))
+    const discover = async (): Promise<readonly MemberAddress[]> =>
+      this.#members
+        .filter((member) => member.isRunning || member.isStarting)
+        .map(({ place }) => ({ host: memoryHost, port: place }))
+    const dependencies = { seed, time, network: this.#network, recorder: this.#recorder, discover }
+    this.#dependencies = dependencies
+    this.#replica = peers.find(({ discovery }) => discovery !== null)
+    this.#members = peers.map((options, index) => new TestMember(index + 1, options, dependencies))
+    this.#lastPlace = peers.length
   }
 
   /**
@@ -69,14 +82,43 @@ export class TestEnsemble implements AsyncDisposable {
     await Promise.all(peers.map((peer) => peer.ready()))
   }
 
+  /**
+   * Starts one more replica with an empty disk, and returns its peer when it is ready. Needs the option `discovery`. To
+   * scale down, `close()` a peer.
+   */
+  async add(options: { readonly zone?: string | undefined } = {}): Promise<Peer> {
+    const replica = this.#replicaOptions('add()')
+    const discovery = replica.discovery && { ...replica.discovery, zone: zoneOption(options) }
+    this.#lastPlace += 1
+    const member = new TestMember(this.#lastPlace, { ...replica, discovery }, this.#dependencies)
+    this.#members = [...this.#members, member]
+    const peer = await this.#time.whileAwaited('add()', member.start())
+    await peer.ready()
+    return peer
+  }
+
+  /**
+   * Replaces a replica as a deploy does: closes its peer unless that has crashed, deletes its disk, and does the same as `add`.
+   * The vote of a crashed one moves after `replaceAfterMs` of virtual time.
+   */
+  async replace(id: number): Promise<Peer> {
+    this.#replicaOptions('replace()')
+    const member = this.#member(id)
+    const zone = member.inside.options.discovery?.zone
+    if (member.isRunning) await member.peer.close()
+    this.#members = this.#members.filter((one) => one !== member)
+    return this.add({ zone })
+  }
+
   /** The virtual time since the ensemble was created, in ms. */
   get nowMs(): number {
     return this.#time.nowMs
   }
 
-  /** All peers, in the order of their ids. A peer that was crashed or closed stays in the list. */
+  /** All peers, in the order of their ids. A peer that was crashed or closed stays in the list, until it is replaced. */
   get peers(): readonly Peer[] {
-    return this.#members.map((member) => member.peer)
+    const started = this.#members.filter((member) => member.hasStarted)
+    return started.map((member) => member.peer).sort((a, b) => a.id - b.id)
   }
 
   /** Returns the peer with this id. After `restart`, it is a new object. */
@@ -137,14 +179,14 @@ export class TestEnsemble implements AsyncDisposable {
    */
   partition(...groups: readonly (readonly number[])[]): void {
     this.#refuseClosed('partition()')
-    const groupOf = new Map<PeerId, number>()
+    const groupOf = new Map<number, number>()
     for (const [index, group] of groups.entries()) {
       for (const id of group) {
         const member = this.#member(id)
-        if (groupOf.has(member.id)) {
+        if (groupOf.has(member.place)) {
           throw misuse(`partition(): peer ${id} is in two groups; put it into one`)
         }
-        groupOf.set(member.id, index)
+        groupOf.set(member.place, index)
       }
     }
     this.#forPairs((a, b) => {
@@ -272,7 +314,7 @@ export class TestEnsemble implements AsyncDisposable {
   }
 
   #member(id: number): TestMember {
-    const member = this.#members.find((one) => one.id === id)
+    const member = this.#members.findLast((one) => one.id === id)
     if (member !== undefined) return member
     const ids = this.#members.map((one) => one.id).join(', ')
     throw misuse(`there is no peer ${String(id)}; this ensemble has ${ids}`)
@@ -285,13 +327,19 @@ export class TestEnsemble implements AsyncDisposable {
     throw misuse(`${verb}(${id}): peer ${id} does not run; restart(${id}) starts it`)
   }
 
+  #replicaOptions(call: string): PeerOptions {
+    this.#refuseClosed(call)
+    if (this.#replica !== undefined) return this.#replica
+    throw misuse(`${call}: the peers of this ensemble are listed; create it with discovery: true`)
+  }
+
   #refuseClosed(call: string): void {
     if (this.#closing !== undefined) throw closedError(call)
   }
 
-  #forPairs(act: (a: PeerId, b: PeerId) => void): void {
-    for (const { id: a } of this.#members) {
-      for (const { id: b } of this.#members) if (a < b) act(a, b)
+  #forPairs(act: (a: number, b: number) => void): void {
+    for (const { place: a } of this.#members) {
+      for (const { place: b } of this.#members) if (a < b) act(a, b)
     }
   }
 

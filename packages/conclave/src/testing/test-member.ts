@@ -4,6 +4,7 @@
  */
 import {
   CoordinationError,
+  type MemberAddress,
   type PeerId,
   type Replica,
   type SessionId,
@@ -23,7 +24,8 @@ import type { Recorder } from './recorder.ts'
 import { TestPeer } from './test-peer.ts'
 import type { VirtualTime } from './virtual-time.ts'
 
-const maxPeerId = 255
+/** Separates the random streams of members and of their starts. */
+const streamsPerStart = 255
 const passwordBytes = 16
 /** The duration of a disk sync. */
 const syncUs = { from: 100, upTo: 1_000 }
@@ -34,6 +36,8 @@ export interface MemberDependencies {
   readonly time: VirtualTime
   readonly network: MemoryNetwork
   readonly recorder: Recorder
+  /** With discovery: returns the addresses that this member finds. */
+  readonly discover: (member: TestMember) => Promise<readonly MemberAddress[]>
 }
 
 /** The parts of a member, with which Conclave's own tests give it an endpoint. */
@@ -50,7 +54,10 @@ interface Run extends StartedPeer {
 }
 
 export class TestMember {
-  readonly id: PeerId
+  /** Its place in the network: its id, or with discovery its port, which may change between two starts. */
+  place: number
+  /** Different for each member. */
+  readonly #number: number
   readonly #options: PeerOptions
   readonly #dependencies: MemberDependencies
   readonly #store: MemoryStore<Replica>
@@ -61,18 +68,24 @@ export class TestMember {
   #isStarting = false
   #isRunning = false
 
-  constructor(options: PeerOptions, dependencies: MemberDependencies) {
-    this.id = options.id
+  constructor(number: number, options: PeerOptions, dependencies: MemberDependencies) {
+    this.place = number
+    this.#number = number
     this.#options = options
     this.#dependencies = dependencies
     const { seed, time } = dependencies
-    const random = new Random(seed, 'disk-sync', options.id)
+    const random = new Random(seed, 'disk-sync', number)
     this.#store = new MemoryStore({
       sinkFactory: () => this.#opener().sinkFactory(),
       emptyReplica: () => this.#opener().emptyReplica(),
       endOf: (replica) => this.#opener().endOf(replica),
       scheduleSync: (sync) => time.after(random.integer(syncUs.from, syncUs.upTo) / 1_000, sync),
     })
+  }
+
+  /** The id of the running peer, or of the last one that ran. */
+  get id(): PeerId {
+    return this.#run?.peer.id ?? this.#options.id
   }
 
   /** True until the peer is closed, crashes or fails. */
@@ -82,6 +95,10 @@ export class TestMember {
 
   get isStarting(): boolean {
     return this.#isStarting
+  }
+
+  get hasStarted(): boolean {
+    return this.#run !== undefined
   }
 
   get isPaused(): boolean {
@@ -118,7 +135,7 @@ export class TestMember {
   /** Stops the peer like a power failure. Data that was not synced is lost. */
   crash(): void {
     const { peer, driver, clock } = this.#last()
-    this.#dependencies.network.crash(this.id)
+    this.#dependencies.network.crash(this.place)
     this.#store.crash()
     clock.stop()
     this.#isRunning = false
@@ -171,14 +188,16 @@ export class TestMember {
         seed: () => hash(seed, 'core', stream, 0),
         password: () => drawBytes(passwords, passwordBytes),
       },
-      openStore: (replicas, listener) => {
+      openStore: (replicas, listener, newDirectoryId) => {
         this.#replicas = replicas
-        return this.#store.open(listener)
+        return this.#store.open(listener, newDirectoryId)
       },
-      openTransport: async (identity, listener) =>
+      discover: () => this.#dependencies.discover(this),
+      openTransport: async (identity, listener, announce) =>
         network.open(
           {
             identity,
+            discovery: announce && { port: this.place, announce },
             peers: this.#options.network?.addresses ?? [],
             parsePage: (bytes) => pageCodec.parse(bytes),
             clock,
@@ -193,7 +212,8 @@ export class TestMember {
     const { time, recorder, seed } = this.#dependencies
     this.#starts += 1
     // A new random stream for each start, which does not depend on how much the last run used.
-    const stream = this.id + maxPeerId * this.#starts
+    const stream =
+      this.#number + streamsPerStart * this.#starts + 2 ** 20 * Math.floor(this.#number / 256)
     const clock = new PeerClock(time, new Random(seed, 'step', stream))
     const started = await startPeer(this.#options, this.#dependenciesOf(clock, stream))
     const shown = new TestPeer(started.peer, time, recorder)

@@ -13,18 +13,20 @@ import type { Recorder } from './recorder.ts'
 import type { VirtualTime } from './virtual-time.ts'
 
 export class TestPeer implements Peer, InspectedPeer {
-  readonly id: number
   readonly closed: Promise<CoordinationError | undefined>
   readonly #peer: LocalPeer
   readonly #time: VirtualTime
   readonly #recorder: Recorder
 
   constructor(peer: LocalPeer, time: VirtualTime, recorder: Recorder) {
-    this.id = peer.id
     this.closed = peer.closed
     this.#peer = peer
     this.#time = time
     this.#recorder = recorder
+  }
+
+  get id(): number {
+    return this.#peer.id
   }
 
   get role(): Role {

@@ -313,7 +313,7 @@ describe('the options of open', () => {
     for (const name of names) expect(message).toContain(name)
   })
 
-  test.each(['listen', 'secret', 'tls', 'insecure'])('%s: refused for a standalone peer', (key) => {
+  test.each(['listen', 'tls', 'insecure'])('%s: refused for a standalone peer', (key) => {
     const message = refusal({ id: 1, dir: 'd', ensemble: 'standalone', [key]: {} })
 
     expect(message).toContain(key)

@@ -1,6 +1,7 @@
 /** Members that are listed at `0.0.0.0`, as servers list themselves in many ZooKeeper configurations. */
 import { expect, test } from 'vitest'
-import { refuseExposure, resolveOptions } from '../../src/options/options.ts'
+import { refuseExposure } from '../../src/options/network-options.ts'
+import { resolveOptions } from '../../src/options/options.ts'
 import { MemberAddresses } from '../../src/peer/addresses.ts'
 import { ensembleOptions, openPeer } from '../workspace.ts'
 

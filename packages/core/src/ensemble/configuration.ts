@@ -3,7 +3,7 @@
  * run time. It includes the members' addresses, so that a running peer can reach one that was not
  * listed when it started.
  */
-import type { EnsembleId, PeerId } from '../ids.ts'
+import type { DirectoryId, EnsembleId, PeerId } from '../ids.ts'
 
 export type MemberRole = 'voter' | 'observer'
 
@@ -27,6 +27,12 @@ export interface Member {
   readonly weight?: number
   /** The group in which a voter counts. Either every voter of a list has one, or none has. */
   readonly group?: number
+  /** With discovery: the only directory that may use this number. Every member has one, or none has. */
+  readonly directoryId?: DirectoryId
+  /** With discovery: the failure domain, such as a rack. Voters are spread over zones. */
+  readonly zone?: string
+  /** With discovery: the voter has closed while no observer could take its vote. */
+  readonly hasLeft?: true
 }
 
 /** The highest peer id, which is one byte in the handshake, and the highest group number. */
@@ -34,6 +40,10 @@ export const maxPeerId = 255
 
 /** The longest host name that DNS allows. */
 export const maxHostLength = 255
+
+/** The longest name of a zone, and the longest cause of a change. */
+export const maxZoneLength = 63
+export const maxCauseLength = 500
 
 /** The highest weight of a voter. */
 export const maxWeight = 65_535
@@ -44,6 +54,47 @@ export interface Configuration {
   /** 1 when founded, plus one for every change. */
   readonly version: number
   readonly members: readonly Member[]
+  /** With discovery: what has changed since the version before, and why. */
+  readonly cause?: string
+  /** With discovery: the ensembles that this one was recovered from, the latest last. */
+  readonly supersedes?: readonly EnsembleId[]
+}
+
+/** Returns true if the numbers are bound to directories. Then the policy decides who the members are. */
+export function isBound(configuration: Configuration | null): boolean {
+  return configuration?.members[0]?.directoryId !== undefined
+}
+
+/** Returns the member with this directory, if there is one. */
+export function memberWith(
+  configuration: Configuration | null,
+  directoryId: DirectoryId,
+): Member | undefined {
+  return configuration?.members.find((member) => member.directoryId === directoryId)
+}
+
+/** Returns true if the number `id` is bound to another directory than this one (F1). */
+export function isBoundToOther(
+  configuration: Configuration | null,
+  id: PeerId,
+  directoryId: DirectoryId | undefined,
+): boolean {
+  const bound = configuration?.members.find((member) => member.id === id)?.directoryId
+  return bound !== undefined && bound !== directoryId
+}
+
+/** Returns `host:port`, with brackets around an IPv6 address. */
+export function formatAddress({ host, port }: MemberAddress): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${String(port)}`
+}
+
+export function sameAddress(a: MemberAddress | undefined, b: MemberAddress | undefined): boolean {
+  return a?.host === b?.host && a?.port === b?.port
+}
+
+/** Returns true for an address to listen on that nobody can connect to, such as `0.0.0.0`. */
+export function isWildcard(host: string): boolean {
+  return host === '0.0.0.0' || /^[0:]+$/.test(host)
 }
 
 /** Returns the ids of the voters. */

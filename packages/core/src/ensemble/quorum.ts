@@ -26,6 +26,20 @@ export function quorumOf(members: readonly Member[]): Quorum {
   return countAlike(members) ? new MajorityQuorum(votersOf(members)) : new WeightedQuorum(members)
 }
 
+/**
+ * Returns how many more of the `alive` members may fail, whichever they are, with a quorum left; -1 if they are no
+ * quorum now.
+ */
+export function failuresTolerated(members: readonly Member[], alive: ReadonlySet<PeerId>): number {
+  const costs = groupsOf(members).map((voters) => {
+    const weights = voters.filter(({ id }) => alive.has(id)).map(({ weight }) => weight)
+    let spare = sumOf(weights) - sumOf(voters.map(({ weight }) => weight)) / 2
+    // The heaviest voters fail first, until the group has no majority.
+    return weights.sort((a, b) => b - a).filter((weight) => (spare -= weight) + weight > 0).length
+  })
+  return sumOf(costs.sort((a, b) => a - b).slice(0, Math.ceil(costs.length / 2))) - 1
+}
+
 /** More than half of the voters. */
 export class MajorityQuorum implements Quorum {
   readonly voters: ReadonlySet<PeerId>
@@ -73,13 +87,7 @@ export class WeightedQuorum implements Quorum {
 
   constructor(members: readonly Member[]) {
     this.voters = new Set(votersOf(members))
-    const groups = new Map<number, Weighed[]>()
-    for (const { id, role, weight = 1, group = 0 } of members) {
-      if (role !== 'voter') continue
-      const others = groups.get(group) ?? []
-      groups.set(group, [...others, { id, weight }])
-    }
-    this.#groups = [...groups.values()]
+    this.#groups = groupsOf(members)
   }
 
   includes(peers: Iterable<PeerId>): boolean {
@@ -100,6 +108,18 @@ export class WeightedQuorum implements Quorum {
 interface Weighed {
   readonly id: PeerId
   readonly weight: number
+}
+
+function groupsOf(members: readonly Member[]): readonly (readonly Weighed[])[] {
+  const groups = new Map<number, Weighed[]>()
+  for (const { id, role, weight = 1, group = 0 } of members) {
+    if (role === 'voter') groups.set(group, [...(groups.get(group) ?? []), { id, weight }])
+  }
+  return [...groups.values()]
+}
+
+function sumOf(numbers: readonly number[]): number {
+  return numbers.reduce((sum, number) => sum + number, 0)
 }
 
 /** Returns the highest position that more than half of the weight has reached or passed. */

@@ -25,7 +25,7 @@ export class ArrivingSessions {
   /** New sessions, by password. */
   readonly created = new RequestedSessions(({ password }: SessionRequest) => passwordKey(password))
   readonly moved = new RequestedSessions(({ session }: SessionMove) => session)
-  readonly #id: PeerId
+  #id: PeerId
   readonly #limits: Limits
   readonly #outbox: Outbox
   readonly #sessions: ForwardedWrites
@@ -43,6 +43,21 @@ export class ArrivingSessions {
     this.#outbox = outbox
     this.#sessions = sessions
     this.#deadlines = deadlines
+  }
+
+  /** The number of this peer. */
+  get host(): PeerId {
+    return this.#id
+  }
+
+  /** Fails the new sessions that were requested under the former number. Unsent requests go on waiting. */
+  renumber(id: PeerId, detail: string): void {
+    this.#id = id
+    for (const { call, sentMs } of this.created.all()) {
+      if (sentMs === null) continue
+      this.created.remove(call)
+      this.#fail(call, 'SESSION_EXPIRED', sentMs, detail)
+    }
   }
 
   /** Asks for a new session. */

@@ -56,7 +56,6 @@ export type WireWatchesEvent = Extract<
 >
 
 export class Hosting {
-  readonly id: PeerId
   readonly sessions: ForwardedWrites
   readonly arriving: ArrivingSessions
   readonly quorumReads = new QuorumReads()
@@ -70,11 +69,24 @@ export class Hosting {
   /** `applied` returns the current state. */
   constructor(id: PeerId, limits: Limits, outbox: Outbox, applied: () => Replica) {
     this.#applied = applied
-    this.id = id
     this.#limits = limits
     this.outbox = outbox
     this.sessions = new ForwardedWrites(limits, outbox, applied)
     this.arriving = new ArrivingSessions(id, limits, outbox, this.sessions, this.deadlines)
+  }
+
+  /** The number of this peer. */
+  get id(): PeerId {
+    return this.arriving.host
+  }
+
+  /** Ends the sessions of the former number: no leader accepts their requests from another one (S7). */
+  renumber(id: PeerId): void {
+    const detail = 'the ensemble has replaced this peer while it was cut off'
+    for (const session of [...this.sessions.sessions()]) {
+      if (!isReadOnlySession(session.id)) this.end(session, 'expired', 'unknown', detail)
+    }
+    this.arriving.renumber(id, detail)
   }
 
   handle(event: SessionEvent): void {

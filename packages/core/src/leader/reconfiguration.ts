@@ -5,7 +5,7 @@
  *
  * When the new configuration takes effect is decided in ensemble/configurations.ts.
  */
-import { flawOf, type Configuration, type Member } from '../ensemble/configuration.ts'
+import { flawOf, isBound, type Configuration, type Member } from '../ensemble/configuration.ts'
 import type { ErrorCode } from '../errors.ts'
 import { anyVersion, type Reconfiguration } from '../state/request.ts'
 
@@ -27,7 +27,8 @@ export function validateReconfiguration(
 ): Configuration | ErrorCode {
   if (isUnderWay) return 'RECONFIG_IN_PROGRESS'
   if (version !== anyVersion && version !== current.version) return 'BAD_VERSION'
-  if (flawOf(members) !== null) return 'BAD_ARGUMENT'
+  // With discovery, only the policy changes the members.
+  if (flawOf(members) !== null || isBound(current)) return 'BAD_ARGUMENT'
   if (!hasSyncedQuorum(members)) return 'NEW_CONFIG_NO_QUORUM'
   if (!mayWrite) return 'NO_AUTH'
   return {

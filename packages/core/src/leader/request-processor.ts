@@ -89,7 +89,7 @@ export class RequestProcessor {
   /** Number of sessions that have expired in this epoch. */
   expirationCount = 0
   #isDraining = false
-  /** True while a proposed configuration is not applied yet. */
+  /** True while a queued or proposed configuration is not applied yet. */
   #isReconfiguring = false
 
   constructor(
@@ -137,6 +137,10 @@ export class RequestProcessor {
 
   get isDraining(): boolean {
     return this.#isDraining
+  }
+
+  get isReconfiguring(): boolean {
+    return this.#isReconfiguring
   }
 
   /** Stops making txns. The hosts send their unanswered requests to the next leader. */
@@ -197,6 +201,7 @@ export class RequestProcessor {
 
   /** Queues a new configuration. Its txn ends its page (Z18). */
   configure(configuration: Configuration): void {
+    this.#isReconfiguring = true
     this.#work.push({ type: 'configure', configuration })
   }
 

@@ -3,10 +3,13 @@
  * its effects. It joins agreement (zab/) and the request router, and passes each event to the right one.
  * The same batches of events always produce the same effects.
  */
+import { assert } from '../assert.ts'
 import type { Effect, Standing } from '../step/effects.ts'
 import type { Configuration } from '../ensemble/configuration.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { Event } from '../step/events.ts'
+import type { Announcement } from '../step/announcement.ts'
+import { Formation, type FormationView } from '../formation/formation.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
 import { Outbox } from '../step/outbox.ts'
 import { Random } from '../random.ts'
@@ -44,6 +47,8 @@ export interface CoreView {
   readonly behind: number | null
   /** The digest of the replicated state at `lastApplied`, 16 hexadecimal digits. */
   readonly digest: string
+  /** `null` without discovery. */
+  readonly formation: FormationView | null
 }
 
 export class PeerCore {
@@ -52,15 +57,30 @@ export class PeerCore {
   readonly #state: ZabState
   readonly #zab: Zab
   readonly #checkpoints: Checkpoints
+  readonly #formation: Formation | null
   #standing: Standing | null = null
 
   constructor(options: PeerCoreOptions, recovered: RecoveredState) {
-    const { id, codec, limits } = options
+    const { id, codec, limits, formation } = options
+    const random = new Random(options.seed)
     this.#router = new RequestRouter({ id, codec, limits }, recovered.replica, this.#outbox)
     this.#state = new ZabState(options, recovered, this.#router, this.#outbox)
-    this.#zab = new Zab(this.#state, new Random(options.seed).identifier())
+    this.#zab = new Zab(this.#state, random.identifier())
     this.#router.agreement = this.#zab
     this.#checkpoints = new Checkpoints(this.#state, recovered.replica)
+    const parts = { state: this.#state, zab: this.#zab, random, replica: () => this.replica }
+    this.#formation = formation === undefined ? null : new Formation(formation, parts)
+  }
+
+  /** This peer's number; 0 while a peer with discovery is no member. */
+  get id(): PeerId {
+    return this.#state.id
+  }
+
+  /** Returns what this peer says of itself in a probe. */
+  announce(): Announcement {
+    assert(this.#formation !== null, 'only a peer with discovery is probed')
+    return this.#formation.announcement
   }
 
   /** The state for local reads. Changes only during `step`. */
@@ -111,6 +131,7 @@ export class PeerCore {
     for (const event of events) this.#on(event)
     // After the other events: following a pause, read what has arrived before deciding who was silent.
     if (events[0]?.type === 'tick') this.#zab.onTick()
+    this.#formation?.step()
     this.#router.flush()
     this.#zab.endStep()
     this.#checkpoints.endStep(this.replica, this.#zab.receivesSnapshot)
@@ -123,7 +144,7 @@ export class PeerCore {
       this.#state
     return {
       // From the end of the last step: nothing changes between two steps.
-      standing: this.#standing ?? this.#zab.standing,
+      standing: this.#standing ?? this.#present,
       ensembleId,
       configuration: configurations.inForce,
       configurationBefore: configurations.before,
@@ -135,6 +156,7 @@ export class PeerCore {
       lastApplied: this.replica.end.last,
       behind: this.#router.behind,
       digest: this.replica.digest,
+      formation: this.#formation?.view ?? null,
     }
   }
 
@@ -161,66 +183,64 @@ export class PeerCore {
       case 'tick':
         this.#state.tick(event.nowMs)
         this.#router.tick(event.nowMs, event.wallMs, event.appAliveMs)
+        this.#formation?.tick(event.wallMs)
         return
       case 'link-up':
-        this.#zab.onLinkUp(event.peer)
-        return
+        return this.#zab.onLinkUp(event.peer, event.directoryId)
       case 'link-down':
-        this.#zab.onLinkDown(event.peer, event.reason)
-        return
+        return this.#zab.onLinkDown(event.peer, event.reason)
       case 'message-received':
-        this.#zab.onMessage(event.from, event.message)
-        return
+        return this.#zab.onMessage(event.from, event.message)
       case 'log-synced':
-        this.#zab.onSynced(event.seq)
-        return
+        return this.#zab.onSynced(event.seq)
       case 'log-read':
-        this.#zab.onLogRead(event.reader, event.pages)
-        return
+        return this.#zab.onLogRead(event.reader, event.pages)
       case 'log-read-failed':
-        this.#zab.onLogReadFailed(event.reader, event.reason)
-        return
+        return this.#zab.onLogReadFailed(event.reader, event.reason)
       case 'checkpoint-written':
-        this.#checkpoints.onWritten(this.#zab.pinned)
-        return
+        return this.#checkpoints.onWritten(this.#zab.pinned)
       case 'checkpoint-requested':
-        this.#checkpoints.request()
-        return
+        return this.#checkpoints.request()
       case 'snapshot-opened':
-        this.#zab.onSnapshotOpened(event.transfer, event.at)
-        return
+        return this.#zab.onSnapshotOpened(event.transfer, event.at)
       case 'snapshot-read':
-        this.#zab.onSnapshotRead(event.transfer, event.number, event.bytes, event.last)
-        return
+        return this.#zab.onSnapshotRead(event.transfer, event.number, event.bytes, event.last)
       case 'snapshot-written':
-        this.#zab.onSnapshotWritten(event.transfer, event.number)
-        return
+        return this.#zab.onSnapshotWritten(event.transfer, event.number)
       case 'snapshot-received':
-        this.#zab.onSnapshotReceived(event.transfer, event.replica)
-        return
+        return this.#zab.onSnapshotReceived(event.transfer, event.replica)
       case 'store-progressed':
-        this.#zab.onStoreProgress()
-        return
+        return this.#zab.onStoreProgress()
       case 'memory-measured':
         this.#router.memoryZnodes = event.maxZnodes
         return
       case 'snapshot-failed':
-        this.#zab.onSnapshotFailed(event.transfer, event.reason)
-        return
+        return this.#zab.onSnapshotFailed(event.transfer, event.reason)
       case 'hand-over-requested':
-        this.#zab.handOver(event.to)
-        return
+        return this.#zab.handOver(event.to)
       case 'close-requested':
-        this.#zab.close()
+        if (this.#formation === null || event.stays === true) this.#zab.close()
+        else this.#formation.leave()
         return
+      case 'discovered':
+      case 'discovery-failed':
+      case 'probed':
+      case 'announced':
+      case 'directory-marked':
+        return this.#formation?.handle(event)
       default:
         // Only events about sessions are left; otherwise this would not compile.
         this.#router.handle(event)
     }
   }
 
+  get #present(): Standing {
+    const { standing } = this.#zab
+    return this.#formation?.amend(standing) ?? standing
+  }
+
   #report(): void {
-    const standing = this.#zab.standing
+    const standing = this.#present
     if (this.#standing !== null && sameStanding(this.#standing, standing)) return
     this.#standing = standing
     this.#outbox.add({ type: 'report', standing })
@@ -229,6 +249,8 @@ export class PeerCore {
 
 function sameStanding(a: Standing, b: Standing): boolean {
   return (
+    a.id === b.id &&
+    a.hasJoined === b.hasJoined &&
     a.role === b.role &&
     a.phase === b.phase &&
     a.leader === b.leader &&

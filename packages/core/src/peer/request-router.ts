@@ -146,7 +146,7 @@ export class RequestRouter implements StateMachine {
     this.#sendSessionMoves(arriving.moved.takeUnsent(deadlines.nowMs))
     const sync = quorumReads.openReadIndex()
     if (sync === null) return
-    if (upstream instanceof RequestProcessor) upstream.receiveReadIndex(this.#options.id, sync)
+    if (upstream instanceof RequestProcessor) upstream.receiveReadIndex(this.#hosting.id, sync)
     else this.#outbox.send(upstream.leader, { type: 'sync-request', epoch: upstream.epoch, sync })
   }
 
@@ -180,6 +180,11 @@ export class RequestRouter implements StateMachine {
     this.#proposed = null
     this.#hosting.quorumReads.requeueAll()
     this.#hosting.deadlines.forgetSent()
+  }
+
+  renumber(id: PeerId): void {
+    assert(this.#upstream === null, 'F1: a peer changes its number only while it has no leader')
+    this.#hosting.renumber(id)
   }
 
   /** Applies a committed page and notifies the sessions. Returns the number of watch events. */
@@ -228,6 +233,10 @@ export class RequestRouter implements StateMachine {
     this.#processor?.configure(configuration)
   }
 
+  get isReconfiguring(): boolean {
+    return this.#processor?.isReconfiguring ?? false
+  }
+
   onRequests(from: PeerId, requests: readonly ForwardedRequest[]): string | null {
     return this.#processor?.receive(from, requests) ?? null
   }
@@ -255,7 +264,7 @@ export class RequestRouter implements StateMachine {
     // Not the last applied zxid: that can be lower, for example while a checkpoint waits for the disk.
     const upTo = processor.lastCommitted
     for (const { from, sync } of processor.onRoundConfirmed(round)) {
-      if (from === this.#options.id) this.onSyncReply(sync, upTo)
+      if (from === this.#hosting.id) this.onSyncReply(sync, upTo)
       else this.#outbox.send(from, { type: 'sync-reply', epoch: processor.epoch, sync, upTo })
     }
   }
@@ -311,7 +320,7 @@ export class RequestRouter implements StateMachine {
     const upstream = this.#upstream
     if (upstream === null || requests.length === 0) return
     if (upstream instanceof RequestProcessor) {
-      const refusal = upstream.receive(this.#options.id, requests)
+      const refusal = upstream.receive(this.#hosting.id, requests)
       assert(refusal === null, refusal ?? '')
       return
     }
@@ -332,7 +341,7 @@ export class RequestRouter implements StateMachine {
     const upstream = this.#upstream
     if (upstream === null || requests.length === 0) return
     if (upstream instanceof RequestProcessor)
-      upstream.receiveSessionRequests(this.#options.id, requests)
+      upstream.receiveSessionRequests(this.#hosting.id, requests)
     else this.#outbox.send(upstream.leader, { type: 'session-requests', requests })
   }
 
@@ -340,7 +349,7 @@ export class RequestRouter implements StateMachine {
     const upstream = this.#upstream
     if (upstream === null || requests.length === 0) return
     if (upstream instanceof RequestProcessor)
-      upstream.receiveSessionMoves(this.#options.id, requests)
+      upstream.receiveSessionMoves(this.#hosting.id, requests)
     else this.#outbox.send(upstream.leader, { type: 'session-moves', requests })
   }
 }

@@ -106,7 +106,7 @@ export function txnBytes(txn: Txn): number {
     case 'move-session':
       return txnOverheadBytes
     case 'configure':
-      return txnOverheadBytes + membersBytes(txn.configuration.members)
+      return txnOverheadBytes + membersBytes(txn.configuration.members) + causeBytes(txn)
   }
 }
 
@@ -118,8 +118,14 @@ function stepsBytes(txns: readonly TreeTxn[]): number {
 
 function membersBytes(members: readonly Member[]): number {
   let bytes = 0
-  for (const { address } of members) bytes += stepBytes(address?.host ?? '', null)
+  for (const { address, directoryId = '', zone = '' } of members) {
+    bytes += stepBytes(`${address?.host ?? ''}${directoryId}${zone}`, null)
+  }
   return bytes
+}
+
+function causeBytes({ configuration: { cause } }: Txn & { readonly type: 'configure' }): number {
+  return cause === undefined ? 0 : stepBytes(cause, null)
 }
 
 /** Returns the bytes of one change in a txn, or of the operation that asks for it. */

@@ -5,10 +5,11 @@
  * Everything else that needs an order is inside one effect: a step has at most one `send` per peer and
  * one `deliver` per session. If the driver never answers an effect, that equals a crash, and is safe.
  */
-import type { Membership } from '../ensemble/configuration.ts'
+import type { Configuration, MemberAddress, Membership } from '../ensemble/configuration.ts'
 import type { ErrorCode, Outcome } from '../errors.ts'
 import type { CallId } from './events.ts'
-import type { PeerId, SessionId } from '../ids.ts'
+import type { DirectoryMark } from './announcement.ts'
+import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
 import type { LogRecord } from './log-record.ts'
 import type { ZnodeReading } from '../state/read.ts'
 import type { Refusal, WriteResult } from '../state/request.ts'
@@ -86,6 +87,8 @@ export type ReadingBefore = ZnodeReading | 'forbidden' | undefined
 
 /** The state of a peer for `status()` and events. A new object after every change. */
 export interface Standing {
+  /** The peer's number; 0 while a peer with discovery is no member. */
+  readonly id: PeerId
   readonly role: Role
   readonly phase: 'election' | 'discovery' | 'synchronization' | 'broadcast'
   /** The leader that this peer follows or tries to follow, or 0. */
@@ -94,6 +97,8 @@ export interface Standing {
   readonly epoch: number
   /** True in broadcast: a leader is established and this peer is synced with it. */
   readonly ready: boolean
+  /** False until a peer with discovery has joined so far that the next replica may be stopped (F6). Then it stays true. */
+  readonly hasJoined: boolean
   /** While a new ensemble is founded: the listed voters that do not answer. */
   readonly missingVoters: readonly PeerId[]
   /** Why the store was quarantined; `null` again once an established leader has restored it. */
@@ -166,4 +171,22 @@ export type Effect =
       readonly type: 'fail'
       readonly code: ErrorCode
       readonly detail: string
+    }
+  | FormationEffect
+
+/** The effects of a peer with discovery. */
+export type FormationEffect =
+  /** Look up the addresses of the replicas. Answered by `discovered` or `discovery-failed`. */
+  | { readonly type: 'discover' }
+  /** Exchange announcements with the peer at this address. Answered by `probed`. */
+  | { readonly type: 'probe'; readonly address: MemberAddress }
+  /** Set the mark durably. Answered by `directory-marked`. */
+  | { readonly type: 'mark-directory'; readonly mark: DirectoryMark }
+  /** From now on, keep links to these peers, as the peer `id` of this ensemble. Not answered. */
+  | {
+      readonly type: 'connect'
+      readonly id: PeerId
+      readonly ensembleId: EnsembleId
+      readonly configuration: Configuration | null
+      readonly peers: readonly (MemberAddress & { readonly id: PeerId })[]
     }

@@ -1,6 +1,8 @@
 /** Events: the input of a peer. They are facts, and their names are past participles. */
 import type { Identity } from '../access/acl.ts'
-import type { PeerId, RequestId, SessionId } from '../ids.ts'
+import type { MemberAddress } from '../ensemble/configuration.ts'
+import type { Announcement, DirectoryMark, ProbeResult } from './announcement.ts'
+import type { DirectoryId, PeerId, RequestId, SessionId } from '../ids.ts'
 import type { Replica } from '../state/replica.ts'
 import type { WriteRequest } from '../state/request.ts'
 import type { WatchDepth } from '../session/watch-table.ts'
@@ -25,8 +27,12 @@ export type Event =
       readonly wallMs: number
       readonly appAliveMs: number
     }
-  /** Both connections of a link are open, and the handshake is done. */
-  | { readonly type: 'link-up'; readonly peer: PeerId }
+  /** Both connections of a link are open, and the handshake is done. A peer with discovery has named its directory. */
+  | {
+      readonly type: 'link-up'
+      readonly peer: PeerId
+      readonly directoryId?: DirectoryId | undefined
+    }
   /** A link is closed. No more answers will arrive on it. */
   | { readonly type: 'link-down'; readonly peer: PeerId; readonly reason: string }
   /** A message has arrived on an open link. */
@@ -154,5 +160,21 @@ export type Event =
   | { readonly type: 'session-abandoned'; readonly session: SessionId }
   /** The application asks this peer to hand over its leadership, to any voter or to this one. */
   | { readonly type: 'hand-over-requested'; readonly to?: PeerId | undefined }
-  /** The application closes the peer. It hands over first, and then emits `finish-close`. */
-  | { readonly type: 'close-requested' }
+  /**
+   * The application closes the peer. With discovery it leaves the ensemble first, unless it `stays`. It hands over its
+   * leadership, and then emits `finish-close`.
+   */
+  | { readonly type: 'close-requested'; readonly stays?: boolean }
+  | FormationEvent
+
+/** The events of a peer with discovery. */
+export type FormationEvent =
+  /** Answers `discover`. */
+  | { readonly type: 'discovered'; readonly addresses: readonly MemberAddress[] }
+  | { readonly type: 'discovery-failed'; readonly reason: string }
+  /** Answers `probe`. */
+  | { readonly type: 'probed'; readonly address: MemberAddress; readonly result: ProbeResult }
+  /** Another peer has probed this one. */
+  | { readonly type: 'announced'; readonly announcement: Announcement }
+  /** Answers `mark-directory`: the mark is durable. */
+  | { readonly type: 'directory-marked'; readonly mark: DirectoryMark }

@@ -1,6 +1,7 @@
 /** The input of a new peer: its options, and the durable state from its store. */
-import type { Configuration, Member } from '../ensemble/configuration.ts'
-import type { EnsembleId, PeerId } from '../ids.ts'
+import type { Configuration, Member, MemberAddress } from '../ensemble/configuration.ts'
+import type { DirectoryMark } from './announcement.ts'
+import type { DirectoryId, EnsembleId, PeerId } from '../ids.ts'
 import type { Replica } from '../state/replica.ts'
 import type { Page, PageCodec } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
@@ -34,8 +35,9 @@ export interface RecoveredState<T = Replica> {
 }
 
 export interface PeerCoreOptions {
+  /** 0 with discovery. */
   readonly id: PeerId
-  /** The listed members, including this peer. A standalone peer lists only itself. */
+  /** The listed members, including this peer. A standalone peer lists only itself; one with discovery, none. */
   readonly members: readonly Member[]
   /** Any integer. Determines all random numbers of the core. */
   readonly seed: number
@@ -44,4 +46,20 @@ export interface PeerCoreOptions {
   readonly timing: Timing
   /** This peer neither leads nor helps to found a lower epoch. Default: 0. */
   readonly minEpoch?: number
+  /** For a peer with discovery. */
+  readonly formation?: FormationOptions | undefined
+}
+
+/** The options of discovery, and what the directory knows of itself. */
+export interface FormationOptions extends Readonly<Record<DirectoryMark, boolean>> {
+  readonly directoryId: DirectoryId
+  /** The number that the directory had in a listed ensemble, or 0. */
+  readonly listedId: PeerId
+  readonly voters: number | undefined
+  readonly bootstrap: boolean
+  readonly address: MemberAddress | undefined
+  readonly zone: string | undefined
+  readonly replaceAfterMs: number
+  /** The highest number that this peer gives out as the leader. A simulation lowers it, so that numbers are reused. */
+  readonly maxId: PeerId
 }

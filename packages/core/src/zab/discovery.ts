@@ -66,11 +66,11 @@ export class Discovery {
   /**
    * Returns false if a learner counts only after UPTODATE, whatever it says (Z19). A peer that has
    * promised nothing since it was restored may have lost its memory, but in older versions it says
-   * that it counts. That is true only while an ensemble is founded.
+   * that it counts. That is true only while an ensemble is founded, or if it is bound (F2).
    */
   counts({ counts, acceptedLeader }: Learner['info']): boolean {
     const founds = this.#foundingId !== null && !this.#stands
-    return counts && (acceptedLeader !== 0 || founds)
+    return counts && (acceptedLeader !== 0 || founds || this.#state.isBound)
   }
 
   /** Chooses the epoch once a quorum has sent its promises; at a founding, all voters. */

@@ -154,7 +154,6 @@ export class Election {
 
   onNotification(from: PeerId, message: Notification): void {
     this.#heardMs.set(from, this.#state.nowMs)
-    this.#state.learnOf(message.configuration)
     if (this.#counts(from, message)) this.#voteless.delete(from)
     else this.#voteless.add(from)
     this.#reconsider()
@@ -346,7 +345,9 @@ export class Election {
     const agreeing = [...this.#tally].filter(([, { vote: theirs }]) => sameVote(theirs, vote))
     const remembering = agreeing.filter(([, { votes }]) => votes).map(([peer]) => peer)
     // A candidate with an empty history could not lead, even if a quorum votes for it.
-    const stands = vote.epoch > 0 || vote.last > zeroZxid
+    // Only bound founders elect one: they have lost nothing, so a quorum of them is enough (F2).
+    const { isBound, mayFound } = this.#state
+    const stands = vote.epoch > 0 || vote.last > zeroZxid || (isBound && mayFound)
     const isElected = stands && quorum.includes(remembers ? [...remembering, id] : remembering)
     const ordinary = isElected && remembers
     const founding = !isElected && this.#founds(agreeing.length)

@@ -102,6 +102,11 @@ export class Leading {
     return quorumOf(members).includes([this.#state.id, ...synced])
   }
 
+  /** The learners, while this peer is established and does not hand over; otherwise `null`. */
+  get servedLearners(): ReadonlyMap<PeerId, Readonly<Learner>> | null {
+    return this.#phase === 'broadcast' && !this.#handOver.isBegun ? this.#learners : null
+  }
+
   get syncedLearners(): readonly PeerId[] {
     return syncedAmong(this.#learners.values())
   }

@@ -29,11 +29,15 @@ export interface StateMachine {
   follow(leader: PeerId, epoch: number): void
   /** There is no leader now. */
   dropLeader(): void
+  /** This peer has another number from now on. The sessions that it has hosted end here. */
+  renumber(id: PeerId): void
 
   /** The last applied configuration, or `null` before founding. */
   readonly configuration: Configuration | null
   /** Leader: writes a configuration as the last txn of a page. */
   configure(configuration: Configuration): void
+  /** Leader: true until the last configuration that it has begun is applied. */
+  readonly isReconfiguring: boolean
 
   /** Returns the next page's txns, or `null`. Its zxids follow `previous`, or begin the epoch. */
   nextDraft(previous: PageEnd): PageDraft | null

@@ -7,11 +7,17 @@
  * committed ≤ logged.
  */
 import { assert } from '../assert.ts'
-import type { Configuration, Member, Membership } from '../ensemble/configuration.ts'
+import {
+  isBound,
+  isBoundToOther,
+  type Configuration,
+  type Member,
+  type Membership,
+} from '../ensemble/configuration.ts'
 import { Configurations } from '../ensemble/configurations.ts'
 import type { Quorum } from '../ensemble/quorum.ts'
 import type { ErrorCode } from '../errors.ts'
-import type { EnsembleId, PeerId } from '../ids.ts'
+import type { DirectoryId, EnsembleId, PeerId } from '../ids.ts'
 import type { LogRecord } from '../step/log-record.ts'
 import type { Outbox } from '../step/outbox.ts'
 import type { PeerCoreOptions, RecoveredState } from '../step/recovered-state.ts'
@@ -53,6 +59,8 @@ export class ZabState {
   readonly machine: StateMachine
   readonly history: History
   readonly configurations: Configurations
+  /** This peer's number. With discovery it can change, and is 0 while the peer is no member. */
+  id: PeerId
   damaged: string | null
   lastCommitted: Zxid
   /** While true, only durable pages are applied, so that a checkpoint can begin. */
@@ -68,6 +76,10 @@ export class ZabState {
   /** The ensemble id that the store still had, even if all else was lost; or 0. */
   readonly #recoveredEnsembleId: EnsembleId
   readonly #links = new Set<PeerId>()
+  /** The directories that linked peers have named in their handshakes. */
+  readonly #directories = new Map<PeerId, DirectoryId | undefined>()
+  /** The append of the last committed configuration. */
+  #configurationSeq = 0
   readonly #openAppends: OpenAppend[] = []
   #syncedSeq = 0
   #expectedDigest: ExpectedDigest | null = null
@@ -81,6 +93,7 @@ export class ZabState {
     outbox: Outbox,
   ) {
     this.options = options
+    this.id = options.id
     this.outbox = outbox
     this.machine = machine
     const { logStart, pageEnds, history, pageBytes } = recovered
@@ -97,10 +110,6 @@ export class ZabState {
     this.#currentEpoch = recovered.currentEpoch
     assert(this.#currentEpoch <= this.#acceptedEpoch, 'Z2: currentEpoch ≤ acceptedEpoch')
     assert(machine.end.last <= this.history.end.last, 'Z17: applied ≤ logged')
-  }
-
-  get id(): PeerId {
-    return this.options.id
   }
 
   get nowMs(): number {
@@ -129,6 +138,16 @@ export class ZabState {
   /** The configuration in force: the last one in the log. `null` before founding. */
   get configuration(): Configuration | null {
     return this.configurations.inForce
+  }
+
+  /** True if the committed configuration is on this peer's disk. */
+  get isConfigurationDurable(): boolean {
+    return this.isSynced(this.#configurationSeq)
+  }
+
+  /** True if the members are bound to directories. */
+  get isBound(): boolean {
+    return isBound(this.configurations.committed)
   }
 
   /** The members in force, or the listed ones before the ensemble is founded. */
@@ -175,9 +194,11 @@ export class ZabState {
   /**
    * True if this peer remembers its promises and acks. A peer whose store is empty or was restored,
    * and that has joined no epoch since, is new or has lost its memory: it cannot tell which (Z19).
+   * A bound member can: with another directory it would be another member (F2).
    */
   get remembers(): boolean {
     if (this.damaged !== null) return false
+    if (this.isBound) return true
     return this.#currentEpoch > epochOf(this.history.end.last) || !this.mayFound
   }
 
@@ -193,6 +214,12 @@ export class ZabState {
       this.#openAppends.push({ seq, sinceMs: this.nowMs })
     }
     for (const record of records) this.#note(record, seq)
+    // The log forgets the configuration with the pages before its record. Voters that have left rely on it (F5).
+    const { committed } = this.configurations
+    const cuts = records.some(({ type }) => type === 'truncate' || type === 'snapshot-installed')
+    if (cuts && committed !== null && this.isBound) {
+      this.append({ type: 'configuration', configuration: committed })
+    }
     return seq
   }
 
@@ -222,6 +249,7 @@ export class ZabState {
         break
       case 'configuration':
         this.configurations.settleOn(record.configuration)
+        this.#configurationSeq = seq
         break
       case 'damage-found':
         this.damaged = record.reason
@@ -276,8 +304,9 @@ export class ZabState {
     return oldest === undefined ? 0 : this.nowMs - oldest.sinceMs
   }
 
-  linkUp(peer: PeerId): void {
+  linkUp(peer: PeerId, directoryId?: DirectoryId): void {
     this.#links.add(peer)
+    this.#directories.set(peer, directoryId)
     this.outbox.welcome(peer)
   }
 
@@ -285,6 +314,12 @@ export class ZabState {
   linkDown(peer: PeerId): void {
     this.#links.delete(peer)
     this.outbox.dropSends(peer)
+  }
+
+  /** Returns true if a configuration that counts binds the number of a linked peer to another directory (F1). */
+  isImpostor(peer: PeerId): boolean {
+    const { inForce, before } = this.configurations
+    return [inForce, before].some((one) => isBoundToOther(one, peer, this.#directories.get(peer)))
   }
 
   isLinked(peer: PeerId): boolean {

@@ -10,14 +10,14 @@
  * systems" (DSN 2011). Names are those of ZooKeeper and of its TLA+ specification.
  */
 import type { Standing } from '../step/effects.ts'
-import type { Member } from '../ensemble/configuration.ts'
-import type { PeerId } from '../ids.ts'
+import type { Configuration, Member } from '../ensemble/configuration.ts'
+import type { DirectoryId, PeerId } from '../ids.ts'
 import type { Agreement } from './agreement.ts'
 import type { Replica } from '../state/replica.ts'
 import type { Zxid } from '../zxid.ts'
 import { Election, type Elected, type Notification, type RoundCounter } from './election.ts'
 import { Following } from './following.ts'
-import type { FollowerInfo } from './learner.ts'
+import type { FollowerInfo, Learner } from './learner.ts'
 import type { LearnerSync } from './learner-sync.ts'
 import { Leading } from './leading.ts'
 import type { Message, Role } from '../step/messages.ts'
@@ -26,6 +26,8 @@ import type { PageEnd } from '../zxid.ts'
 import type { ZabState } from './state.ts'
 
 type Phase = Election | Following | Leading
+
+const impostorReason = 'a number on this link is no longer bound to its directory'
 
 export class Zab implements Agreement {
   readonly #state: ZabState
@@ -36,6 +38,8 @@ export class Zab implements Agreement {
   readonly #infos = new Map<PeerId, FollowerInfo>()
   #phase: Phase
   #lastReason = 'starts'
+  /** The configuration in force when the links were last checked against it. */
+  #checked: Configuration | null = null
   /** True if another peer is to lead: this one is no candidate in the next election. */
   #standsAsideNext = false
   #closing = false
@@ -67,11 +71,13 @@ export class Zab implements Agreement {
     const { id, currentEpoch, damaged, membership, configuration } = this.#state
     const looking = phase instanceof Election
     return {
+      id,
       role: this.role,
       phase: phase.phase,
       leader: looking ? 0 : phase instanceof Following ? phase.leader : id,
       epoch: currentEpoch,
       ready: phase.phase === 'broadcast',
+      hasJoined: true,
       missingVoters: looking && this.#state.mayFound ? phase.missingVoters : [],
       damaged,
       membership,
@@ -108,35 +114,54 @@ export class Zab implements Agreement {
     return this.#phase instanceof Leading ? this.#phase.syncedLearners : []
   }
 
+  /** See `Leading`. */
+  get servedLearners(): ReadonlyMap<PeerId, Readonly<Learner>> | null {
+    return this.#phase instanceof Leading ? this.#phase.servedLearners : null
+  }
+
+  /** Gives this peer another number, and breaks all its links. A leader keeps its number until it has handed over. */
+  renumber(id: PeerId): void {
+    const state = this.#state
+    if (id === state.id || this.#phase instanceof Leading) return
+    const reason = id === 0 ? 'is no member any more' : 'starts'
+    for (const peer of [...state.links]) state.disconnect(peer, reason)
+    this.#infos.clear()
+    state.id = id
+    this.#startElection(reason)
+    state.machine.renumber(id)
+  }
+
+  /** Takes over a newer committed configuration of this ensemble. Only a looking peer needs that. */
+  learnOf(configuration: Configuration | null): void {
+    if (!(this.#phase instanceof Election) || this.#closing) return
+    this.#state.learnOf(configuration)
+    this.#dropImpostors()
+  }
+
   onTick(): void {
     this.#tickPhase()
     this.#settle()
   }
 
-  onLinkUp(peer: PeerId): void {
-    this.#state.linkUp(peer)
+  onLinkUp(peer: PeerId, directoryId?: DirectoryId): void {
+    const state = this.#state
+    state.linkUp(peer, directoryId)
     this.#infos.delete(peer)
-    if (this.#phase instanceof Election) this.#phase.onLinkUp(peer)
+    if (state.id === 0 || state.isImpostor(peer)) state.disconnect(peer, impostorReason)
+    else if (this.#phase instanceof Election) this.#phase.onLinkUp(peer)
     else this.#tell(peer, false)
   }
 
   onLinkDown(peer: PeerId, reason: string): void {
     if (!this.#state.isLinked(peer)) return
     this.#state.linkDown(peer)
-    this.#infos.delete(peer)
-    const phase = this.#phase
-    if (phase instanceof Following) {
-      if (phase.leader === peer) this.#startElection(`the link to the leader broke: ${reason}`)
-    } else {
-      phase.onLinkDown(peer)
-    }
+    this.#forget(peer, reason)
     this.#settle()
   }
 
   onMessage(from: PeerId, message: Message): void {
     // Ignore messages from a link that this peer has already broken.
-    if (!this.#state.isLinked(from)) return
-    if (message.type === 'report') return
+    if (!this.#state.isLinked(from) || message.type === 'report') return
     if (message.type === 'notification') this.#onNotification(from, message)
     else if (this.#phase instanceof Leading) this.#phase.onMessage(from, message)
     else if (message.type === 'follower-info') this.#onFollowerInfo(from, message)
@@ -238,10 +263,30 @@ export class Zab implements Agreement {
     this.#settle()
   }
 
+  /** Forgets what a peer has said on a link that is gone. */
+  #forget(peer: PeerId, reason: string): void {
+    this.#infos.delete(peer)
+    const phase = this.#phase
+    if (!(phase instanceof Following)) phase.onLinkDown(peer)
+    else if (phase.leader === peer) this.#startElection(`the link to the leader broke: ${reason}`)
+  }
+
+  /** F1: breaks the links whose numbers a new configuration binds to other directories, before anything is counted. */
+  #dropImpostors(): void {
+    const state = this.#state
+    if (state.configuration === this.#checked) return
+    this.#checked = state.configuration
+    for (const peer of [...state.links].filter((one) => state.isImpostor(one))) {
+      state.disconnect(peer, impostorReason)
+      this.#forget(peer, impostorReason)
+    }
+  }
+
   #onNotification(from: PeerId, message: Notification): void {
+    this.learnOf(message.configuration)
     const phase = this.#phase
     if (phase instanceof Election) {
-      if (!this.#closing) phase.onNotification(from, message)
+      if (!this.#closing && this.#state.isLinked(from)) phase.onNotification(from, message)
       return
     }
     if (message.asks) this.#tell(from, false)
@@ -268,6 +313,7 @@ export class Zab implements Agreement {
 
   /** Changes the phase until the present one has no reason to end. */
   #settle(): void {
+    this.#dropImpostors()
     const phase = this.#phase
     if (phase instanceof Election) {
       const elected = phase.elected

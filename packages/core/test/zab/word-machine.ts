@@ -196,6 +196,12 @@ export class WordMachine implements StateMachine {
     this.told.push(`follow ${String(leader)} ${String(epoch)}`)
   }
 
+  readonly isReconfiguring = false
+
+  renumber(): void {
+    this.told.push('renumber')
+  }
+
   dropLeader(): void {
     this.#epoch = 0
     this.#words = []

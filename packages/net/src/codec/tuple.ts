@@ -6,6 +6,7 @@ import {
   isZxid,
   maxEpoch,
   isBytes,
+  type DirectoryId,
   type PageEnd,
   type PeerId,
   type Zxid,
@@ -84,6 +85,12 @@ export class Tuple {
     const value = this.#take()
     if (typeof value !== 'string' || value.length > maxLength) return this.#refuse(field, value)
     return value
+  }
+
+  directoryId(field: string): DirectoryId {
+    const value = this.#take()
+    const isValid = typeof value === 'string' && /^[0-9a-f]{32}$/.test(value)
+    return isValid ? value : this.#refuse(field, value)
   }
 
   /** Reads a string or `null`. */

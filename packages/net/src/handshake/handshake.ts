@@ -15,7 +15,7 @@
  * Either side can answer REFUSAL with a reason instead. No other frame is accepted before WELCOME. With
  * TLS, all of this is inside TLS, and the certificate is checked before the first proof is sent.
  */
-import { assert, type EnsembleId, type PeerId } from '@conclave/core/internal'
+import { assert, isBoundToOther, type EnsembleId, type PeerId } from '@conclave/core/internal'
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { RandomBytes } from '../entropy.ts'
 import type { Frame, FrameName } from '../frame.ts'
@@ -33,9 +33,10 @@ import type { Identity } from '../transport.ts'
 
 /**
  * The versions of the peers' protocol that this code supports. Since version 2, a leader can name its successor in
- * `goodbye`. Since version 3, peers send each other a `report`.
+ * `goodbye`. Since version 3, peers send each other a `report`. Since version 4, peers with discovery name their
+ * directories and probe each other.
  */
-export const protocolVersions: VersionRange = { min: 1, max: 3 }
+export const protocolVersions: VersionRange = { min: 1, max: 4 }
 
 /** Our side of every handshake. */
 export interface HandshakeSelf {
@@ -82,7 +83,7 @@ export function sameEnsemble(a: EnsembleId, b: EnsembleId): boolean {
   return a === b || a === 0 || b === 0
 }
 
-/** The side that opens a connection to a listed peer. */
+/** The side that opens a connection: to a listed peer, or as a probe to whichever peer is at an address. */
 export class DiallerHandshake {
   readonly #self: HandshakeSelf
   readonly #peer: PeerId
@@ -120,18 +121,25 @@ export class DiallerHandshake {
     if (tlsFault !== null) return this.#refuse(tlsFault, hello)
     const version = agreeOnVersion(this.#self.versions, hello.versions)
     if (version === null) return this.#refuse('VERSION_MISMATCH', hello)
-    if (hello.from === this.#self.identity.id) return this.#refuse('OWN_ID', hello)
-    if (hello.from !== this.#peer)
-      return this.#refuse('WRONG_PEER', hello, { answeredBy: hello.from })
+    const refusal = this.#hello.purpose === 'probe' ? null : this.#refuseLink(hello)
+    if (refusal !== null) return refusal
     if (hello.to !== this.#self.identity.id || !sameConnection(hello, this.#hello)) {
       return this.#refuse('NOT_A_PEER', hello)
-    }
-    if (!sameEnsemble(this.#self.identity.ensembleId, hello.ensembleId)) {
-      return this.#refuse('OTHER_ENSEMBLE', hello)
     }
     const proofs = prove(this.#self.secret, version, this.#helloBytes, body)
     this.#challenge = { remote: { hello, version }, expected: proofs.acceptor }
     return { type: 'continue', frame: { name: 'proof', body: proofs.dialler } }
+  }
+
+  /** Refuses a link to another peer than the one that was dialled. */
+  #refuseLink(hello: Hello): HandshakeStep | null {
+    const { identity } = this.#self
+    if (hello.from === identity.id) return this.#refuse('OWN_ID', hello)
+    if (hello.from !== this.#peer) {
+      return this.#refuse('WRONG_PEER', hello, { answeredBy: hello.from })
+    }
+    const fault = membershipFaultOf(identity, hello)
+    return fault === null ? null : this.#refuse(fault, hello)
   }
 
   #refuse(code: RefusalCode, hello: Hello | null = null, mistaken: Mistaken = {}): HandshakeStep {
@@ -190,19 +198,10 @@ export class AcceptorHandshake {
     const { identity, versions } = this.#self
     const version = agreeOnVersion(versions, hello.versions)
     if (version === null) return this.#refuse('VERSION_MISMATCH', hello)
-    if (hello.from === identity.id) return this.#refuse('OWN_ID', hello)
-    if (hello.to !== identity.id) return this.#refuse('WRONG_PEER', hello, { takenFor: hello.to })
-    const isKnock = hello.purpose === 'knock'
-    if (this.#isListed(hello.from)) {
-      // The larger id dials, the smaller one may only knock. So a pair never makes two links at once.
-      if (hello.from > identity.id === isKnock) return this.#refuse('NOT_A_PEER', hello)
-    } else if (isKnock) {
-      // A guest: we do not know its address, so it must dial, even with a smaller id.
-      return this.#refuse('STRANGER', hello)
-    }
-    if (!sameEnsemble(identity.ensembleId, hello.ensembleId)) {
-      return this.#refuse('OTHER_ENSEMBLE', hello)
-    }
+    if (hello.purpose !== 'probe') {
+      const refusal = this.#refuseLink(hello)
+      if (refusal !== null) return refusal
+    } else if (identity.directoryId === undefined) return this.#refuse('NO_DISCOVERY', hello)
 
     const { purpose, incarnation } = hello
     const answer = introduce(this.#self, { to: hello.from, purpose, counter: incarnation.counter })
@@ -215,9 +214,34 @@ export class AcceptorHandshake {
     return { type: 'continue', frame: { name: 'challenge', body: challenge } }
   }
 
+  /** Refuses a link that is meant for another peer, or that the wrong side dials. */
+  #refuseLink(hello: Hello): HandshakeStep | null {
+    const { identity } = this.#self
+    if (hello.from === identity.id) return this.#refuse('OWN_ID', hello)
+    if (hello.to !== identity.id || identity.id === 0) {
+      return this.#refuse('WRONG_PEER', hello, { takenFor: hello.to })
+    }
+    const isKnock = hello.purpose === 'knock'
+    if (this.#isListed(hello.from)) {
+      // The larger id dials, the smaller one may only knock. So a pair never makes two links at once.
+      if (hello.from > identity.id === isKnock) return this.#refuse('NOT_A_PEER', hello)
+    } else if (isKnock) {
+      // A guest: we do not know its address, so it must dial, even with a smaller id.
+      return this.#refuse('STRANGER', hello)
+    }
+    const fault = membershipFaultOf(identity, hello)
+    return fault === null ? null : this.#refuse(fault, hello)
+  }
+
   #refuse(code: RefusalCode, hello: Hello | null, mistaken: Mistaken = {}): HandshakeStep {
     return refusedByUs(this.#self, { code, peer: hello?.from ?? 0, hello, mistaken })
   }
+}
+
+/** A peer that was replaced must not displace the link of the one that has its number now (F1). */
+function membershipFaultOf(own: Identity, hello: Hello): RefusalCode | null {
+  if (!sameEnsemble(own.ensembleId, hello.ensembleId)) return 'OTHER_ENSEMBLE'
+  return isBoundToOther(own.configuration, hello.from, hello.directoryId) ? 'REPLACED' : null
 }
 
 function introduce(
@@ -234,6 +258,7 @@ function introduce(
     configurationVersion: identity.configuration?.version ?? 0,
     incarnation: { boot, counter: about.counter },
     nonce: random(nonceBytes),
+    directoryId: identity.directoryId,
   }
 }
 

@@ -6,13 +6,14 @@
  *   | u64 ensemble id | u64 configuration version | 8 boot | u32 counter | 32 nonce
  *
  * Big-endian. These fields are the same in every version. A later version may add bytes after them:
- * earlier versions ignore those bytes, and the proof covers them too.
+ * earlier versions ignore those bytes, and the proof covers them too. A peer with discovery adds its
+ * directory id, 16 bytes.
  */
-import type { EnsembleId, PeerId } from '@conclave/core/internal'
+import type { DirectoryId, EnsembleId, PeerId } from '@conclave/core/internal'
 import { refusalCodeOf, refusalCodes, type RefusalCode, type VersionRange } from '../refusal.ts'
 
-/** The purpose of a connection: one half of a link, or only a request that the other side dials. */
-export type Purpose = 'liveness' | 'data' | 'knock'
+/** The purpose of a connection: one half of a link, a request that the other side dials, or a probe. */
+export type Purpose = 'liveness' | 'data' | 'knock' | 'probe'
 
 /** Identifies a link: by the process that it belongs to, and by its number there. */
 export interface Incarnation {
@@ -32,13 +33,15 @@ export interface Hello {
   /** `boot` is from the sender, `counter` from the dialling side. */
   readonly incarnation: Incarnation
   readonly nonce: Uint8Array
+  readonly directoryId?: DirectoryId | undefined
 }
 
 export const nonceBytes = 32
 export const bootBytes = 8
 const magic = Buffer.from('CONCLAVE', 'latin1')
 const helloBytes = 44 + nonceBytes
-const purposes: readonly Purpose[] = ['liveness', 'data', 'knock']
+const purposes: readonly Purpose[] = ['liveness', 'data', 'knock', 'probe']
+const directoryIdBytes = 16
 
 export function encodeHello(hello: Hello): Uint8Array {
   const bytes = Buffer.alloc(helloBytes)
@@ -53,7 +56,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   bytes.write(hello.incarnation.boot, 32, bootBytes, 'hex')
   bytes.writeUInt32BE(hello.incarnation.counter, 40)
   bytes.set(hello.nonce, 44)
-  return bytes
+  return Buffer.concat([bytes, Buffer.from(hello.directoryId ?? '', 'hex')])
 }
 
 /** Reads a hello. Returns `null` if the sender is no peer. */
@@ -65,7 +68,10 @@ export function decodeHello(body: Uint8Array): Hello | null {
   const from = bytes.readUInt8(13)
   const ensembleId = Number(bytes.readBigUInt64BE(16))
   const configurationVersion = Number(bytes.readBigUInt64BE(24))
-  if (purpose === undefined || from === 0 || versions.min > versions.max) return null
+  if (purpose === undefined || versions.min > versions.max) return null
+  // Only a probe needs no numbers.
+  if (from === 0 && purpose !== 'probe') return null
+  const end = helloBytes + directoryIdBytes
   if (!Number.isSafeInteger(ensembleId) || !Number.isSafeInteger(configurationVersion)) return null
   return {
     versions,
@@ -79,6 +85,7 @@ export function decodeHello(body: Uint8Array): Hello | null {
       counter: bytes.readUInt32BE(40),
     },
     nonce: Uint8Array.prototype.slice.call(body, 44, helloBytes),
+    ...(bytes.length < end ? {} : { directoryId: bytes.toString('hex', helloBytes, end) }),
   }
 }
 

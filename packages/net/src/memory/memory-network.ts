@@ -2,9 +2,11 @@
  * A network in memory: connects the transports of one process, and can disturb their links. The scheduler
  * decides when things happen, so that a test can replay them. The promises of the port hold for any order
  * of tasks, since each lane is a queue of its own.
+ *
+ * Each transport has a place: its id, or with discovery the port of its address. Faults name places.
  */
 import { setImmediate } from 'node:timers'
-import { assert, type PeerId } from '@conclave/core/internal'
+import { assert } from '@conclave/core/internal'
 import {
   MemoryTransport,
   type MemoryTransportOptions,
@@ -16,7 +18,7 @@ import type { Transport, TransportListener } from '../transport.ts'
 /** Connects the transports of one process, and can disturb their links. */
 export class MemoryNetwork implements NetworkOfTransports {
   readonly #schedule: Schedule
-  readonly #transports = new Map<PeerId, MemoryTransport>()
+  readonly #transports = new Map<number, MemoryTransport>()
   /** Pairs of peers whose links are broken, and pairs that are only silent, until `heal`. */
   readonly #broken = new Set<string>()
   readonly #silent = new Set<string>()
@@ -29,29 +31,28 @@ export class MemoryNetwork implements NetworkOfTransports {
 
   /** Opens the transport of a peer, which must not have one yet. */
   open(options: MemoryTransportOptions, listener: TransportListener): Transport {
-    const { id } = options.identity
-    assert(!this.#transports.has(id), 'a peer opens one transport at a time')
     const transport = new MemoryTransport(this, this.#nextPort, options, listener)
+    assert(!this.#transports.has(transport.place), 'a peer opens one transport at a time')
     this.#nextPort += 1
-    this.#transports.set(id, transport)
+    this.#transports.set(transport.place, transport)
     this.attemptLinks()
     return transport
   }
 
   /** Breaks the link between two peers, with all data on its way, and prevents a new one. */
-  partition(a: PeerId, b: PeerId): void {
+  partition(a: number, b: number): void {
     this.#broken.add(pairOf(a, b))
     this.#transports.get(a)?.cut(b, 'the network was partitioned')
     this.#transports.get(b)?.cut(a, 'the network was partitioned')
   }
 
   /** Delays all data between two peers. Neither side notices. */
-  silence(a: PeerId, b: PeerId): void {
+  silence(a: number, b: number): void {
     this.#silent.add(pairOf(a, b))
   }
 
   /** Ends partition and silence: delayed data arrives, and peers without a link make one. */
-  heal(a: PeerId, b: PeerId): void {
+  heal(a: number, b: number): void {
     this.#broken.delete(pairOf(a, b))
     if (this.#silent.delete(pairOf(a, b))) {
       this.#transports.get(a)?.resume(b)
@@ -61,9 +62,9 @@ export class MemoryNetwork implements NetworkOfTransports {
   }
 
   /** Ends a peer without notice. Its undelivered data is lost. */
-  crash(id: PeerId): void {
-    const transport = this.#transports.get(id)
-    this.#transports.delete(id)
+  crash(place: number): void {
+    const transport = this.#transports.get(place)
+    this.#transports.delete(place)
     transport?.crash()
   }
 
@@ -71,34 +72,41 @@ export class MemoryNetwork implements NetworkOfTransports {
     this.#schedule(task)
   }
 
-  isSilent(a: PeerId, b: PeerId): boolean {
+  isSilent(a: number, b: number): boolean {
     return this.#silent.has(pairOf(a, b))
   }
 
+  isCut(a: number, b: number): boolean {
+    return this.#broken.has(pairOf(a, b)) || this.isSilent(a, b)
+  }
+
+  at(place: number): MemoryTransport | undefined {
+    return this.#transports.get(place)
+  }
+
   forget(transport: MemoryTransport): void {
-    if (this.#transports.get(transport.id) === transport) this.#transports.delete(transport.id)
+    if (this.at(transport.place) === transport) this.#transports.delete(transport.place)
   }
 
   attemptLinks(): void {
     this.#schedule(() => {
       for (const dialler of this.#transports.values()) {
         for (const acceptor of this.#transports.values()) {
-          if (acceptor.id < dialler.id) this.#attempt(dialler, acceptor)
+          if (acceptor.id < dialler.id && acceptor.id !== 0) this.#attempt(dialler, acceptor)
         }
       }
     })
   }
 
   #attempt(larger: MemoryTransport, smaller: MemoryTransport): void {
-    const pair = pairOf(larger.id, smaller.id)
-    if (this.#broken.has(pair) || this.#silent.has(pair)) return
     if (larger.isLinked(smaller.id) || smaller.isLinked(larger.id)) return
-    if (larger.lists(smaller.id)) larger.dial(smaller)
+    if (this.isCut(larger.place, smaller.place)) return
+    if (larger.finds(smaller)) larger.dial(smaller)
     // As with TCP, where the smaller id knocks first, and learns that it is a guest.
-    else if (smaller.lists(larger.id)) smaller.dial(larger)
+    else if (smaller.finds(larger)) smaller.dial(larger)
   }
 }
 
-function pairOf(a: PeerId, b: PeerId): string {
+function pairOf(a: number, b: number): string {
   return a < b ? `${a} ${b}` : `${b} ${a}`
 }

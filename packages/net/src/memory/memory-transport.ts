@@ -5,8 +5,18 @@
  *
  * `memory-network.ts` decides which peers can reach each other, and when.
  */
-import { assert, type Message, type Page, type PeerId } from '@conclave/core/internal'
+import {
+  assert,
+  formatAddress,
+  type Announcement,
+  type MemberAddress,
+  type Message,
+  type Page,
+  type PeerId,
+  type ProbeResult,
+} from '@conclave/core/internal'
 import { systemClock, type Clock } from '@conclave/runtime'
+import { decodeAnnouncement, encodeAnnouncement } from '../codec/announcement-codec.ts'
 import { Codec } from '../codec/codec.ts'
 import { systemEntropy, type RandomBytes } from '../entropy.ts'
 import {
@@ -27,8 +37,10 @@ import type { Identity, PeerAddress, Transport, TransportListener } from '../tra
 
 export interface MemoryTransportOptions {
   readonly identity: Identity
-  /** The other peers. Their hosts and ports are ignored. */
+  /** The other peers. Their hosts are ignored, and without discovery their ports too. */
   readonly peers: readonly PeerAddress[]
+  /** With discovery: this peer's port, and what it says in a probe. */
+  readonly discovery?: { readonly port: number; readonly announce: () => Announcement } | undefined
   readonly secret?: string | Uint8Array
   readonly parsePage: (bytes: Uint8Array) => Page
   readonly limits?: Partial<TransportLimits>
@@ -41,8 +53,11 @@ export interface MemoryTransportOptions {
 export interface NetworkOfTransports {
   /** Runs a task soon, but not inside the call. */
   schedule(task: () => void): void
-  /** True while data between two peers is neither delivered nor lost. */
-  isSilent(a: PeerId, b: PeerId): boolean
+  /** True while data between two places is neither delivered nor lost. */
+  isSilent(a: number, b: number): boolean
+  /** True while no connection can be made between two places. */
+  isCut(a: number, b: number): boolean
+  at(place: number): MemoryTransport | undefined
   /** Removes a transport that was closed. */
   forget(transport: MemoryTransport): void
   /** Called after a change that may allow peers to make missing links. */
@@ -52,6 +67,9 @@ export interface NetworkOfTransports {
 /** The transport of a peer in a `MemoryNetwork`. */
 export class MemoryTransport implements Transport {
   readonly port: number
+  readonly place: number
+  readonly #discovery: MemoryTransportOptions['discovery']
+  readonly #clock: Clock
   readonly #network: NetworkOfTransports
   readonly #limits: TransportLimits
   readonly #codec: Codec
@@ -61,8 +79,10 @@ export class MemoryTransport implements Transport {
   readonly #versions: VersionRange
   readonly #random: RandomBytes
   readonly #ends = new Map<PeerId, MemoryLinkEnd>()
+  /** The peer at each place, as far as a link has shown it. */
+  readonly #peersAt = new Map<number, PeerId>()
   #identity: Identity
-  #listed: ReadonlySet<PeerId>
+  #listed: readonly PeerAddress[]
   #counter = 0
   #closed = false
 
@@ -73,10 +93,13 @@ export class MemoryTransport implements Transport {
     listener: TransportListener,
   ) {
     this.port = port
+    this.place = options.discovery?.port ?? options.identity.id
+    this.#discovery = options.discovery
+    this.#clock = options.clock ?? systemClock
     this.#network = network
     this.#limits = { ...defaultTransportLimits, ...options.limits }
     this.#codec = new Codec({ limits: this.#limits, parsePage: options.parsePage })
-    this.#notices = new Notices(listener, options.clock ?? systemClock, (task) => {
+    this.#notices = new Notices(listener, this.#clock, (task) => {
       network.schedule(task)
     })
     this.#random = options.random ?? systemEntropy
@@ -85,7 +108,7 @@ export class MemoryTransport implements Transport {
     this.#secret = typeof secret === 'string' ? Buffer.from(secret, 'utf8') : secret
     this.#versions = options.versions ?? protocolVersions
     this.#identity = options.identity
-    this.#listed = new Set(options.peers.map((peer) => peer.id))
+    this.#listed = options.peers
   }
 
   get id(): PeerId {
@@ -102,7 +125,10 @@ export class MemoryTransport implements Transport {
   }
 
   setIdentity(identity: Identity): void {
-    assert(identity.id === this.#identity.id, 'a peer keeps its id')
+    if (identity.id !== this.id) {
+      this.#listed = []
+      for (const end of this.#ends.values()) end.conclude('we have another number')
+    }
     this.#identity = identity
     this.#notices.forgetRefusals()
     for (const [peer, end] of this.#ends) {
@@ -121,9 +147,30 @@ export class MemoryTransport implements Transport {
   }
 
   setPeers(peers: readonly PeerAddress[]): void {
-    this.#listed = new Set(peers.map((peer) => peer.id))
+    this.#listed = peers
     this.#notices.forgetRefusals()
     this.#network.attemptLinks()
+  }
+
+  probe(address: MemberAddress): Promise<ProbeResult> {
+    const own = this.#announcement()
+    const failure = `${formatAddress(address)} cannot be reached`
+    return new Promise((resolve) => {
+      const fail = (): void => resolve({ failure, isRefused: false })
+      this.#network.schedule(() => {
+        const other = this.#network.at(address.port)
+        if (this.#network.isCut(this.place, address.port)) {
+          this.#clock.after(this.#limits.connectDeadlineMs, fail)
+        } else if (other === undefined || other.#discovery === undefined || this.#closed) {
+          fail()
+        } else {
+          other.#notices.add((listener) => listener.onAnnounced?.(own))
+          const announcement = other.#announcement()
+          const ownAddress = { host: address.host, port: this.place }
+          this.#network.schedule(() => resolve({ announcement, ownAddress }))
+        }
+      })
+    })
   }
 
   close(): Promise<void> {
@@ -136,8 +183,10 @@ export class MemoryTransport implements Transport {
     return Promise.resolve()
   }
 
-  lists(peer: PeerId): boolean {
-    return this.#listed.has(peer)
+  /** Returns true if this peer lists the other one, with discovery at its place. */
+  finds(other: MemoryTransport): boolean {
+    const isThere = (port: number): boolean => this.#discovery === undefined || port === other.place
+    return this.#listed.some(({ id, port }) => id === other.id && isThere(port))
   }
 
   isLinked(peer: PeerId): boolean {
@@ -145,13 +194,13 @@ export class MemoryTransport implements Transport {
   }
 
   /** Breaks the link. Data on its way to this peer is lost. */
-  cut(peer: PeerId, reason: string): void {
-    this.#ends.get(peer)?.break(reason)
+  cut(place: number, reason: string): void {
+    this.#ends.get(this.#peersAt.get(place) ?? 0)?.break(reason)
   }
 
   /** Delivers data that a silence has delayed. */
-  resume(peer: PeerId): void {
-    this.#ends.get(peer)?.resume()
+  resume(place: number): void {
+    this.#ends.get(this.#peersAt.get(place) ?? 0)?.resume()
   }
 
   crash(): void {
@@ -165,7 +214,9 @@ export class MemoryTransport implements Transport {
   dial(other: MemoryTransport): void {
     this.#counter += 1
     const dialler = new DiallerHandshake(this.#self(), other.id, 'data', this.#counter)
-    const acceptor = new AcceptorHandshake(other.#self(), (peer) => other.lists(peer))
+    const acceptor = new AcceptorHandshake(other.#self(), (peer) =>
+      other.#listed.some(({ id }) => id === peer),
+    )
     let ours: HandshakeStep = { type: 'continue', frame: dialler.open() }
     for (;;) {
       if (ours.type === 'done') break
@@ -188,6 +239,12 @@ export class MemoryTransport implements Transport {
     this.#notices.addRefusal({ code, by, peer, address, reason: describeRefusal(facts, address) })
   }
 
+  /** Returns this peer's announcement, packed and unpacked. */
+  #announcement(): Announcement {
+    assert(this.#discovery !== undefined, 'only a peer with discovery probes')
+    return decodeAnnouncement(encodeAnnouncement(this.#discovery.announce()))
+  }
+
   #self(): HandshakeSelf {
     return {
       identity: this.#identity,
@@ -200,21 +257,23 @@ export class MemoryTransport implements Transport {
   }
 
   #link(other: MemoryTransport, theirHello: Acquaintance, ourHello: Acquaintance): void {
-    const here = this.#openEnd(theirHello)
-    const there = other.#openEnd(ourHello)
+    const here = this.#openEnd(theirHello, other.place)
+    const there = other.#openEnd(ourHello, this.place)
     here.join(there)
     there.join(here)
   }
 
-  #openEnd(remote: Acquaintance): MemoryLinkEnd {
+  #openEnd(remote: Acquaintance, place: number): MemoryLinkEnd {
     const peer = remote.hello.from
+    for (const [other, there] of this.#peersAt) if (there === peer) this.#peersAt.delete(other)
+    this.#peersAt.set(place, peer)
     const end: MemoryLinkEnd = new MemoryLinkEnd({
       remote,
       codec: this.#codec,
       limits: this.#limits,
       ownId: this.id,
       schedule: (task) => this.#network.schedule(task),
-      isSilent: () => this.#network.isSilent(this.id, peer),
+      isSilent: () => this.#network.isSilent(this.place, place),
       onMessages: (messages) => {
         this.#notices.add((listener) => listener.onMessages(peer, messages))
       },
@@ -234,6 +293,7 @@ export class MemoryTransport implements Transport {
         protocolVersion: version,
         ensembleId: hello.ensembleId,
         configurationVersion: hello.configurationVersion,
+        directoryId: hello.directoryId,
       })
     })
     return end

@@ -7,6 +7,7 @@
  * knows neither handshake nor messages: `greeting.ts` owns it first, and then `link.ts`.
  */
 import type { Socket } from 'node:net'
+import { formatAddress } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import { FrameSplitter, type Frame, type FrameLimits } from '../frame.ts'
 import { ProtocolError } from '../protocol-error.ts'
@@ -247,7 +248,7 @@ function join(pieces: readonly Uint8Array[]): Uint8Array[] {
   return joined
 }
 
-/** Returns `host:port`, with brackets around an IPv6 address. */
-export function formatAddress(host: string, port: number): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
+/** Returns the address of the other side, for messages. */
+export function remoteAddressOf({ remoteAddress = 'unknown', remotePort = 0 }: Socket): string {
+  return formatAddress({ host: remoteAddress, port: remotePort })
 }

@@ -1,7 +1,6 @@
 /** Listens on an address. Its errors say what to do. */
-import { CoordinationError } from '@conclave/core/internal'
+import { CoordinationError, formatAddress } from '@conclave/core/internal'
 import type { Server } from 'node:net'
-import { formatAddress } from './connection.ts'
 
 /**
  * Resolves once the server listens; rejects with `LISTEN_FAILED`. The host `::` is every address of this
@@ -10,7 +9,7 @@ import { formatAddress } from './connection.ts'
 export function listen(server: Server, address: { host: string; port: number }): Promise<void> {
   return new Promise((resolve, reject) => {
     const onError = (error: NodeJS.ErrnoException): void => {
-      const place = formatAddress(address.host, address.port)
+      const place = formatAddress(address)
       const message = `cannot listen on ${place}: ${error.message}; ${adviceFor(error.code)}`
       reject(new CoordinationError('LISTEN_FAILED', message, { cause: error }))
     }

@@ -22,6 +22,8 @@ export interface PeerTlsOptions {
   readonly credentials: SecureContextOptions
   /** True if a peer's certificate must be for the host that is listed for it. */
   readonly hostnameVerification: boolean
+  /** With discovery: the certificate of every peer must be for one of these names instead. */
+  readonly names?: readonly string[] | undefined
 }
 
 /** No session tickets, so that the certificate of each connection is checked. */
@@ -35,11 +37,13 @@ export class PeerTls {
   /** Only runs the handshake of TLS, on sockets that are passed to it as its connections. */
   readonly server: Server
   readonly #hostnameVerification: boolean
+  readonly #names: readonly string[] | undefined
   #context: SecureContext
 
-  constructor({ credentials, hostnameVerification }: PeerTlsOptions) {
+  constructor({ credentials, hostnameVerification, names }: PeerTlsOptions) {
     const options = { ...credentials, ...protocol }
     this.#hostnameVerification = hostnameVerification
+    this.#names = names
     this.#context = createSecureContext(options)
     this.server = createServer({ ...options, requestCert: true, rejectUnauthorized: false })
   }
@@ -66,7 +70,8 @@ export class PeerTls {
    * Returns why the other side is not proved to be the peer that is listed at one of these hosts, or `null`
    * if it is. A guest is not listed and has no hosts: for it, the signature of the authority is enough.
    */
-  faultOf(socket: Socket, hosts: readonly string[]): RefusalCode | null {
+  faultOf(socket: Socket, listed: readonly string[]): RefusalCode | null {
+    const hosts = this.#names ?? listed
     if (!(socket instanceof TLSSocket)) return 'TLS_MISMATCH'
     if (!socket.authorized) {
       // This is an error code, although its type says `Error`.

@@ -6,8 +6,8 @@
 import type { PeerId } from '@conclave/core/internal'
 import type { Socket } from 'node:net'
 import type { CancelTimer, Clock } from '@conclave/runtime'
-import { formatAddress, type Connection } from './connection.ts'
-import type { ProvedConnection } from './dialler.ts'
+import { remoteAddressOf, type Connection } from './connection.ts'
+import type { ProvedConnection } from './attempt.ts'
 import { Greeting, type GreetingEnd } from './greeting.ts'
 import type { AcceptorHandshake, Acquaintance } from '../handshake/handshake.ts'
 import type { Purpose } from '../handshake/hello.ts'
@@ -30,6 +30,8 @@ export interface ReceptionOptions {
   /** Both connections of a link are proved. */
   readonly onPair: (pair: ReadonlyMap<Purpose, ProvedConnection>) => void
   readonly onKnock: (remote: Acquaintance) => void
+  /** The connection of a probe is proved. */
+  readonly onProbe: (connection: Connection) => void
   readonly onRefused: (facts: RefusalFacts, address: string) => void
 }
 
@@ -89,7 +91,7 @@ export class Reception {
     const handshake = this.#options.handshake(socket)
     const greeting = new Greeting({
       socket,
-      address: formatAddress(socket.remoteAddress ?? 'unknown', socket.remotePort ?? 0),
+      address: remoteAddressOf(socket),
       handshake,
       clock,
       deadlineMs: limits.helloDeadlineMs,
@@ -125,7 +127,8 @@ export class Reception {
     if (end.type !== 'proved') return
 
     const { remote } = end
-    if (this.#options.isObsolete(remote) || !this.#supersedesHalf(remote)) {
+    const isProbe = remote.hello.purpose === 'probe'
+    if (!isProbe && (this.#options.isObsolete(remote) || !this.#supersedesHalf(remote))) {
       const step = handshake.refuse('DUPLICATE')
       greeting.refuse(step)
       if (step.type === 'refused') {
@@ -135,7 +138,9 @@ export class Reception {
     }
     this.#strangers.delete(greeting)
     greeting.welcome()
-    if (remote.hello.purpose === 'knock') {
+    if (isProbe) {
+      this.#options.onProbe(greeting.connection)
+    } else if (remote.hello.purpose === 'knock') {
       greeting.connection.end(this.#options.clock, this.#options.limits.farewellMs)
       this.#options.onKnock(remote)
     } else {

@@ -6,12 +6,21 @@
  * A link is replaced only by a newer one of the same peer, whose identity is proved on both connections.
  * A mere claim changes nothing.
  */
-import { assert, type Message, type Page, type PeerId } from '@conclave/core/internal'
+import {
+  assert,
+  type Announcement,
+  type MemberAddress,
+  type Message,
+  type Page,
+  type PeerId,
+  type ProbeResult,
+} from '@conclave/core/internal'
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import { systemClock, type Clock } from '@conclave/runtime'
 import { Codec } from '../codec/codec.ts'
 import type { Connection } from './connection.ts'
-import { Dialler, keepAlive, type PeerAddresses, type ProvedConnection } from './dialler.ts'
+import { keepAlive, type ProvedConnection } from './attempt.ts'
+import { Dialler, type PeerAddresses } from './dialler.ts'
 import { systemEntropy, type RandomBytes } from '../entropy.ts'
 import {
   AcceptorHandshake,
@@ -27,6 +36,7 @@ import { defaultTransportLimits, type TransportLimits } from '../limits.ts'
 import { Link } from './link.ts'
 import { listen } from './listening.ts'
 import { Notices } from './notices.ts'
+import { exchange, Prober } from './probe.ts'
 import { Reception } from './reception.ts'
 import type { PeerTls } from './peer-tls.ts'
 import {
@@ -41,9 +51,11 @@ export interface TcpTransportOptions {
   readonly identity: Identity
   /**
    * The address to listen on. It may differ from the one that the other peers have listed. Port 0 chooses
-   * a free one.
+   * a free one. With `null`, nothing listens until `listenOn` is called.
    */
-  readonly listen: { readonly host: string; readonly port: number }
+  readonly listen: MemberAddress | null
+  /** With discovery: returns what this peer says in a probe. */
+  readonly announce?: (() => Announcement) | undefined
   /** The other peers. Our own address among them is ignored. */
   readonly peers: readonly PeerAddress[]
   /** Uses TLS for every link, with certificates on both sides. Default: `null`, no TLS. */
@@ -71,10 +83,16 @@ export interface TcpTransportOptions {
 export async function openTcpTransport(
   options: TcpTransportOptions,
   listener: TransportListener,
-): Promise<Transport> {
+): Promise<ListeningTransport> {
   const server = createServer({ ...keepAlive })
-  await listen(server, options.listen)
+  if (options.listen !== null) await listen(server, options.listen)
   return new TcpTransport(server, options, listener)
+}
+
+/** A transport that can begin to listen later, when discovery has told its port. */
+export interface ListeningTransport extends Transport {
+  /** Listens on the first of the addresses that is free, unless it listens already. Rejects with `LISTEN_FAILED`. */
+  listenOn(addresses: readonly MemberAddress[]): Promise<void>
 }
 
 /** Another peer, with its link if there is one. */
@@ -89,8 +107,7 @@ interface Neighbour {
   knockedBy: string | null
 }
 
-class TcpTransport implements Transport {
-  readonly port: number
+class TcpTransport implements ListeningTransport {
   readonly #options: TcpTransportOptions
   readonly #limits: TransportLimits
   readonly #clock: Clock
@@ -101,6 +118,7 @@ class TcpTransport implements Transport {
   readonly #server: Server
   readonly #reception: Reception
   readonly #notices: Notices
+  readonly #prober: Prober
   readonly #neighbours = new Map<PeerId, Neighbour>()
   readonly #connections = new Set<Connection>()
   /** Peers with larger ids that do not list this one. They do not dial, so this peer does. */
@@ -129,14 +147,37 @@ class TcpTransport implements Transport {
       onConnection: (connection) => this.#track(connection),
       onPair: (pair) => this.#onPair(pair),
       onKnock: (remote) => this.#onKnock(remote),
+      onProbe: (connection) => this.#onProbe(connection),
       onRefused: (facts, address) => this.#onRefused(facts, address),
     })
+    this.#prober = new Prober({ ...options, clock: this.#clock, random: this.#random })
     this.#server = server
-    this.port = (server.address() as AddressInfo).port
     server.on('connection', (socket) => this.#reception.accept(socket))
     // A connection could not be accepted. The other side tries again.
     server.on('error', () => undefined)
     this.setPeers(options.peers)
+  }
+
+  get port(): number {
+    return (this.#server.address() as AddressInfo | null)?.port ?? 0
+  }
+
+  async listenOn(addresses: readonly MemberAddress[]): Promise<void> {
+    for (const [index, address] of addresses.entries()) {
+      if (this.#server.listening || this.#closing !== null) break
+      await listen(this.#server, address).catch((error: unknown) => {
+        if (index === addresses.length - 1) throw error
+      })
+    }
+    // The transport may have been closed while the port was opened.
+    if (this.#closing !== null) this.#server.close()
+  }
+
+  probe(address: MemberAddress): Promise<ProbeResult> {
+    const { announce } = this.#options
+    assert(announce !== undefined, 'only a peer with discovery probes')
+    const listening = (this.#server.address() as AddressInfo | null) ?? undefined
+    return this.#prober.probe(address, announce(), listening)
   }
 
   send(to: PeerId, messages: readonly Message[]): void {
@@ -150,8 +191,11 @@ class TcpTransport implements Transport {
   }
 
   setIdentity(identity: Identity): void {
-    assert(identity.id === this.#identity.id, 'a peer keeps its id')
     if (this.#closing !== null) return
+    if (identity.id !== this.#identity.id) {
+      this.setPeers([])
+      for (const { link } of this.#neighbours.values()) link?.break('we have another number')
+    }
     this.#identity = identity
     this.#notices.forgetRefusals()
     for (const [peer, { link, dialler }] of this.#neighbours) {
@@ -175,6 +219,7 @@ class TcpTransport implements Transport {
     }
     for (const [peer, neighbour] of this.#neighbours) {
       if (listed.has(peer)) continue
+      this.#hosts.delete(peer)
       neighbour.dialler?.stop()
       neighbour.dialler = null
       if (neighbour.link === null) this.#neighbours.delete(peer)
@@ -195,6 +240,7 @@ class TcpTransport implements Transport {
       })
     })
     this.#reception.close()
+    this.#prober.close()
     for (const { dialler, link } of this.#neighbours.values()) {
       dialler?.stop()
       link?.conclude(`peer ${this.#identity.id} closes`)
@@ -279,7 +325,7 @@ class TcpTransport implements Transport {
     // It lists this peer now, and dials itself.
     const isListedNow = by === 'them' && code === 'NOT_A_PEER' && this.#hosts.delete(peer)
     // These refusals tell a peer how to connect. There is nothing to fix.
-    if (code === 'STRANGER' || isListedNow) return
+    if (code === 'STRANGER' || code === 'NO_DISCOVERY' || isListedNow) return
     const reason = describeRefusal(facts, address)
     this.#notices.addRefusal({ code, by, peer, address, reason })
   }
@@ -302,6 +348,14 @@ class TcpTransport implements Transport {
     else knock.connection.end(this.#clock, this.#limits.farewellMs)
   }
 
+  #onProbe(connection: Connection): void {
+    const own = this.#options.announce?.()
+    if (own === undefined) return connection.destroy()
+    exchange(connection, own, { clock: this.#clock, limits: this.#limits }, (theirs) => {
+      if (typeof theirs !== 'string') this.#notices.add((one) => one.onAnnounced?.(theirs))
+    })
+  }
+
   #onKnock({ hello }: Acquaintance): void {
     const neighbour = this.#neighbours.get(hello.from)
     if (neighbour === undefined) return
@@ -320,8 +374,9 @@ class TcpTransport implements Transport {
     const data = pair.get('data')
     assert(liveness !== undefined && data !== undefined, 'a link has two connections')
     const { hello, version } = data.remote
-    // Our ensemble may have changed since the handshake began.
-    if (!sameEnsemble(this.#identity.ensembleId, hello.ensembleId) || this.#closing !== null) {
+    // Our ensemble or number may have changed since the handshake began.
+    const { id, ensembleId } = this.#identity
+    if (!sameEnsemble(ensembleId, hello.ensembleId) || hello.to !== id || this.#closing !== null) {
       liveness.connection.destroy()
       data.connection.destroy()
       return
@@ -338,6 +393,7 @@ class TcpTransport implements Transport {
         protocolVersion: version,
         ensembleId: hello.ensembleId,
         configurationVersion: hello.configurationVersion,
+        directoryId: hello.directoryId,
       },
       liveness: liveness.connection,
       data: data.connection,

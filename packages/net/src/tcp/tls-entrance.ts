@@ -5,7 +5,7 @@
  */
 import type { Socket } from 'node:net'
 import type { CancelTimer, Clock } from '@conclave/runtime'
-import { formatAddress } from './connection.ts'
+import { remoteAddressOf } from './connection.ts'
 import type { TransportLimits } from '../limits.ts'
 import type { PeerTls } from './peer-tls.ts'
 import type { RefusalCode } from '../refusal.ts'
@@ -57,7 +57,7 @@ export class TlsEntrance {
     const ends = endsOf(socket)
     const arrival: Arrival = {
       socket,
-      address: formatAddress(socket.remoteAddress ?? 'unknown', socket.remotePort ?? 0),
+      address: remoteAddressOf(socket),
       cancelDeadline: clock.after(limits.helloDeadlineMs, () => {
         this.#refuse(ends, 'HANDSHAKE_TIMEOUT')
       }),

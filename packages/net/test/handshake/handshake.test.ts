@@ -313,7 +313,7 @@ describe('an attacker without the secret', () => {
     ],
     ['an ensemble id that is not safe', hackedHello(16, 0xff)],
     ['a configuration version that is not safe', hackedHello(24, 0xff)],
-    ['a purpose that does not exist', hackedHello(12, 3)],
+    ['a purpose that does not exist', hackedHello(12, 4)],
     ['the peer 0', hackedHello(13, 0)],
     ['a lowest version above the highest', hackedHello(8, 9)],
   ])('gets no answer to %s', (_, body) => {

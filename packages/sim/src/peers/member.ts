@@ -379,6 +379,8 @@ export class Member implements ObservedPeer {
         break
       case 'fail':
         throw new Violation('FAIL', `peer ${this.id} fails: ${effect.code}: ${effect.detail}`)
+      default:
+        throw new Violation('FAIL', `the listed peer ${this.id} asks for ${effect.type}`)
     }
   }
 

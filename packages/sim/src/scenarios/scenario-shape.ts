@@ -242,7 +242,9 @@ const activityShapes: { readonly [K in Activity['type']]: Shape<Case<Activity, K
 }
 
 const member: Shape<Member> = (value, where) => {
-  const { weight, group, ...rest } = recordOf<Required<Omit<Member, 'address' | 'clientAddress'>>>({
+  const { weight, group, ...rest } = recordOf<
+    Required<Pick<Member, 'id' | 'role' | 'weight' | 'group'>>
+  >({
     id: peer,
     role: oneOf(['voter', 'observer']),
     weight: orAbsent(integerFrom(1), 0),

@@ -93,7 +93,10 @@ export class SyntheticRun implements Observed {
 }
 
 const idle: CoreView = {
+  formation: null,
   standing: {
+    id: 1,
+    hasJoined: true,
     role: 'follower',
     phase: 'broadcast',
     leader: 1,

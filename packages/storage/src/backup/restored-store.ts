@@ -29,6 +29,7 @@ import {
   noSession,
   Replica,
   ReplicaBuilder,
+  type Configuration,
   type EnsembleId,
   type LogRecord,
   type Member,
@@ -40,7 +41,7 @@ import {
 import type { Clock } from '@conclave/runtime'
 import { pageCodec } from '../codec/page-codec.ts'
 import { takeLock, unlock } from '../directory/directory-lock.ts'
-import { identityName, restoringName } from '../directory/directory.ts'
+import { identityName, restoringName, storeParts as parts } from '../directory/store-switch.ts'
 import { isSystemFile } from '../directory/system-files.ts'
 import { makeDirectory, pooledFiles, removeDirectory, syncDirectory } from '../files/files.ts'
 import type { DatabaseEntry } from '../snapshot/database.ts'
@@ -71,6 +72,8 @@ export interface RestoredStoreOptions {
   readonly attempt: number
   /** The lowest epoch that the new ensemble may begin with. Default: 0. */
   readonly minEpoch?: number
+  /** For the seed of an ensemble with discovery, whose only member is bound to a directory. */
+  readonly lineage?: Required<Pick<Configuration, 'cause' | 'supersedes'>>
   readonly clock: Clock
 }
 
@@ -139,7 +142,7 @@ async function restoreLocked(
   }
 }
 
-function asCoordinationError(path: string, error: unknown): unknown {
+export function asCoordinationError(path: string, error: unknown): unknown {
   if (error instanceof CoordinationError || error instanceof InvariantError) return error
   return new CoordinationError(
     'STORAGE_FAILED',
@@ -147,9 +150,6 @@ function asCoordinationError(path: string, error: unknown): unknown {
     { path, cause: error },
   )
 }
-
-/** What is moved out of `restoring/` before `conclave.json`. */
-const parts = ['log', 'snapshot'] as const
 
 /** Throws unless the directory is empty, or has only the remains of a restore. */
 async function assertNoData(path: string): Promise<void> {
@@ -180,9 +180,9 @@ async function removeRemains(path: string): Promise<void> {
 }
 
 /** Creates the complete store of a peer. */
-async function buildStore(
+export async function buildStore(
   backup: BackupReader,
-  { dir, peerId, members, attempt, minEpoch = 0, clock }: RestoredStoreOptions,
+  { dir, peerId, members, attempt, minEpoch = 0, lineage, clock }: RestoredStoreOptions,
 ): Promise<RestoredStore> {
   let onAppended: (error?: unknown) => void = () => undefined
   const appended = new Promise<void>((resolve, reject) => {
@@ -191,9 +191,11 @@ async function buildStore(
   })
   // It can fail before it is awaited: the restore then ends with the error that came first.
   appended.catch(() => undefined)
+  const newDirectoryId = members[0]?.directoryId
   const store = await openStore<Replica>({
     dir,
     peerId,
+    newDirectoryId,
     codec: pageCodec,
     sinkFactory: () => new ReplicaBuilder(),
     emptyReplica: () => Replica.empty(),
@@ -214,12 +216,12 @@ async function buildStore(
     // one that older versions compute, so that their restored peers fit.
     const isPlain = epoch === epochOf(last) + epochsSkipped * attempt
     const origin = isPlain ? `${attempt}` : `${attempt}@${epoch}`
-    const ensembleId = ensembleIdOf(backup.sha256, members, origin)
+    const ensembleId = ensembleIdOf(backup.sha256, members, `${origin}${newDirectoryId ?? ''}`)
     const pages = endSessions(replica, epoch, backup.header.takenMs)
     const records: LogRecord[] = [
       { type: 'accepted-epoch', epoch, leader: 0 },
       { type: 'snapshot-installed', at: replica.end },
-      { type: 'configuration', configuration: { ensembleId, version: 1, members } },
+      { type: 'configuration', configuration: { ensembleId, version: 1, members, ...lineage } },
       ...pages.map((page) => ({ type: 'page' as const, page })),
       { type: 'current-epoch', epoch },
     ]

@@ -11,6 +11,8 @@ import { join, resolve } from 'node:path'
 import {
   configPath,
   CoordinationError,
+  isBound,
+  memberWith,
   Replica,
   ReplicaBuilder,
   samePageEnd,
@@ -88,8 +90,11 @@ export class StoppedStore {
     }
   }
 
-  get peerId(): PeerId {
-    return this.identity.peerId
+  /** Returns the peer's number: that of its directory in this configuration, or the one from its list. */
+  peerIdIn(configuration: Configuration | null): PeerId {
+    const { directoryId, peerId } = this.identity
+    if (directoryId === null || !isBound(configuration)) return peerId
+    return memberWith(configuration, directoryId)?.id ?? 0
   }
 
   /**
@@ -98,7 +103,11 @@ export class StoppedStore {
    * tree would look like all of it.
    */
   async readLog(): Promise<RecoveredSegments> {
-    const { settingAside, ensembleId } = this.identity
+    const { settingAside, switchingFrom, ensembleId } = this.identity
+    if (switchingFrom !== null) {
+      const message = `the recovery of ${this.path} was interrupted: start its peer, which completes it`
+      throw new CoordinationError('DIR_FOREIGN', message, { path: this.path })
+    }
     if (settingAside !== null) {
       throw new CorruptionError(
         `it is being quarantined, because it was corrupt: ${settingAside.reason}`,
@@ -106,7 +115,7 @@ export class StoppedStore {
     }
     const found = await recoverSegments({
       directory: join(this.path, 'log'),
-      peerId: this.peerId,
+      peerId: this.identity.peerId,
       codec: { ...pageCodec, parse: (bytes) => this.#noted(pageCodec.parse(bytes)) },
       files: pooledFiles,
     })

@@ -7,6 +7,7 @@
  */
 import {
   allPermissions,
+  discoveryFields,
   isZxid,
   maxPeerId,
   maxTtlMs,
@@ -133,21 +134,25 @@ function readAclEntry(value: unknown): AclEntry {
 export function configurationTuple(configuration: Configuration): readonly unknown[] {
   const { ensembleId, version, members } = configuration
   const tuples = members.map((member) => memberTuple(member, member.role === 'voter' ? 1 : 0))
-  return [ensembleId, version, tuples]
+  return [ensembleId, version, tuples, ...discoveryFields(configuration)]
 }
 
 export function readConfiguration(value: unknown): Configuration {
-  const [ensembleId, version, members] = readTuple(value, 3)
-  return {
+  const hasCause = readTuple(value).length === 5
+  const [ensembleId, version, members, cause, supersedes] = readTuple(value, hasCause ? 5 : 3)
+  const configuration = {
     ensembleId: readCount(ensembleId),
     version: readCount(version),
     members: readTuple(members).map(readMember),
   }
+  if (!hasCause) return configuration
+  const ids = readTuple(supersedes).map((id) => readCount(id))
+  return { ...configuration, cause: readString(cause), supersedes: ids }
 }
 
 function readMember(value: unknown): Member {
   const tuple = readTuple(value)
-  if (![2, 4, 6, 8].includes(tuple.length)) throw new TupleError('a member of another length')
+  if (![2, 4, 6, 8, 11].includes(tuple.length)) throw new TupleError('a member of another length')
   const [id, votes, host, port, weight, group, clientHost, clientPort] = tuple
   const member: Member = {
     id: readCount(id),
@@ -157,12 +162,21 @@ function readMember(value: unknown): Member {
   const address = readAddress(host, port)
   const placed = address === null ? member : { ...member, address }
   if (tuple.length === 4 && address !== null) return placed
-  const clientAddress = tuple.length === 8 ? readAddress(clientHost, clientPort) : null
+  const clientAddress = tuple.length >= 8 ? readAddress(clientHost, clientPort) : null
   return {
     ...placed,
+    ...(tuple.length === 11 ? readBinding(tuple.slice(8)) : {}),
     ...(clientAddress === null ? {} : { clientAddress }),
     ...(readCount(weight, maxWeight) === 0 ? {} : { weight: readCount(weight) }),
     ...(readCount(group, maxPeerId) === 0 ? {} : { group: readCount(group) }),
+  }
+}
+
+function readBinding([directoryId, zone, hasLeft]: readonly unknown[]): Partial<Member> {
+  return {
+    directoryId: readString(directoryId),
+    ...(zone === null ? {} : { zone: readString(zone) }),
+    ...(readCount(hasLeft, 1) === 1 ? { hasLeft: true } : {}),
   }
 }
 

@@ -1,19 +1,26 @@
 /**
  * The directory of one peer: its owner, its format, and the lock that keeps other peers out.
  *
- *   conclave.json   format version, peer id, ensemble id once it is known
+ *   conclave.json   format version, peer id, ensemble id once it is known; with discovery, the directory id
  *   lock/           an empty LevelDB, open as long as the directory is in use: its lock keeps out other
  *                   processes and is free again after a crash; directory-claim.ts keeps out other peers
  *                   of this process
  *   holder.json     the holder of the lock, for the error message that others receive
  *   log/ snapshot/  the data: see store.ts
  *   damaged-<time>/ a corrupt store that was quarantined
+ *   recovered-<time>/ the store from before a recovery
  *
  * Every error is a `CoordinationError` that names the directory, the problem and what to do.
  */
 import { readdir, readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { CoordinationError, isError, type EnsembleId, type PeerId } from '@conclave/core/internal'
+import {
+  CoordinationError,
+  isError,
+  type DirectoryId,
+  type EnsembleId,
+  type PeerId,
+} from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import {
   holderName,
@@ -28,17 +35,28 @@ import {
 import { hasEnded, isElsewhere } from './former-owner.ts'
 import { isMissing, makeDirectory, replaceFile } from '../files/files.ts'
 import { movedError, type Place } from '../files/place.ts'
+import { identityName, restoringName, switchStores } from './store-switch.ts'
 import { isSystemFile } from './system-files.ts'
 
-/** The format of the whole directory. Newer formats are refused. */
-export const directoryFormatVersion = 1
+/**
+ * The formats of the whole directory; newer ones are refused. In the second one, configurations may bind members to
+ * directories, which older versions would take for corruption. Only a peer with discovery writes or opens it.
+ */
+export const directoryFormats = { listed: 1, bound: 2 } as const
 
 /** The content of `conclave.json`. */
 export interface DirectoryIdentity {
   readonly formatVersion: number
+  /** The id from a list, also after a move to discovery; 0 if the directory never had one. */
   readonly peerId: PeerId
   /** 0 until the peer knows it. */
   readonly ensembleId: EnsembleId
+  /** `null` until the directory is first used with discovery. */
+  readonly directoryId: DirectoryId | null
+  /** True if its peer has seen one with data, and so never bootstraps. */
+  readonly hasSeenData: boolean
+  /** The folder that receives the store, while a recovered one takes its place. The next start finishes that. */
+  readonly switchingFrom: string | null
   /** True if this store replaces one that was quarantined, and no leader has healed it yet. */
   readonly unhealed: boolean
   /** The corrupt store that is being quarantined. After a crash, the next start finishes the work. */
@@ -56,16 +74,14 @@ export interface SettingAside {
 
 export interface DirectoryOptions {
   readonly path: string
+  /** 0 with discovery. */
   readonly peerId: PeerId
+  /** With discovery: the id for a directory that has none yet. */
+  readonly newDirectoryId?: DirectoryId | undefined
   /** Rejects the directory of another ensemble; 0 accepts any. */
   readonly ensembleId?: EnsembleId
   readonly clock: Pick<Clock, 'wallMs'>
 }
-
-/** The file that makes a directory one of Conclave. */
-export const identityName = 'conclave.json'
-/** Exists while a backup is restored into the directory. */
-export const restoringName = 'restoring'
 
 export class Directory implements Place {
   readonly path: string
@@ -96,10 +112,10 @@ export class Directory implements Place {
   /** Changes `conclave.json`, durably and in the order of the calls. */
   change(change: Partial<DirectoryIdentity>): Promise<void> {
     this.#identity = { ...this.#identity, ...change }
-    const content = format(this.#identity)
+    const identity = this.#identity
     this.#replacing = this.#replacing.then(() => {
       this.assertInPlace()
-      return replaceFile(join(this.path, identityName), content)
+      return writeIdentity(this.path, identity)
     })
     return this.#replacing
   }
@@ -138,22 +154,39 @@ export async function openDirectory(options: DirectoryOptions): Promise<Director
     const wallMs = options.clock.wallMs()
     const followsCrash = hasEnded(former, wallMs)
     await writeHolder(path, lock.claim, { wallMs, formerHasEnded: former === null || followsCrash })
+    const keptIn = (await readIdentity(path))?.switchingFrom ?? null
+    if (keptIn !== null) await switchStores(path, keptIn)
     const found = await readIdentity(path)
-    const identity = found ?? {
-      formatVersion: directoryFormatVersion,
-      peerId: options.peerId,
-      ensembleId: 0,
-      unhealed: false,
-      settingAside: null,
-    }
-    assertIdentity(identity, options)
+    if (found !== null) assertIdentity(found, options)
+    const identity = identityFor(options, found ?? newIdentity(options.peerId))
     const directory = new Directory(path, lock, identity, followsCrash)
-    if (found === null) await directory.change({})
+    if (found === null || format(identity) !== format(found)) await directory.change({})
     return directory
   } catch (error) {
     await unlock(path, lock)
     throw error
   }
+}
+
+function newIdentity(peerId: PeerId): DirectoryIdentity {
+  const marks = { hasSeenData: false, unhealed: false, settingAside: null, switchingFrom: null }
+  const formatVersion = directoryFormats.listed
+  return { formatVersion, peerId, ensembleId: 0, directoryId: null, ...marks }
+}
+
+/** With discovery, a directory gets an id. That of a listed ensemble keeps its format, so that it can roll back. */
+function identityFor(
+  { newDirectoryId }: DirectoryOptions,
+  identity: DirectoryIdentity,
+): DirectoryIdentity {
+  if (newDirectoryId === undefined) return identity
+  const formatVersion = identity.ensembleId === 0 ? directoryFormats.bound : identity.formatVersion
+  return { ...identity, formatVersion, directoryId: identity.directoryId ?? newDirectoryId }
+}
+
+/** Replaces `conclave.json` durably. The caller has the lock. */
+export function writeIdentity(path: string, identity: DirectoryIdentity): Promise<void> {
+  return replaceFile(join(path, identityName), format(identity))
 }
 
 /**
@@ -206,10 +239,14 @@ async function assertOursOrEmpty(path: string): Promise<void> {
 
 function format(identity: DirectoryIdentity): string {
   const { formatVersion, peerId, ensembleId, unhealed, settingAside } = identity
+  const { directoryId, hasSeenData, switchingFrom } = identity
   const shown = {
     formatVersion,
     peerId,
     ...(ensembleId === 0 ? {} : { ensembleId }),
+    ...(directoryId === null ? {} : { directoryId }),
+    ...(hasSeenData ? { hasSeenData } : {}),
+    ...(switchingFrom === null ? {} : { switchingFrom }),
     ...(unhealed ? { unhealed } : {}),
     ...(settingAside === null ? {} : { settingAside }),
   }
@@ -228,10 +265,12 @@ export async function readIdentity(path: string): Promise<DirectoryIdentity | nu
   const found = parseObject(text)
   const { formatVersion, peerId, ensembleId = 0 } = found ?? {}
   const { unhealed = false, settingAside = null } = found ?? {}
-  if (Number.isSafeInteger(formatVersion) && formatVersion !== directoryFormatVersion) {
+  const { directoryId = null, hasSeenData = false, switchingFrom = null } = found ?? {}
+  const formats: readonly unknown[] = Object.values(directoryFormats)
+  if (Number.isSafeInteger(formatVersion) && !formats.includes(formatVersion)) {
     throw new CoordinationError(
       'DIR_FORMAT',
-      `${path} has format ${String(formatVersion)}, this version of Conclave reads ${directoryFormatVersion}: run the version that wrote it, or a newer one`,
+      `${path} has format ${String(formatVersion)}, this version of Conclave reads ${formats.join(' and ')}: run the version that wrote it, or a newer one`,
       { path },
     )
   }
@@ -240,6 +279,9 @@ export async function readIdentity(path: string): Promise<DirectoryIdentity | nu
     Number.isSafeInteger(peerId) &&
     Number.isSafeInteger(ensembleId) &&
     typeof unhealed === 'boolean' &&
+    typeof hasSeenData === 'boolean' &&
+    isNullOrLike(directoryId, /^[0-9a-f]{32}$/) &&
+    isNullOrLike(switchingFrom, /^recovered-[\w.-]+$/) &&
     (settingAside === null || isSettingAside(settingAside))
   if (!isSound) {
     throw new CoordinationError(
@@ -252,9 +294,16 @@ export async function readIdentity(path: string): Promise<DirectoryIdentity | nu
     formatVersion: formatVersion as number,
     peerId: peerId as number,
     ensembleId: ensembleId as number,
-    unhealed: unhealed,
+    directoryId,
+    hasSeenData,
+    switchingFrom,
+    unhealed,
     settingAside: settingAside as SettingAside | null,
   }
+}
+
+function isNullOrLike(value: unknown, pattern: RegExp): value is string | null {
+  return value === null || (typeof value === 'string' && pattern.test(value))
 }
 
 function isSettingAside(value: unknown): boolean {
@@ -269,7 +318,14 @@ function assertIdentity(
   options: Omit<DirectoryOptions, 'clock'>,
 ): void {
   const { path, peerId, ensembleId = 0 } = options
-  if (identity.peerId !== peerId) {
+  if (peerId !== 0 && identity.formatVersion === directoryFormats.bound) {
+    throw new CoordinationError(
+      'DIR_FOREIGN',
+      `${path} belongs to a peer that uses discovery, and cannot go back to a list or to 'standalone': give the option ensemble its discovery again, or use another directory`,
+      { path },
+    )
+  }
+  if (peerId !== 0 && identity.peerId !== peerId) {
     throw new CoordinationError(
       'DIR_FOREIGN',
       `${path} belongs to peer ${identity.peerId}, not to peer ${peerId}: give each peer its own directory`,

@@ -2,13 +2,13 @@
  * The store in memory, for peers without a disk: log and snapshot survive a restart of the peer inside
  * this object. Switches to a received snapshot as the store on disk does.
  */
-import type { PageEnd } from '@conclave/core/internal'
+import type { DirectoryId, DirectoryMark, PageEnd } from '@conclave/core/internal'
 import type { LogListener } from '../wal/log.ts'
 import { MemoryLog } from './memory-log.ts'
 import { MemorySnapshot } from './memory-snapshot.ts'
 import { recoverStore, type ReplicaKind } from '../store/recovered-store.ts'
 import type { SnapshotSink } from '../snapshot/snapshot.ts'
-import type { Store } from '../store/store.ts'
+import type { Store, StoredIdentity } from '../store/store.ts'
 import { StoreLog } from '../store/store-log.ts'
 
 export interface MemoryStoreOptions<T> extends ReplicaKind<T> {
@@ -26,6 +26,7 @@ export class MemoryStore<T> {
   readonly snapshot: MemorySnapshot<T>
   readonly #options: MemoryStoreOptions<T>
   #hasCrashed = false
+  #identity: StoredIdentity | null = null
 
   constructor(options: MemoryStoreOptions<T>) {
     this.#options = options
@@ -34,8 +35,15 @@ export class MemoryStore<T> {
     this.snapshot = new MemorySnapshot(options.sinkFactory)
   }
 
-  /** Opens the store. A store that was open is cut off, as after a crash. */
-  async open(listener: LogListener): Promise<Store<T>> {
+  /** Opens the store. A store that was open is cut off, as after a crash. `newDirectoryId` is for discovery. */
+  async open(listener: LogListener, newDirectoryId?: DirectoryId): Promise<Store<T>> {
+    if (newDirectoryId !== undefined) {
+      const marks = { hasSeenData: false, mayBind: true }
+      this.#identity ??= { directoryId: newDirectoryId, listedId: 0, ...marks }
+    }
+    const mark = async (one: DirectoryMark): Promise<void> => {
+      this.#identity &&= { ...this.#identity, [one]: true }
+    }
     const log = await StoreLog.open(
       listener,
       async () => undefined,
@@ -51,7 +59,7 @@ export class MemoryStore<T> {
     }
     const followsCrash = this.#hasCrashed
     this.#hasCrashed = false
-    return { log, snapshot, recovered, followsCrash, close }
+    return { identity: this.#identity, mark, log, snapshot, recovered, followsCrash, close }
   }
 
   /** Loses unsynced data, and cuts off the open store. */

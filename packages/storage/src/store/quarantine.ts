@@ -9,6 +9,7 @@ import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Clock } from '@conclave/runtime'
 import type { Directory } from '../directory/directory.ts'
+import { folderName, storeParts } from '../directory/store-switch.ts'
 import {
   isMissing,
   makeDirectory,
@@ -17,9 +18,6 @@ import {
   replaceFile,
   syncDirectory,
 } from '../files/files.ts'
-
-/** The parts that are moved away and created again. */
-const storeParts = ['log', 'snapshot'] as const
 
 /**
  * Notes in `conclave.json` that the store is corrupt, and moves it away. `forgetCorruption` removes
@@ -31,7 +29,7 @@ export async function quarantine(
   clock: Pick<Clock, 'wallMs'>,
 ): Promise<void> {
   const names = await pooledFiles.list(directory.path)
-  const to = (await keepsEarlier(directory, names)) ? null : newName(names, clock)
+  const to = (await keepsEarlier(directory, names)) ? null : folderName('damaged', names, clock)
   await directory.change({ settingAside: { reason, to } })
   await finishQuarantine(directory)
 }
@@ -48,13 +46,6 @@ async function keepsEarlier(directory: Directory, names: readonly string[]): Pro
     if (storeParts.some((part) => kept.includes(part))) return true
   }
   return false
-}
-
-function newName(names: readonly string[], clock: Pick<Clock, 'wallMs'>): string {
-  const time = new Date(clock.wallMs()).toISOString().replaceAll(':', '-')
-  let name = `damaged-${time}`
-  for (let count = 2; names.includes(name); count += 1) name = `damaged-${time}-${count}`
-  return name
 }
 
 /**

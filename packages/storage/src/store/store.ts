@@ -16,7 +16,10 @@ import {
   CoordinationError,
   InvariantError,
   messageOf,
+  type DirectoryId,
+  type DirectoryMark,
   type EnsembleId,
+  type FormationOptions,
   type PageCodec,
   type PageEnd,
   type PeerId,
@@ -24,7 +27,12 @@ import {
 } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import { finishQuarantine, forgetCorruption, quarantine } from './quarantine.ts'
-import { assertEnsemble, openDirectory, type Directory } from '../directory/directory.ts'
+import {
+  assertEnsemble,
+  directoryFormats,
+  openDirectory,
+  type Directory,
+} from '../directory/directory.ts'
 import { pooledFiles, type Files } from '../files/files.ts'
 import {
   createLevelSnapshot,
@@ -43,7 +51,10 @@ import { openWriteAheadLog, type LogLimits } from '../wal/write-ahead-log.ts'
 export interface StoreOptions<T> {
   /** The directory of the store. Created if it is missing; locked until `close`. */
   readonly dir: string
+  /** 0 with discovery. */
   readonly peerId: PeerId
+  /** With discovery: the id for a directory that has none yet. */
+  readonly newDirectoryId?: DirectoryId | undefined
   /** Rejects the directory of another ensemble. */
   readonly ensembleId?: EnsembleId
   readonly codec: PageCodec
@@ -61,7 +72,14 @@ export interface StoreOptions<T> {
   readonly limits?: Partial<LogLimits>
 }
 
+/** What a directory knows of a peer with discovery. */
+export type StoredIdentity = Pick<FormationOptions, 'directoryId' | 'listedId' | DirectoryMark>
+
 export interface Store<T> {
+  /** `null` if the store was never opened with discovery. */
+  readonly identity: StoredIdentity | null
+  /** Sets a mark durably. */
+  mark(mark: DirectoryMark): Promise<void>
   readonly log: Log
   readonly snapshot: Snapshot<T>
   readonly recovered: RecoveredState<T>
@@ -78,8 +96,8 @@ export interface Store<T> {
 export async function openStore<T>(options: StoreOptions<T>): Promise<Store<T>> {
   const path = options.dir
   try {
-    const { peerId, ensembleId = 0, clock } = options
-    const directory = await openDirectory({ path, peerId, ensembleId, clock })
+    const { peerId, newDirectoryId, ensembleId = 0, clock } = options
+    const directory = await openDirectory({ path, peerId, newDirectoryId, ensembleId, clock })
     try {
       return await openLocked(directory, options)
     } catch (error) {
@@ -143,7 +161,10 @@ async function openParts<T>(
     log = await openLog(directory, options, damaged)
     const found = log.recovered.configuration?.ensembleId ?? 0
     assertEnsemble(directory.path, found, options.ensembleId ?? 0)
-    assertEnsemble(directory.path, found, directory.identity.ensembleId)
+    // With discovery, a peer without data may change its ensemble, and the log learns that first.
+    const { formatVersion, ensembleId } = directory.identity
+    const mayChange = formatVersion === directoryFormats.bound && log.recovered.currentEpoch === 0
+    if (!mayChange) assertEnsemble(directory.path, found, ensembleId)
     await noteIn(directory, {
       ensembleId: found,
       ...(log.recovered.damaged === null ? { unhealed: false } : {}),
@@ -180,7 +201,7 @@ function openLog<T>(
   return StoreLog.open(options.listener, note, (listener) =>
     openWriteAheadLog({
       directory: join(directory.path, 'log'),
-      peerId: options.peerId,
+      peerId: directory.identity.peerId,
       codec: options.codec,
       listener,
       clock: options.clock,
@@ -220,6 +241,17 @@ class OpenStore<T> implements Store<T> {
     this.snapshot = snapshot
     this.recovered = recovered
     this.followsCrash = directory.followsCrash
+  }
+
+  get identity(): StoredIdentity | null {
+    const { directoryId, peerId, hasSeenData, formatVersion } = this.#directory.identity
+    const mayBind = formatVersion === directoryFormats.bound
+    return directoryId === null ? null : { directoryId, listedId: peerId, hasSeenData, mayBind }
+  }
+
+  mark(mark: DirectoryMark): Promise<void> {
+    const formatVersion = directoryFormats.bound
+    return this.#directory.change(mark === 'mayBind' ? { formatVersion } : { hasSeenData: true })
   }
 
   close(): Promise<void> {

@@ -1,8 +1,8 @@
 /** Checks a backup from beginning to end, and tells what is in it. Needs little memory, whatever its size. */
-import type { Member as StoredMember } from '@conclave/core/internal'
 import type { Call, Zxid } from '@conclave/core'
 import { BackupReader } from '@conclave/storage'
 import { resolveCall } from '../../options/options.ts'
+import { shownMember } from '../../peer/addresses.ts'
 import type { Member } from '../../peer/peer.ts'
 import { bytesOf, checkSource, type ByteStream } from './backup-source.ts'
 
@@ -42,7 +42,7 @@ export async function inspectBackup(source: ByteStream, call?: Call): Promise<Ba
     backup.header
   return {
     ensembleId,
-    members: members.map(shownMember),
+    members: members.map((member) => shownMember(member)),
     peerId,
     takenAt: new Date(takenMs),
     zxid,
@@ -52,11 +52,4 @@ export async function inspectBackup(source: ByteStream, call?: Call): Promise<Ba
     bytes: backup.bytes,
     sha256: backup.sha256.toString('hex'),
   }
-}
-
-/** Returns a member as `status()` shows it. */
-export function shownMember(member: StoredMember): Member {
-  const { id, role, weight = 1, group, address, clientAddress } = member
-  const counts = { weight: role === 'voter' ? weight : undefined, group }
-  return { id, role, ...counts, host: address?.host, port: address?.port, clientAddress }
 }

@@ -17,7 +17,7 @@ import { publicStat } from '../../session/local/session-results.ts'
 import { publicAcl } from '../../options/call-arguments.ts'
 import { dirOption } from '../../options/options.ts'
 import type { Member } from '../../peer/peer.ts'
-import { shownMember } from './inspect-backup.ts'
+import { shownMember } from '../../peer/addresses.ts'
 
 /** A znode in the directory of a stopped peer. */
 export interface StoredZnode extends ReadResult {
@@ -73,7 +73,7 @@ export interface CheckedPart {
 export interface DirectoryCheck {
   /** True if the peer would open with all of its data. */
   readonly ok: boolean
-  /** The id of the peer. */
+  /** The id of the peer; 0 if it got its id by discovery. */
   readonly id: number
   /** The id of its ensemble; 0 if it never joined one. */
   readonly ensembleId: number
@@ -107,9 +107,9 @@ function infoOf(
   zxids: Pick<DirectoryInfo, 'configurationZxid' | 'zxid'>,
 ): DirectoryInfo {
   return {
-    id: store.peerId,
+    id: store.peerIdIn(configuration),
     ensembleId: configuration?.ensembleId ?? store.identity.ensembleId,
-    members: (configuration?.members ?? []).map(shownMember),
+    members: (configuration?.members ?? []).map((member) => shownMember(member)),
     configurationVersion: configuration?.version ?? 0,
     ...zxids,
   }
@@ -169,7 +169,7 @@ export async function checkDirectory(dir: string): Promise<DirectoryCheck> {
   try {
     const parts = await partsOf(store)
     const { ensembleId } = store.identity
-    return { ok: parts.every(({ ok }) => ok), id: store.peerId, ensembleId, parts }
+    return { ok: parts.every(({ ok }) => ok), id: store.identity.peerId, ensembleId, parts }
   } finally {
     await store.close()
   }
@@ -206,7 +206,7 @@ function corruptionIn(error: unknown): string {
   throw error
 }
 
-function corruptionError(path: string, error: unknown): unknown {
+export function corruptionError(path: string, error: unknown): unknown {
   if (!(error instanceof CorruptionError)) return error
   return new CoordinationError(
     'STORAGE_FAILED',

@@ -24,6 +24,8 @@ export class ClientSessions {
   socketFailure: string | undefined
   /** Lets the clients of socket files go without a lost write, before the peer closes. */
   dismissLocal: (() => Promise<void>) | undefined
+  /** Returns true if other processes that share the peer wait to open it after this one. */
+  hasHeirs: () => boolean = () => false
   readonly #onGone: (() => void)[] = []
   #isGone = false
 

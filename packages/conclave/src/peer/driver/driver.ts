@@ -31,6 +31,7 @@ import type { DriverListener } from './driver-listener.ts'
 import { EventLanes } from '../../platform/event-lanes.ts'
 import { brokenPeer, neverForwarded, storageError } from './failures.ts'
 import { FlightRecorder } from './flight-recorder.ts'
+import type { FormationWork } from './formation-work.ts'
 import type { GuestSessions } from './guest-sessions.ts'
 import { Measurements } from './measurements.ts'
 import { SessionRegistry } from './session-registry.ts'
@@ -50,6 +51,8 @@ export interface DriverWorld {
   readonly snapshot: Snapshot<Replica>
   /** `null` for a standalone peer. */
   readonly transport: Transport | null
+  /** Performs the effects of a peer with discovery. */
+  readonly form?: FormationWork
 }
 
 export class Driver implements SessionHost {
@@ -116,9 +119,9 @@ export class Driver implements SessionHost {
 
   /** The transport may call this before `start()`. */
   readonly transportListener: TransportListener = {
-    onLinkUp: (peer) => {
+    onLinkUp: (peer, { directoryId }) => {
       this.#listener.onLink(peer, true)
-      this.#enqueue({ type: 'link-up', peer })
+      this.#enqueue({ type: 'link-up', peer, directoryId })
     },
     onLinkDown: (peer, reason) => {
       this.#listener.onLink(peer, false)
@@ -131,6 +134,7 @@ export class Driver implements SessionHost {
       }
     },
     onRefused: (refusal) => this.#listener.onRefused(refusal),
+    onAnnounced: (announcement) => this.#enqueue({ type: 'announced', announcement }),
   }
 
   /** Starts the loop. The first step runs in the next turn. */
@@ -208,12 +212,12 @@ export class Driver implements SessionHost {
     this.#enqueue(event, 'session')
   }
 
-  /** Prepares to close: resolves once the core has handed over its leadership and does nothing more. */
-  handOver(): Promise<void> {
+  /** Prepares to close: resolves once the core has handed over, and does nothing more. See `close-requested`. */
+  handOver(stays = false): Promise<void> {
     if (this.#isStopped) return Promise.resolve()
     return new Promise((resolve) => {
       this.#onHandedOver = resolve
-      this.#enqueue({ type: 'close-requested' }, 'session')
+      this.#enqueue({ type: 'close-requested', stays }, 'session')
     })
   }
 
@@ -345,40 +349,30 @@ export class Driver implements SessionHost {
   }
 
   #performOne(effect: Effect): void {
-    const { transport } = this.#started()
+    const { transport, form } = this.#started()
     const store = this.#storeWork
     const transfers = this.#transfers
     switch (effect.type) {
       case 'append-log':
-        store?.append(effect.seq, effect.records)
-        return
+        return store?.append(effect.seq, effect.records)
       case 'purge-log':
-        store?.purge(effect.upTo)
-        return
+        return store?.purge(effect.upTo)
       case 'read-log':
-        store?.readLog(effect)
-        return
+        return store?.readLog(effect)
       case 'write-checkpoint':
-        store?.writeCheckpoint(effect.checkpoint)
-        return
+        return store?.writeCheckpoint(effect.checkpoint)
       case 'open-snapshot':
-        transfers?.open(effect.transfer)
-        return
+        return transfers?.open(effect.transfer)
       case 'read-snapshot':
-        transfers?.read(effect.transfer)
-        return
+        return transfers?.read(effect.transfer)
       case 'write-snapshot':
-        transfers?.write(effect.transfer, effect.number, effect.bytes, effect.last)
-        return
+        return transfers?.write(effect.transfer, effect.number, effect.bytes, effect.last)
       case 'close-snapshot':
-        transfers?.close(effect.transfer)
-        return
+        return transfers?.close(effect.transfer)
       case 'send':
-        transport?.send(effect.to, effect.messages)
-        return
+        return transport?.send(effect.to, effect.messages)
       case 'disconnect':
-        transport?.disconnect(effect.peer, effect.reason)
-        return
+        return transport?.disconnect(effect.peer, effect.reason)
       case 'deliver':
       case 'open-session':
         return
@@ -396,6 +390,12 @@ export class Driver implements SessionHost {
         return
       case 'fail':
         this.fail(new CoordinationError(effect.code, effect.detail, { outcome: 'unknown' }))
+        return
+      default:
+        form?.(effect).then(
+          (event) => event !== null && this.#enqueue(event),
+          (error: unknown) => this.fail(error),
+        )
     }
   }
 }

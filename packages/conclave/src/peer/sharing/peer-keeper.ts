@@ -9,7 +9,7 @@ import { CoordinationError, messageOf } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import { isInUse } from '@conclave/storage'
 import type { Clock } from '@conclave/runtime'
-import type { OpenOptions } from '../../options/options.ts'
+import type { OpenOptions, ReplicaOptions } from '../../options/options.ts'
 import type { Peer } from '../peer.ts'
 import { adminSocket, connectToFile } from '../../platform/socket-file.ts'
 import { openWith } from '../../open.ts'
@@ -41,7 +41,7 @@ export interface KeeperListener {
 }
 
 export class PeerKeeper {
-  readonly #options: OpenOptions
+  readonly #options: OpenOptions | ReplicaOptions
   readonly #dir: string
   readonly #clock: Clock
   readonly #listener: KeeperListener
@@ -56,7 +56,12 @@ export class PeerKeeper {
   #backoffMs = lookAfterMs
 
   /** Starts at once. */
-  constructor(options: OpenOptions, dir: string, clock: Clock, listener: KeeperListener) {
+  constructor(
+    options: OpenOptions | ReplicaOptions,
+    dir: string,
+    clock: Clock,
+    listener: KeeperListener,
+  ) {
     this.#options = options
     this.#dir = dir
     this.#clock = clock
@@ -137,7 +142,7 @@ export class PeerKeeper {
       const isNext = await takeTurn(this.#dir)
       const isBetter = !isNext && (await isNextOld(this.#dir))
       if (isOver()) return
-      if (isNext || isBetter) this.#spare ??= new SpareThread(this.#options.id)
+      if (isNext || isBetter) this.#spare ??= new SpareThread(this.#options.id ?? 0)
       else this.#endSpare()
       // Only now, so that at any time one process has a thread that is ready.
       if (isBetter && this.#spare?.isReady === true) await replaceTurn(this.#dir)

@@ -3,7 +3,13 @@ import { CoordinationError } from '@conclave/core/internal'
 import type { Bytes, Call, Session } from '@conclave/core'
 import { assertOwner } from '@conclave/storage'
 import { checkCall, onAbort, systemClock } from '@conclave/runtime'
-import { resolveOptions, type OpenOptions, type PeerOptions } from '../../options/options.ts'
+import { warningIfAlone } from '../../open.ts'
+import {
+  resolveOptions,
+  type OpenOptions,
+  type ReplicaOptions,
+  type PeerOptions,
+} from '../../options/options.ts'
 import { clientLimitsOf } from '../../options/raised-limits.ts'
 import { onWaitOption, type WaitOptions } from '../../options/wait-options.ts'
 import type { Status } from '../peer.ts'
@@ -43,11 +49,11 @@ export interface SharedStatus {
 
 /** A peer that several processes of this machine share. Open it with `share`. */
 export interface SharedPeer extends AsyncDisposable {
-  /** The id of the peer. */
+  /** The id of the peer. With discovery, only the process that runs it knows that; in the others it is 0. */
   readonly id: number
   /** Returns where the peer runs. */
   status(): SharedStatus
-  /** Waits until the peer serves sessions. */
+  /** Waits until the peer serves sessions. In the process that runs it, also until it is `ready()`. */
   ready(call?: WaitOptions): Promise<void>
   /**
    * Opens a session. It lives on when another process takes over the peer, and ends with `close()`. It has no `peek()`,
@@ -67,7 +73,7 @@ export interface SharedPeer extends AsyncDisposable {
  * Give the same options in each process. Resolves when the peer runs in any of them. Waits for that without a limit,
  * unless `timeoutMs` or `signal` is given; after 5 s, `onWait` says why. Rejects like `open`, but not because another process uses the directory.
  */
-export async function share(options: OpenOptions): Promise<SharedPeer> {
+export async function share(options: OpenOptions | ReplicaOptions): Promise<SharedPeer> {
   const resolved = resolveOptions(options)
   const { call, dir, id, onWait } = resolved
   const what = `share ${dir}`
@@ -97,7 +103,8 @@ export async function share(options: OpenOptions): Promise<SharedPeer> {
       void keeper.close()
     })
   })
-  return new WaitReports(systemClock, () => reasonsOf(keeper, dir)).during(what, finding, onWait)
+  const found = finding.then(warningIfAlone(options))
+  return new WaitReports(systemClock, () => reasonsOf(keeper, dir)).during(what, found, onWait)
 }
 
 /** Returns why the peer serves no session, as far as this process knows. */
@@ -111,7 +118,7 @@ function reasonsOf({ place, peer, failure }: PeerKeeper, dir: string): readonly 
 }
 
 class KeptPeer implements SharedPeer {
-  readonly id: number
+  readonly #listedId: number
   readonly #dir: string
   readonly #keeper: PeerKeeper
   readonly #maxFrameBytes: number
@@ -124,12 +131,16 @@ class KeptPeer implements SharedPeer {
   #closing: Promise<void> | undefined
 
   constructor({ id, dir, limits, onWait }: PeerOptions, keeper: PeerKeeper) {
-    this.id = id
+    this.#listedId = id
     this.#dir = dir
     this.#keeper = keeper
     this.#maxFrameBytes = clientLimitsOf(limits).maxFrameBytes
     this.#onWait = onWait
     this.#waitReports = new WaitReports(systemClock, () => reasonsOf(keeper, dir))
+  }
+
+  get id(): number {
+    return this.#keeper.peer?.id ?? this.#listedId
   }
 
   status(): SharedStatus {
@@ -140,6 +151,7 @@ class KeptPeer implements SharedPeer {
   async ready(options?: WaitOptions): Promise<void> {
     const session = await this.#open('ready()', options)
     await session.close({ signal: options?.signal, timeoutMs: options?.timeoutMs })
+    if (this.#listedId === 0) await this.#keeper.peer?.ready(options)
   }
 
   session(options?: SharedSessionOptions): Promise<Session> {

@@ -6,7 +6,7 @@ import { systemClock } from '@conclave/runtime'
 import { systemEntropy } from '../../platform/entropy.ts'
 import { adviceOnFullHeap } from '../../platform/heap-capacity.ts'
 import { startProgramThread } from '../../platform/program-thread.ts'
-import type { OpenOptions, PeerOptions } from '../../options/options.ts'
+import type { OpenOptions, ReplicaOptions, PeerOptions } from '../../options/options.ts'
 import type { Peer } from '../../peer/peer.ts'
 import { SharedPeerState } from '../messages/shared-state.ts'
 import { publishRelayed, wantedChannels } from '../messages/diagnostics-relay.ts'
@@ -14,11 +14,12 @@ import { unpackError } from '../messages/packed-errors.ts'
 import { WorkerChannel } from './worker-channel.ts'
 import { plainOptions } from './plain-copy.ts'
 import type { ProgramData } from '../worker-side/program.ts'
+import { answerDiscovery } from './discovery-relay.ts'
 import { ThreadPeer } from './thread-peer.ts'
 
 /** Starts the thread, or uses one that is ready. Resolves when the peer in it is open. Rejects like `open()`. */
 export async function openInThread(
-  given: OpenOptions,
+  given: OpenOptions | ReplicaOptions,
   options: PeerOptions,
   readyThread?: Worker,
 ): Promise<Peer> {
@@ -33,6 +34,7 @@ export async function openInThread(
     memory: sharedState.memory,
     // `open()` handles the timeout in this thread, and `ThreadPeer` reports the waits.
     options: { ...plainOptions(given), dir: options.dir, timeoutMs: undefined, onWait: undefined },
+    hasFunction: options.discovery?.source.type === 'function',
     channels: wantedChannels(),
   }
   worker.postMessage(data, [data.port, data.urgentPort])
@@ -50,6 +52,8 @@ export async function openInThread(
     thread.listen((message) => {
       if (message.type === 'diagnostics') {
         publishRelayed(message.channel, message.message)
+      } else if (message.type === 'discover') {
+        answerDiscovery(thread, options)
       } else if (message.type === 'opened') {
         const dependencies = { clock: systemClock, entropy: systemEntropy, status: message.status }
         const peer = new ThreadPeer(options, thread, dependencies)

@@ -26,22 +26,21 @@ import { openSession } from '../../session/local/session-opening.ts'
 import type { SessionOptions } from '../../options/session-options.ts'
 import type { RenewedCertificates } from '../../options/tls-options.ts'
 import { splitWait, type WaitOptions } from '../../options/wait-options.ts'
-import { WaitReports, type WaitHandler } from '../../platform/wait-reports.ts'
-import { waitReasonsOf } from '../../peer/wait-reasons.ts'
+import { closeTimeoutMs, PeerCalls } from '../../peer/peer-calls.ts'
 import { ApplicationSession } from '../../session/application-session.ts'
 import { publishRelayed, wantedChannels } from '../messages/diagnostics-relay.ts'
 import { isPackedError, unpackError, unpackOwnError } from '../messages/packed-errors.ts'
 import type { PeerMessage, WorkerChannel } from './worker-channel.ts'
 import { plainCopy, plainOptions } from './plain-copy.ts'
+import { answerDiscovery } from './discovery-relay.ts'
 import { ThreadHost } from './thread-host.ts'
 
 export class ThreadPeer implements Peer, InspectedPeer {
-  readonly id: number
   readonly closed: Promise<CoordinationError | undefined>
   readonly #options: PeerOptions
   readonly #thread: WorkerChannel
   readonly #host: ThreadHost
-  readonly #waitReports: WaitReports
+  readonly #calls: PeerCalls
   #backupCount = 0
   readonly #clock: Clock
   readonly #entropy: Entropy
@@ -62,15 +61,12 @@ export class ThreadPeer implements Peer, InspectedPeer {
     thread: WorkerChannel,
     dependencies: { readonly clock: Clock; readonly entropy: Entropy; readonly status: Status },
   ) {
-    this.id = options.id
     this.#options = options
     this.#thread = thread
     this.#clock = dependencies.clock
     this.#entropy = dependencies.entropy
     this.#status = dependencies.status
-    this.#waitReports = new WaitReports(this.#clock, async () =>
-      waitReasonsOf(await this.inspect({ about: 'status' })),
-    )
+    this.#calls = new PeerCalls(this, options, this.#clock, () => this.#tooLate())
     this.closed = new Promise((resolve) => {
       this.#settleClosed = resolve
     })
@@ -79,6 +75,10 @@ export class ThreadPeer implements Peer, InspectedPeer {
       (message) => this.#onMessage(message),
       () => this.#host.afterTurn(),
     )
+  }
+
+  get id(): number {
+    return this.#options.id || this.#thread.sharedState.id
   }
 
   get role(): Role {
@@ -91,8 +91,12 @@ export class ThreadPeer implements Peer, InspectedPeer {
 
   async ready(options?: WaitOptions): Promise<void> {
     const { call, onWait } = splitWait(options)
-    const { timeoutMs, signal } = this.#begin('ready()', call)
-    await this.#reported('ready()', this.#thread.ask({ type: 'ready', timeoutMs }, signal), onWait)
+    const { timeoutMs, signal } = this.#calls.begin('ready()', call)
+    await this.#calls.reported(
+      'ready()',
+      this.#thread.ask({ type: 'ready', timeoutMs }, signal),
+      onWait,
+    )
   }
 
   status(): Status {
@@ -121,7 +125,7 @@ export class ThreadPeer implements Peer, InspectedPeer {
       tooLate: this.#tooLate(),
       opener: () => this.#host,
     })
-    return new ApplicationSession(await this.#reported('session()', opening, options?.onWait))
+    return new ApplicationSession(await this.#calls.reported('session()', opening, options?.onWait))
   }
 
   async reconfigure(given: ReconfigureOptions): Promise<Reconfigured> {
@@ -130,22 +134,22 @@ export class ThreadPeer implements Peer, InspectedPeer {
     refuseAborted(given, `reconfigure() of peer ${String(this.id)}`)
     const options = plainOptions(given)
     const changing = this.#thread.ask({ type: 'reconfigure', options }, given.signal)
-    return (await this.#reported('reconfigure()', changing)) as Reconfigured
+    return (await this.#calls.reported('reconfigure()', changing)) as Reconfigured
   }
 
   async handOver(options?: HandOverOptions): Promise<void> {
     const { to, call } = splitHandOver(options)
-    const { timeoutMs, signal } = this.#begin('handOver()', call)
-    await this.#reported(
+    const { timeoutMs, signal } = this.#calls.begin('handOver()', call)
+    await this.#calls.reported(
       'handOver()',
       this.#thread.ask({ type: 'handOver', to, timeoutMs }, signal),
     )
   }
 
   async *backup(call?: Call): AsyncGenerator<Uint8Array, void, undefined> {
-    const checked = this.#begin('backup()', call)
+    const checked = this.#calls.begin('backup()', call)
     yield* relayedBackup(this.#thread, (this.#backupCount += 1), checked, (asked) =>
-      this.#reported('backup()', asked),
+      this.#calls.reported('backup()', asked),
     )
   }
 
@@ -197,6 +201,8 @@ export class ThreadPeer implements Peer, InspectedPeer {
       leader: undefined,
       phase: 'election',
       ready: false,
+      failuresTolerated: 0,
+      waitsFor: error.message,
       reason: error.message,
     }
     this.#end(error, error)
@@ -207,7 +213,7 @@ export class ThreadPeer implements Peer, InspectedPeer {
   }
 
   async #close(call: Call): Promise<void> {
-    const timeoutMs = call.timeoutMs ?? 2 * this.#options.timing.silentPeerMs
+    const timeoutMs = call.timeoutMs ?? closeTimeoutMs(this.#options)
     const endMs = this.#clock.nowMs() + timeoutMs
     await this.#closeSessions({ signal: call.signal, timeoutMs })
     const leftMs = Math.max(1, endMs - this.#clock.nowMs())
@@ -244,6 +250,8 @@ export class ThreadPeer implements Peer, InspectedPeer {
       }
       case 'diagnostics':
         return publishRelayed(message.channel, message.message)
+      case 'discover':
+        return answerDiscovery(this.#thread, this.#options)
       case 'sessions-gone':
         // Set this first: an application that loses a session may open another one at once.
         this.#gone = unpackOwnError(message.error)
@@ -275,20 +283,6 @@ export class ThreadPeer implements Peer, InspectedPeer {
     if (channels.join() === this.#channels) return
     this.#channels = channels.join()
     this.#thread.send({ type: 'listen', channels })
-  }
-
-  /** Settles like `waiting`, and reports why if that takes long. */
-  #reported<T>(name: string, waiting: Promise<T>, onWait?: WaitHandler): Promise<T> {
-    const what = `${name} of peer ${String(this.id)}`
-    return this.#waitReports.during(what, waiting, onWait ?? this.#options.onWait)
-  }
-
-  /** Checks the options of a call. Throws if the peer is closed or the signal is already aborted. */
-  #begin(name: string, call: Call | undefined): Call {
-    const checked = resolveCall(call)
-    this.#refuseWhenOver()
-    refuseAborted(checked, `${name} of peer ${String(this.id)}`)
-    return checked
   }
 
   #refuseWhenOver(): void {

@@ -128,7 +128,7 @@ export class WorkerChannel {
     const number = (this.#lastNumber += 1)
     return new Promise((resolve, reject) => {
       this.send({ type: 'ask', number, request })
-      const cancel = (): void => this.send({ type: 'give-up', number })
+      const cancel = (): void => this.send({ type: 'cancel', number })
       const release = signal && onAbort(signal, cancel)
       if (signal?.aborted === true) cancel()
       this.#asked.set(number, { resolve, reject, release, signal })

@@ -7,6 +7,7 @@ import type {
   Delivery,
   Effect,
   Identity,
+  MemberAddress,
   ScannedZnode,
   SessionEvent,
   SessionId,
@@ -20,7 +21,7 @@ import type { PeerEvents, Status } from '../../peer/peer.ts'
 import type { PackedError } from './packed-errors.ts'
 
 /**
- * A request that is answered later. Its abort signal cannot be sent; `give-up` is sent when it
+ * A request that is answered later. Its abort signal cannot be sent; `cancel` is sent when it
  * aborts.
  */
 export type WorkerRequest =
@@ -63,7 +64,7 @@ export type SeriesRequest =
 export type ToPeer =
   | { readonly type: 'submit'; readonly event: SessionEvent }
   | { readonly type: 'ask'; readonly number: number; readonly request: WorkerRequest }
-  | { readonly type: 'give-up'; readonly number: number }
+  | { readonly type: 'cancel'; readonly number: number }
   | { readonly type: 'ask-now'; readonly number: number; readonly request: UrgentRequest }
   | { readonly type: 'begin'; readonly series: number; readonly request: SeriesRequest }
   /** Asks for the next part. */
@@ -73,6 +74,8 @@ export type ToPeer =
   | { readonly type: 'listen'; readonly channels: readonly string[] }
   /** Send `applied` as soon as the peer has applied this zxid. */
   | { readonly type: 'await-applied'; readonly zxid: Zxid }
+  /** Answers `discover`: the addresses of the replicas, or why the lookup has failed. */
+  | { readonly type: 'discovered'; readonly found: readonly MemberAddress[] | string }
 
 /** A znode of a scan that the session may read, as it was at the scan's zxid. */
 export type FoundZnode = Pick<ScannedZnode, 'path' | 'data' | 'stat'>
@@ -110,6 +113,8 @@ export type ToApplication =
   | { readonly type: 'deliver'; readonly to: SessionId; readonly items: readonly Delivery[] }
   /** Replies to `set` requests, packed by packed-sets.ts. */
   | { readonly type: 'set-replies'; readonly to: SessionId; readonly numbers: Float64Array }
+  /** Asks for a lookup of discovery. There is one at a time. */
+  | { readonly type: 'discover' }
   /** The deadline of a session has passed. */
   | { readonly type: 'lapsed' }
   | { readonly type: 'applied'; readonly zxid: Zxid }

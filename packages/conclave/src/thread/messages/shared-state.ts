@@ -11,10 +11,10 @@ export const pulseMs = 100
 const roles: readonly Role[] = ['looking', 'leader', 'follower', 'observer']
 
 /** Indexes of the 32-bit values, at the start of the memory. */
-const word = { role: 0, answers: 1, taken: 2, mail: 3 } as const
+const word = { role: 0, answers: 1, taken: 2, mail: 3, id: 4 } as const
 /** Indexes of the 64-bit values, after them. */
 const long = { appSeen: 0, wallAhead: 1, lastApplied: 2 } as const
-const wordBytes = 16
+const wordBytes = 24
 const sharedStateBytes = wordBytes + 24
 
 /**
@@ -32,7 +32,7 @@ export class SharedPeerState {
 
   constructor(memory = new SharedArrayBuffer(sharedStateBytes + 4 * versionCount)) {
     this.memory = memory
-    this.#words = new Int32Array(memory, 0, 4)
+    this.#words = new Int32Array(memory, 0, 5)
     this.#longs = new BigInt64Array(memory, wordBytes, 3)
     this.#versions = new Int32Array(memory, sharedStateBytes)
   }
@@ -43,6 +43,15 @@ export class SharedPeerState {
 
   set role(role: Role) {
     Atomics.store(this.#words, word.role, roles.indexOf(role))
+  }
+
+  /** The id that discovery has given the peer. */
+  get id(): number {
+    return Atomics.load(this.#words, word.id)
+  }
+
+  set id(id: number) {
+    Atomics.store(this.#words, word.id, id)
   }
 
   get lastApplied(): Zxid {

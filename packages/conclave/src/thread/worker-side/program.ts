@@ -1,12 +1,17 @@
 /** The program of a peer's thread. Opens the peer, and answers the application's thread until it is closed. */
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads'
-import { isError } from '@conclave/core/internal'
+import { isError, type MemberAddress } from '@conclave/core/internal'
 import { prepareLogThread, serveReader } from '@conclave/storage'
 import type { ThreadJob } from '../../platform/program-thread.ts'
 import { BackupTable } from '../../peer/backup-table.ts'
 import { adminHandler } from '../../admin/http/routing.ts'
 import { openHere } from '../../peer/open-here.ts'
-import { resolveOptions, type OpenOptions } from '../../options/options.ts'
+import {
+  resolveOptions,
+  type OpenOptions,
+  type ReplicaOptions,
+  type PeerOptions,
+} from '../../options/options.ts'
 import type { PeerEvents } from '../../peer/peer.ts'
 import type { StartedPeer } from '../../peer/start-peer.ts'
 import { ApplicationSessions } from './application-sessions.ts'
@@ -31,7 +36,9 @@ export interface ProgramData {
   readonly port: MessagePort
   readonly urgentPort: MessagePort
   readonly memory: SharedArrayBuffer
-  readonly options: OpenOptions
+  readonly options: Omit<OpenOptions | ReplicaOptions, 'signal'>
+  /** True if `options.ensemble.discover` is a function, which stays in the application's thread. */
+  readonly hasFunction: boolean
   /** The diagnostics channels to relay. */
   readonly channels: readonly string[]
 }
@@ -68,7 +75,7 @@ class PeerService {
     this.#series = new SeriesTable(started.driver.state, (part) => this.#outbox.add(part))
   }
 
-  onMessage(message: ToPeer): void {
+  onMessage(message: Exclude<ToPeer, { readonly type: 'discovered' }>): void {
     switch (message.type) {
       case 'submit':
         return this.#guests.submit(message.event)
@@ -76,7 +83,7 @@ class PeerService {
         this.#guests.tellAllGaps()
         void this.#answer(message.number, message.request)
         return
-      case 'give-up':
+      case 'cancel':
         this.#controllers.get(message.number)?.abort()
         return
       case 'ask-now':
@@ -177,12 +184,45 @@ function relayEvents(
   relay('role', () => {
     sharedState.role = peer.role
   })
+  peer.onRenumbered = () => {
+    sharedState.id = peer.id
+  }
+  peer.onRenumbered()
   relay('ready')
   relay('membership')
   relay('failed')
 }
 
-async function serve({ port, urgentPort, memory, options, channels }: ProgramData): Promise<void> {
+/** Asks the application's thread for the lookups of discovery. */
+class LookupRelay {
+  readonly #tell: (message: ToApplication) => void
+  #settle: (found: readonly MemberAddress[] | string) => void = () => undefined
+
+  constructor(tell: (message: ToApplication) => void) {
+    this.#tell = tell
+  }
+
+  readonly lookUp = (): Promise<readonly MemberAddress[]> =>
+    new Promise((resolve, reject) => {
+      this.#settle = (found) =>
+        typeof found === 'string' ? reject(new Error(found)) : resolve(found)
+      this.#tell({ type: 'discover' })
+    })
+
+  onDiscovered(found: readonly MemberAddress[] | string): void {
+    this.#settle(found)
+  }
+}
+
+/** Checks the options again. A function in them stands for one that cannot cross threads, and is never called. */
+function optionsOf({ options, hasFunction }: ProgramData): PeerOptions {
+  const { ensemble } = options
+  const discovery = hasFunction ? { ...(ensemble as object), discover: () => [] } : ensemble
+  return { ...resolveOptions({ ...options, ensemble: discovery }), onWait: null }
+}
+
+async function serve(data: ProgramData): Promise<void> {
+  const { port, urgentPort, memory, options, channels } = data
   const sharedState = new SharedPeerState(memory)
   const outbox = new Outbox<ToApplication>((messages) => {
     sharedState.noteMail()
@@ -196,10 +236,10 @@ async function serve({ port, urgentPort, memory, options, channels }: ProgramDat
   diagnostics.listen(channels)
   const keepsStalled = options.onAppStall === 'keep'
   const guests = new ApplicationSessions(sharedState, outbox, { keepsStalled })
+  const lookups = new LookupRelay(tell)
   let started: StartedPeer
   try {
-    const resolved = { ...resolveOptions(options), onWait: null }
-    started = await openHere(resolved, adminHandler, guests)
+    started = await openHere(optionsOf(data), adminHandler, { guests, lookUp: lookups.lookUp })
   } catch (error) {
     tell({ type: 'refused', error: packError(error) })
     // Keep the thread running until the application ends it. Otherwise `exit` could arrive before the error.
@@ -213,6 +253,7 @@ async function serve({ port, urgentPort, memory, options, channels }: ProgramDat
   port.on('message', (messages: readonly (ToPeer | PackedSets)[]) => {
     for (const message of messages) {
       if (message.type === 'sets') guests.submitSets(message)
+      else if (message.type === 'discovered') lookups.onDiscovered(message.found)
       else service.onMessage(message)
     }
   })

@@ -1,0 +1,192 @@
+/** Checks the forms of the option `ensemble` that discover the peers instead of listing them. */
+import { isIP } from 'node:net'
+import {
+  isWildcard,
+  maxHostLength,
+  maxPeerId,
+  maxZoneLength,
+  type FormationOptions,
+  type MemberAddress,
+} from '@conclave/core/internal'
+import {
+  badOption,
+  flagOption,
+  hostOption,
+  integerOption,
+  refuseUnknownKeys,
+  type Bag,
+} from '@conclave/runtime'
+
+/** The option `ensemble` of identical replicas, which find each other and keep their ensemble alive. */
+export interface DiscoveryOptions {
+  /**
+   * Where the replicas are. `'dns://shop.internal:7000'`: at the A and AAAA records of this name. `'srv://name'`: at its SRV
+   * records. Both can name a DNS server first: `'srv://127.0.0.1:8600/name'`. `'a:7000,b:7000,c:7000'`, or an array: at
+   * these addresses. A function returns `'host:port'` strings, and is called every few seconds. Replicas that are not ready
+   * must be included.
+   */
+  readonly discover:
+    | string
+    | readonly string[]
+    | (() => readonly string[] | PromiseLike<readonly string[]>)
+  /**
+   * How many replicas vote: 1, 3, 5, 7 or 9. A new ensemble needs that many. The others are observers. Default: 3, or as
+   * many as the ensemble has if that is more.
+   */
+  readonly voters?: number | undefined
+  /**
+   * Whether empty replicas may begin a new ensemble. Turn it off after the first deploy: then a loss of all data, or a
+   * split of discovery, stops the replicas instead of going unnoticed. Default: true.
+   */
+  readonly bootstrap?: boolean | undefined
+  /**
+   * The `'host:port'` at which the others reach this peer. Default: the discovered address at which it finds itself.
+   */
+  readonly address?: string | undefined
+  /** The failure domain of this replica, such as an availability zone. Voters are spread over zones. Default: none. */
+  readonly zone?: string | undefined
+  /**
+   * Time until a silent replica is removed and its vote goes to an observer, in ms; at least twice `timing.silentPeerMs`.
+   * Default: 15,000.
+   */
+  readonly replaceAfterMs?: number | undefined
+}
+
+/** Where the addresses of the replicas come from. */
+export type AddressSource =
+  | { readonly type: 'list'; readonly addresses: readonly MemberAddress[] }
+  | { readonly type: 'dns'; readonly name: string; readonly port: number; readonly server?: string }
+  | { readonly type: 'srv'; readonly name: string; readonly server?: string }
+  | { readonly type: 'function'; readonly call: () => unknown }
+
+/** The checked options of discovery. */
+export interface Discovery extends PolicyOptions {
+  readonly source: AddressSource
+}
+
+type PolicyOptions = Omit<FormationOptions, 'directoryId' | 'listedId' | 'hasSeenData' | 'mayBind'>
+
+const keys = ['discover', 'voters', 'bootstrap', 'address', 'zone', 'replaceAfterMs']
+const defaultReplaceAfterMs = 15_000
+const forms = "'dns://name:7000', 'srv://name' or 'a:7000,b:7000,c:7000'"
+
+/** Returns true if the option `ensemble` is neither `'standalone'` nor meant as a list of members. */
+export function usesDiscovery(value: unknown): boolean {
+  if (Array.isArray(value)) return typeof value[0] === 'string'
+  if (typeof value === 'string') return value !== 'standalone'
+  return typeof value === 'object' && value !== null
+}
+
+/** Checks the option `ensemble`, for which `usesDiscovery` is true. Throws `BAD_OPTION`. */
+export function discoveryOption(value: unknown, silentPeerMs: number): Discovery {
+  const isShort = typeof value === 'string' || Array.isArray(value)
+  const bag = isShort ? { discover: value } : (value as Bag)
+  refuseUnknownKeys(bag, keys, 'ensemble.')
+  const { discover, bootstrap, address } = bag
+  return {
+    source: sourceOption(discover, isShort ? 'ensemble' : 'ensemble.discover'),
+    voters: votersOption(bag),
+    bootstrap: bootstrap === undefined || flagOption(bootstrap, 'ensemble.bootstrap'),
+    address: address === undefined ? undefined : addressOption(address, 'ensemble.address'),
+    zone: zoneOption(bag),
+    replaceAfterMs: replaceAfterOption(bag, 2 * silentPeerMs),
+    maxId: maxPeerId,
+  }
+}
+
+/** Checks a `'host:port'`. Throws `BAD_OPTION`. */
+export function addressOption(value: unknown, key: string): MemberAddress {
+  const text = typeof value === 'string' ? value.trim() : ''
+  const [, bracketed, plain, digits] = /^(?:\[([\w.:%]+)\]|([\w.-]+)):(\d{1,5})$/.exec(text) ?? []
+  const [host = '', port] = [bracketed ?? plain, Number(digits)]
+  if (!(port >= 1 && port <= 65_535) || host.length > maxHostLength) {
+    const hint = "expected 'host:port', such as '10.0.0.1:7000' or '[fd00::1]:7000'"
+    throw badOption(key, value, hint)
+  }
+  if (!isWildcard(host)) return { host, port }
+  const hint =
+    'a wildcard address; use one that other peers connect to, and put this one into listen.host'
+  throw badOption(key, value, hint)
+}
+
+/** Returns the names that the certificate of every peer must be for, unless `tls.servername` says it. */
+function namesOf(source: AddressSource): readonly string[] {
+  switch (source.type) {
+    case 'list':
+      return source.addresses.map(({ host }) => host)
+    case 'dns':
+      return [source.name.replace(/\.$/, '')]
+    case 'srv':
+      return [source.name.replace(/^(_[^.]*\.)+|\.$/g, '')]
+    case 'function':
+      return []
+  }
+}
+
+function sourceOption(value: unknown, key: string): AddressSource {
+  if (typeof value === 'function') return { type: 'function', call: value as () => unknown }
+  const text = typeof value === 'string' ? value.trim() : ''
+  if (text.includes('://')) return dnsOption(text, key)
+  const entries = Array.isArray(value) ? value : text.split(/[\s,]+/).filter((one) => one !== '')
+  if (entries.length === 0 || (typeof value === 'string' && !text.includes(':'))) {
+    const others = key === 'ensemble' ? "'standalone', a list of { id, host, port }" : 'a function'
+    throw badOption(key, value, `expected ${others}, ${forms}`)
+  }
+  return { type: 'list', addresses: entries.map((one) => addressOption(one, key)) }
+}
+
+function dnsOption(text: string, key: string): AddressSource {
+  const [, scheme, authority = '', name = '', digits] =
+    /^(dns|srv):\/\/(?:([^/]*)\/)?([\w.-]+)(?::(\d{1,5}))?\/?$/i.exec(text) ?? []
+  if (scheme === undefined) throw badOption(key, text, `expected ${forms}`)
+  const server = authority === '' ? {} : { server: serverOption(authority, text, key) }
+  if (scheme.toLowerCase() === 'srv') {
+    if (digits === undefined) return { type: 'srv', name, ...server }
+    throw badOption(key, text, 'SRV records have their own ports: leave the port out')
+  }
+  const port = Number(digits)
+  if (port >= 1 && port <= 65_535) return { type: 'dns', name, port, ...server }
+  throw badOption(key, text, `expected the peers' port, from 1 to 65,535: 'dns://${name}:7000'`)
+}
+
+function serverOption(authority: string, text: string, key: string): string {
+  const [, host = '', port = '53'] = /^(\[.*\]|[^:]*)(?::(\d{1,5}))?$/.exec(authority) ?? []
+  const isPort = Number(port) >= 1 && Number(port) <= 65_535
+  if (isPort && isIP(host.replace(/^\[|\]$/g, '')) !== 0) return `${host}:${port}`
+  throw badOption(key, text, "expected the IP address of the DNS server: '127.0.0.1:8600/name'")
+}
+
+function votersOption({ voters }: Bag): number | undefined {
+  if (voters === undefined) return undefined
+  const bounds = { min: 1, max: 9, what: 'the number of voters' }
+  const count = integerOption(voters, 'ensemble.voters', bounds)
+  if (count % 2 === 1) return count
+  const hint = `they tolerate no more failures than ${String(count - 1)}; pass an odd number`
+  throw badOption('ensemble.voters', count, hint)
+}
+
+/** Checks the zone in these options. */
+export function zoneOption({ zone }: { readonly zone?: unknown }): string | undefined {
+  // An environment variable that is not set is often empty.
+  if (zone === undefined || zone === '') return undefined
+  if (typeof zone === 'string' && zone.length <= maxZoneLength) return zone
+  throw badOption('ensemble.zone', zone, `expected at most ${String(maxZoneLength)} characters`)
+}
+
+function replaceAfterOption({ replaceAfterMs }: Bag, min: number): number {
+  if (replaceAfterMs === undefined) return Math.max(defaultReplaceAfterMs, min)
+  const what = 'a time in ms of at least twice timing.silentPeerMs'
+  const bounds = { min, max: Number.MAX_SAFE_INTEGER, what }
+  return integerOption(replaceAfterMs, 'ensemble.replaceAfterMs', bounds)
+}
+
+/** Checks `tls.servername`, and returns the names of which each certificate must have one. */
+export function certificateNames(tls: Bag, source: AddressSource): readonly string[] {
+  const { servername, hostnameVerification } = tls
+  if (servername !== undefined) return [hostOption(servername, 'tls.servername')]
+  const names = namesOf(source)
+  if (names.length > 0 || hostnameVerification === false) return names
+  const hint =
+    'ensemble has no name to check; pass the name that the certificate of every replica is for'
+  throw badOption('tls.servername', servername, hint)
+}

@@ -1,0 +1,154 @@
+/** Checks the options for the links between peers: where to listen, and what protects the port. */
+import { TextEncoder } from 'node:util'
+import { CoordinationError, isBytes, isWildcard, type MemberAddress } from '@conclave/core/internal'
+import type { PeerAddress, PeerTls } from '@conclave/net'
+import {
+  flagOption,
+  hostOption,
+  portOption,
+  refuseUnknownKeys,
+  requireBag,
+  type Bag,
+} from '@conclave/runtime'
+import { certificateNames, type AddressSource, type Discovery } from './discovery-options.ts'
+import type { ListedMember } from './member-options.ts'
+import { linkTlsOption } from './tls-options.ts'
+
+export interface NetworkOptions extends Protection {
+  /** With discovery, a part that is missing follows from the discovered addresses: see `listenCandidates`. */
+  readonly listen: Partial<MemberAddress>
+  /** The listed addresses of all peers, including this one. */
+  readonly addresses: readonly PeerAddress[]
+}
+
+export interface Protection {
+  /** `null` only on loopback, with `tls`, or when `insecure` says so. */
+  readonly secret: readonly Uint8Array[] | null
+  /** `null` for links without encryption. */
+  readonly tls: PeerTls | null
+  readonly insecure: boolean
+}
+
+/** Every address of this machine. */
+const anyHost = '::'
+
+/** Refuses network options of a standalone peer. It ignores a secret, so that one call fits a laptop and production. */
+export function refuseNetworkOptions(bag: Bag): void {
+  for (const key of ['listen', 'tls', 'insecure']) {
+    if (bag[key] === undefined) continue
+    throw new CoordinationError(
+      'BAD_OPTION',
+      `option ${key} is given, but ensemble is 'standalone', which has no network: leave ${key} out, or list the peers in ensemble`,
+    )
+  }
+}
+
+export function listedNetwork(
+  bag: Bag,
+  listed: readonly ListedMember[],
+  self: ListedMember,
+): NetworkOptions {
+  const listen = { ...self.address, ...listenOption(bag) }
+  const addresses = listed.map(({ id, address }) => ({ id, ...address }))
+  const network = { listen, addresses, ...protectionOption(bag, null) }
+  refuseExposure(network, listed)
+  return network
+}
+
+export function discoveredNetwork(bag: Bag, { source, address }: Discovery): NetworkOptions {
+  const known = source.type === 'dns' ? { host: anyHost, port: source.port } : {}
+  const listen = { ...known, ...address, ...listenOption(bag) }
+  const network = { listen, addresses: [], ...protectionOption(bag, source) }
+  const listed = source.type === 'list' ? source.addresses : [{ host: listen.host ?? anyHost }]
+  const places = listed.map((one) => ({ address: one }))
+  const isAnywhere = listen.host === undefined && !listed.every(({ host }) => isLoopback(host))
+  refuseExposure(isAnywhere ? { ...network, listen: { host: anyHost } } : network, places)
+  return network
+}
+
+/**
+ * Returns the addresses to listen on, of which a peer takes the first that is free. So replicas on one machine share a
+ * list. Empty while the port is not known.
+ */
+export function listenCandidates(
+  { host, port }: Partial<MemberAddress>,
+  discovered: readonly MemberAddress[],
+): readonly MemberAddress[] {
+  const fitting = discovered.filter((one) => port === undefined || one.port === port)
+  if (port !== undefined && (host !== undefined || fitting.length === 0)) {
+    const isLocal = discovered.length > 0 && discovered.every((one) => isLoopback(one.host))
+    return [{ host: host ?? (isLocal ? '127.0.0.1' : anyHost), port }]
+  }
+  const named = fitting.filter((one) => one.host === host)
+  return (named.length > 0 ? named : fitting).map((one) => ({
+    host: host ?? (isLoopback(one.host) ? one.host : anyHost),
+    port: one.port,
+  }))
+}
+
+/** Checks `secret`, `tls` and `insecure`. `source` is `null` for a list of members. */
+export function protectionOption(bag: Bag, source: AddressSource | null): Protection {
+  const tls = bag['tls'] === undefined ? null : requireBag(bag['tls'], 'option tls')
+  const names = tls === null || source === null ? undefined : certificateNames(tls, source)
+  return {
+    secret: secretOption(bag['secret']),
+    tls: tls === null ? null : linkTlsOption(tls, names),
+    insecure: flagOption(bag['insecure'], 'insecure'),
+  }
+}
+
+/**
+ * Throws `BAD_OPTION` if peers on other machines could connect without a secret, a certificate, or the
+ * application's word that this is intended. A member at a wildcard address is on no other machine that
+ * this peer could reach; that peer checks where it listens itself.
+ */
+export function refuseExposure(
+  { listen, secret, tls, insecure }: NetworkOptions,
+  places: readonly { readonly address?: { readonly host: string } }[],
+): void {
+  const hosts = places.flatMap(({ address }) => (address === undefined ? [] : [address.host]))
+  const reached = [...hosts.filter((host) => !isWildcard(host)), listen.host ?? []].flat()
+  const exposed = reached.find((host) => !isLoopback(host))
+  if (secret !== null || tls !== null || exposed === undefined || insecure) return
+  const what = exposed === anyHost ? 'this peer' : exposed
+  throw new CoordinationError(
+    'BAD_OPTION',
+    `option secret is missing, but other machines can reach ${what}: give every peer the same secret, or use tls, or pass insecure: true on a private network`,
+  )
+}
+
+function listenOption({ listen }: Bag): Partial<MemberAddress> {
+  if (listen === undefined) return {}
+  const bag = requireBag(listen, 'option listen')
+  refuseUnknownKeys(bag, ['host', 'port'], 'listen.')
+  const { host, port } = bag
+  return {
+    ...(host === undefined ? {} : { host: hostOption(host, 'listen.host') }),
+    ...(port === undefined ? {} : { port: portOption(port, 'listen.port') }),
+  }
+}
+
+/** Checks the secret. Errors do not show its value: they end up in logs. */
+function secretOption(value: unknown): readonly Uint8Array[] | null {
+  if (value === undefined) return null
+  if (Array.isArray(value) && value.length > 0) return value.map(secretBytes)
+  return [secretBytes(value)]
+}
+
+function secretBytes(value: unknown): Uint8Array {
+  if (typeof value === 'string' && value !== '') return new TextEncoder().encode(value)
+  if (isBytes(value) && value.length > 0) return Uint8Array.from(value)
+  throw new CoordinationError(
+    'BAD_OPTION',
+    'option secret is empty, or of another type: give every peer the same string or Uint8Array',
+  )
+}
+
+/** Returns true if only this machine can reach the address. */
+function isLoopback(host: string): boolean {
+  return (
+    host.toLowerCase() === 'localhost' ||
+    /^(::ffff:)?127\.\d{1,3}\.\d{1,3}\.\d{1,3}$/i.test(host) ||
+    /^(0{0,4}:){1,7}0{0,3}1$/.test(host)
+  )
+}

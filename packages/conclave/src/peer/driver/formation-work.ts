@@ -1,0 +1,54 @@
+/** Performs the effects of a peer with discovery: lookups, probes, marks in its directory, and whom it keeps links to. */
+import {
+  messageOf,
+  type Event,
+  type FormationEffect,
+  type MemberAddress,
+} from '@conclave/core/internal'
+import type { Transport } from '@conclave/net'
+import type { Store } from '@conclave/storage'
+import { storageError } from './failures.ts'
+
+/** Returns the event that answers the effect, if it has one. Rejects if the directory cannot be written. */
+export type FormationWork = (effect: FormationEffect) => Promise<Event | null>
+
+export interface FormationParts {
+  readonly transport: Transport | null
+  readonly store: Pick<Store<unknown>, 'identity' | 'mark'>
+  readonly discover: () => Promise<readonly MemberAddress[]>
+}
+
+export function formationWork({ transport, store, discover }: FormationParts): FormationWork {
+  return async (effect) => {
+    if (transport === null) return null
+    switch (effect.type) {
+      case 'discover':
+        return discover().then(
+          (addresses) => ({ type: 'discovered', addresses }),
+          (error: unknown) => ({ type: 'discovery-failed', reason: messageOf(error) }),
+        )
+      case 'probe':
+        return {
+          type: 'probed',
+          address: effect.address,
+          result: await transport.probe(effect.address),
+        }
+      case 'mark-directory':
+        await store.mark(effect.mark).catch((error: unknown) => {
+          throw storageError('conclave.json', error)
+        })
+        return { type: 'directory-marked', mark: effect.mark }
+      case 'connect': {
+        const { id, ensembleId, configuration, peers } = effect
+        transport.setIdentity({
+          id,
+          ensembleId,
+          configuration,
+          directoryId: store.identity?.directoryId,
+        })
+        transport.setPeers(peers)
+        return null
+      }
+    }
+  }
+}

@@ -1,0 +1,62 @@
+/**
+ * Decides whether a stopped survivor may become the seed of a new ensemble, from the peers that answer.
+ *
+ * Invariant F8: no recovery while a quorum, a survivor with a newer log, or a successor answers.
+ */
+import {
+  formatAddress,
+  isBoundToOther,
+  type Configuration,
+  type MemberAddress,
+} from '../ensemble/configuration.ts'
+import { quorumOf } from '../ensemble/quorum.ts'
+import type { DirectoryId, PeerId } from '../ids.ts'
+import { formatZxid, zeroZxid, type Zxid } from '../zxid.ts'
+import type { Announcement } from '../step/announcement.ts'
+
+/** A configuration names this many of the ensembles that it was recovered from. */
+export const maxSuperseded = 16
+
+/** What is in the directory of the survivor. */
+export interface Survivor {
+  readonly configuration: Configuration
+  /** Its number in that configuration, or 0. */
+  readonly id: PeerId
+  readonly epoch: number
+  readonly last: Zxid
+}
+
+/** Returns the announcement of a tool that only asks. No peer acts on it. */
+export function silentAnnouncement(directoryId: DirectoryId): Announcement {
+  const identity = { directoryId, boot: 0, id: 0, address: undefined, zone: undefined }
+  const store = { ensembleId: 0, configuration: null, isDurable: false, hasData: false, epoch: 0 }
+  const wishes = { leader: 0, isStable: false, joins: 0, isLeaving: false, mayBind: false }
+  const bootstrap = { hasSeenData: false, founderCount: 0, view: 0 }
+  return { ...identity, ...store, last: zeroZxid, ...wishes, ...bootstrap }
+}
+
+/** Returns why the survivor must not be recovered, and what to do instead; `null` if it may. */
+export function recoveryRefusal(
+  survivor: Survivor,
+  answers: readonly (readonly [MemberAddress, Announcement])[],
+): string | null {
+  const { ensembleId, members } = survivor.configuration
+  const voting = [survivor.id]
+  let fresher: string | null = null
+  for (const [address, other] of answers) {
+    const at = formatAddress(address)
+    if (other.configuration?.supersedes?.includes(ensembleId) === true) {
+      return `${at} belongs to an ensemble that was already recovered from this one: empty this directory, and the replica joins it`
+    }
+    if (other.ensembleId !== ensembleId) continue
+    if (other.leader !== 0) return `the ensemble has a leader, as ${at} says: just start this peer`
+    const isOther = isBoundToOther(survivor.configuration, other.id, other.directoryId)
+    if (!isOther && other.epoch > 0 && !voting.includes(other.id)) voting.push(other.id)
+    const isNewer = (other.epoch - survivor.epoch || other.last - survivor.last) > 0
+    if (isNewer) {
+      fresher = `${at} has a newer log, up to ${formatZxid(other.last)}: recover that replica instead`
+    }
+  }
+  if (voting.length === 1 || !quorumOf(members).includes(voting)) return fresher
+  return `the voters ${voting.sort((a, b) => a - b).join(', ')} are a quorum: just start this peer`
+}

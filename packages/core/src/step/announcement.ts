@@ -1,0 +1,60 @@
+/**
+ * What peers with discovery tell each other in a probe: a short connection on which both prove the secret and send one
+ * announcement. A probe needs neither a number nor a quorum, so newcomers and peers that have moved use it.
+ */
+import type { Configuration, MemberAddress } from '../ensemble/configuration.ts'
+import type { DirectoryId, EnsembleId, PeerId } from '../ids.ts'
+import type { Zxid } from '../zxid.ts'
+
+export interface Announcement {
+  readonly directoryId: DirectoryId
+  /** Random for each start. A peer recognizes itself by it, and a copy of its directory. */
+  readonly boot: number
+  /** 0 while it is no member. */
+  readonly id: PeerId
+  /** Where the others reach it, if it knows that. */
+  readonly address: MemberAddress | undefined
+  readonly zone: string | undefined
+  /** 0 while it belongs to none. */
+  readonly ensembleId: EnsembleId
+  /** The last configuration that it knows to be committed. */
+  readonly configuration: Configuration | null
+  /** True if that configuration is on its disk. */
+  readonly isDurable: boolean
+  /** True if it has joined an epoch or has a page, or had before its store was corrupt. */
+  readonly hasData: boolean
+  /** Its currentEpoch, and the end of its log. */
+  readonly epoch: number
+  readonly last: Zxid
+  /** The established leader that it is synced with, which may be itself; otherwise 0. */
+  readonly leader: PeerId
+  /** From a leader: all voters are synced, and no change is pending. */
+  readonly isStable: boolean
+  /** The ensemble that it asks to join, or 0. */
+  readonly joins: EnsembleId
+  readonly isLeaving: boolean
+  /** True if its directory has the format for bound members. */
+  readonly mayBind: boolean
+  /** True if it has ever seen a peer with data. */
+  readonly hasSeenData: boolean
+  /** The number of voters that it would bootstrap with; 0 if it only joins. */
+  readonly founderCount: number
+  /** A hash of the directories that answer at the addresses it has discovered; 0 unless all of these answer. */
+  readonly view: number
+}
+
+export type ProbeResult =
+  | {
+      readonly announcement: Announcement
+      /** This peer's address, as far as the connection tells it. */
+      readonly ownAddress: MemberAddress | undefined
+    }
+  | {
+      /** Why there is no announcement, and what to do. */
+      readonly failure: string
+      /** True if something has answered, but the handshake has failed. */
+      readonly isRefused: boolean
+    }
+
+/** A durable fact about a directory that stays true. Both are explained in `Announcement`. */
+export type DirectoryMark = 'hasSeenData' | 'mayBind'

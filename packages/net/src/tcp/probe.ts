@@ -1,0 +1,183 @@
+/**
+ * Probes: short connections on which two peers prove the secret, as for a link, and then each sends its announcement. A
+ * prober needs no port of its own, so `recover` uses one without a peer.
+ */
+import type { AddressInfo, Socket } from 'node:net'
+import {
+  formatAddress,
+  isWildcard,
+  type Announcement,
+  type MemberAddress,
+  type ProbeResult,
+} from '@conclave/core/internal'
+import { systemClock, type Clock } from '@conclave/runtime'
+import { decodeAnnouncement, encodeAnnouncement } from '../codec/announcement-codec.ts'
+import { systemEntropy, type RandomBytes } from '../entropy.ts'
+import { encodeFrame } from '../frame.ts'
+import { DiallerHandshake, protocolVersions } from '../handshake/handshake.ts'
+import { bootBytes } from '../handshake/hello.ts'
+import { secretsInTurn, secretsOf, type SecretOption } from '../handshake/secrets.ts'
+import { defaultTransportLimits, maxAnnouncementBytes, type TransportLimits } from '../limits.ts'
+import { describeRefusal, type RefusalCode, type RefusalFacts } from '../refusal.ts'
+import { Attempt, type AttemptOptions } from './attempt.ts'
+import type { Connection } from './connection.ts'
+import type { PeerTls } from './peer-tls.ts'
+
+export interface ProberOptions {
+  readonly tls?: PeerTls | null
+  readonly secret?: SecretOption
+  readonly limits?: Partial<TransportLimits>
+  readonly clock?: Clock
+  readonly random?: RandomBytes
+}
+
+/** A proved connection, and the address of its own end. */
+interface Reached {
+  readonly connection: Connection
+  readonly localHost: string | undefined
+}
+
+export class Prober {
+  readonly #tls: PeerTls | null
+  readonly #secrets: readonly Uint8Array[]
+  readonly #time: Time
+  readonly #random: RandomBytes
+  /** Ends each probe that is running. */
+  readonly #running = new Set<() => void>()
+
+  constructor({ tls = null, secret, limits, clock, random }: ProberOptions) {
+    this.#tls = tls
+    this.#secrets = secretsOf(secret)
+    this.#time = { clock: clock ?? systemClock, limits: { ...defaultTransportLimits, ...limits } }
+    this.#random = random ?? systemEntropy
+  }
+
+  /** Never rejects, and never settles after `close`. `listening` is where this peer can be reached. */
+  async probe(
+    address: MemberAddress,
+    own: Announcement,
+    listening?: AddressInfo,
+  ): Promise<ProbeResult> {
+    let reached = await this.#reach(address, 0)
+    for (let turn = 1; turn < this.#secrets.length && isWrongSecret(reached); turn += 1) {
+      reached = await this.#reach(address, turn)
+    }
+    const at = formatAddress(address)
+    if ('code' in reached) {
+      return { failure: describeRefusal(reached, at), isRefused: reached.code !== 'UNREACHABLE' }
+    }
+    const { connection, localHost } = reached
+    const theirs = await this.#run<Announcement | string>((resolve) => {
+      exchange(connection, own, this.#time, resolve)
+      return () => connection.destroy()
+    })
+    if (typeof theirs === 'string') return { failure: `${at}: ${theirs}`, isRefused: true }
+    const host = isWildcard(listening?.address ?? '::') ? localHost : listening?.address
+    const isKnown = listening !== undefined && host !== undefined
+    return {
+      announcement: theirs,
+      ownAddress: isKnown ? { host, port: listening.port } : undefined,
+    }
+  }
+
+  close(): void {
+    for (const end of this.#running) end()
+    this.#running.clear()
+  }
+
+  /** Connects, and runs the handshake with the secret of this turn. */
+  #reach(address: MemberAddress, turn: number): Promise<Reached | RefusalFacts> {
+    let localHost: string | undefined
+    const options = this.#attemptOptions((socket) => (localHost = socket.localAddress))
+    return this.#run((resolve) => {
+      let facts = factsOf('UNREACHABLE')
+      const attempt = new Attempt({ id: 0, ...address }, options, turn, {
+        onReached: () => undefined,
+        onUnreachable: (systemError) => {
+          if (systemError !== undefined) facts = { ...facts, systemError }
+        },
+        onRefused: (refusal) => (facts = refusal),
+        onFailed: () => resolve(facts),
+        onProved: (proved) => {
+          for (const { connection } of proved.values()) resolve({ connection, localHost })
+        },
+      })
+      attempt.begin()
+      return () => attempt.abandon()
+    })
+  }
+
+  #attemptOptions(onSocket: (socket: Socket) => void): AttemptOptions {
+    const tls = this.#tls
+    return {
+      ...this.#time,
+      tls,
+      purposes: () => ['probe'],
+      nextCounter: () => 0,
+      factsOf,
+      onConnection: () => undefined,
+      handshake: (socket, purpose, { counter, failures }) => {
+        onSocket(socket)
+        const self = {
+          identity: { id: 0, ensembleId: 0, configuration: null },
+          versions: protocolVersions,
+          boot: '00'.repeat(bootBytes),
+          ...secretsInTurn(this.#secrets, failures),
+          random: this.#random,
+          tlsFaultOf: () => tls?.faultOf(socket, []) ?? null,
+        }
+        return new DiallerHandshake(self, 0, purpose, counter)
+      },
+    }
+  }
+
+  /** Runs a part of a probe. `begin` returns the function with which `close` ends it. */
+  #run<T>(begin: (resolve: (value: T) => void) => () => void): Promise<T> {
+    return new Promise((resolve) => {
+      let cancel = (): void => undefined
+      const end = (): void => cancel()
+      this.#running.add(end)
+      cancel = begin((value) => {
+        this.#running.delete(end)
+        resolve(value)
+      })
+    })
+  }
+}
+
+interface Time {
+  readonly clock: Clock
+  readonly limits: TransportLimits
+}
+
+/** Sends an announcement on a proved connection, reads the other one or why there is none, and closes it. */
+export function exchange(
+  connection: Connection,
+  own: Announcement,
+  { clock, limits }: Time,
+  onEnd: (theirs: Announcement | string) => void,
+): void {
+  const end = (theirs: Announcement | string): void => {
+    cancel()
+    connection.end(clock, limits.farewellMs)
+    onEnd(theirs)
+  }
+  const cancel = clock.after(limits.helloDeadlineMs, () => end('no announcement in time'))
+  void connection.gone.then(cancel)
+  const onReadable = (): void => {
+    const frame = connection.next()
+    if (frame !== null) end(decodeAnnouncement(frame.body))
+  }
+  const owner = { onReadable, onFault: ({ message }: Error) => end(message), onEnded: end }
+  connection.assign(owner, { announcement: maxAnnouncementBytes })
+  connection.write([encodeFrame('announcement', encodeAnnouncement(own))])
+  connection.release()
+}
+
+function factsOf(code: RefusalCode): RefusalFacts {
+  return { code, by: 'us', ownId: 0, peer: 0, ourVersions: protocolVersions, theirVersions: null }
+}
+
+function isWrongSecret(reached: Reached | RefusalFacts): boolean {
+  return 'code' in reached && reached.code === 'WRONG_SECRET'
+}

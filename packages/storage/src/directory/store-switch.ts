@@ -1,0 +1,42 @@
+/** The names in a peer's directory, and how a store that was built in `restoring/` takes the place of the present one. */
+import { rename } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Clock } from '@conclave/runtime'
+import { pooledFiles, removeDirectory, syncDirectory } from '../files/files.ts'
+
+/** The file that makes a directory one of Conclave. */
+export const identityName = 'conclave.json'
+/** Exists while a store is built from a backup. */
+export const restoringName = 'restoring'
+/** The folders of a store. */
+export const storeParts = ['log', 'snapshot'] as const
+
+/** Returns `<prefix>-<time>`, with a number if `names` has that already. */
+export function folderName(
+  prefix: string,
+  names: readonly string[],
+  clock: Pick<Clock, 'wallMs'>,
+): string {
+  const time = new Date(clock.wallMs()).toISOString().replaceAll(':', '-')
+  let name = `${prefix}-${time}`
+  for (let count = 2; names.includes(name); count += 1) name = `${prefix}-${time}-${count}`
+  return name
+}
+
+/**
+ * Moves the store into the folder `keptIn`, and the one in `restoring/` into its place. `conclave.json` asks for this until
+ * it is replaced, which comes last, so it can be repeated after a crash at any point.
+ */
+export async function switchStores(path: string, keptIn: string): Promise<void> {
+  const [kept, built] = [join(path, keptIn), join(path, restoringName)]
+  const move = async (name: string, from: string, to: string): Promise<void> => {
+    await rename(join(from, name), join(to, name))
+    await Promise.all([syncDirectory(to), syncDirectory(from)])
+  }
+  for (const part of storeParts) {
+    if (!(await pooledFiles.list(kept)).includes(part)) await move(part, path, kept)
+    if ((await pooledFiles.list(built)).includes(part)) await move(part, built, path)
+  }
+  await move(identityName, built, path)
+  await removeDirectory(built)
+}

@@ -1,0 +1,161 @@
+/** Checks the invariants of formation, F1 to F5 of docs/internals/PROTOCOL.md, and that no acknowledged write is lost. */
+import { isDeepStrictEqual } from 'node:util'
+import { votersOf, type Configuration, type CoreView } from '@conclave/core/internal'
+import type { Replica, World } from './world.ts'
+
+/** After this time, every replica that discovery returns has been probed. */
+const probedWithinMs = 5_000
+
+export class Oracle {
+  /** The ensembles that have had a leader. */
+  readonly ensembles = new Set<number>()
+  /** How often a number was bound to a directory after another one had it. */
+  reusedCount = 0
+  /** The longest write, and the failed ones, of each replica. */
+  readonly longestWriteMs = new Map<Replica, number>()
+  readonly failures = new Map<Replica, unknown>()
+  readonly #world: World
+  /** The acknowledged writes, with their ensembles. */
+  readonly #written = new Map<string, number>()
+  #pathCount = 0
+  /** What must be the same on every replica, by what it is about. */
+  readonly #facts = new Map<string, unknown>()
+  readonly #directories = new Map<string, string | undefined>()
+  readonly #begun = new Set<number>()
+  readonly #discovered = new Map<Replica, readonly number[]>()
+  /** Since when each replica has belonged to an ensemble, at its present port. */
+  readonly #members = new Map<Replica, { readonly port: number; readonly sinceMs: number }>()
+  /** Since when each replica without data has known of data. */
+  readonly #witnesses = new Set<Replica>()
+  readonly #reasons = new Map<Replica, string>()
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  get writeCount(): number {
+    return this.#written.size
+  }
+
+  onDiscovered(asker: Replica, ports: readonly number[]): void {
+    this.#discovered.set(asker, ports)
+  }
+
+  /** Makes a write of a new path, and notes its result. */
+  async record(replica: Replica, create: (path: string) => Promise<unknown>): Promise<void> {
+    this.#pathCount += 1
+    const [path, sentMs] = [`/w-${this.#pathCount}`, this.#world.nowMs]
+    await create(path).catch((error: unknown) => {
+      this.failures.set(replica, error)
+      throw error
+    })
+    this.#written.set(path, viewOf(replica).ensembleId)
+    const longestMs = Math.max(this.#world.nowMs - sentMs, this.longestWriteMs.get(replica) ?? 0)
+    this.longestWriteMs.set(replica, longestMs)
+  }
+
+  /** Throws unless each running replica has all acknowledged writes of its ensemble. */
+  checkWrites(): void {
+    for (const replica of this.#world.running) {
+      const { tree } = replica.inside.started.core.replica
+      const { ensembleId } = viewOf(replica)
+      for (const [path, of] of this.#written) {
+        if (of !== ensembleId || tree.get(path) !== undefined) continue
+        throw new Error(`Z10: ${this.#world.nameOf(replica)} lacks the acknowledged write ${path}`)
+      }
+    }
+  }
+
+  /** Throws if an invariant is broken. */
+  look(): void {
+    for (const replica of this.#world.replicas) {
+      if (!replica.isRunning) this.#checkEnd(replica)
+    }
+    for (const replica of this.#world.running) {
+      const view = viewOf(replica)
+      const { ensembleId, standing, lastApplied, digest, formation } = view
+      this.#trace(replica, view)
+      if (ensembleId !== 0) this.#checkBeginning(replica, view)
+      else if (replica.inside.started.core.announce().hasSeenData) this.#witnesses.add(replica)
+      if (lastApplied > 0) this.#agree(`D1: the digest at ${ensembleId} ${lastApplied}`, digest)
+      if (standing.role === 'leader' && standing.ready) {
+        this.ensembles.add(ensembleId)
+        this.#agree(`Z1: the leader of ${ensembleId} ${standing.epoch}`, formation?.directoryId)
+      }
+      const { configuration } = replica.inside.started.core.announce()
+      if (configuration !== null) this.#checkConfiguration(configuration)
+    }
+  }
+
+  #trace(replica: Replica, { standing, configuration }: CoreView): void {
+    const reason = `v${configuration?.version ?? 0} ${standing.reason}`
+    if (this.#reasons.get(replica) !== reason) {
+      this.#world.note(`  ${this.#world.nameOf(replica)} ${reason}`)
+    }
+    this.#reasons.set(replica, reason)
+  }
+
+  #checkEnd(replica: Replica): void {
+    const { reason } = replica.peer.status()
+    if (/the test has crashed|is closed/.test(reason)) return
+    throw new Error(`${this.#world.nameOf(replica)} has stopped itself: ${reason}`)
+  }
+
+  /** F3: a founder has never seen data, and its discovery has not returned a member of another ensemble for long. */
+  #checkBeginning(replica: Replica, { ensembleId }: CoreView): void {
+    const { nowMs } = this.#world
+    if (this.#members.get(replica)?.port !== replica.place) {
+      this.#members.set(replica, { port: replica.place, sinceMs: nowMs })
+    }
+    if (this.#begun.has(ensembleId)) return
+    this.#begun.add(ensembleId)
+    const name = this.#world.nameOf(replica)
+    if (this.#witnesses.has(replica)) throw new Error(`F3: ${name} bootstraps, but has seen data`)
+    const ports = this.#discovered.get(replica) ?? []
+    const known = this.#world.running.find((other) => {
+      const sinceMs = this.#members.get(other)?.sinceMs ?? nowMs
+      return ports.includes(other.place) && nowMs - sinceMs > probedWithinMs
+    })
+    if (known === undefined) return
+    throw new Error(`F3: ${name} bootstraps, but discovers ${this.#world.nameOf(known)}`)
+  }
+
+  #checkConfiguration(configuration: Configuration): void {
+    const { ensembleId, version, members, cause = '' } = configuration
+    const about = (one: number): string => `Z18: version ${one} of ${ensembleId}`
+    const isNew = !this.#facts.has(about(version))
+    this.#agree(about(version), configuration)
+    if (!isNew) return
+    this.#world.note(`version ${version}: ${cause}`)
+    if (new Set(members.map((one) => one.directoryId)).size !== members.length) {
+      throw new Error(`F2: a directory has two numbers in version ${version}`)
+    }
+    const before = this.#facts.get(about(version - 1)) as Configuration | undefined
+    for (const { id, directoryId, role } of members) {
+      const former = before?.members.find((one) => one.id === id)
+      if (former !== undefined && former.directoryId !== directoryId) {
+        throw new Error(`F1: number ${id} changes its directory in version ${version}`)
+      }
+      if (before !== undefined && former === undefined && role === 'voter') {
+        throw new Error(`F4: ${id} votes in version ${version} without having been an observer`)
+      }
+      const key = `${ensembleId} ${id}`
+      if ((this.#directories.get(key) ?? directoryId) !== directoryId) this.reusedCount += 1
+      this.#directories.set(key, directoryId)
+    }
+    const hasShrunk = votersOf(members).length < votersOf(before?.members ?? []).length
+    if (hasShrunk && !cause.includes('becomes an observer')) {
+      throw new Error(`F4: version ${version} has fewer voters`)
+    }
+  }
+
+  #agree(about: string, fact: unknown): void {
+    if (!this.#facts.has(about)) this.#facts.set(about, fact)
+    const known = this.#facts.get(about)
+    if (known !== fact && !isDeepStrictEqual(known, fact)) throw new Error(`${about} differs`)
+  }
+}
+
+export function viewOf(replica: Replica): CoreView {
+  return replica.inside.started.core.inspect()
+}

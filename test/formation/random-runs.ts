@@ -1,0 +1,239 @@
+/** Runs of formation under random faults. The seed decides the kind of run, and everything in it. */
+import { quorumOf, type Configuration } from '@conclave/core/internal'
+import { viewOf } from './oracle.ts'
+import { replaceAfterMs, World, type Replica } from './world.ts'
+
+/**
+ * How a run has ended: with one ensemble that has all writes; without a quorum of disks, and with that advice; or with two
+ * ensembles of replicas that could not discover each other, which all report it.
+ */
+export type Ending = 'settled' | 'quorum lost' | 'two ensembles'
+
+export interface Result {
+  readonly ending: Ending | undefined
+  readonly failure: string | undefined
+  readonly world: World
+}
+
+const kinds = [bootstrapUnderFaults, churn, rollouts, returningReplicas]
+
+export async function runSeed(seed: number): Promise<Result> {
+  // Few numbers, so that they are reused.
+  const world = new World(seed, 9)
+  const run = kinds[seed % kinds.length] ?? churn
+  try {
+    return { ending: await run(world), failure: undefined, world }
+  } catch (error) {
+    return { ending: undefined, failure: (error as Error).stack, world }
+  } finally {
+    world.end()
+  }
+}
+
+/** Replicas start one by one, while they crash, lose their disks, and discovery errs. */
+async function bootstrapUnderFaults(world: World): Promise<Ending> {
+  const { random } = world
+  spoilDiscovery(world)
+  for (let count = random.integer(3, 6); count > 0; count -= 1) {
+    await world.add({ zone: pick(world, ['a', 'b', 'c']) })
+    await world.advance(random.integer(0, 1_500))
+  }
+  for (let count = random.integer(0, 4); count > 0; count -= 1) {
+    // Faults matter most in the moment after the first founder has entered.
+    const hasEntered = (): boolean => world.statuses.some(({ ensembleId }) => ensembleId !== 0)
+    await world.reaches(hasEntered, random.integer(0, 6_000))
+    await world.advance(random.integer(0, 600))
+    await fault(world)
+  }
+  return recoverFromFaults(world)
+}
+
+/** An ensemble has all kinds of faults. */
+async function churn(world: World): Promise<Ending> {
+  await world.addMany(world.random.integer(3, 5))
+  await world.settle()
+  spoilDiscovery(world)
+  for (let count = world.random.integer(4, 12); count > 0; count -= 1) {
+    await fault(world)
+    await world.advance(world.random.integer(0, 2 * replaceAfterMs))
+  }
+  return recoverFromFaults(world)
+}
+
+/** Deploys that close their replicas, and delete their disks. They must never lose the quorum, or fail a call. */
+async function rollouts(world: World): Promise<Ending> {
+  const { random } = world
+  await world.addMany(3)
+  await world.settle()
+  const retire = async (replica: Replica): Promise<void> => {
+    await world.sleep(random.integer(0, 1) * random.integer(0, 300))
+    await world.close(replica)
+    world.lose(replica)
+  }
+  for (let count = random.integer(2, 4); count > 0; count -= 1) {
+    const isStopFirst = random.integer(0, 2) === 0
+    if (isStopFirst) await retire(pick(world, world.running))
+    const added = await world.addMany(isStopFirst ? 1 : random.integer(1, 4))
+    await world.until('newcomers are ready', () => added.every(({ peer }) => peer.status().ready))
+    const spared = random.integer(0, 1) === 0 ? added.slice(-3) : []
+    const others = shuffled(
+      world,
+      world.running.filter((one) => !spared.includes(one)),
+    )
+    await Promise.all(others.slice(0, world.running.length - 3).map(retire))
+  }
+  await world.settle()
+  for (const replica of world.running) {
+    const { failures, longestWriteMs } = world.oracle
+    if (failures.has(replica)) throw new Error(`a call of ${world.nameOf(replica)} has failed`)
+    const longestMs = longestWriteMs.get(replica) ?? 0
+    if (longestMs >= 1_000) throw new Error(`a write has taken ${longestMs.toFixed(0)} ms`)
+  }
+  return 'settled'
+}
+
+/** Voters are cut off or stopped until others have their numbers. Then they return together, to each other first. */
+async function returningReplicas(world: World): Promise<Ending> {
+  const { random } = world
+  await world.addMany(4)
+  await world.settle()
+  const away: Replica[] = []
+  for (let count = random.integer(2, 4); count > 0; count -= 1) {
+    await world.until('a leader', () => world.voters.length > 0)
+    const replica = pick(world, world.voters)
+    away.push(replica)
+    world.crash(replica)
+    for (let more = random.integer(1, 3); more > 0; more -= 1) {
+      const passing = await world.add()
+      await world.until('a newcomer is ready', () => passing.peer.status().ready)
+      if (more > 1) await world.close(passing).then(() => world.lose(passing))
+    }
+    await world.until('a voter is replaced', () => world.isSettled())
+  }
+  const stale = [...away, ...shuffled(world, world.running).slice(0, random.integer(0, 1))]
+  world.cutOff(stale)
+  for (const replica of away) await world.start(replica)
+  await world.advance(random.integer(500, 2 * replaceAfterMs))
+  return recoverFromFaults(world)
+}
+
+/** Causes one random fault. */
+async function fault(world: World): Promise<void> {
+  const { random, running } = world
+  const stopped = world.replicas.filter((one) => !one.isRunning)
+  const freePorts = [1, 2, 3, 4, 5, 6, 7, 8].filter((port) => !world.ports.includes(port))
+  const victim =
+    running.length === 0
+      ? undefined
+      : pick(world, random.integer(0, 1) === 0 && world.voters.length > 0 ? world.voters : running)
+  const faults: (() => unknown)[] = [() => world.heal()]
+  if (victim !== undefined) {
+    faults.push(
+      () => world.crash(victim),
+      () => world.lose(victim),
+      () => world.close(victim),
+      () => world.cutOff(shuffled(world, running).slice(0, random.integer(1, 2))),
+      () => world.cutOff([victim], [pick(world, running)]),
+      async () => {
+        victim.pause()
+        await world.advance(random.integer(100, 2 * replaceAfterMs))
+        victim.resume()
+      },
+    )
+  }
+  // Addresses are reused: by new disks, and by old ones that had another.
+  if (freePorts.length > 0 && world.replicas.length < 7) {
+    const add = (): unknown => world.add({}, pick(world, freePorts))
+    faults.push(add, add)
+  }
+  if (freePorts.length > 0 && stopped.length > 0) {
+    const start = (): unknown => world.start(pick(world, stopped), pick(world, freePorts))
+    faults.push(start, start)
+  }
+  await pick(world, faults)()
+}
+
+/** From now on, a replica's answers may be partial, stale, slow or failing, each for some seconds. */
+function spoilDiscovery(world: World): void {
+  const { random } = world
+  const answers = new Map<Replica, { untilMs: number; answer: () => Promise<readonly number[]> }>()
+  const choose = (): (() => Promise<readonly number[]>) => {
+    const then = world.ports
+    const hidden = then.filter(() => random.integer(0, 1) === 0)
+    return pick(world, [
+      async () => world.ports,
+      async () => world.ports,
+      async () => world.ports,
+      async () => then,
+      async () => world.ports.filter((port) => !hidden.includes(port)),
+      async () => [],
+      () => world.sleep(random.integer(0, 4_000)).then(() => then),
+      () => Promise.reject(new Error('SERVFAIL')),
+    ])
+  }
+  let shared = { untilMs: 0, answer: choose() }
+  world.dns = (asker) => {
+    const fresh = (): typeof shared => ({
+      untilMs: world.nowMs + random.integer(500, 8_000),
+      answer: choose(),
+    })
+    if (shared.untilMs < world.nowMs) shared = fresh()
+    // Most replicas ask the same server.
+    const isOver = (answers.get(asker)?.untilMs ?? -1) < world.nowMs
+    if (isOver) answers.set(asker, random.integer(0, 2) === 0 ? fresh() : shared)
+    return (answers.get(asker) ?? shared).answer()
+  }
+}
+
+/** Ends all faults, starts every disk that is left, and checks what becomes of the replicas. */
+async function recoverFromFaults(world: World): Promise<Ending> {
+  world.heal()
+  world.dns = () => world.ports
+  for (const replica of world.replicas.filter((one) => !one.isRunning)) {
+    await world.start(replica, Math.max(20, ...world.ports) + 1)
+  }
+  while (world.replicas.length < 3) await world.add({}, Math.max(20, ...world.ports) + 1)
+  const isSplit = (): boolean => world.oracle.ensembles.size > 1
+  const namesRecover = (): boolean =>
+    world.statuses.every(({ waitsFor }) => waitsFor?.includes('conclave recover') === true)
+  const isLost = (): boolean => !hasQuorum(world) && namesRecover()
+  await world.until('an end', () => world.isSettled() || isSplit() || isLost())
+  // The advice must last: nobody bootstraps later.
+  if (isLost() && !(await world.reaches(() => !isLost(), 8_000))) return 'quorum lost'
+  if (!isSplit()) await world.until('an end', () => world.isSettled() || isSplit())
+  if (!isSplit()) return world.settle().then(() => 'settled')
+  const led = (): Set<number> =>
+    new Set(world.statuses.filter((one) => one.ready).map((one) => one.ensembleId))
+  const isReported = (): boolean =>
+    led().size < 2 || world.statuses.every((one) => !one.ready || one.otherEnsembles.length > 0)
+  await world.advance(8_000)
+  await world.until('the second ensemble is reported', isReported)
+  return 'two ensembles'
+}
+
+/** Returns true if the disks that are left are a quorum of every configuration that may count. */
+function hasQuorum(world: World): boolean {
+  const views = world.replicas.map(viewOf).filter(({ ensembleId }) => ensembleId !== 0)
+  const newest = Math.max(
+    ...views.map((one) => (one.configurationBefore ?? one.configuration)?.version ?? 0),
+  )
+  const counting = views.flatMap((one) => [one.configuration, one.configurationBefore])
+  const left = world.statuses.map(({ directoryId }) => directoryId)
+  const isQuorum = ({ members }: Configuration): boolean =>
+    quorumOf(members).includes(
+      members.filter((one) => left.includes(one.directoryId)).map(({ id }) => id),
+    )
+  return (
+    views.length > 0 &&
+    counting.every((one) => one === null || one.version < newest || isQuorum(one))
+  )
+}
+
+function pick<T>({ random }: World, choices: readonly T[]): T {
+  return choices[random.integer(0, choices.length - 1)] as T
+}
+
+function shuffled<T>({ random }: World, all: readonly T[]): T[] {
+  const keyed = all.map((one) => ({ one, key: random.integer(0, 1_000_000) }))
+  return keyed.sort((a, b) => a.key - b.key).map(({ one }) => one)
+}
