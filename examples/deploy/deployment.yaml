@@ -1,0 +1,100 @@
+# Identical replicas of service.mjs, without volumes. Before you apply this file, create the secret:
+#   kubectl create secret generic shop --from-literal=secret="$(openssl rand -hex 32)"
+apiVersion: v1
+kind: Service
+metadata:
+  name: shop-peers
+  labels: { app: shop }
+spec:
+  clusterIP: None
+  # Replicas become ready only after they have found each other.
+  publishNotReadyAddresses: true
+  selector: { app: shop }
+  ports:
+    - { name: peers, port: 7000 }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: shop
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: shop }
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: shop
+  labels: { app: shop }
+spec:
+  # At least three, also as minReplicas of an autoscaler.
+  replicas: 3
+  # The new pod has the data before an old one is stopped.
+  strategy:
+    type: RollingUpdate
+    rollingUpdate: { maxSurge: 1, maxUnavailable: 0 }
+  # More than the grace period plus replaceAfterMs (15 s). A rollout does not wait for a terminating pod, and one that is
+  # killed without close() keeps its vote for that long.
+  minReadySeconds: 30
+  selector:
+    matchLabels: { app: shop }
+  template:
+    metadata:
+      labels: { app: shop }
+    spec:
+      # close() needs at most 10 s. If your own work needs longer to stop, raise this and minReadySeconds.
+      terminationGracePeriodSeconds: 12
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        fsGroup: 1000
+      # A node that fails takes the data of its pods with it.
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app: shop }
+      containers:
+        - name: shop
+          image: conclave:0.1.0
+          command: [node, service.mjs]
+          env:
+            - { name: NODE_ENV, value: production }
+            - { name: ENSEMBLE, value: 'dns://shop-peers:7000' }
+            - name: SECRET
+              valueFrom:
+                secretKeyRef: { name: shop, key: secret }
+            # Set it to 'false' after the first deploy: then a loss of all data cannot go unnoticed.
+            - { name: BOOTSTRAP, value: 'true' }
+            # Voters are spread over zones. With the node as the zone, they are spread over nodes.
+            - name: ZONE
+              valueFrom:
+                fieldRef: { fieldPath: spec.nodeName }
+          ports:
+            - { name: peers, containerPort: 7000 }
+            - { name: probes, containerPort: 8080 }
+          # The port opens when the peer has read its directory.
+          startupProbe:
+            httpGet: { path: /livez, port: probes }
+            periodSeconds: 2
+            failureThreshold: 60
+          # Never asks for a quorum: without one, restarts would only make it worse.
+          livenessProbe:
+            httpGet: { path: /livez, port: probes }
+            timeoutSeconds: 5
+          # The rollout waits for it.
+          readinessProbe:
+            httpGet: { path: /readyz, port: probes }
+            periodSeconds: 2
+            timeoutSeconds: 2
+          resources:
+            requests: { cpu: 500m, memory: 512Mi }
+            limits: { memory: 1Gi }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+      volumes:
+        # Survives a restart of the container, but not the end of the pod.
+        - name: data
+          emptyDir: {}
