@@ -1,10 +1,11 @@
 /** What `conclave serve` does with its configuration, for the log and for `--check`. */
-import type { OpenOptions, ZooKeeperPorts } from 'conclave'
+import type { DiscoveryOptions, OpenOptions, ZooKeeperPorts } from 'conclave'
 import type { Configuration } from './configuration/configuration.ts'
+import { discoveryIn, isListed, type ServeOptions } from './configuration/serve-options.ts'
 
 /** Returns the addresses for clients. `ports` are those that are open. */
 export function placesOf(
-  { zookeeper }: OpenOptions,
+  { zookeeper }: ServeOptions,
   ports: Partial<ZooKeeperPorts> | undefined,
 ): readonly string[] {
   const host = shown(zookeeper?.host ?? '127.0.0.1')
@@ -18,26 +19,55 @@ export function placesOf(
 
 /** Returns the configuration as a few lines for people. It has no secrets. */
 export function planOf({ options, http, source }: Configuration): string {
-  const { id, dir, ensemble, zookeeper } = options
+  const { dir, ensemble, zookeeper } = options
   const { port, secure } = zookeeper ?? {}
   const places = placesOf(options, { port, securePort: secure?.port })
-  const members = ensemble === 'standalone' ? [] : ensemble
-  const own = members.find((one) => one.id === id)
+  const [identity = '', ...others] = isListed(options)
+    ? memberLines(options)
+    : discoveryLines(discoveryIn(ensemble))
   const lines = [
     `${source}: ok`,
-    `peer ${String(id)}${own === undefined ? ', alone' : ` of ${String(members.length)}, ${own.role ?? 'voter'}`}`,
+    identity,
     `data in ${dir}`,
     `clients at ${places.join(' and ')}`,
     ...(http === undefined ? [] : [`HTTP at ${shown(http.host)}:${String(http.port)}`]),
-    ...members.map(
-      ({ id, host, port }) => `member ${String(id)} at ${shown(host)}:${String(port)}`,
-    ),
-    ...(members.length === 0 ? [] : [`links between peers: ${protectionOf(options)}`]),
+    ...others,
+    ...(ensemble === 'standalone' ? [] : [`links between peers: ${protectionOf(options)}`]),
   ]
   return `${lines.join('\n')}\n`
 }
 
-function protectionOf({ tls, secret }: OpenOptions): string {
+function memberLines({ id, ensemble }: OpenOptions): readonly string[] {
+  const members = ensemble === 'standalone' ? [] : ensemble
+  const own = members.find((one) => one.id === id)
+  return [
+    `peer ${String(id)}${own === undefined ? ', alone' : ` of ${String(members.length)}, ${own.role ?? 'voter'}`}`,
+    ...members.map((one) => `member ${String(one.id)} at ${shown(one.host)}:${String(one.port)}`),
+  ]
+}
+
+function discoveryLines({
+  discover,
+  voters = 3,
+  bootstrap = true,
+  address,
+  zone = '',
+  replaceAfterMs,
+}: Partial<DiscoveryOptions> = {}): readonly string[] {
+  return [
+    `a replica that discovers the others at ${String(discover)}`,
+    bootstrap
+      ? `joins their ensemble, or begins one with ${String(voters)} empty replicas`
+      : 'joins their ensemble, and never begins one',
+    ...(address === undefined ? [] : [`reached at ${address}`]),
+    ...(zone === '' ? [] : [`in zone ${zone}`]),
+    ...(replaceAfterMs === undefined
+      ? []
+      : [`replaces a replica that is silent for ${String(replaceAfterMs)} ms`]),
+  ]
+}
+
+function protectionOf({ tls, secret }: ServeOptions): string {
   if (tls !== undefined) return 'TLS with certificates'
   return secret === undefined ? 'not protected' : 'a shared secret'
 }

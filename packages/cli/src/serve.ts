@@ -6,6 +6,8 @@ import { subscribe } from 'node:diagnostics_channel'
 import { setTimeout } from 'node:timers/promises'
 import { CoordinationError, open, type Peer } from 'conclave'
 import { configurationOf, type Configuration } from './configuration/configuration.ts'
+import { isListed } from './configuration/serve-options.ts'
+import { FormationLog } from './formation-log.ts'
 import { HttpPort } from './http-port.ts'
 import { log } from './log.ts'
 import { withOwnAddress } from './own-address.ts'
@@ -70,7 +72,11 @@ async function served(
   tell(first, configuration)
   // If the peer fails during a check, `closed` gives the reason.
   tellMissingVoters(first, asked).catch(() => undefined)
-  return ended(first, onTermination(first, asked))
+  if (isListed(configuration.options)) {
+    return ended(first, onTermination(first, asked, 'handing over'))
+  }
+  tellFormation(first, asked).catch(() => undefined)
+  return ended(first, onTermination(first, asked, 'leaving the ensemble'))
 }
 
 /**
@@ -97,7 +103,11 @@ async function ended(peer: Peer, closing: () => Promise<void>): Promise<number> 
 
 async function opened({ options, source }: Configuration): Promise<Peer> {
   try {
-    return await open(await withOwnAddress(options, (text) => log('warning', text)))
+    const warn = (text: string): void => log('warning', text)
+    // A recovery that was ordered and is refused says so through `onWait`.
+    return await open(
+      isListed(options) ? await withOwnAddress(options, warn) : { ...options, onWait: warn },
+    )
   } catch (error) {
     if (!(error instanceof CoordinationError)) throw error
     if (error.code === 'BAD_OPTION') throw new UsageError(`${source}: ${error.message}`)
@@ -117,10 +127,8 @@ async function checked({ options, ...rest }: Configuration): Promise<void> {
 
 function tell(peer: Peer, { options, source }: Configuration): void {
   const places = placesOf(options, peer.status().zookeeper).join(' and ')
-  log(
-    'info',
-    `peer ${String(peer.id)} serves clients at ${places}; data in ${options.dir}; ${source}`,
-  )
+  const name = isListed(options) ? `peer ${String(peer.id)}` : 'this replica'
+  log('info', `${name} serves clients at ${places}; data in ${options.dir}; ${source}`)
   peer.on('role', (role, epoch) => log('info', `${role}, epoch ${String(epoch)}`))
   peer.on('membership', (membership, version) =>
     log('info', `membership ${membership}, configuration ${String(version)}`),
@@ -141,11 +149,24 @@ async function tellMissingVoters(peer: Peer, asked: Promise<string>): Promise<vo
   }
 }
 
+/** Logs how the replica finds its ensemble, and how that changes, until the peer ends. */
+async function tellFormation(peer: Peer, asked: Promise<string>): Promise<void> {
+  const formation = new FormationLog()
+  const check = (): void => {
+    for (const [severity, text] of formation.check(peer.status())) log(severity, text)
+  }
+  const over = Promise.race([asked, peer.closed]).then(() => true)
+  peer.on('ready', check).on('membership', check)
+  do check()
+  while (!(await Promise.race([over, setTimeout(checkMs, false)])))
+  peer.off('ready', check).off('membership', check)
+}
+
 /** Closes the peer on the first signal. Returns a function that waits for that. */
-function onTermination(peer: Peer, asked: Promise<string>): () => Promise<void> {
+function onTermination(peer: Peer, asked: Promise<string>, step: string): () => Promise<void> {
   let closing: Promise<void> | undefined
   void asked.then((signal) => {
-    log('info', `${signal}: handing over, then ending`)
+    log('info', `${signal}: ${step}, then ending`)
     closing = peer.close({ timeoutMs: farewellMs })
   })
   return async () => closing

@@ -6,6 +6,7 @@ import { check } from './backups/check.ts'
 import { dump } from './backups/dump.ts'
 import { inspect } from './backups/inspect.ts'
 import { load } from './backups/load.ts'
+import { recover } from './backups/recover.ts'
 import { restore } from './backups/restore.ts'
 import { completionOver } from './completion.ts'
 import { doctor } from './doctor/doctor.ts'
@@ -34,7 +35,7 @@ const groups: readonly CommandGroup[] = [
   { title: 'Znodes', commands: [get, ls, tree, stat, set, create, rm, watch, find, du] },
   { title: 'Programs that only one process may run', commands: [lock, lead, once] },
   { title: 'The ensemble', commands: [status, health, members, sessions, locks, handover, doctor] },
-  { title: 'Backups', commands: [backup, restore, inspect, check, dump, load] },
+  { title: 'Backups', commands: [backup, restore, recover, inspect, check, dump, load] },
 ]
 
 const tools = [shellOver(groups), serve]

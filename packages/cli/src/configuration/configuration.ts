@@ -1,16 +1,18 @@
 /** Combines the flags and the configuration file into the options of a peer. */
 import { dirname, resolve } from 'node:path'
-import type { OpenOptions, Peer } from 'conclave'
+import type { Peer } from 'conclave'
 import { readJsonFile } from './json-file.ts'
 import type { ServeFlags } from './serve-flags.ts'
+import { discoveryIn, type ServeOptions } from './serve-options.ts'
 import { UsageError } from './usage-error.ts'
+import { without } from './without.ts'
 import { readZooCfg } from './zoo-cfg.ts'
 import { defaultHttpPlace, type HttpPlace } from './zoo-cfg-admin.ts'
 
 export type Renewed = Parameters<Peer['renewCertificates']>[0]
 
 export interface Configuration {
-  readonly options: OpenOptions
+  readonly options: ServeOptions
   /** Warnings about ignored settings, one line each. */
   readonly notes: readonly string[]
   /** The file that the options are from, for messages. */
@@ -25,7 +27,7 @@ export interface Configuration {
 
 /** The configuration without file and flags. */
 const alone: Configuration = {
-  options: { id: 1, dir: 'conclave-data', ensemble: 'standalone', zookeeper: { port: 2181 } },
+  options: { dir: 'conclave-data', ensemble: 'standalone', zookeeper: { port: 2181 } },
   notes: [],
   source: 'no configuration file',
   http: undefined,
@@ -43,8 +45,8 @@ export async function configurationOf(flags: ServeFlags): Promise<Configuration>
   const dir = flags.options.dir ?? options.dir
   // If clients use TLS, there is a plain port only if it is configured.
   const plain = options.zookeeper?.secure === undefined ? { port: 2181 } : {}
-  const { tls } = flags
-  const { http } = flags
+  const { tls, http, servername } = flags
+  const hasTlsFlags = tls !== undefined || servername !== undefined
   return {
     ...read,
     http:
@@ -59,14 +61,34 @@ export async function configurationOf(flags: ServeFlags): Promise<Configuration>
     options: {
       ...options,
       ...flags.options,
-      ...(tls === undefined ? {} : { tls: { ...options.tls, ...(await tls()) } }),
+      ...membershipOf(options, flags),
+      ...(hasTlsFlags
+        ? { tls: { ...options.tls, ...(await tls?.()), ...without({ servername }) } }
+        : {}),
       dir: resolve(
         flags.options.dir === undefined && config !== undefined ? dirname(config) : '.',
         dir,
       ),
       zookeeper: { ...plain, ...options.zookeeper, ...flags.zookeeper },
-    },
+    } as ServeOptions,
   }
+}
+
+/** Returns `id` and `ensemble`. Only a peer without discovery has a default id. */
+function membershipOf(
+  options: ServeOptions,
+  flags: ServeFlags,
+): Pick<ServeOptions, 'id' | 'ensemble'> {
+  const { id, ensemble } = { ...options, ...flags.options }
+  const discovery = discoveryIn(ensemble)
+  const hasFlags = Object.keys(flags.discovery).length > 0
+  if (discovery !== undefined) {
+    return { id, ensemble: hasFlags ? { ...discovery, ...flags.discovery } : ensemble }
+  }
+  if (!hasFlags) return { id: id ?? 1, ensemble }
+  throw new UsageError(
+    '--voters, --no-bootstrap, --address, --zone and --replace-after need discovery, such as --ensemble dns://name:7000',
+  )
 }
 
 function readFileOf(file: string): Promise<Configuration> {

@@ -3,10 +3,10 @@
  * files, and `secretFile` names the file with the `secret`. The names are relative to the JSON file.
  */
 import { dirname } from 'node:path'
-import type { OpenOptions } from 'conclave'
 import { credentialsIn, pathOf } from './certificate-files.ts'
 import type { Configuration, Renewed } from './configuration.ts'
 import { secretIn } from './serve-flags.ts'
+import type { ServeOptions } from './serve-options.ts'
 import { readText } from './text-file.ts'
 import { reasonOf, UsageError } from './usage-error.ts'
 
@@ -35,7 +35,7 @@ export async function readJsonFile(file: string): Promise<Configuration> {
   if (isBag(zookeeper) && isBag(secure)) {
     bag['zookeeper'] = { ...zookeeper, secure: { ...secure, ...read.zookeeper } }
   }
-  const options = { id: 1, dir: 'conclave-data', ensemble: 'standalone', ...bag } as OpenOptions
+  const options = { dir: 'conclave-data', ensemble: 'standalone', ...bag } as ServeOptions
   return {
     options,
     notes: [],

@@ -9,8 +9,26 @@ export const serveFlags = {
   dir: { value: 'DIRECTORY', about: 'the peer’s data' },
   port: { value: 'NUMBER', about: 'port for clients; with 0 the system picks one' },
   host: { value: 'ADDRESS', about: 'address for clients; :: means all addresses of this machine' },
-  id: { value: 'NUMBER', about: 'number of this peer in the ensemble; default: 1' },
-  ensemble: { value: 'LIST', about: 'all peers, as 1=host:port,2=host:port,3=host:port:observer' },
+  id: { value: 'NUMBER', about: 'number of this peer in a list of members; default: 1' },
+  ensemble: {
+    value: 'WHERE',
+    about:
+      'discover replicas at dns://name:7000, srv://name or a:7000,b:7000,c:7000; or list all peers',
+  },
+  voters: { value: 'NUMBER', about: 'with discovery: how many replicas vote; default: 3' },
+  'no-bootstrap': { about: 'with discovery: only join an ensemble, and never begin one' },
+  address: {
+    value: 'HOST:PORT',
+    about: 'with discovery: where the others reach this replica; default: it finds itself',
+  },
+  zone: {
+    value: 'NAME',
+    about: 'with discovery: the failure domain; voters are spread over zones',
+  },
+  'replace-after': {
+    value: 'SECONDS',
+    about: 'with discovery: time until a silent replica is replaced; default: 15',
+  },
   'min-token': {
     value: 'TOKEN',
     about: 'the highest fencing token in your database: all new ones are above it',
@@ -25,6 +43,10 @@ export const serveFlags = {
   },
   'tls-key': { value: 'FILE', about: 'the key of the certificate' },
   'tls-ca': { value: 'FILE', about: 'the authority that signed the certificates of all peers' },
+  'tls-servername': {
+    value: 'NAME',
+    about: 'with discovery: the name in the certificates of all peers; default: that of --ensemble',
+  },
   insecure: { about: 'allow peers without secret and TLS, on a network that only they can reach' },
   'http-port': {
     value: 'NUMBER',
@@ -44,7 +66,10 @@ export const usage = `conclave serve [flags]
 Runs one peer as a process, with a port for ZooKeeper clients. Without flags it runs alone:
 clients connect to 127.0.0.1:2181, and the data is in ./conclave-data.
 
+With --ensemble dns://name:7000, identical replicas find each other, and need no --id. A list of all
+peers is fixed, and each has its --id: --ensemble 1=host:port,2=host:port,3=host:port:observer.
+
 ${flagLines(serveFlags)}
 SIGTERM and SIGINT hand over to another peer and end the process. A second signal ends it at once.
-SIGHUP reads the certificates again.
+With discovery, the replica also leaves the ensemble. SIGHUP reads the certificates again.
 `

@@ -1,10 +1,12 @@
 /** The flags of `conclave serve`. They override the configuration file. */
 import { parseArgs } from 'node:util'
-import type { OpenOptions } from 'conclave'
+import type { DiscoveryOptions, OpenOptions } from 'conclave'
+import { secondsFlag } from '../frame/arguments.ts'
 import { credentialsIn } from './certificate-files.ts'
 import { flagFault } from './flag-fault.ts'
 import { membersIn } from './members-text.ts'
 import { serveFlags } from './serve-description.ts'
+import type { ServeOptions } from './serve-options.ts'
 import { decode, readBytes } from './text-file.ts'
 import { UsageError } from './usage-error.ts'
 import { without } from './without.ts'
@@ -17,7 +19,9 @@ export interface ServeFlags {
   /** Only show what the peer would do. */
   readonly isCheck: boolean
   readonly ignoresZooKeeperData: boolean
-  readonly options: Partial<OpenOptions>
+  readonly options: Partial<Omit<OpenOptions, 'ensemble'> & Pick<ServeOptions, 'ensemble'>>
+  readonly discovery: Partial<DiscoveryOptions>
+  readonly servername: string | undefined
   readonly zookeeper: NonNullable<OpenOptions['zookeeper']>
   readonly http: Partial<HttpPlace>
   /** Reads the certificates for links between peers; `undefined` without such flags. */
@@ -28,6 +32,7 @@ export interface ServeFlags {
 export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
   const values = parsed(args)
   const secretFile = values['secret-file']
+  const replaceAfter = values['replace-after']
   const tls = without({
     cert: values['tls-cert'],
     key: values['tls-key'],
@@ -35,6 +40,15 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
   })
   return {
     tls: Object.keys(tls).length === 0 ? undefined : () => credentialsIn(tls, '.', '--tls-'),
+    servername: values['tls-servername'],
+    discovery: without({
+      voters: numberFlag(values.voters, '--voters'),
+      bootstrap: values['no-bootstrap'] === true ? false : undefined,
+      address: values.address,
+      zone: values.zone,
+      replaceAfterMs:
+        replaceAfter === undefined ? undefined : secondsFlag(replaceAfter, '--replace-after'),
+    }),
     config: values.config,
     isHelpWanted: values.help === true,
     isCheck: values.check === true,
@@ -42,8 +56,7 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
     options: without({
       id: numberFlag(values.id, '--id'),
       dir: values.dir,
-      ensemble:
-        values.ensemble === undefined ? undefined : membersIn(values.ensemble, '--ensemble'),
+      ensemble: values.ensemble === undefined ? undefined : ensembleIn(values.ensemble),
       secret: secretFile === undefined ? undefined : await secretIn(secretFile, '--secret-file'),
       insecure: values.insecure,
       minToken: values['min-token'],
@@ -58,6 +71,15 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
       fourLetterWords: values.words?.split(',').map((word) => word.trim()),
     }),
   }
+}
+
+/** Only a list of members has ids. `open` checks the other forms. */
+function ensembleIn(text: string): ServeOptions['ensemble'] {
+  if (text.includes('=')) return membersIn(text, '--ensemble')
+  if (text === 'standalone' || text.includes(':')) return text
+  throw new UsageError(
+    `--ensemble: ${text} is not a peer; write dns://name:7000, srv://name or a:7000,b:7000,c:7000 for discovery, or 1=host:port,… for a list of members`,
+  )
 }
 
 const minSecretLength = 16

@@ -1,18 +1,19 @@
 /** `conclave restore`: makes the directory of one peer from a backup. */
 import type { RestoreOptions } from 'conclave/backup'
 import { serveFlags } from '../../configuration/serve-description.ts'
-import type { ServeFlags } from '../../configuration/serve-flags.ts'
+import { isListed } from '../../configuration/serve-options.ts'
 import { UsageError } from '../../configuration/usage-error.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand, type FlagValues } from '../../frame/command.ts'
 import { jsonLine } from '../../text/printable.ts'
 import { zxidText } from '../../text/zxid-text.ts'
+import { serveOptionsFrom } from './serve-options-from.ts'
 import { sourceFrom } from './source-file.ts'
 
 const flags = {
   dir: serveFlags.dir,
   id: serveFlags.id,
-  ensemble: serveFlags.ensemble,
+  ensemble: { value: 'LIST', about: 'all peers, as 1=host:port,2=host:port,3=host:port:observer' },
   config: { value: 'FILE', about: 'read dir, id and ensemble from the file of conclave serve' },
   attempt: {
     value: 'N',
@@ -28,7 +29,8 @@ export const restore = defineCommand({
   flags,
   details: `Restore the same file on every peer of the new ensemble, each with its own --id and --dir, and with the same --attempt and
 --min-token. Then start all of them: the first start needs every voter. Without --ensemble, the peer is alone. Its directory
-must be empty or missing: existing data is never overwritten. If a database checks fencing tokens, pass --min-token.`,
+must be empty or missing: existing data is never overwritten. If a database checks fencing tokens, pass --min-token.
+For an ensemble with discovery, restore one directory without --ensemble, and run conclave recover on it.`,
   examples: [
     'restore monday.backup --dir data',
     'restore monday.backup --dir data --id 1 --ensemble 1=a:7000,2=b:7000,3=c:7000',
@@ -49,28 +51,20 @@ must be empty or missing: existing data is never overwritten. If a database chec
   },
 })
 
-/** Reads the flags as `conclave serve` does, so that both mean the same peer. */
-async function placeFrom({
-  dir,
-  id,
-  ensemble,
-  config,
-  'min-token': minToken,
-}: FlagValues<typeof flags>): Promise<RestoreOptions> {
-  if (dir === undefined && config === undefined) {
+async function placeFrom(given: FlagValues<typeof flags>): Promise<RestoreOptions> {
+  if (given.dir === undefined && given.config === undefined) {
     throw new UsageError('restore needs the directory of the new peer: --dir, or --config')
   }
-  const { readFlags } = await import('../../configuration/serve-flags.ts')
-  const { configurationOf } = await import('../../configuration/configuration.ts')
-  const given = Object.entries({ dir, id, ensemble, config, 'min-token': minToken }).flatMap(
-    ([name, value]) => (value === undefined ? [] : [`--${name}=${value}`]),
-  )
-  const parsed: ServeFlags = await readFlags(given)
-  const { options } = await configurationOf(parsed)
-  return {
-    id: options.id,
-    dir: options.dir,
-    ensemble: options.ensemble,
-    minToken: options.minToken,
+  const options = await serveOptionsFrom(given, flags)
+  if (!isListed(options)) {
+    // Not done in one step: a script that restores on every replica would make one ensemble of each.
+    throw new UsageError(
+      `with discovery, restore on one replica only, without --ensemble and --config:
+  conclave restore FILE --dir ${options.dir}
+  conclave recover --dir ${options.dir}
+Then start it, and start the other replicas with empty directories. Stop the former ensemble first.`,
+    )
   }
+  const { id, dir, ensemble, minToken } = options
+  return { id, dir, ensemble, minToken }
 }

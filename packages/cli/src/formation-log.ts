@@ -1,0 +1,59 @@
+/** The log of a replica with discovery: what it waits for, when it joins, and why the members change. Each fact comes once. */
+import type { Status } from 'conclave'
+import type { Severity } from './log.ts'
+import { otherEnsembleText } from './text/discovery-text.ts'
+
+type Standing = Pick<
+  Status,
+  'id' | 'ensembleId' | 'waitsFor' | 'changes' | 'otherEnsembles' | 'discoveryFailure'
+>
+
+type Line = [Severity, string]
+
+export class FormationLog {
+  #last: Standing | undefined
+
+  /** Returns what to log since the last check. */
+  check(now: Standing): Line[] {
+    const last = this.#last
+    this.#last = now
+    return [...memberLines(now, last), ...troubleLines(now, last), ...waitLines(now, last)]
+  }
+}
+
+function memberLines({ id, ensembleId, changes }: Standing, last: Standing | undefined): Line[] {
+  const lines = changes
+    .filter(
+      ({ version, atMs }) =>
+        last?.changes.some((one) => one.version === version && one.atMs === atMs) !== true,
+    )
+    .map(({ version, cause }): Line => ['info', `configuration ${String(version)}: ${cause}`])
+    .toReversed()
+  if (id !== 0 && (id !== last?.id || ensembleId !== last.ensembleId)) {
+    lines.push(['info', `this replica is peer ${String(id)} of ensemble ${String(ensembleId)}`])
+  }
+  return lines
+}
+
+function troubleLines(now: Standing, last: Standing | undefined): Line[] {
+  const lines = now.otherEnsembles
+    .filter(
+      ({ ensembleId, hasLeader }) =>
+        last?.otherEnsembles.find((one) => one.ensembleId === ensembleId)?.hasLeader !== hasLeader,
+    )
+    .map((other): Line => [other.hasLeader ? 'error' : 'warning', otherEnsembleText(other)])
+  const failure = now.discoveryFailure
+  if (failure === last?.discoveryFailure) return lines
+  if (failure === undefined) return [...lines, ['info', 'discovery works again']]
+  return [...lines, ['warning', `discovery fails: ${failure}`]]
+}
+
+function waitLines({ waitsFor }: Standing, last: Standing | undefined): Line[] {
+  if (last !== undefined && keyOf(waitsFor) === keyOf(last.waitsFor)) return []
+  return [['info', waitsFor === undefined ? 'ready' : `not ready: ${waitsFor}`]]
+}
+
+/** Rounds and votes of an election change all the time, and so does its cause, which is in brackets. */
+function keyOf(reason: string | undefined): string | undefined {
+  return reason?.replace(/\(.*|[\d, ]+/gs, '')
+}
