@@ -1,10 +1,11 @@
-# A peer as a process: `conclave serve`. Build it in a folder with the package.json and package-lock.json of a project
-# that has installed Conclave. See docs/deploy.md.
+# Runs `conclave serve`, or with the command `node service.mjs` a service that embeds a peer. Build it in a project that
+# has these files, and has installed Conclave from a tarball in its folder. See docs/deploy.md.
 FROM node:24-slim
 WORKDIR /app
-COPY package*.json ./
+# package-lock.json refers to the tarball, so npm ci needs it.
+COPY package*.json *.tgz ./
 RUN npm ci --omit=dev
-COPY start-peer.sh ./
+COPY start-peer.sh *.mjs ./
 RUN mkdir /data && chown node:node /data
 USER node
 VOLUME /data

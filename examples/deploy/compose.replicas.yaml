@@ -1,0 +1,29 @@
+# Identical replicas of service.mjs on one machine. docs/deploy.md says how to update them.
+#   echo "SECRET=$(openssl rand -hex 32)" > .env
+#   docker compose --file compose.replicas.yaml up --build --detach --wait --scale shop=3
+services:
+  shop:
+    build: .
+    command: [node, service.mjs]
+    restart: unless-stopped
+    # close() needs at most 10 s.
+    stop_grace_period: 12s
+    deploy:
+      replicas: 3
+    environment:
+      NODE_ENV: production
+      # The name of a service resolves to all its running containers, healthy or not.
+      ENSEMBLE: dns://shop:7000
+      SECRET: ${SECRET:?put SECRET into .env}
+      BOOTSTRAP: ${BOOTSTRAP:-true}
+    # Without a name, so that each container gets its own. All replicas would share a named volume.
+    volumes: [/data]
+    healthcheck:
+      test:
+        - CMD
+        - node
+        - -e
+        - "fetch('http://127.0.0.1:8080/readyz').then(({ ok }) => process.exit(ok ? 0 : 1))"
+      interval: 5s
+      timeout: 3s
+      start_period: 60s

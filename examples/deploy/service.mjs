@@ -1,0 +1,40 @@
+// One replica of a service. deployment.yaml and compose.replicas.yaml run several of them.
+import { createServer } from 'node:http'
+import { hostname } from 'node:os'
+import { open } from 'conclave'
+import { httpHandler } from 'conclave/http'
+import { join } from 'conclave/recipes'
+
+const { ENSEMBLE, SECRET, BOOTSTRAP, ZONE, DATA_DIR = '/data', PROBE_PORT = '8080' } = process.env
+const peer = await open({
+  dir: DATA_DIR,
+  // A zone has at most 63 characters, and the name of a node can have more.
+  ensemble: { discover: ENSEMBLE, bootstrap: BOOTSTRAP !== 'false', zone: ZONE?.slice(0, 63) },
+  secret: SECRET,
+})
+// Before join(), which waits for the ensemble. Until then, /readyz says what is missing.
+const probes = createServer(httpHandler(peer)).listen(Number(PROBE_PORT))
+void peer.closed.then((error) => {
+  probes.close()
+  if (error === undefined) return
+  console.error(error)
+  process.exit(1)
+})
+
+const stopping = new AbortController()
+const { signal } = stopping
+process.once('SIGTERM', () => stopping.abort())
+
+try {
+  const app = await join(peer, '/shop', { signal })
+  app.schedule('report', '*/5 * * * * *', ({ plannedAt }) => {
+    console.log(`${hostname()} writes the report of ${plannedAt.toISOString()}`)
+  })
+  if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
+  // The work stops first. Then the peer gives its vote to another replica.
+  await app.close()
+} catch (error) {
+  if (!signal.aborted) throw error
+} finally {
+  await peer.close()
+}
