@@ -44,13 +44,17 @@ export class Launcher {
     await this.#end(id, (child) => child.kill('SIGKILL'))
   }
 
-  /** Ends all processes. */
-  async end(): Promise<void> {
-    const end = (child: ChildProcess): void => {
+  /** Lets a process close its peer and end. */
+  async close(id: number): Promise<void> {
+    await this.#end(id, (child) => {
       if (child.connected) child.disconnect()
       setTimeout(() => child.kill('SIGKILL'), endingMs).unref()
-    }
-    await Promise.all([...this.#children.keys()].map((id) => this.#end(id, end)))
+    })
+  }
+
+  /** Ends all processes. */
+  async end(): Promise<void> {
+    await Promise.all([...this.#children.keys()].map((id) => this.close(id)))
   }
 
   async #end(id: number, end: (child: ChildProcess) => void): Promise<void> {

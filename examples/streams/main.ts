@@ -1,6 +1,6 @@
 /**
- * The demo of `npm start`: three processes add up twelve streams. One of them is killed, another one stalls, and a setting
- * changes. The exit code is 0 only if all totals are exact, and no stream ever had two owners.
+ * The demo of `npm start`: three processes add up twelve streams. A setting changes, one process is killed, one stalls,
+ * and one is replaced. The exit code is 0 only if all totals are exact, and no stream ever had two owners.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -16,9 +16,11 @@ import { readTotal, streamCount, sumOf, type Settings, type Total } from './tota
 const host = '127.0.0.1'
 /** The second worker gets half of the streams. */
 const weights = [1, 2, 1]
+/** The worker that replaces the first one. */
+const newcomer = weights.length + 1
 const stallMs = 5_000
-/** The demo takes about half a minute. After this time it has failed. */
-const timeLimitMs = 100_000
+/** The demo takes about 40 s. After this time it has failed. */
+const timeLimitMs = 150_000
 
 const beganMs = Date.now()
 const marks: Mark[] = []
@@ -61,18 +63,17 @@ async function untilBack(session: Session, worker: number): Promise<void> {
       return last?.worker === worker && last.fromMs > nowMs
     }),
   )
-  say(`worker ${worker} has its share again`)
+  say(`worker ${worker} has its share`)
   await delay(1_500, undefined, { signal })
 }
 
 /** Kills a worker, and stalls another one. */
 async function disturb(
-  peer: Peer,
+  leader: number,
   session: Session,
   workers: Launcher,
   start: (id: number) => void,
 ): Promise<void> {
-  const leader = peer.status().leader ?? 1
   say(`kill -9 of worker ${leader}, whose peer leads the ensemble`, 'K')
   await workers.kill(leader)
   await untilAllGoOn(session)
@@ -87,6 +88,23 @@ async function disturb(
   await untilAllGoOn(session)
   say('the others have taken over its streams')
   await untilBack(session, stalled)
+}
+
+/** Replaces the first worker as a deploy does: the new one has another address and an empty disk. */
+async function replace(
+  peer: Peer,
+  session: Session,
+  workers: Launcher,
+  start: (id: number) => void,
+): Promise<void> {
+  say(`worker ${newcomer} starts with an empty disk, to replace worker 1`, 'N')
+  start(newcomer)
+  await untilBack(session, newcomer)
+  say('worker 1 closes', 'X')
+  await workers.close(1)
+  await untilAllGoOn(session)
+  say(`the ensemble has changed by itself: ${peer.status().changes[0]?.cause ?? ''}`)
+  await delay(1_000, undefined, { signal })
 }
 
 /** Prints the result. Returns false if it is wrong. */
@@ -104,24 +122,23 @@ function report(totals: readonly Total[]): boolean {
 }
 
 async function main(scratch: string, workers: Launcher): Promise<boolean> {
-  // This process has a peer, too. It sees everything, but has no vote.
-  const ids = [...weights.keys(), weights.length].map((at) => at + 1)
-  const ports = await findFreePorts(host, ids.length)
-  const ensemble = ids.map((id, at) => {
-    const role = id > weights.length ? ('observer' as const) : ('voter' as const)
-    return { id, host, port: ports[at] ?? 0, role }
-  })
+  // The first port is that of this process. On one machine, a list of addresses takes the place of a DNS name.
+  const ports = await findFreePorts(host, newcomer + 1)
+  const addresses = ports.map((port) => `${host}:${port}`)
+  const discover = addresses.slice(1, newcomer)
   const dirOf = (id: number): string => joinPath(scratch, `peer-${id}`)
   const initial: Settings = { beganMs, commitMs: 200, changedMs: 0 }
   const start = (id: number): void => {
     const weight = weights[id - 1] ?? 1
+    const ensemble = { discover, address: addresses[id] ?? '' }
     workers.start({ id, dir: dirOf(id), ensemble, weight, settings: initial })
   }
-  for (const id of ids.slice(0, -1)) start(id)
+  for (const at of weights.keys()) start(at + 1)
   say(`${weights.length} workers start, with the weights ${weights.join(', ')}`)
 
-  const id = weights.length + 1
-  await using peer = await open({ id, dir: dirOf(id), ensemble })
+  // This process has a peer, too. It joins the ensemble of the workers as an observer.
+  const ensemble = { discover, address: addresses[0], bootstrap: false }
+  await using peer = await open({ dir: dirOf(0), ensemble, onWait: say })
   await using app = await join(peer, '/demo', { signal })
   await using session = await peer.session({ signal })
   const settings = await app.value('settings', { initial })
@@ -133,7 +150,10 @@ async function main(scratch: string, workers: Launcher): Promise<boolean> {
   say('the setting changes: commit every 100 ms', 'C')
   await settings.update((now) => ({ ...now, commitMs: 100, changedMs: Date.now() }), { signal })
   await delay(1_500, undefined, { signal })
-  await disturb(peer, session, workers, start)
+  const { leader, members } = peer.status()
+  const leaderPort = members.find(({ id }) => id === leader)?.port ?? 0
+  await disturb(ports.indexOf(leaderPort), session, workers, start)
+  await replace(peer, session, workers, start)
   return report(await readTotals(session))
 }
 

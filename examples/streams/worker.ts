@@ -2,14 +2,16 @@
  * One of three processes that share the streams. It embeds a peer. Its launcher ends it by closing the channel between
  * them, and can make it stall.
  */
-import { open, type EnsembleMember } from 'conclave'
+import { open } from 'conclave'
 import { join } from 'conclave/recipes'
 import { addUp, createTotals, streamCount, type Settings } from './totals.ts'
 
 export interface WorkerOptions {
+  /** The number of the worker in the output. Conclave does not need it. */
   readonly id: number
   readonly dir: string
-  readonly ensemble: readonly EnsembleMember[]
+  /** Where the others are, and where this one listens. */
+  readonly ensemble: { readonly discover: readonly string[]; readonly address: string }
   /** The share of the streams that this worker gets, relative to the others. */
   readonly weight: number
   readonly settings: Settings
@@ -27,7 +29,7 @@ const {
   weight,
   settings: initial,
 } = JSON.parse(process.argv[2] ?? '') as WorkerOptions
-const peer = await open({ id, dir, ensemble })
+const peer = await open({ dir, ensemble })
 // A short timeout, so that the others soon take over from a worker that stalls.
 const app = await join(peer, '/demo', { id: `worker ${id}`, sessionTimeoutMs: 3_000 })
 const settings = await app.value('settings', { initial })
