@@ -1,5 +1,6 @@
 /** The README's programs are files of this repository, and run as they are pasted. */
 import { execFile, type ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
@@ -14,6 +15,7 @@ import { readCode, readText, root } from './source-files.ts'
 const reportJob = 'examples/report-job.ts'
 const firstSteps = 'examples/first-steps.ts'
 const failoverTest = 'examples/failover.test.ts'
+const rolloutTest = 'examples/rollout.test.ts'
 
 /** Runs TypeScript, and the sources of this repository in place of built packages. */
 const flags = [
@@ -41,30 +43,65 @@ test("the README's examples are the programs that run here", () => {
   expect(readCode('README.md', 'ts')).toEqual(programs)
 })
 
+/** Starts the README's job in this folder, every second in place of every fifth. */
+function startJob(cwd: string, reports: Reports, env: NodeJS.ProcessEnv = {}): ChildProcess {
+  // On a busy machine, a process can wait so long for the others that it says so.
+  const args = [...flags, '--disable-warning=CONCLAVE_WAITING', 'job.mjs']
+  const one = execFile(process.execPath, args, { cwd, env: { PATH: process.env['PATH'], ...env } })
+  onTestFinished(() => void one.kill('SIGKILL'))
+  reports.follow(one)
+  return one
+}
+
+function projectWithJob(): Promise<string> {
+  return projectWith('job.mjs', readText(reportJob).replace('*/5 * * * * *', '* * * * * *'))
+}
+
 test(
-  'the job runs each time in one of three processes, and goes on after one is killed',
+  'the job runs in one terminal, once over three, and goes on after the first is killed',
   { timeout: 120_000 },
   async () => {
-    const ports = await freePorts(3)
-    const program = readText(reportJob).replace('7001, 7002, 7003', ports.join())
-    // Every second in place of every fifth.
-    const folder = await projectWith('job.mjs', program.replace('*/5 * * * * *', '* * * * * *'))
+    const folder = await projectWithJob()
     const reports = new Reports()
-    const processes = ['1', '2', '3'].map((id) => {
-      // On a busy machine, the first process can wait so long for the others that it says so.
-      const args = [...flags, '--disable-warning=CONCLAVE_WAITING', 'job.mjs', id]
-      const one = execFile(process.execPath, args, { cwd: folder })
-      onTestFinished(() => void one.kill('SIGKILL'))
-      reports.follow(one)
-      return one
-    })
-    await reports.until(3)
-    processes[0]?.kill('SIGKILL')
-    await reports.until(reports.lines.length + 3)
+    const first = startJob(folder, reports)
+    await reports.more(1)
+    const others = [startJob(folder, reports), startJob(folder, reports)]
+    await reports.untilFrom(others)
+    first.kill('SIGKILL')
+    await reports.more(3)
 
-    expect(reports.lines.join('\n')).toMatch(/^(process [123] writes the report of .+\n?)+$/)
-    const times = reports.lines.map((line) => line.split(' of ')[1])
-    expect(new Set(times).size).toBe(times.length)
+    reports.expectEachTimeOnce()
+  },
+)
+
+test(
+  'with ENSEMBLE and SECRET, replicas run the job once, and go on after one has closed on SIGTERM',
+  { timeout: 120_000 },
+  async () => {
+    const ENSEMBLE = (await freePorts(3)).map((port) => `127.0.0.1:${port}`).join()
+    const env = { ENSEMBLE, SECRET: 'only for this test', NODE_ENV: 'production' }
+    const folders = await Promise.all([1, 2, 3].map(projectWithJob))
+    const reports = new Reports()
+    const replicas = folders.map((folder) => startJob(folder, reports, env))
+    await reports.more(3)
+    const last = reports.lastAmong(replicas)
+    last?.kill('SIGTERM')
+    expect(await once(last!, 'exit')).toEqual([0, null])
+    await reports.more(3)
+
+    reports.expectEachTimeOnce()
+  },
+)
+
+test(
+  'without ENSEMBLE, the job warns in production that other machines run it too',
+  { timeout: 120_000 },
+  async () => {
+    const reports = new Reports()
+    startJob(await projectWithJob(), reports, { NODE_ENV: 'production' })
+    await reports.more(1)
+
+    expect(reports.lines[0]).toMatch(/\[CONCLAVE_STANDALONE\].*run their own jobs/)
   },
 )
 
@@ -86,6 +123,12 @@ test('the test of a service passes under node:test', { timeout: 120_000 }, async
   expect(report).toMatch(/^# fail 0$/m)
 })
 
+test('the test in docs/testing.md passes under node:test', { timeout: 120_000 }, async () => {
+  expect(readCode('docs/testing.md', 'ts')).toEqual([readText(rolloutTest)])
+
+  expect(await run(['--test', '--test-reporter=tap', rolloutTest], root)).toMatch(/^# pass 1$/m)
+})
+
 /** The lines that several processes print. */
 class Reports {
   readonly lines: string[] = []
@@ -102,10 +145,27 @@ class Reports {
     }
   }
 
-  /** Resolves when there are so many lines. */
-  async until(count: number): Promise<void> {
-    while (this.lines.length < count) {
+  /** Resolves after so many further lines. */
+  async more(count: number): Promise<void> {
+    const total = this.lines.length + count
+    while (this.lines.length < total) {
       await new Promise<void>((resolve) => (this.#onLine = resolve))
     }
+  }
+
+  /** Returns the one of these processes that has printed the last line. */
+  lastAmong(processes: readonly ChildProcess[]): ChildProcess | undefined {
+    return processes.find(({ pid }) => this.lines.at(-1)?.startsWith(`process ${String(pid)} `))
+  }
+
+  /** Resolves when one of these processes has printed a report. */
+  async untilFrom(processes: readonly ChildProcess[]): Promise<void> {
+    while (this.lastAmong(processes) === undefined) await this.more(1)
+  }
+
+  expectEachTimeOnce(): void {
+    expect(this.lines.join('\n')).toMatch(/^(process \d+ writes the report of .+\n?)+$/)
+    const times = this.lines.map((line) => line.split(' of ')[1])
+    expect(new Set(times).size).toBe(times.length)
   }
 }

@@ -7,26 +7,24 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
-import { freePorts } from '../processes/free-ports.ts'
 import { until } from '../processes/waiting.ts'
 import { readCode } from '../source-files.ts'
 import type { Project } from './project.ts'
 
 /** What the program prints for each scheduled time. */
-const report = /^process ([123]) writes the report of (.+)$/
+const report = /^process (\d+) writes the report of (.+)$/
 /** On a busy machine, the first process can wait so long for the others that it says so. */
 const waitWarning = /\[CONCLAVE_WAITING\]|--trace-warnings/
 
 export async function checkReportJob(project: Project, node: string): Promise<void> {
   const program = readCode('README.md', 'ts').find((block) => block.includes('app.schedule('))
   assert.ok(program !== undefined, 'README.md has no program with a job')
-  const ports = await freePorts(3)
-  project.write('job.mjs', replaced(program, { '7001, 7002, 7003': ports.join(), '*/5': '*' }))
+  project.write('job.mjs', replaced(program, { '*/5': '*' }))
   const cwd = mkdtempSync(join(project.folder, 'job-'))
   const lines: string[] = []
   const errors: string[] = []
-  const start = (id: string): ChildProcess => {
-    const started = project.start(node, 'job.mjs', { cwd, args: [id] })
+  const start = (): ChildProcess => {
+    const started = project.start(node, 'job.mjs', { cwd })
     started.stdout?.on('data', (text: Buffer) => lines.push(...text.toString().trim().split('\n')))
     started.stderr?.on('data', (text: Buffer) => {
       const all = text.toString().trim().split('\n')
@@ -34,26 +32,25 @@ export async function checkReportJob(project: Project, node: string): Promise<vo
     })
     return started
   }
-  const processes = new Map(['1', '2', '3'].map((id) => [id, start(id)]))
+  const processes = [start(), start(), start()]
   const hasRun = (what: string, holds: () => boolean): Promise<void> =>
     until(`the report job has run ${what}`, () => holds() || errors.length > 0)
   try {
     await hasRun('twice', () => lines.length >= 2)
     // The last one may still store that its run has ended. The others would wait for the end of its session.
-    const lastId = report.exec(lines.at(-1) ?? '')?.[1]
-    const killed = lastId === '1' ? '2' : '1'
-    const exit = once(processes.get(killed) as ChildProcess, 'exit')
-    processes.get(killed)?.kill('SIGKILL')
+    const lastPid = Number(report.exec(lines.at(-1) ?? '')?.[1])
+    const killed = processes.find(({ pid }) => pid !== lastPid) as ChildProcess
+    const exit = once(killed, 'exit')
+    killed.kill('SIGKILL')
     await exit
     const countBefore = lines.length
     await hasRun('without one process', () => lines.length > countBefore)
-    processes.set(killed, start(killed))
-    const countAfter = lines.length
-    const isBack = (): boolean =>
-      lines.slice(countAfter).some((line) => report.exec(line)?.[1] === killed)
+    const again = start()
+    processes.push(again)
+    const isBack = (): boolean => lines.some((line) => Number(report.exec(line)?.[1]) === again.pid)
     await hasRun('in the process that was started again', isBack)
   } finally {
-    for (const one of processes.values()) one.kill('SIGKILL')
+    for (const one of processes) one.kill('SIGKILL')
   }
   assert.deepEqual(errors, [], 'the report job has printed errors')
   const times = lines.map((line) => report.exec(line)?.[2])
