@@ -40,6 +40,7 @@ const icon =
 export function mainPart({ status, reign, isClosed, place }: FrameFacts, body: Markup): Markup {
   const state = sentenceOf(status, reign)
   const tone = isClosed ? 'bad' : state.tone
+  const noticeTone = tone === 'good' && hasDiscoveryTrouble(status) ? 'warning' : tone
   const title = isClosed
     ? 'This peer is closed'
     : sentenceText({ ...state, parts: state.parts.slice(0, 1) }, String).replace(/, $/, '')
@@ -52,18 +53,19 @@ export function mainPart({ status, reign, isClosed, place }: FrameFacts, body: M
         '.',
       ]
   const warnings = isClosed ? [status.reason] : warningsOf(status)
+  const viewer = status.id === 0 ? 'this replica' : `peer ${status.id}`
   const current = (one: string): Markup => (one === place ? html`aria-current="page"` : html``)
   return html`<main data-title="${title}">
     <header>
       <nav aria-label="Pages">
         <a href="?" ${current('overview')}>Overview</a>
         <a href="?znode=%2F" ${current('tree')}>Tree</a>
-        <span class="dim">as peer ${status.id} sees it</span>
+        <span class="dim">as ${viewer} sees it</span>
       </nav>
       <h1 class="${tone}"><span class="dot ${tone}"></span><span>${sentence}</span></h1>
       ${
         warnings.length > 0 &&
-        html`<ul class="notice ${tone}">
+        html`<ul class="notice ${noticeTone}">
           ${warnings.map((one) => html`<li>${capitalized(one)}</li>`)}
         </ul>`
       }
@@ -89,6 +91,10 @@ export function wholePage(main: Markup): string {
         ${main} ${trusted(`<script>${pageScript}</script>`)}
       </body>
     </html> `.text
+}
+
+function hasDiscoveryTrouble({ otherEnsembles, discoveryFailure }: Status): boolean {
+  return otherEnsembles.length > 0 || discoveryFailure !== undefined
 }
 
 function capitalizedParts(parts: readonly (string | number)[]): readonly (string | number)[] {

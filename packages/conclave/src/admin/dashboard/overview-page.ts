@@ -1,11 +1,11 @@
 /** The first page: the state of the ensemble, who has what, and what has happened. */
 import type { GroupState, JobState, Overview, PartitionsState } from '@conclave/recipes'
-import type { Status } from '../../peer/peer.ts'
+import type { OtherEnsemble, Status } from '../../peer/peer.ts'
 import { delayOf, jobRows, lockRows } from './overview-rows.ts'
 import { peerCards } from './peer-cards.ts'
 import { cell, html, moment, visible, type Content, type Markup } from './markup.ts'
 import type { RecentEvent } from './recent-events.ts'
-import { counted, listed } from './words.ts'
+import { capitalized, counted, listed } from './words.ts'
 
 /** What the page shows. */
 export interface OverviewFacts {
@@ -23,12 +23,14 @@ export interface OverviewFacts {
 
 /** The number of rows that a table has at most. A filter finds the others. */
 const maxRows = 25
+/** The changes of the peers are above the locks and jobs, so only the latest are shown. */
+const maxChanges = 5
 
 /** Returns the sections of the page. */
 export function overviewPage(facts: OverviewFacts): Markup {
   const { overview, problem, events, filter } = facts
   return html`
-    ${peerCards(facts.status)}
+    ${peerCards(facts.status)} ${filter === '' && changeSection(facts.status)}
     ${problem !== undefined && html`<p class="notice bad">The tree cannot be read: ${problem}</p>`}
     ${overview && treeSections(overview, facts)}
     ${
@@ -48,6 +50,15 @@ export function overviewPage(facts: OverviewFacts): Markup {
 /** Returns the list of what has happened. */
 export function eventSection(events: readonly RecentEvent[]): Markup {
   return section('Recent events', undefined, eventList(events))
+}
+
+/** Returns why the members have changed, if the ensemble changes them by itself. */
+function changeSection({ changes }: Status): Content {
+  if (changes.length === 0) return undefined
+  const latest = changes
+    .slice(0, maxChanges)
+    .map(({ atMs, cause }) => ({ atMs, tone: 'good' as const, text: capitalized(cause) }))
+  return section('Changes of the peers', undefined, eventList(latest))
 }
 
 function treeSections(
@@ -231,7 +242,7 @@ function shortJson(data: unknown): string {
   return text.length <= 120 ? text : `${text.slice(0, 120)}…`
 }
 
-function eventList(events: readonly RecentEvent[]): Markup {
+function eventList(events: readonly Omit<RecentEvent, 'type'>[]): Markup {
   if (events.length === 0) {
     return html`<p class="empty">No election and no lost session since this page was set up.</p>`
   }
@@ -261,13 +272,25 @@ export function warningsOf(status: Status): readonly string[] {
     reason,
     silentVoters,
   } = status
+  const { id, directoryId, discoveryFailure, otherEnsembles } = status
   return [
-    // Otherwise the sentence names the voters that are missing, which says more.
-    !ready && silentVoters.length === 0 && `${reason}.`,
-    membership === 'none' && 'This peer is not a member of the ensemble.',
+    ...otherEnsembles
+      .toSorted((a, b) => Number(b.hasLeader) - Number(a.hasLeader))
+      .map(otherEnsembleWarning),
+    // Otherwise the sentence names the voters that are missing. With discovery, the reason also has the remedy.
+    !ready && (silentVoters.length === 0 || directoryId !== undefined) && `${reason}.`,
+    discoveryFailure !== undefined && `Discovery fails: ${discoveryFailure}`,
+    membership === 'none' && id !== 0 && 'This peer is not a member of the ensemble.',
     damaged !== undefined && `Corrupt data was quarantined: ${damaged}`,
     purgeFailure !== undefined && `Old log files cannot be deleted: ${purgeFailure}`,
     exceededQuotas.length > 0 && `Over the soft quota: ${listed(exceededQuotas)}`,
     ...refusals,
   ].filter((one) => one !== false)
+}
+
+function otherEnsembleWarning({ ensembleId, address, hasLeader }: OtherEnsemble): string {
+  const at = address ?? 'a discovered address'
+  return hasLeader
+    ? `Ensemble ${ensembleId} works at ${at}. Stop the replicas of one of the two, and empty their directories.`
+    : `Ensemble ${ensembleId} has data at ${at}, but no leader. Stop that replica, and empty its directory.`
 }

@@ -20,16 +20,26 @@ export function peerCards(status: Status): Markup {
   </section>`
 }
 
-function peerCard({ id, host, port }: Member, { peers, leader }: Status): Markup {
+function peerCard(member: Member, { id: ownId, peers, leader }: Status): Markup {
+  const { id, host, port, hasLeft } = member
   const report = peers.find((one) => one.id === id)
   const isLeader = id === leader
+  // A replica that is no member has no links, so silence means nothing.
+  const silence = hasLeft === true ? 'has left' : ownId === 0 ? 'is not linked' : 'does not answer'
+  const state = report?.linked === true ? stateOf(report, isLeader) : silence
   return html`<article class="card ${isLeader && 'leader'}">
-    <h3>
-      <span class="dot ${toneOf(report)}"></span> Peer ${id} <em>${stateOf(report, isLeader)}</em>
-    </h3>
-    <p class="dim">${host === undefined ? 'standalone' : `${host}:${port ?? ''}`}</p>
+    <h3><span class="dot ${toneOf(report)}"></span> Peer ${id} <em>${state}</em></h3>
+    <p class="dim">
+      ${host === undefined ? 'standalone' : `${host}:${port ?? ''}`}${placeOf(member)}
+    </p>
     <p class="dim">${report?.linked === true && factsOf(report)}</p>
   </article>`
+}
+
+/** With discovery, votes move between the replicas. So the card says who has one, also if the peer does not answer. */
+function placeOf({ directoryId, role, zone }: Member): string {
+  if (directoryId === undefined) return ''
+  return zone === undefined ? `, ${role}` : `, ${role} in ${zone}`
 }
 
 function toneOf(report: PeerReport | undefined): string {
@@ -37,8 +47,7 @@ function toneOf(report: PeerReport | undefined): string {
   return (report.loopDelayMs ?? 0) >= longDelayMs ? 'warning' : 'good'
 }
 
-function stateOf(report: PeerReport | undefined, isLeader: boolean): string {
-  if (report?.linked !== true) return 'does not answer'
+function stateOf(report: PeerReport, isLeader: boolean): string {
   // A peer of an older version does not say its role, but everybody knows who leads.
   const role = report.role ?? (isLeader ? 'leader' : undefined)
   return role === undefined ? 'answers' : doing[role]

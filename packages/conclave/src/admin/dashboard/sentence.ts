@@ -14,17 +14,23 @@ export interface Reign {
 
 /** A sentence. Numbers in it are moments, in ms since 1970. */
 export interface Sentence {
-  /** `good`: everybody is there. `warning`: it works, but less may fail. `bad`: nothing can be written. */
+  /** `good`: everybody is there. `warning`: it works, but less may fail. `bad`: nothing can be written, or a second ensemble works. */
   readonly tone: 'good' | 'warning' | 'bad'
   readonly parts: readonly (string | number)[]
 }
 
 /** The facts of a status that the sentence uses. */
-export type SentenceStatus = Pick<Status, 'id' | 'leader' | 'ready' | 'members' | 'silentVoters'>
+export type SentenceStatus = Pick<Status, 'id' | 'leader' | 'ready' | 'members' | 'silentVoters'> &
+  Partial<Pick<Status, 'otherEnsembles' | 'directoryId' | 'failuresTolerated'>>
 
 /** Says who leads, who is missing, and how many more voters may fail. */
 export function sentenceOf(status: SentenceStatus, reign?: Reign): Sentence {
   const { leader, ready, silentVoters: silent } = status
+  if (status.otherEnsembles?.some(({ hasLeader }) => hasLeader) === true) {
+    return { tone: 'bad', parts: ['A second ensemble works: locks and jobs exist twice'] }
+  }
+  // It has no links, so it knows nothing of the voters.
+  if (status.id === 0) return { tone: 'bad', parts: ['This replica is not a member yet'] }
   const voters = status.members.filter(({ role }) => role === 'voter')
   const present = voters.map(({ id }) => id).filter((id) => !silent.includes(id))
   const quorum = quorumFor(voters)
@@ -33,9 +39,11 @@ export function sentenceOf(status: SentenceStatus, reign?: Reign): Sentence {
   const isSince = reign !== undefined && reign.leader === leader
   const since = isSince ? [' since ', reign.sinceMs, reign.isExact ? '' : ' or earlier'] : []
   const leads = [`peer ${leader} leads`, ...since]
-  const spare = mayFail(quorum, present)
+  // With discovery a voter can be linked and not synced yet, for example after its restart.
+  const tolerated = status.directoryId === undefined ? undefined : status.failuresTolerated
+  const spare = tolerated ?? mayFail(quorum, present)
   if (silent.length === 0) {
-    const tone = 'good'
+    const tone = spare < mayFail(quorum, present) ? 'warning' : 'good'
     return { tone, parts: [`${count}, `, ...leads, `, ${numberWord(spare)} may fail`] }
   }
   const rest = spare === 0 ? 'no other may fail' : `${numberWord(spare)} more may fail`
