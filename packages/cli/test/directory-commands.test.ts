@@ -97,13 +97,15 @@ test('backup writes a whole file that only its owner can read, or to stdout', as
   expect([onTerminal.code, onTerminal.out]).toEqual([2, ''])
 })
 
-test('members adds an observer with its port for clients, and removes it', async () => {
+test('members adds an observer with its port for clients, changes its address, and removes it', async () => {
   const added = await ask(1, 'members', 'add', `4=${host}:${String(ports[3])}:observer;2999`)
+  const changed = await ask(1, 'members', 'change', `4=localhost:${String(ports[3])}`)
   const removed = await ask(1, 'members', 'remove', '4', '--json')
   const again = await ask(1, 'members', 'remove', '4')
 
   expect([added.code, added.notes]).toEqual([0, ''])
   expect(added.out).toContain(` 4  observer  ${host}:${String(ports[3])}  ${host}:2999\n`)
+  expect(changed.out).toContain(` 4  observer  localhost:${String(ports[3])}  localhost:2999\n`)
   expect(jsonOf(removed)).toMatchObject({ members: [{ id: 1 }, { id: 2 }, { id: 3 }] })
   expect(jsonOf(await ask(1, 'members', '--json'))).toEqual(jsonOf(removed))
   expect([again.code, again.notes]).toEqual([2, expect.stringContaining('peer 4 is not a member')])

@@ -3,6 +3,7 @@ import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import {
   CoordinationError,
+  formatZxid,
   votersOf,
   type Member,
   type PeerCore,
@@ -23,6 +24,7 @@ import { clientPassword } from '../platform/session-passwords.ts'
 import { refuseExposure } from '../options/network-options.ts'
 import type { PeerOptions } from '../options/options.ts'
 import { clientLimitsOf } from '../options/raised-limits.ts'
+import type { Status } from './peer.ts'
 import type { StartedPeer } from './start-peer.ts'
 import { withoutPorts, type ZooKeeperPort } from '../options/zookeeper-options.ts'
 
@@ -119,6 +121,7 @@ function hostOf(
     },
     hasWatchCapacity: (session) => core.hasWatchCapacity(session, driver.events.watches),
     deadlineMs: (session) => driver.deadlineMs(session),
+    ensembleText: () => ensembleText(peer.status()),
     diskUse: () => diskUse(dir),
     leaderFigures: () => {
       const isLeader = network !== null && peer.standing?.role === 'leader'
@@ -137,6 +140,15 @@ function hostOf(
     fail: (cause) => driver.fail(cause),
     password: () => clientPassword(entropy),
   }
+}
+
+/** Returns the part of the status that is about the ensemble. Clients need no identity for it, so it has no znode or session. */
+function ensembleText(status: Status): string {
+  const { id, ready, members, ensembleId, failuresTolerated, waitsFor } = status
+  const { directoryId, discoveryFailure, changes, otherEnsembles } = status
+  const configurationZxid = formatZxid(status.configurationZxid)
+  const known = { id, ready, members, configurationZxid, ensembleId, failuresTolerated, waitsFor }
+  return `${JSON.stringify({ ...known, directoryId, discoveryFailure, changes, otherEnsembles })}\n`
 }
 
 /** Returns false if these members would need a secret, TLS, or the option `insecure`. */

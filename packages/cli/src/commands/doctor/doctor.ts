@@ -11,6 +11,7 @@ import { tableOf } from '../../text/table.ts'
 import { sourceOf } from '../ensemble/ensemble-source.ts'
 import { PeerSource } from '../ensemble/peer-source.ts'
 import { addressesIn, addressText, type Address } from '../ensemble/words.ts'
+import { discoveryFindings } from './discovery.ts'
 import { diskFindings } from './disk.ts'
 import { findingCells, findingJson, type Finding } from './finding.ts'
 import { processFindings } from './process.ts'
@@ -22,6 +23,7 @@ export const doctor = defineCommand({
   about: 'Measures disk, network and machine, and says what to improve',
   details: `With --dir, it measures the machine of that peer, which runs or not, and the way to the other members. With --to, it
 measures the way to the servers. If a quorum answers, it also writes to a znode /conclave-doctor-…, and deletes it.
+With discovery, it checks that lookups work, and that there is no second ensemble.
 The exit code is 1 if a line says FAIL. To read all data of a stopped peer, use conclave check.`,
   examples: ['doctor --dir data', 'doctor --to a:2181,b:2181,c:2181', 'doctor --dir data --json'],
   isWriting: true,
@@ -53,6 +55,7 @@ async function findingsOf(invocation: Invocation): Promise<readonly Finding[]> {
   })
   const isRunning = await directory.isRunning()
   const findings = [
+    ...discoveryFindings(await sourceOf(ensemble, limits).facts()),
     ...(await processFindings(isRunning ? directory : undefined, limits)),
     ...(await diskFindings(directory.dir)),
     ...(await roundTrips(await otherMembers(directory, limits), limits)),
@@ -72,7 +75,12 @@ async function serverFindings(invocation: Invocation): Promise<readonly Finding[
   const others = members.flatMap(({ clients }) =>
     clients === undefined || known.has(addressText(clients)) ? [] : [clients],
   )
-  return [...findings, ...(await roundTrips(others, limits)), ...(await writesOf(invocation))]
+  return [
+    ...discoveryFindings(await source.facts()),
+    ...findings,
+    ...(await roundTrips(others, limits)),
+    ...(await writesOf(invocation)),
+  ]
 }
 
 function roundTrips(

@@ -7,7 +7,7 @@ export interface Measured {
   readonly check: string
   /** `null` if there was no answer. */
   readonly value: number | null
-  readonly unit: 'ms' | 'bytes' | 'files' | 'version'
+  readonly unit: 'ms' | 'bytes' | 'files' | 'count' | 'version'
   /** What to do if the value is beyond its limit. */
   readonly remedy: string
 }
@@ -49,6 +49,7 @@ function textOf(value: number, unit: Measured['unit']): string {
     case 'bytes':
       return `${(value / 1e9).toFixed(1)} GB`
     case 'files':
+    case 'count':
       return String(value)
     case 'version':
       return versionText(value)

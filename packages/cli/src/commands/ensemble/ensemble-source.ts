@@ -3,8 +3,10 @@
  * than a peer in `--dir` does, and only what its list of four-letter words allows.
  */
 import type { LostSession } from 'conclave'
+import { without } from '../../configuration/without.ts'
 import type { Ensemble, Limits } from '../../frame/command.ts'
-import { PeerSource } from './peer-source.ts'
+import { usesDiscovery, type EnsembleFacts } from './ensemble-facts.ts'
+import { membersOf, PeerSource } from './peer-source.ts'
 import { addressesIn, addressText, askWord, clientsOf, type Address } from './words.ts'
 
 /** A peer as the configuration of the ensemble lists it. */
@@ -15,6 +17,9 @@ export interface ListedMember {
   readonly address: string
   /** For clients, if the configuration has it. */
   readonly clients: Address | undefined
+  readonly zone?: string | undefined
+  /** Only with discovery, and then for every member. */
+  readonly hasLeft?: boolean | undefined
 }
 
 /** What one server says of itself. */
@@ -55,11 +60,15 @@ export interface KnownMembers {
   readonly members: readonly ListedMember[]
   /** The zxid of the configuration in hex, as in `/zookeeper/config`. */
   readonly version: string
+  /** What else a running peer of Conclave has said. */
+  readonly facts?: EnsembleFacts | undefined
 }
 
 export interface EnsembleSource {
-  /** Reads the configuration. Servers in `--to` need a quorum for it. */
+  /** Reads the configuration. Servers in `--to` need a quorum for it, unless they use discovery. */
   members(): Promise<KnownMembers>
+  /** Returns what one peer says of the ensemble; `undefined` if none says anything. Never rejects. */
+  facts(): Promise<EnsembleFacts | undefined>
   /** Asks every server that is known. Never rejects because of one that does not answer. */
   peers(members: readonly ListedMember[]): Promise<readonly PeerReport[]>
   /** Returns the sessions that the ensemble has lost last. Only a peer in `--dir` knows them. */
@@ -76,9 +85,13 @@ export function sourceOf(ensemble: Ensemble, limits: Limits): EnsembleSource {
 /** The answers of a server that has no leader. In read-only mode it still serves reads. */
 const isWithoutLeader = /not currently serving|^Mode: read-only$/m
 
+/** A command that works without the facts does not wait longer for them. */
+const factsTimeoutMs = 1_000
+
 class ZooKeeperSource implements EnsembleSource {
   readonly #ensemble: Ensemble
   readonly #limits: Limits
+  readonly #factsByServer = new Map<string, Promise<EnsembleFacts | undefined>>()
 
   constructor(ensemble: Ensemble, limits: Limits) {
     this.#ensemble = ensemble
@@ -86,6 +99,46 @@ class ZooKeeperSource implements EnsembleSource {
   }
 
   async members(): Promise<KnownMembers> {
+    const facts = await this.facts()
+    if (usesDiscovery(facts)) return membersOf(facts)
+    const stored = await this.#storedMembers()
+    // The znode keeps the addresses of the last change, also after the peers were restarted with others.
+    const used = facts && membersOf(facts)
+    return used?.version === stored.version ? used : { ...stored, facts }
+  }
+
+  /** Prefers the first server that is ready. */
+  async facts(): Promise<EnsembleFacts | undefined> {
+    const asked = addressesIn(this.#ensemble.servers).map((place) => this.#factsOf(place))
+    const ready = asked.map(async (answer) => {
+      const facts = await answer
+      if (facts?.ready === true) return facts
+      throw new Error('not ready')
+    })
+    return Promise.any(ready).catch(async () =>
+      (await Promise.all(asked)).find((facts) => facts !== undefined),
+    )
+  }
+
+  #factsOf(place: Address): Promise<EnsembleFacts | undefined> {
+    const key = addressText(place)
+    const facts = this.#factsByServer.get(key) ?? this.#askFacts(place).catch(() => undefined)
+    this.#factsByServer.set(key, facts)
+    return facts
+  }
+
+  /** Rejects for an older peer, which closes the connection without an answer. */
+  async #askFacts(place: Address): Promise<EnsembleFacts | undefined> {
+    const timeoutMs = Math.min(this.#limits.timeoutMs, factsTimeoutMs)
+    const options = { timeoutMs, tls: await this.#ensemble.tls() }
+    // Apache ZooKeeper logs a warning for a word that it does not know. Without a leader, no server says what it is.
+    const server = await askWord(place, 'srvr', options)
+    if (!/^Zookeeper version: \S*-conclave|not currently serving/m.test(server)) return undefined
+    const facts = JSON.parse(await askWord(place, 'ensm', options)) as EnsembleFacts
+    return Array.isArray(facts.members) ? facts : undefined
+  }
+
+  async #storedMembers(): Promise<KnownMembers> {
     const session = await this.#ensemble.rootSession()
     const found = await session.find('/zookeeper/config', this.#limits)
     const text = Buffer.from(found?.data ?? '').toString()
@@ -107,7 +160,14 @@ class ZooKeeperSource implements EnsembleSource {
     const known = new Set(listed.map(addressText))
     const given = addressesIn(this.#ensemble.servers).filter((one) => !known.has(addressText(one)))
     const places = [...listed, ...given.map((one) => ({ id: undefined, ...one }))]
-    return Promise.all(places.map((place) => this.#reportOf(place)))
+    const reports = places.map(async (place) => {
+      const report = await this.#reportOf(place)
+      const facts = report.role === 'unreachable' ? undefined : await this.#factsOf(place)
+      if (!usesDiscovery(facts)) return report
+      const { id, waitsFor } = facts
+      return { ...report, id: id === 0 ? undefined : id, ...without({ reason: waitsFor }) }
+    })
+    return Promise.all(reports)
   }
 
   async #reportOf(place: Address & { readonly id: number | undefined }): Promise<PeerReport> {

@@ -6,6 +6,7 @@ import type { LostSession, Member, Status } from 'conclave'
 import { reasonOf } from '../../configuration/usage-error.ts'
 import type { PeerDirectory } from '../../directory/peer-directory.ts'
 import type { Limits } from '../../frame/command.ts'
+import type { EnsembleFacts } from './ensemble-facts.ts'
 import type { EnsembleSource, KnownMembers, ListedMember, PeerReport } from './ensemble-source.ts'
 import { parseZxid } from '../../text/zxid-text.ts'
 import { addressText, clientsOf } from './words.ts'
@@ -27,13 +28,16 @@ export class PeerSource implements EnsembleSource {
   async members(): Promise<KnownMembers> {
     const directory = this.#directory
     if (await directory.isRunning()) {
-      const { id, members, configurationZxid } = await this.#status()
-      const version = parseZxid(configurationZxid, 'configurationZxid').toString(16)
-      return { ownId: id, members: listedMembers(members), version }
+      const facts = await this.#status()
+      return { ownId: facts.id, ...membersOf(facts) }
     }
     const { inspectDirectory } = await import('conclave/backup')
     const { id, members, configurationZxid } = await inspectDirectory(directory.dir)
     return { ownId: id, members: listedMembers(members), version: configurationZxid.toString(16) }
+  }
+
+  facts(): Promise<EnsembleFacts | undefined> {
+    return this.#status().catch(() => undefined)
   }
 
   async lostSessions(): Promise<readonly LostSession[]> {
@@ -44,7 +48,10 @@ export class PeerSource implements EnsembleSource {
     const { dir } = this.#directory
     try {
       const status = await this.#status()
-      return status.members.map((member) => reportOf(member, status, dir))
+      const reports = status.members.map((member) => reportOf(member, status, dir))
+      if (status.id !== 0) return reports
+      const { reason } = status
+      return [{ ...nothingKnown, id: undefined, address: dir, role: 'looking', reason }, ...reports]
     } catch (error) {
       return [
         {
@@ -63,16 +70,22 @@ export class PeerSource implements EnsembleSource {
   }
 }
 
-const nothingKnown = {
+export const nothingKnown = {
   epoch: undefined,
   counter: undefined,
   clientCount: undefined,
   version: undefined,
 }
 
+/** Returns the configuration as this peer has it, with the addresses that it uses. */
+export function membersOf(facts: EnsembleFacts): KnownMembers {
+  const version = parseZxid(facts.configurationZxid, 'configurationZxid').toString(16)
+  return { members: listedMembers(facts.members), version, facts }
+}
+
 /** Returns the members that have an address. A standalone peer has none. */
 export function listedMembers(members: readonly Member[]): readonly ListedMember[] {
-  return members.flatMap(({ id, role, host, port, clientAddress }) =>
+  return members.flatMap(({ id, role, host, port, clientAddress, zone, hasLeft }) =>
     host === undefined || port === undefined
       ? []
       : [
@@ -81,6 +94,8 @@ export function listedMembers(members: readonly Member[]): readonly ListedMember
             role,
             address: addressText({ host, port }),
             clients: clientsOf(host, clientAddress),
+            zone,
+            hasLeft,
           },
         ],
   )
@@ -91,6 +106,8 @@ function reportOf(member: Member, status: StatusJson, dir: string): PeerReport {
   const [listed] = listedMembers([member])
   const known = { ...nothingKnown, id, address: listed?.address ?? dir }
   const said = status.peers.find((one) => one.id === id)
+  // A replica that is no member has no links.
+  if (status.id === 0) return { ...known, role: 'unasked' }
   if (id !== status.id) {
     const { linked, role, behind, loopDelayMs } = said ?? {}
     if (linked !== true) return { ...known, role: 'unreachable' }

@@ -3,14 +3,17 @@ import type { LostSession } from 'conclave'
 import { defineCommand, type Invocation } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
 import { coloured } from '../../frame/screen.ts'
-import { jsonLine } from '../../text/printable.ts'
+import { jsonLine, onOneLine } from '../../text/printable.ts'
 import { tableOf } from '../../text/table.ts'
+import { factsJson, factsText, rivalIn, secondText, usesDiscovery } from './ensemble-facts.ts'
 import {
   sourceOf,
   type EnsembleSource,
   type ListedMember,
   type PeerReport,
 } from './ensemble-source.ts'
+import { memberRoleText } from './members.ts'
+import { nothingKnown } from './peer-source.ts'
 
 export const status = defineCommand({
   name: 'status',
@@ -18,33 +21,50 @@ export const status = defineCommand({
   details: `It asks the servers in --to, and those whose addresses for clients the ensemble knows. BEHIND counts txns that the
 peer has not applied, but the most recent peer has. With --dir, it shows what that peer knows: also for how long each event
 loop was blocked at most within the last minute (DELAY), and the last lost sessions.
-The exit code is 1 if no peer serves, and 3 if none answers.`,
+With discovery, it also shows ids, zones, voters that have left, and the last changes of the members with their causes.
+The exit code is 1 if no peer serves or a second ensemble works, and 3 if none answers.`,
   examples: ['status', 'status --to a:2181,b:2181,c:2181', 'status --json | jq .leader'],
   async run(invocation) {
     const { screen, isJson, ensemble, limits } = invocation
     const source = sourceOf(ensemble, limits)
-    // Without a quorum there is no session, and the configuration stays unknown.
     const given = await source.peers([])
-    const members = given.some(isServing) ? await listedMembers(source, invocation) : []
+    const facts = given.some(({ role }) => role !== 'unreachable')
+      ? await source.facts()
+      : undefined
+    // Without a quorum there is no session, and the configuration of a listed ensemble stays unknown.
+    const members =
+      given.some(isServing) || usesDiscovery(facts) ? await listedMembers(source, invocation) : []
     const hasMore = members.some(({ clients }) => clients !== undefined)
-    const peers = hasMore ? await source.peers(members) : given
+    const asked = hasMore ? await source.peers(members) : given
+    const peers = usesDiscovery(facts) ? withUnasked(asked, members) : asked
     const leader = peers.find(({ role }) => role === 'leader' || role === 'standalone')
-    const ok = peers.some(isServing)
-    const reason = sentenceOf(peers, members, leader)
-    const lost = ok ? await source.lostSessions?.() : undefined
+    const rival = rivalIn(facts)
+    const serves = peers.some(isServing)
+    const ok = serves && rival === undefined
+    const reason = rival === undefined ? sentenceOf(peers, members, leader) : `Not safe: ${rival}.`
+    const lost = serves ? await source.lostSessions?.() : undefined
+    const memberOf = ({ id }: PeerReport): ListedMember | undefined =>
+      usesDiscovery(facts) ? members.find((one) => one.id === id) : undefined
     if (isJson) {
-      const shown = peers.map((peer) => jsonOf(peer, peers))
-      const lostSessions = lost && { lostSessions: lost }
+      const shown = peers.map((peer) => jsonOf(peer, peers, memberOf(peer)))
+      const more = { ...factsJson(facts), ...(lost && { lostSessions: lost }) }
       await screen.write(
-        jsonLine({ ok, reason, leader: leader?.address ?? null, peers: shown, ...lostSessions }),
+        jsonLine({ ok, reason, leader: leader?.address ?? null, peers: shown, ...more }),
       )
     } else {
-      await screen.write(`${coloured(screen, ok ? 'green' : 'red', reason)}\n\n`)
+      await screen.write(`${coloured(screen, ok ? 'green' : 'red', onOneLine(reason))}\n\n`)
+      const table = usesDiscovery(facts)
+        ? tableOf(
+            peers.map((peer) => [...rowOf(peer, peers), ...memberCells(memberOf(peer))]),
+            [...heading, 'ID', 'MEMBER', 'ZONE'],
+          )
+        : tableOf(
+            peers.map((peer) => rowOf(peer, peers)),
+            heading,
+          )
+      // Without a leader, the first sentence says what the peer waits for.
       await screen.write(
-        tableOf(
-          peers.map((peer) => rowOf(peer, peers)),
-          heading,
-        ),
+        table + factsText(facts && { ...facts, waitsFor: serves ? facts.waitsFor : undefined }),
       )
       if (lost !== undefined && lost.length > 0) {
         await screen.write(
@@ -72,6 +92,23 @@ async function listedMembers(
     screen.note(`cannot read the configuration: ${error instanceof Error ? error.message : ''}`)
     return []
   }
+}
+
+/** Adds the members that were not asked: discovery knows no addresses for clients. */
+function withUnasked(
+  asked: readonly PeerReport[],
+  members: readonly ListedMember[],
+): readonly PeerReport[] {
+  const others = members.filter(({ id }) => !asked.some((peer) => peer.id === id))
+  return [
+    ...asked,
+    ...others.map(({ id, address }) => ({
+      ...nothingKnown,
+      id,
+      address,
+      role: 'unasked' as const,
+    })),
+  ]
 }
 
 export function isServing({ role }: PeerReport): boolean {
@@ -107,10 +144,20 @@ function behind(peer: PeerReport, peers: readonly PeerReport[]): number | undefi
   return Math.max(...counters) - peer.counter
 }
 
-function jsonOf(peer: PeerReport, peers: readonly PeerReport[]): object {
+function jsonOf(
+  peer: PeerReport,
+  peers: readonly PeerReport[],
+  member: ListedMember | undefined,
+): object {
   const { id, address, role, epoch, loopDelayMs, clientCount, version } = peer
   const lag = behind(peer, peers)
-  return { id, address, role, epoch, behind: lag, loopDelayMs, clients: clientCount, version }
+  const own = { id, address, role, epoch, behind: lag, loopDelayMs, clients: clientCount, version }
+  return { ...own, membership: member?.role, zone: member?.zone, hasLeft: member?.hasLeft }
+}
+
+function memberCells(member: ListedMember | undefined): readonly string[] {
+  if (member === undefined) return ['-', '-', '-']
+  return [String(member.id), memberRoleText(member), member.zone ?? '-']
 }
 
 function rowOf(peer: PeerReport, peers: readonly PeerReport[]): readonly string[] {
@@ -121,7 +168,7 @@ function rowOf(peer: PeerReport, peers: readonly PeerReport[]): readonly string[
 }
 
 function rowOfLost({ id, atMs, host, cause }: LostSession): readonly string[] {
-  return [id, `${new Date(atMs).toISOString().slice(0, 19)}Z`, String(host), causes[cause]]
+  return [id, secondText(atMs), String(host), causes[cause]]
 }
 
 const causes = {

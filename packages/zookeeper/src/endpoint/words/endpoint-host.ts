@@ -71,6 +71,8 @@ export interface DiskUse {
 }
 
 export interface EndpointHost {
+  /** Returns the answer to the word `ensm`: what the peer knows of its ensemble, as JSON. */
+  ensembleText?(): string
   readonly limits: Limits
   readonly clock: Clock
   /** The digest of the superuser, `super:` and a hash; `null` for no superuser. */

@@ -39,6 +39,12 @@ export type FourLetterWord = (typeof fourLetterWords)[number]
 /** Words of ZooKeeper that are recognized, but always refused. */
 const maskWords = ['gtmk', 'stmk']
 
+/**
+ * Not a word of ZooKeeper: the command line asks it, because the texts of the others must stay as ZooKeeper has them.
+ * It continues `srvr`, and is allowed with it.
+ */
+const ensembleWord = 'ensm'
+
 const notServing = 'This ZooKeeper instance is not currently serving requests\n'
 
 /** Returns the word whose four bytes were read as an int; `undefined` if there is no such word. */
@@ -46,7 +52,8 @@ export function fourLetterWordOf(prefix: number): string | undefined {
   const bytes = Buffer.alloc(4)
   bytes.writeInt32BE(prefix)
   const word = bytes.toString('latin1')
-  const isKnown = fourLetterWords.some((one) => one === word) || maskWords.includes(word)
+  const isKnown =
+    fourLetterWords.some((one) => one === word) || [...maskWords, ensembleWord].includes(word)
   return isKnown ? word : undefined
 }
 
@@ -56,6 +63,7 @@ export function answerWord(
   allowed: readonly string[],
   view: EndpointView,
 ): string | Promise<string> {
+  if (word === ensembleWord && allowed.includes('srvr')) return view.host.ensembleText?.() ?? ''
   const known = fourLetterWords.find((one) => one === word)
   if (known === undefined || !allowed.includes(known)) {
     return `${word} is not executed because it is not in the whitelist.\n`
