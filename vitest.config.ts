@@ -41,6 +41,7 @@ const long = [
   'packages/storage/test/{directory,snapshot,store}/*',
   'test/{log-thread,readme,text}',
   'test/{compat,differential,examples,processes,released,simulation}/*',
+  'test/formation/scenarios',
   'test/recipes/seeds',
 ].map((pattern) => `${pattern}.test.ts`)
 

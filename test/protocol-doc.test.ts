@@ -87,7 +87,7 @@ describe('invariants', () => {
     const unknown = sources
       .filter(({ path }) => path !== 'test/protocol-doc.test.ts')
       .flatMap(({ path, text }) =>
-        [...text.matchAll(/\b[ZDCSQWR][1-9]\d?\b/g)]
+        [...text.matchAll(/\b[ZFDCSQWR][1-9]\d?\b/g)]
           .map((match) => match[0])
           .filter((name) => !known.has(name))
           .map((name) => `${path}: ${name}`),

@@ -18,7 +18,7 @@ export type Replica = TestMember
 export type Policy = Omit<DiscoveryOptions, 'discover'>
 
 /** Fewer heartbeats than by default, which makes a run faster. */
-const timing = { heartbeatMs: 200, silentPeerMs: 1_000 }
+const timing = { heartbeatMs: 300, silentPeerMs: 1_000 }
 export const replaceAfterMs = 3_000
 const lookMs = 50
 const writeMs = 400

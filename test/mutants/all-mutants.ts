@@ -2,6 +2,7 @@
 import { agreementMutants } from './catalogue/agreement.ts'
 import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
 import { checkerMutants } from './catalogue/checkers.ts'
+import { formationMutants } from './catalogue/formation.ts'
 import { memberMutants } from './catalogue/members.ts'
 import { moveMutants, returnMutants } from './catalogue/moves.ts'
 import { namespaceMutants } from './catalogue/namespace.ts'
@@ -29,6 +30,7 @@ export const allMutants: readonly Mutant[] = [
   ...toldMutants,
   ...moveMutants,
   ...recipeMutants,
+  ...formationMutants,
   ...checkerMutants,
 ]
 

@@ -23,12 +23,17 @@ interface SelfOptions {
   readonly secret?: string
   readonly otherSecrets?: readonly string[]
   readonly versions?: readonly [number, number]
+  readonly directoryId?: string
+  /** The directory that its configuration binds the number 3 to. */
+  readonly third?: string
 }
 
 function selfOf(id: number, options: SelfOptions = {}): HandshakeSelf {
   const { ensembleId = 7, secret = 'shared', versions = [1, 1] } = options
+  const { directoryId, third } = options
+  const members = third === undefined ? [] : [{ id: 3, role: 'voter', directoryId: third } as const]
   return {
-    identity: { id, ensembleId, configuration: { ensembleId, version: id, members: [] } },
+    identity: { id, ensembleId, configuration: { ensembleId, version: id, members }, directoryId },
     versions: { min: versions[0], max: versions[1] },
     tlsFaultOf: () => null,
     boot: id.toString(16).padStart(16, '0'),
@@ -140,6 +145,24 @@ describe('the handshake', () => {
       { dialler: { ensembleId: 8 } },
       'OTHER_ENSEMBLE by them',
       'OTHER_ENSEMBLE by us',
+    ],
+    [
+      'F1: a number that is bound to another directory',
+      { dialler: { directoryId: 'a'.repeat(32) }, acceptor: { third: 'b'.repeat(32) } },
+      'REPLACED by them',
+      'REPLACED by us',
+    ],
+    [
+      'a probe of a listed peer',
+      { purpose: 'probe' },
+      'NO_DISCOVERY by them',
+      'NO_DISCOVERY by us',
+    ],
+    [
+      'a probe with another secret',
+      { purpose: 'probe', dialler: { secret: 'other' }, acceptor: { directoryId: 'a'.repeat(32) } },
+      'WRONG_SECRET by them',
+      'WRONG_SECRET by us',
     ],
     [
       'versions that are too new',

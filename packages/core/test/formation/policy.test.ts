@@ -1,0 +1,108 @@
+import { describe, expect, test } from 'vitest'
+import type { Member } from '../../src/ensemble/configuration.ts'
+import { failuresTolerated } from '../../src/ensemble/quorum.ts'
+import { planMembers, type Condition, type Situation } from '../../src/formation/policy.ts'
+
+const address = { host: 'a', port: 1 }
+const claimsOf = (id: number, isLeaving = false) => ({
+  directoryId: `d${id}`,
+  address,
+  zone: undefined,
+  isLeaving,
+})
+const gone = { silentMs: 15_000, isCaughtUp: false }
+
+/** Plans for three voters, led by 1, and these observers. Returns the members in short, or `null`. */
+function plan(
+  observers: readonly number[],
+  conditions: Readonly<Record<number, Partial<Condition>>>,
+  more: Partial<Situation> = {},
+): string | null {
+  const member = (id: number): Member => ({
+    id,
+    role: id > 3 ? 'observer' : 'voter',
+    address,
+    directoryId: `d${id}`,
+  })
+  const next = planMembers({
+    configuration: { ensembleId: 7, version: 4, members: [1, 2, 3, ...observers].map(member) },
+    leader: 1,
+    conditionOf: ({ id }) => ({
+      silentMs: 0,
+      isCaughtUp: true,
+      claims: undefined,
+      ...conditions[id],
+    }),
+    applicants: [],
+    hasSessions: () => false,
+    voterCount: 3,
+    replaceAfterMs: 15_000,
+    maxId: 6,
+    ...more,
+  })
+  const shown = next?.members.map(
+    ({ id, role, hasLeft }) => `${id}${role === 'voter' ? 'v' : ''}${hasLeft ? ' left' : ''}`,
+  )
+  return shown?.join(', ') ?? null
+}
+
+describe('the policy', () => {
+  test('changes nothing while all is well', () => {
+    expect(plan([4], {})).toBeNull()
+  })
+
+  test('F4: gives a vote only to an observer that has caught up and stays', () => {
+    expect(plan([4], { 3: gone, 4: { isCaughtUp: false } })).toBeNull()
+    expect(plan([4, 5], { 3: gone, 4: { claims: claimsOf(4, true) } })).toBe('1v, 2v, 5v')
+  })
+
+  test('F4: keeps a voter that is gone if nobody can take its vote', () => {
+    expect(plan([], { 3: gone })).toBeNull()
+  })
+
+  test('gives the only observer the vote of a silent voter, before that of one that leaves', () => {
+    expect(plan([4], { 2: { claims: claimsOf(2, true) }, 3: gone })).toBe('1v, 2v left, 4v')
+  })
+
+  test('lets a voter that leaves wait for an observer that is catching up, or asks to join', () => {
+    const leaves = { 3: { claims: claimsOf(3, true) } }
+
+    expect(plan([4], { ...leaves, 4: { isCaughtUp: false } })).toBeNull()
+    expect(plan([], leaves, { applicants: [claimsOf(9)] })).toBe('1v, 2v, 3v, 5')
+    expect(plan([], leaves)).toBe('1v, 2v, 3v left')
+  })
+
+  test('F1: gives out no number that has sessions, or that the same step takes back', () => {
+    const more = { applicants: [claimsOf(8), claimsOf(9)], hasSessions: (id: number) => id === 6 }
+
+    expect(plan([5], { 5: gone }, more)).toBe('1v, 2v, 3v, 4')
+  })
+
+  test('demotes a voter that is not synced first, and never the leader', () => {
+    expect(plan([], { 3: { isCaughtUp: false } }, { voterCount: 1 })).toBe('1v, 2v, 3')
+  })
+})
+
+describe('failures that are tolerated', () => {
+  const voters = (...fields: readonly Partial<Member>[]): Member[] =>
+    fields.map((one, index) => ({ id: index + 1, role: 'voter', ...one }))
+  const tolerated = (members: readonly Member[], ...dead: readonly number[]): number =>
+    failuresTolerated(
+      members,
+      new Set(members.map(({ id }) => id).filter((id) => !dead.includes(id))),
+    )
+
+  test('are those that leave a majority of the voters', () => {
+    const five = voters({}, {}, {}, {}, {}, { role: 'observer' })
+
+    expect([tolerated(five), tolerated(five, 1, 6), tolerated(five, 1, 2, 3)]).toEqual([2, 1, -1])
+    expect([tolerated(voters({})), tolerated(voters({}, {}, {}, {}))]).toEqual([0, 1])
+  })
+
+  test('assume that the heaviest voters and the weakest groups fail', () => {
+    const grouped = voters(...[1, 1, 1, 2, 2, 2, 3, 3, 3].map((group) => ({ group })))
+
+    expect(tolerated(voters({ weight: 4 }, {}, {}, {}, {}))).toBe(0)
+    expect([tolerated(grouped), tolerated(grouped, 1, 2)]).toEqual([3, 1])
+  })
+})
