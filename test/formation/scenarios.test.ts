@@ -154,10 +154,15 @@ describe('bootstrap', () => {
       await world.addMany(4)
       const entered = (): Replica[] => world.running.filter((one) => viewOf(one).ensembleId !== 0)
       await world.until('the first founder has entered', () => entered().length > 0)
-      const [first] = world.running.filter((one) => one.id === 1)
-      await world.until('another one knows', () => entered().length > 1)
+      const founders = statusOf(entered()[0]!).members.map(({ directoryId }) =>
+        world.running.find((one) => statusOf(one).directoryId === directoryId),
+      )
+      const [first, second, third] = founders as [Replica, Replica, Replica]
+      // So the three never meet, and the last one learns of the bootstrap from the second.
+      world.cutOff([first], [third])
+      await world.until('the second founder has entered', () => entered().includes(second))
 
-      world.lose(first ?? entered()[0]!)
+      world.lose(first)
 
       await world.settle()
       expect(world.oracle.ensembles.size).toBe(1)
