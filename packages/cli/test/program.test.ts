@@ -76,7 +76,7 @@ test('bash completes commands and flags', async () => {
   expect(await complete('create', '--s')).toBe('--sequential')
   expect(await complete('--json', 'watch', '--rec')).toBe('--recursive')
   expect(await complete('lock', '/a', '--', 'ls', '--')).toBe('')
-  expect(await complete('serve', '--t')).toBe('--tls-cert --tls-key --tls-ca')
+  expect(await complete('serve', '--t')).toBe('--tls-cert --tls-key --tls-ca --tls-servername')
   expect((await run(['completion', 'zsh'])).out).toContain("'get:Prints the value of a znode'")
   expect((await run(['completion', 'fish'])).code).toBe(2)
 })

@@ -58,6 +58,7 @@ test('replicas bootstrap, one leaves, and the last one is recovered after the lo
   expect(code).toBe(0)
   expect(out).toMatch(/^may be lost +all writes after zxid \d+:\d+/m)
   expect(out).toMatch(new RegExp(`^no answer .*${addresses[2]}`, 'm'))
+  expect(out).not.toContain(addresses[0])
   expect(existsSync(/^old files +(\S+);/m.exec(out)?.[1] ?? '')).toBe(true)
   const seed = start(0, ...config)
   await logged(seed, / info ready\n/)

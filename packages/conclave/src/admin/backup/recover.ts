@@ -57,7 +57,7 @@ export interface Recovered {
   readonly lastZxid: Zxid
   /** The number of sessions that were ended, with their ephemeral znodes and locks. */
   readonly sessionCount: number
-  /** The addresses that did not answer. */
+  /** The addresses that did not answer, without that of the survivor. */
   readonly silent: readonly string[]
   /** The folder that has the former files. Delete it when you no longer need them. */
   readonly keptIn: string
@@ -191,7 +191,8 @@ async function askOthers(survivor: Survivor, recovery: Recovery): Promise<readon
     })
   }
   if (failure !== undefined) throw unknownState(dir, failure)
-  return silent.sort()
+  const itself = survivor.configuration.members.find(({ id }) => id === survivor.id)?.address
+  return silent.filter((name) => itself === undefined || name !== formatAddress(itself)).sort()
 }
 
 function unknownState(dir: string, why: string): CoordinationError {
