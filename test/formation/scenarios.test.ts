@@ -169,6 +169,16 @@ describe('bootstrap', () => {
     },
   )
 
+  test('a bootstrap that had to wait for its replicas never advises a recovery', async () => {
+    const world = newWorld()
+    await world.addMany(2)
+    await world.advance(10_000)
+    await world.addMany(2)
+    await world.settle()
+
+    expect(world.trace.filter((line) => line.includes('recover'))).toEqual([])
+  })
+
   test('founders are spread over the zones', async () => {
     const world = newWorld()
     for (const zone of ['a', 'a', 'a', 'a', 'b', 'c']) await world.add({ zone })

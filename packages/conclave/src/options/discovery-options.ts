@@ -46,7 +46,7 @@ export interface DiscoveryOptions {
   /** The failure domain of this replica, such as an availability zone. Voters are spread over zones. Default: none. */
   readonly zone?: string | undefined
   /**
-   * Time until a silent replica is removed and its vote goes to an observer, in ms; at least twice `timing.silentPeerMs`.
+   * Time until a silent replica is removed and its vote goes to an observer, in ms; from 1,000.
    * Default: 15,000.
    */
   readonly replaceAfterMs?: number | undefined
@@ -78,7 +78,7 @@ export function usesDiscovery(value: unknown): boolean {
 }
 
 /** Checks the option `ensemble`, for which `usesDiscovery` is true. Throws `BAD_OPTION`. */
-export function discoveryOption(value: unknown, silentPeerMs: number): Discovery {
+export function discoveryOption(value: unknown): Discovery {
   const isShort = typeof value === 'string' || Array.isArray(value)
   const bag = isShort ? { discover: value } : (value as Bag)
   refuseUnknownKeys(bag, keys, 'ensemble.')
@@ -89,7 +89,7 @@ export function discoveryOption(value: unknown, silentPeerMs: number): Discovery
     bootstrap: bootstrap === undefined || flagOption(bootstrap, 'ensemble.bootstrap'),
     address: address === undefined ? undefined : addressOption(address, 'ensemble.address'),
     zone: zoneOption(bag),
-    replaceAfterMs: replaceAfterOption(bag, 2 * silentPeerMs),
+    replaceAfterMs: replaceAfterOption(bag),
     maxId: maxPeerId,
   }
 }
@@ -173,10 +173,8 @@ export function zoneOption({ zone }: { readonly zone?: unknown }): string | unde
   throw badOption('ensemble.zone', zone, `expected at most ${String(maxZoneLength)} characters`)
 }
 
-function replaceAfterOption({ replaceAfterMs }: Bag, min: number): number {
-  if (replaceAfterMs === undefined) return Math.max(defaultReplaceAfterMs, min)
-  const what = 'a time in ms of at least twice timing.silentPeerMs'
-  const bounds = { min, max: Number.MAX_SAFE_INTEGER, what }
+function replaceAfterOption({ replaceAfterMs = defaultReplaceAfterMs }: Bag): number {
+  const bounds = { min: 1_000, max: Number.MAX_SAFE_INTEGER, what: 'a time in ms' }
   return integerOption(replaceAfterMs, 'ensemble.replaceAfterMs', bounds)
 }
 

@@ -171,7 +171,7 @@ export function resolveOptions(given: unknown): PeerOptions {
   const onWait = onWaitOption(options.onWait) ?? warnOfWait
   const minEpoch = minEpochOption(options.minToken)
   const rest = { dir, thread, timing, limits, zookeeper, onWait, minEpoch, call: given as Call }
-  const membership = membershipOptions(bag, timing)
+  const membership = membershipOptions(bag)
   // A peer that lists only itself sends its writes to nobody, like a standalone one.
   const sendable = membership.members.length === 1 ? limits : sendableLimitsOf(limits)
   return { ...rest, ...membership, limits: sendable }
@@ -180,12 +180,11 @@ export function resolveOptions(given: unknown): PeerOptions {
 /** Checks `id` and `ensemble`, and the options of the network that they need. */
 function membershipOptions(
   bag: Bag,
-  { silentPeerMs }: Timing,
 ): Pick<PeerOptions, 'id' | 'members' | 'discovery' | 'network'> {
   const { id: givenId, ensemble } = bag
   // With an id, an array is meant as a list of members.
   if (usesDiscovery(ensemble) && !(Array.isArray(ensemble) && givenId !== undefined)) {
-    const discovery = discoveryOption(ensemble, silentPeerMs)
+    const discovery = discoveryOption(ensemble)
     if (givenId !== undefined) {
       throw badOption('id', givenId, 'with discovery the directory is the identity; leave id out')
     }

@@ -290,6 +290,7 @@ export class Formation {
   /** Chooses the ensemble, or begins one. Returns what prevents that. */
   #choose(): string | null {
     const { ensembleId, nowMs } = this.#state
+    const before = this.#chosen
     this.#chosen = ensembleId
     if (this.#hasData || this.#parts.zab.role !== 'looking') return null
     const choice = this.#search.choose(this.announcement, nowMs)
@@ -300,6 +301,8 @@ export class Formation {
         : choice.type === 'found'
           ? this.#state.ensembleId
           : 0
+    // The ensemble gets its time to elect a leader, however long this peer has searched.
+    if (this.#chosen !== before) this.#synced = { is: false, sinceMs: nowMs }
     return choice.type === 'wait' ? choice.reason : null
   }
 

@@ -326,6 +326,9 @@ class TcpTransport implements ListeningTransport {
     const isListedNow = by === 'them' && code === 'NOT_A_PEER' && this.#hosts.delete(peer)
     // These refusals tell a peer how to connect. There is nothing to fix.
     if (code === 'STRANGER' || code === 'NO_DISCOVERY' || isListedNow) return
+    // With discovery, numbers and addresses are out of date for a moment after every change.
+    const isStale = code === 'WRONG_PEER' || code === 'OWN_ID' || code === 'REPLACED'
+    if (isStale && this.#identity.directoryId !== undefined) return
     const reason = describeRefusal(facts, address)
     this.#notices.addRefusal({ code, by, peer, address, reason })
   }

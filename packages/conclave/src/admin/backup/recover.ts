@@ -87,7 +87,7 @@ const orderValidMs = 60 * 60 * 1_000
 export async function recover(options: RecoverOptions): Promise<Recovered> {
   const bag = requireBag(options, 'the argument of recover()')
   refuseUnknownKeys(bag, ['dir', 'ensemble', 'secret', 'tls', 'minToken', 'force'])
-  const discovery = bag['ensemble'] === undefined ? null : discoveryOption(bag['ensemble'], 0)
+  const discovery = bag['ensemble'] === undefined ? null : discoveryOption(bag['ensemble'])
   const protection = protectionOption(bag, discovery?.source ?? { type: 'list', addresses: [] })
   const network = { listen: {}, addresses: [], ...protection }
   return recoverWith({ ...orderOption(bag), discovery, network })
