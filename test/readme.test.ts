@@ -8,8 +8,10 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
+import { connect } from 'conclave'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from './processes/free-ports.ts'
+import { until } from './processes/waiting.ts'
 import { readCode, readText, root } from './source-files.ts'
 
 const reportJob = 'examples/report-job.ts'
@@ -53,6 +55,15 @@ function startJob(cwd: string, reports: Reports, env: NodeJS.ProcessEnv = {}): C
   return one
 }
 
+/** Resolves when so many processes have joined on the peer of this folder. */
+async function untilJoined(folder: string, count: number): Promise<void> {
+  await using session = await connect(`unix:${join(folder, '.conclave')}`)
+  await until(
+    'all have joined',
+    async () => (await session.children('/shop/members')).length === count,
+  )
+}
+
 function projectWithJob(): Promise<string> {
   return projectWith('job.mjs', readText(reportJob).replace('*/5 * * * * *', '* * * * * *'))
 }
@@ -65,8 +76,10 @@ test(
     const reports = new Reports()
     const first = startJob(folder, reports)
     await reports.more(1)
-    const others = [startJob(folder, reports), startJob(folder, reports)]
-    await reports.untilFrom(others)
+    startJob(folder, reports)
+    startJob(folder, reports)
+    await untilJoined(folder, 3)
+    await reports.more(3)
     first.kill('SIGKILL')
     await reports.more(3)
 
@@ -156,11 +169,6 @@ class Reports {
   /** Returns the one of these processes that has printed the last line. */
   lastAmong(processes: readonly ChildProcess[]): ChildProcess | undefined {
     return processes.find(({ pid }) => this.lines.at(-1)?.startsWith(`process ${String(pid)} `))
-  }
-
-  /** Resolves when one of these processes has printed a report. */
-  async untilFrom(processes: readonly ChildProcess[]): Promise<void> {
-    while (this.lastAmong(processes) === undefined) await this.more(1)
   }
 
   expectEachTimeOnce(): void {

@@ -46,6 +46,8 @@ export async function checkReportJob(project: Project, node: string): Promise<vo
     const countBefore = lines.length
     await hasRun('without one process', () => lines.length > countBefore)
     const again = start()
+    // The processes race for each time, and the new one may always lose.
+    for (const one of processes) one.kill('SIGTERM')
     processes.push(again)
     const isBack = (): boolean => lines.some((line) => Number(report.exec(line)?.[1]) === again.pid)
     await hasRun('in the process that was started again', isBack)
