@@ -31,10 +31,11 @@ try {
     console.log(`${hostname()} writes the report of ${plannedAt.toISOString()}`)
   })
   if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
-  // The work stops first. Then the peer gives its vote to another replica.
-  await app.close()
+  // The work stops first, so soon that the peer has 10 s of the grace period to give its vote away.
+  await app.close({ timeoutMs: 2_000 })
 } catch (error) {
   if (!signal.aborted) throw error
+  console.warn(String(error))
 } finally {
   await peer.close()
 }
