@@ -8,8 +8,7 @@ import { join } from 'conclave/recipes'
 const { ENSEMBLE, SECRET, BOOTSTRAP, ZONE, DATA_DIR = '/data', PROBE_PORT = '8080' } = process.env
 const peer = await open({
   dir: DATA_DIR,
-  // A zone has at most 63 characters, and the name of a node can have more.
-  ensemble: { discover: ENSEMBLE, bootstrap: BOOTSTRAP !== 'false', zone: ZONE?.slice(0, 63) },
+  ensemble: { discover: ENSEMBLE, bootstrap: BOOTSTRAP !== 'false', zone: ZONE },
   secret: SECRET,
 })
 // Before join(), which waits for the ensemble. Until then, /readyz says what is missing.

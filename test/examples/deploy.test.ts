@@ -47,7 +47,7 @@ test('stateful-set.yaml has the schemas of Kubernetes, and lets peers find each 
 test('deployment.yaml has the schemas of Kubernetes, and stops a pod only after the last vote has moved', () => {
   const objects = manifestsIn('deployment.yaml')
   const { spec } = new Deployment(objects.find(({ kind }) => kind === 'Deployment'))
-  const { replaceAfterMs } = discoveryOption('dns://shop-peers:7000', 1_000)
+  const { replaceAfterMs } = discoveryOption('dns://shop-peers:7000')
   const graceSeconds = spec?.template.spec?.terminationGracePeriodSeconds ?? 0
 
   expect(spec?.strategy?.rollingUpdate).toEqual({ maxSurge: 1, maxUnavailable: 0 })

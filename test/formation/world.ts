@@ -5,7 +5,7 @@
 import type { MemberAddress } from '@conclave/core/internal'
 import { MemoryNetwork } from '@conclave/net'
 import { Random } from '@conclave/sim'
-import type { DiscoveryOptions, Status } from 'conclave'
+import type { EnsembleDiscovery, Status } from 'conclave'
 import { memoryHost, replicaOptions } from '../../packages/conclave/src/testing/ensemble-options.ts'
 import { Recorder } from '../../packages/conclave/src/testing/recorder.ts'
 import { TestMember } from '../../packages/conclave/src/testing/test-member.ts'
@@ -15,7 +15,7 @@ import { Oracle } from './oracle.ts'
 /** One disk, and the peers that run on it one after the other. */
 export type Replica = TestMember
 
-export type Policy = Omit<DiscoveryOptions, 'discover'>
+export type Policy = Omit<EnsembleDiscovery, 'discover'>
 
 /** Fewer heartbeats than by default, which makes a run faster. */
 const timing = { heartbeatMs: 300, silentPeerMs: 1_000 }

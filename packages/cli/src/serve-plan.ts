@@ -1,5 +1,5 @@
 /** What `conclave serve` does with its configuration, for the log and for `--check`. */
-import type { DiscoveryOptions, OpenOptions, ZooKeeperPorts } from 'conclave'
+import type { EnsembleDiscovery, OpenOptions, ZooKeeperPorts } from 'conclave'
 import type { Configuration } from './configuration/configuration.ts'
 import { discoveryIn, isListed, type ServeOptions } from './configuration/serve-options.ts'
 
@@ -53,7 +53,7 @@ function discoveryLines({
   address,
   zone = '',
   replaceAfterMs,
-}: Partial<DiscoveryOptions> = {}): readonly string[] {
+}: Partial<EnsembleDiscovery> = {}): readonly string[] {
   return [
     `a replica that discovers the others at ${String(discover)}`,
     bootstrap

@@ -28,7 +28,7 @@ const chapters: Record<string, Record<string, string>> = {
     OpenOptions: 'For `open()` and `share()`, with an id.',
     ReplicaOptions:
       'For `open()` and `share()` of [identical replicas](discovery.md). Includes all other options of [`OpenOptions`](#openoptions).',
-    DiscoveryOptions: 'The option `ensemble` of identical replicas.',
+    EnsembleDiscovery: 'The option `ensemble` of identical replicas.',
     EnsembleMember: 'An element of `ensemble`.',
     LinkTlsOptions: 'The option `tls` of `open()`.',
     TlsCredentials: 'A certificate and its key, as PEM.',
@@ -58,7 +58,7 @@ const chapters: Record<string, Record<string, string>> = {
     JobOptions: 'For `app.schedule()`.',
     OnceCall: 'For `app.once()`.',
     PartitionOptions: 'For `app.partitions()`.',
-    'DiscoveryOptions of recipes': 'For `app.discover()`.',
+    DiscoveryOptions: 'For `app.discover()`.',
     ValueOptions: 'For `app.value()`.',
     ValueFormat: 'How a value is stored as text.',
     WorkOptions: 'For `app.eachSession()`.',
@@ -153,12 +153,6 @@ function declarationOf(
   return resolvedModule && declarationOf(binding.original, parse(resolvedModule.resolvedFileName))
 }
 
-/** Returns the name of a type in `chapters`. Two entry points can export different types under one name. */
-function keyOf(name: string, node: ts.Node): string {
-  const [, owner = ''] = /.*\/packages\/([^/]+)\//.exec(node.getSourceFile().fileName) ?? []
-  return listed.has(`${name} of ${owner}`) ? `${name} of ${owner}` : name
-}
-
 /** Returns the option types that the entry points export, by name. */
 function exportedInterfaces(): Map<string, ts.InterfaceDeclaration> {
   const found = new Map<string, ts.InterfaceDeclaration>()
@@ -166,14 +160,13 @@ function exportedInterfaces(): Map<string, ts.InterfaceDeclaration> {
     for (const { name } of bindingsOf(file)) {
       if (!listed.has(name) && !name.endsWith('Options')) continue
       const node = declarationOf(name, file)
-      if (node !== undefined && ts.isInterfaceDeclaration(node)) found.set(keyOf(name, node), node)
+      if (node !== undefined && ts.isInterfaceDeclaration(node)) found.set(name, node)
     }
   }
   return found
 }
 
-const linkTo = (name: string): string =>
-  `[${name.replace(/^\w+/, '`$&`')}](#${name.toLowerCase().replaceAll(' ', '-')})`
+const linkTo = (name: string): string => `[\`${name}\`](#${name.toLowerCase()})`
 const oneLine = (text: string): string => text.replace(/\s+/g, ' ').trim()
 
 function commentOf(node: ts.Node): string {

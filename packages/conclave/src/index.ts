@@ -15,7 +15,7 @@ export {
 export type { PeerPlace } from './peer/sharing/peer-keeper.ts'
 export { open } from './open.ts'
 export type { OpenOptions, ReplicaOptions } from './options/options.ts'
-export type { DiscoveryOptions } from './options/discovery-options.ts'
+export type { EnsembleDiscovery } from './options/discovery-options.ts'
 export type { EnsembleMember } from './options/member-options.ts'
 export type { LinkTlsOptions, RenewedCertificates, TlsCredentials } from './options/tls-options.ts'
 export type {

@@ -1,7 +1,7 @@
 /** The flags of `conclave serve`. They override the configuration file. */
 import { parseArgs } from 'node:util'
-import type { DiscoveryOptions, OpenOptions } from 'conclave'
-import { secondsFlag } from '../frame/arguments.ts'
+import type { EnsembleDiscovery, OpenOptions } from 'conclave'
+import { secondsFlag } from './seconds-flag.ts'
 import { credentialsIn } from './certificate-files.ts'
 import { flagFault } from './flag-fault.ts'
 import { membersIn } from './members-text.ts'
@@ -20,7 +20,7 @@ export interface ServeFlags {
   readonly isCheck: boolean
   readonly ignoresZooKeeperData: boolean
   readonly options: Partial<Omit<OpenOptions, 'ensemble'> & Pick<ServeOptions, 'ensemble'>>
-  readonly discovery: Partial<DiscoveryOptions>
+  readonly discovery: Partial<EnsembleDiscovery>
   readonly servername: string | undefined
   readonly zookeeper: NonNullable<OpenOptions['zookeeper']>
   readonly http: Partial<HttpPlace>

@@ -1,10 +1,10 @@
 /** The two forms of a server's options: a peer with an id, and a replica that discovers the others. */
-import type { DiscoveryOptions, OpenOptions, ReplicaOptions } from 'conclave'
+import type { EnsembleDiscovery, OpenOptions, ReplicaOptions } from 'conclave'
 
 export type ServeOptions = OpenOptions | ReplicaOptions
 
 /** Returns the options of discovery in their long form; `undefined` for a standalone peer or a list of members. */
-export function discoveryIn(ensemble: ServeOptions['ensemble']): DiscoveryOptions | undefined {
+export function discoveryIn(ensemble: ServeOptions['ensemble']): EnsembleDiscovery | undefined {
   if (typeof ensemble === 'string') {
     return ensemble === 'standalone' ? undefined : { discover: ensemble }
   }
@@ -13,7 +13,7 @@ export function discoveryIn(ensemble: ServeOptions['ensemble']): DiscoveryOption
   }
   // A JSON file may contain anything. `open` checks it later.
   const value: unknown = ensemble
-  return typeof value === 'object' && value !== null ? (value as DiscoveryOptions) : undefined
+  return typeof value === 'object' && value !== null ? (value as EnsembleDiscovery) : undefined
 }
 
 /** Returns true for the options of a standalone peer, or of one in a list of members. */

@@ -113,10 +113,3 @@ export function wholeNumber(text: string | undefined, flag: string, least = 0): 
   if (/^\d+$/.test(text) && number >= least && Number.isSafeInteger(number)) return number
   throw new UsageError(`${flag} is ${text}: expected a whole number from ${String(least)}`)
 }
-
-/** Parses a time in seconds, such as `0.5`, and returns it in ms. Throws a `UsageError`. */
-export function secondsFlag(text: string, flag: string): number {
-  const ms = Math.round(Number(text) * 1_000)
-  if (/^\d*\.?\d+$/.test(text) && ms > 0 && ms < 2 ** 31) return ms
-  throw new UsageError(`${flag} is ${text}: expected a time in seconds above 0, like 10 or 0.5`)
-}

@@ -18,7 +18,7 @@ import {
 } from '@conclave/runtime'
 
 /** The option `ensemble` of identical replicas, which find each other and keep their ensemble alive. */
-export interface DiscoveryOptions {
+export interface EnsembleDiscovery {
   /**
    * Where the replicas are. `'dns://shop.internal:7000'`: at the A and AAAA records of this name. `'srv://name'`: at its SRV
    * records. Both can name a DNS server first: `'srv://127.0.0.1:8600/name'`. `'a:7000,b:7000,c:7000'`, or an array: at

@@ -23,7 +23,7 @@ import {
   discoveryOption,
   usesDiscovery,
   type Discovery,
-  type DiscoveryOptions,
+  type EnsembleDiscovery,
 } from './discovery-options.ts'
 import { ensembleOption, peerIdOption, type EnsembleMember } from './member-options.ts'
 import {
@@ -108,10 +108,10 @@ export interface ReplicaOptions extends Omit<OpenOptions, 'id' | 'ensemble'> {
   /** Leave it out: the ensemble gives out the ids. Default: 1 for a standalone peer. */
   readonly id?: undefined
   /**
-   * Where the replicas discover each other: `DiscoveryOptions`, or only their `discover`, such as
+   * Where the replicas discover each other: `EnsembleDiscovery`, or only their `discover`, such as
    * `'dns://shop.internal:7000'`. They form an ensemble and replace its members by themselves. Or `'standalone'`.
    */
-  readonly ensemble: string | readonly string[] | DiscoveryOptions
+  readonly ensemble: string | readonly string[] | EnsembleDiscovery
 }
 
 /** The checked options, with all defaults. */

@@ -18,8 +18,6 @@ export class RefusedLinks {
 
   note(refusal: LinkRefusal, id: number): void {
     const { code, by, peer, address, reason } = refusal
-    // The leader connects to a newcomer before that has learned its number. No address is wrong then.
-    if (id === 0 && code === 'WRONG_PEER') return
     // The key has no address, because each attempt comes from another port.
     const key = `${by} ${String(peer)} ${code}`
     if (!this.#refusals.has(key) && this.#refusals.size >= maxRefusals) return

@@ -1,7 +1,7 @@
 /** Checks the options of `ensemble()`, and makes the options of each peer from them. */
 import type { Limits, Timing } from '@conclave/core/internal'
 import { integerOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
-import type { DiscoveryOptions } from '../options/discovery-options.ts'
+import type { EnsembleDiscovery } from '../options/discovery-options.ts'
 import { resolveOptions, type PeerOptions } from '../options/options.ts'
 
 /** Options of `ensemble`. */
@@ -12,7 +12,7 @@ export interface EnsembleOptions {
    * Makes the peers identical replicas that discover each other, with these options of `ensemble`. The test can then
    * `add` and `replace` replicas. Default: false.
    */
-  readonly discovery?: boolean | Pick<DiscoveryOptions, 'voters' | 'replaceAfterMs'> | undefined
+  readonly discovery?: boolean | Pick<EnsembleDiscovery, 'voters' | 'replaceAfterMs'> | undefined
   /**
    * The source of all randomness, an integer from 0. The same test with the same seed runs the same way.
    * Default: 1.
@@ -56,7 +56,7 @@ export function resolveEnsembleOptions(given: EnsembleOptions = {}): EnsembleSet
 
 /** Returns the options of a replica. Its test, not `discover`, says where the others are. */
 export function replicaOptions(
-  policy: Omit<DiscoveryOptions, 'discover'>,
+  policy: Omit<EnsembleDiscovery, 'discover'>,
   others: Pick<EnsembleOptions, 'timing' | 'limits'>,
 ): PeerOptions {
   return inMemory({ ensemble: { ...policy, discover: () => [] }, ...others })

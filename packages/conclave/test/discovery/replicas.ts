@@ -1,5 +1,5 @@
 /** Replicas with real directories and sockets, which discover each other by a function. */
-import { open, type DiscoveryOptions, type Peer, type ReplicaOptions } from 'conclave'
+import { open, type EnsembleDiscovery, type Peer, type ReplicaOptions } from 'conclave'
 import { onTestFinished } from 'vitest'
 import { freePorts, temporaryFolder, thread, timing } from '../workspace.ts'
 
@@ -23,7 +23,7 @@ export class Replicas {
   }
 
   /** Returns the options of a new replica, which discovery returns from now on. */
-  async next(ensemble: Partial<DiscoveryOptions> = {}): Promise<ReplicaOptions> {
+  async next(ensemble: Partial<EnsembleDiscovery> = {}): Promise<ReplicaOptions> {
     const [port = 0] = await freePorts(1)
     this.addresses.add(`127.0.0.1:${port}`)
     return {

@@ -43,7 +43,7 @@ describe('the option ensemble', () => {
     [{ discover, voters: '3' }, {}, 'ensemble.voters'],
     [{ discover, bootstrap: 'false' }, {}, 'ensemble.bootstrap'],
     [{ discover, address: '10.0.0.1' }, {}, 'ensemble.address'],
-    [{ discover, zone: 'z'.repeat(64) }, {}, 'at most 63'],
+    [{ discover, zone: 'z'.repeat(256) }, {}, 'at most 255'],
     [{ discover, replaceAfterMs: 15 }, {}, 'ensemble.replaceAfterMs'],
     [discover, { id: 1 }, 'leave id out'],
     [discover, { secret: undefined }, 'option secret is missing'],

@@ -42,7 +42,7 @@ export const maxPeerId = 255
 export const maxHostLength = 255
 
 /** The longest name of a zone, and the longest cause of a change. */
-export const maxZoneLength = 63
+export const maxZoneLength = 255
 export const maxCauseLength = 500
 
 /** The highest weight of a voter. */

@@ -1,6 +1,6 @@
 /** `conclave lock`: runs a program that only one process may run at a time. */
 import type { HeldLock, LockOptions } from 'conclave/recipes'
-import { secondsFlag } from '../../frame/arguments.ts'
+import { secondsFlag } from '../../configuration/seconds-flag.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
 import { whileAnswered, whileWaiting } from '../../frame/silence.ts'

@@ -1,6 +1,6 @@
 /** `conclave once`: runs a program that must succeed only once, such as a migration. */
 import type { Owner } from 'conclave/recipes'
-import { secondsFlag } from '../../frame/arguments.ts'
+import { secondsFlag } from '../../configuration/seconds-flag.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { whileWaiting } from '../../frame/silence.ts'
 import { onOneLine } from '../../text/printable.ts'

@@ -1,7 +1,7 @@
 /** `conclave create`: a new znode. */
 import type { Mode, Session } from 'conclave'
 import { UsageError } from '../../configuration/usage-error.ts'
-import { secondsFlag } from '../../frame/arguments.ts'
+import { secondsFlag } from '../../configuration/seconds-flag.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { whileWaiting } from '../../frame/silence.ts'
 import { fileFlag, valueFrom } from './value-argument.ts'

@@ -19,7 +19,7 @@ import {
 import { Prober } from '@conclave/net'
 import { readIdentity, replaceFile, seedStore, StoppedStore } from '@conclave/storage'
 import { flagOption, refuseUnknownKeys, requireBag, systemClock, type Bag } from '@conclave/runtime'
-import { discoveryOption, type DiscoveryOptions } from '../../options/discovery-options.ts'
+import { discoveryOption, type EnsembleDiscovery } from '../../options/discovery-options.ts'
 import { minEpochOption } from '../../options/min-token.ts'
 import { protectionOption } from '../../options/network-options.ts'
 import { dirOption, type PeerOptions } from '../../options/options.ts'
@@ -33,7 +33,7 @@ export interface RecoverOptions {
   /** The directory of the survivor. */
   readonly dir: string
   /** Where the replicas are. Default: only the addresses of the former members are asked. */
-  readonly ensemble?: string | readonly string[] | DiscoveryOptions | undefined
+  readonly ensemble?: string | readonly string[] | EnsembleDiscovery | undefined
   /** The secret of the replicas. Default: none. */
   readonly secret?: Bytes | readonly Bytes[] | undefined
   /** The certificates of the replicas. Default: no TLS. */

@@ -1,16 +1,16 @@
 /** `status`, `members`, `health` and `doctor` on replicas with discovery, by their directories and by their ports. */
 import { createServer } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { freePorts } from '../../../test/processes/free-ports.ts'
+import { freePorts } from '../processes/free-ports.ts'
 import {
   openReplica,
   patience,
   Replicas,
   type Replica,
-} from '../../conclave/test/discovery/replicas.ts'
-import { openPeer } from '../../conclave/test/workspace.ts'
-import { run } from './captured-screen.ts'
-import { folderWith } from './temporary-folder.ts'
+} from '../../packages/conclave/test/discovery/replicas.ts'
+import { openPeer } from '../../packages/conclave/test/workspace.ts'
+import { run } from '../../packages/cli/test/captured-screen.ts'
+import { folderWith } from '../../packages/cli/test/temporary-folder.ts'
 
 const served = { thread: 'inline', zookeeper: { port: 0 } } as const
 
