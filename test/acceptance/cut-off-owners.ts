@@ -132,7 +132,7 @@ async function peerEnsemble(
   how: 'thread' | 'inline' | 'share()' | 'older',
 ): Promise<Subject> {
   const proxies = await openProxies(ends)
-  // The bundle of the older version has no program for a thread of its own.
+  // The older version runs inline, with the timing of a peer in a thread.
   const thread =
     how === 'inline' || how === 'older'
       ? { thread: 'inline' as const, timing: { silentPeerMs: 1_000 } }

@@ -13,6 +13,7 @@ import { join } from 'node:path'
 import { nowMs, sleep, until } from '../processes/waiting.ts'
 import { writtenBytes } from '../processes/written-bytes.ts'
 import { EnsembleOfServices, statusOf, type Service } from './ensemble-of-services.ts'
+import type { ProgramOf } from './runner.ts'
 
 export interface Extent {
   readonly leaderKills: number
@@ -69,7 +70,7 @@ export const shortExtent: Extent = {
   checksTime: false,
 }
 
-export type Program = (extent: Extent, say: (line: string) => void) => Promise<void>
+export type Program = ProgramOf<Extent>
 
 function percentile(values: readonly number[], share: number): number {
   const sorted = [...values].sort((a, b) => a - b)

@@ -32,6 +32,20 @@ const releasedPackages = (directory: string): Plugin => ({
   },
 })
 
+/** 00a49da keeps the program of a peer's thread as text, which its own build makes. */
+const releasedThread = (directory: string): Plugin => ({
+  name: 'released-thread',
+  setup(bundling) {
+    bundling.onLoad({ filter: /thread[\\/]program-text\.ts$/ }, async () => {
+      const builder = pathToFileURL(join(directory, 'packages/conclave/build/bundle-program.ts'))
+      const { programModule } = (await import(builder.href)) as {
+        readonly programModule: (plugins: readonly Plugin[]) => Promise<string>
+      }
+      return { contents: await programModule([releasedPackages(directory)]), loader: 'js' }
+    })
+  },
+})
+
 export async function releasedProgram(
   program = 'test/acceptance/service.ts',
   release: Release = '58022bf',
@@ -46,6 +60,6 @@ export async function releasedProgram(
     execFileSync('tar', ['-x', '-C', directory], { input: archive })
   }
   const outfile = join(directory, basename(program).replace('.ts', '.mjs'))
-  await buildProgram([], outfile, program, [releasedPackages(directory)])
+  await buildProgram([], outfile, program, [releasedPackages(directory), releasedThread(directory)])
   return pathToFileURL(outfile)
 }

@@ -1,0 +1,42 @@
+/**
+ * `npm run acceptance:discovery -- [--short] [names]`: identical replicas, as real processes under load, find each other
+ * through a real DNS server. It needs Linux, which has all of 127.0.0.0/8, and dnsmasq.
+ */
+import { Runner } from '../runner.ts'
+import * as deploys from './deploys.ts'
+import { fullExtent, shortExtent } from './extent.ts'
+import { lostQuorum, lostVoter, swappedAddresses } from './losses.ts'
+import { bootstrap, upgrade } from './starts.ts'
+
+/** These mostly wait, so they run side by side. */
+const waiting = {
+  deployment: deploys.deployment,
+  'lost-quorum': lostQuorum,
+  'lost-voter': lostVoter,
+  'swapped-addresses': swappedAddresses,
+  upgrade,
+}
+/** These limit the time of a write, or keep the cores busy. */
+const busy = {
+  bootstrap,
+  scaling: deploys.scaling,
+  'start-first': deploys.rollingStartFirst,
+  'stop-first': deploys.rollingStopFirst,
+  'blue-green': deploys.blueGreen,
+  srv: deploys.srv,
+  replacements: deploys.replacements,
+}
+const runner = new Runner({ ...waiting, ...busy }, fullExtent, shortExtent)
+/** The short form leaves these out unless they are named. Its other programs take the same steps. */
+const longOnly = ['deployment', 'bootstrap', 'start-first', 'blue-green']
+const isChosen = (name: string): boolean =>
+  runner.named.length > 0
+    ? runner.named.includes(name)
+    : !runner.isShort || !longOnly.includes(name)
+const chosenOf = (programs: object): string[] => Object.keys(programs).filter(isChosen)
+if (runner.isShort) await runner.run(chosenOf({ ...waiting, ...busy }), 2)
+else {
+  await runner.run(chosenOf(waiting), 2)
+  await runner.run(chosenOf(busy))
+}
+runner.finish()

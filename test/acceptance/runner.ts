@@ -1,0 +1,63 @@
+/** The command line and the output of acceptance programs: `[--short] [names]`. */
+import { parseArgs } from 'node:util'
+
+/** Ends if everything holds, and throws otherwise. */
+export type ProgramOf<Extent> = (extent: Extent, say: (line: string) => void) => Promise<void>
+
+export class Runner<Extent> {
+  readonly isShort: boolean
+  /** The programs that the command line names; empty if it names none. */
+  readonly named: readonly string[]
+  readonly #all: Readonly<Record<string, ProgramOf<Extent>>>
+  readonly #extent: Extent
+  #passedCount = 0
+  #failedCount = 0
+
+  /** Reads the command line. Throws if it names an unknown program. */
+  constructor(all: Readonly<Record<string, ProgramOf<Extent>>>, full: Extent, short: Extent) {
+    const { values, positionals } = parseArgs({
+      allowPositionals: true,
+      options: { short: { type: 'boolean', default: false } },
+    })
+    const unknown = positionals.find((name) => !Object.hasOwn(all, name))
+    if (unknown !== undefined) {
+      throw new Error(`no program ${unknown}; there are ${Object.keys(all).join(', ')}`)
+    }
+    this.isShort = values.short
+    this.named = positionals
+    this.#all = all
+    this.#extent = values.short ? short : full
+  }
+
+  /** Runs the programs in this order, `laneCount` at a time. With several lanes, each prints its lines when it ends. */
+  async run(names: readonly string[], laneCount = 1): Promise<void> {
+    const waiting = [...names]
+    const lane = async (): Promise<void> => {
+      for (let name = waiting.shift(); name !== undefined; name = waiting.shift()) {
+        const lines: string[] = []
+        await this.#runOne(name, laneCount === 1 ? console.log : (line) => lines.push(line))
+        for (const line of lines) console.log(line)
+      }
+    }
+    await Promise.all(Array.from({ length: laneCount }, lane))
+  }
+
+  /** Prints the sum, and sets the exit code. */
+  finish(): void {
+    console.log(`acceptance: ${this.#passedCount} passed, ${this.#failedCount} failed`)
+    process.exitCode = this.#failedCount > 0 ? 1 : 0
+  }
+
+  async #runOne(name: string, print: (line: string) => void): Promise<void> {
+    const begunMs = Date.now()
+    print(`${name} …`)
+    try {
+      await this.#all[name]!(this.#extent, (line) => print(`  ${line}`))
+      this.#passedCount += 1
+      print(`  passed in ${((Date.now() - begunMs) / 1_000).toFixed(1)} s`)
+    } catch (error) {
+      this.#failedCount += 1
+      print(`  FAILED: ${error instanceof Error ? (error.stack ?? '') : String(error)}`)
+    }
+  }
+}
