@@ -401,3 +401,20 @@ describe('random runs', () => {
     expect((await runSeed(5)).world.trace).toEqual((await runSeed(5)).world.trace)
   })
 })
+
+test('a leader that is the first of seven to close gives its vote to one that stays, so there is one election', async () => {
+  const world = await settled(10)
+  const leader = world.leader!
+  const { epoch } = statusOf(leader)
+  const observers = world.running.filter((one) => !world.voters.includes(one))
+  observers.sort((a, b) => a.peer.id - b.peer.id)
+  const later = [...followersIn(world), ...observers.slice(0, 4)]
+
+  const closed = world.close(leader)
+  await world.advance(300)
+  await Promise.all([closed, retire(world, later)])
+  world.lose(leader)
+  await world.settle()
+
+  expect(world.statuses.map((one) => one.epoch)).toEqual(Array(3).fill(epoch + 1))
+})

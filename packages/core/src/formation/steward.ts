@@ -19,6 +19,11 @@ export const defaultVoterCount = 3
 const lagMs = 500
 /** A peer that wants something of the leader repeats that much more often. */
 const freshMs = 2_000
+/**
+ * A leader that leaves keeps its vote this long if there are observers. Replicas that are stopped together say so at
+ * slightly different times, and a successor that leaves too would cost a second election.
+ */
+const lingerMs = 500
 
 export interface StewardParts {
   readonly state: ZabState
@@ -40,6 +45,8 @@ export class Steward {
   readonly #parts: StewardParts
   /** Since when each member that is no learner has been none. */
   readonly #silentSinceMs = new Map<PeerId, number>()
+  readonly #leadsSinceMs: number
+  #leavingSinceMs = Infinity
   /** The commits at the last two marks in time. */
   #commits: { readonly older: number; readonly newer: number; readonly atMs: number }
 
@@ -47,6 +54,7 @@ export class Steward {
     const { currentEpoch, lastCommitted, nowMs } = parts.state
     this.epoch = currentEpoch
     this.#parts = parts
+    this.#leadsSinceMs = nowMs
     this.#commits = { older: lastCommitted, newer: lastCommitted, atMs: nowMs }
   }
 
@@ -81,12 +89,18 @@ export class Steward {
     const voterCount = this.#parts.voters ?? Math.max(defaultVoterCount, votersOf(members).length)
     const conditionOf = (member: Member): Condition =>
       member.id === state.id
-        ? { silentMs: 0, isCaughtUp: true, claims: own }
+        ? {
+            silentMs: 0,
+            isCaughtUp: true,
+            claims: this.#ownClaims(member, own, members.length > voters.length),
+          }
         : this.#conditionOf(member, learners.get(member.id))
     const applicants = roster.heard.filter(
       ({ joins, directoryId, atMs }) =>
         joins === ensembleId &&
         state.nowMs - atMs < freshMs &&
+        // A former leader may have admitted an earlier applicant, and seen it leave.
+        atMs >= this.#leadsSinceMs &&
         memberWith(configuration, directoryId) === undefined,
     )
     let hosts: ReadonlySet<PeerId> | undefined
@@ -96,9 +110,17 @@ export class Steward {
     const next = planMembers({ ...known, voterCount, replaceAfterMs, maxId })
     this.isStable =
       next === null &&
+      !own.isLeaving &&
       voters.length >= voterCount &&
       voters.map(conditionOf).every((one) => one.isCaughtUp && one.claims?.isLeaving !== true)
     return next
+  }
+
+  #ownClaims({ hasLeft }: Member, own: Announcement, hasObservers: boolean): Announcement {
+    if (!own.isLeaving || hasLeft === true || !hasObservers) return own
+    const { nowMs } = this.#parts.state
+    this.#leavingSinceMs = Math.min(this.#leavingSinceMs, nowMs)
+    return nowMs - this.#leavingSinceMs < lingerMs ? { ...own, isLeaving: false } : own
   }
 
   #conditionOf({ id, directoryId }: Member, learner: Readonly<Learner> | undefined): Condition {
