@@ -1,4 +1,4 @@
-/** One process of the `ensemble` bench: a service with an embedded peer, and callers in the same process. */
+/** One process of the benches `ensemble` and `replicas`: a service with an embedded peer, and callers in the same process. */
 import { open, type Peer, type Session } from 'conclave'
 import { runLoad, type LoadResult } from './load.ts'
 import { answerRequests } from '../test/processes/ipc.ts'
@@ -18,6 +18,7 @@ export type PeerRequest =
   /** Writes at a steady rate and measures the turns of the application's event loop. */
   | { readonly type: 'steady-writes'; readonly perSecond: number; readonly seconds: number }
   | { readonly type: 'cpu' }
+  | { readonly type: 'resident-bytes' }
 
 export type SteadyResult = LongestTurns & { readonly operations: number; readonly seconds: number }
 
@@ -28,7 +29,7 @@ answerRequests(async (request: PeerRequest): Promise<unknown> => {
   switch (request.type) {
     case 'open':
       peer = await open(request.options)
-      await peer.ready({ timeoutMs: 30_000 })
+      await peer.ready({ timeoutMs: 60_000 })
       return 'ready'
     case 'role':
       return peer?.status().role
@@ -54,6 +55,8 @@ answerRequests(async (request: PeerRequest): Promise<unknown> => {
       const { user, system } = process.cpuUsage()
       return user + system
     }
+    case 'resident-bytes':
+      return process.memoryUsage.rss()
   }
 })
 

@@ -17,6 +17,7 @@ import { locksBench } from './locks.bench.ts'
 import { manySessionsBench } from './many-sessions.bench.ts'
 import { logWritersBench } from './log-writers.bench.ts'
 import { microBenches } from './micro.bench.ts'
+import { replicasBench } from './replicas.bench.ts'
 import { shortSessionsBench } from './short-sessions.bench.ts'
 import { stallsBench } from './stalls.bench.ts'
 import { testKitBench } from './test-kit.bench.ts'
@@ -34,6 +35,7 @@ const benches = [
   backupBench,
   manySessionsBench,
   locksBench,
+  replicasBench,
 ]
 const { names, json, ...options } = benchArguments()
 const known = benches.map(({ name }) => name)

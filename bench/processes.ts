@@ -1,5 +1,5 @@
 /** The processes of a bench: scripts of this folder, each compiled into one file like a deployed application. */
-import type { OpenOptions } from 'conclave'
+import type { OpenOptions, ReplicaOptions } from 'conclave'
 import { Ensemble } from '../test/processes/ensemble.ts'
 import { asOneFile } from '../test/processes/one-file.ts'
 import { nodeCommand, ServiceProcess, type Launch } from '../test/processes/service-process.ts'
@@ -8,7 +8,8 @@ import { benchDirectory } from './harness.ts'
 /** The requests that `startPeers` needs from a script. */
 export type HostRequest =
   /** Answers when the peer is ready. */
-  { readonly type: 'open'; readonly options: OpenOptions } | { readonly type: 'role' }
+  | { readonly type: 'open'; readonly options: OpenOptions | ReplicaOptions }
+  | { readonly type: 'role' }
 
 export async function benchLaunch(
   script: string,

@@ -53,7 +53,7 @@ let id = 0
 answerRequests(async (request: ServiceRequest): Promise<unknown> => {
   switch (request.type) {
     case 'open':
-      id = request.options.id
+      id = request.options.id ?? 0
       peer = await open(request.options)
       await peer.ready({ timeoutMs: 30_000 })
       return 'ready'
