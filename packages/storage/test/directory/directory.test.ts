@@ -24,6 +24,8 @@ async function refusal(result: Promise<unknown>): Promise<CoordinationError> {
   return error as CoordinationError
 }
 
+const withoutDiscovery = { directoryId: null, hasSeenData: false, switchingFrom: null }
+
 describe('directory', () => {
   test('is created with its parents, and stores its identity', async () => {
     const path = join(temporaryDirectory(), 'a', 'b')
@@ -35,6 +37,7 @@ describe('directory', () => {
       ensembleId: 0,
       unhealed: false,
       settingAside: null,
+      ...withoutDiscovery,
     })
     expect(JSON.parse(readFileSync(join(path, 'conclave.json'), 'utf8'))).toEqual({
       formatVersion: 1,
@@ -53,7 +56,13 @@ describe('directory', () => {
     await directory.close()
 
     const again = await open(path, 1, 5)
-    expect(again.identity).toEqual({ formatVersion: 1, peerId: 1, ensembleId: 5, ...damage })
+    expect(again.identity).toEqual({
+      formatVersion: 1,
+      peerId: 1,
+      ensembleId: 5,
+      ...damage,
+      ...withoutDiscovery,
+    })
     await again.close()
   })
 
