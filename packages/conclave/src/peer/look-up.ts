@@ -52,7 +52,9 @@ async function ask(source: AddressSource, family: number): Promise<readonly Memb
       const records = await resolverAt(server).resolveSrv(source.name)
       // Connections resolve names with the system, which does not know those of another server.
       const targets = records.map(async ({ name, port }) => {
-        const [host = name] = server === undefined ? [] : await hostsOf(name, family, server)
+        // A target without an address is like a replica that does not answer.
+        const [host = name] =
+          server === undefined ? [] : await hostsOf(name, family, server).catch(() => [])
         return { host, port }
       })
       return Promise.all(targets)

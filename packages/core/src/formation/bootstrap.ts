@@ -70,7 +70,7 @@ export function bootstrapObstacle(
     return `${formatAddress(odd.address)} has other settings: give every replica the same voters and bootstrap`
   }
   const view = viewOf(answers)
-  const apart = answers.find((answer) => answer.view !== view)
+  const apart = answers.find((answer) => answer.view !== view && answer.boot !== own.boot)
   if (apart === undefined) return null
   return `${formatAddress(apart.address)} does not find the same replicas as this peer yet`
 }

@@ -370,6 +370,7 @@ export class Formation {
   /** Returns why this peer has no leader, if there is more to say than an election does. */
   #leaderObstacle(): string | null {
     const { id, nowMs, voters } = this.#state
+    if (this.#parts.zab.role !== 'looking') return null
     const name = `ensemble ${String(this.#chosen)}`
     if (this.#fellows.some(({ leader, atMs }) => leader !== 0 && nowMs - atMs < leaderlessMs)) {
       if (id !== 0) return null
@@ -392,7 +393,8 @@ export class Formation {
     if (this.#departure === null) return
     const own = this.announcement
     const newest = this.#newest
-    const isAlone = nowMs - this.#quorumMs > options.timing.silentPeerMs
+    // Links break in every election, and return slowly on a busy machine. To go then could cost the quorum.
+    const isAlone = nowMs - this.#quorumMs > 3 * options.timing.silentPeerMs
     const mustWait = id !== 0 && !isAlone && newest !== null && isBound(newest)
     if (mustWait && !this.#departure.isOver(own, [own, ...this.#fellows], newest, nowMs)) return
     this.#parts.zab.close()
