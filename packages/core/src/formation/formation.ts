@@ -370,7 +370,8 @@ export class Formation {
   /** Returns why this peer has no leader, if there is more to say than an election does. */
   #leaderObstacle(): string | null {
     const { id, nowMs, voters } = this.#state
-    if (this.#parts.zab.role !== 'looking') return null
+    // A quorum has promised this epoch. Before that, elections can repeat for ever although the quorum is lost.
+    if (this.#parts.zab.standing.phase === 'synchronization') return null
     const name = `ensemble ${String(this.#chosen)}`
     if (this.#fellows.some(({ leader, atMs }) => leader !== 0 && nowMs - atMs < leaderlessMs)) {
       if (id !== 0) return null
