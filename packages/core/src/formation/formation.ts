@@ -295,12 +295,7 @@ export class Formation {
     if (this.#hasData || this.#parts.zab.role !== 'looking') return null
     const choice = this.#search.choose(this.announcement, nowMs)
     if (choice.type === 'found') this.#enter(choice.configuration)
-    this.#chosen =
-      choice.type === 'join'
-        ? choice.ensembleId
-        : choice.type === 'found'
-          ? this.#state.ensembleId
-          : 0
+    else this.#chosen = choice.type === 'join' ? choice.ensembleId : 0
     // The ensemble gets its time to elect a leader, however long this peer has searched.
     if (this.#chosen !== before) this.#synced = { is: false, sinceMs: nowMs }
     return choice.type === 'wait' ? choice.reason : null
@@ -326,6 +321,7 @@ export class Formation {
 
   /** Durably makes this the peer's ensemble. A peer without data has acknowledged nothing in its former one. */
   #enter(configuration: Configuration): void {
+    this.#chosen = configuration.ensembleId
     this.#parts.zab.renumber(0)
     this.#state.append({ type: 'configuration', configuration })
   }

@@ -9,6 +9,7 @@
 import { anyone, permissions, type Acl } from '../access/acl.ts'
 import {
   countAlike,
+  formatAddress,
   type Configuration,
   type Member,
   type MemberAddress,
@@ -57,13 +58,10 @@ export function systemRecords(): ZnodeRecord[] {
  * elections, and refuse a configuration in which they are equal. Our members have only one, so the
  * next port number stands for the other, or the previous one after 65,535.
  */
-function placeText({ host, port }: MemberAddress): string {
+function placeText(address: MemberAddress): string {
+  const { port } = address
   const election = port < 65_535 ? port + 1 : port - 1
-  return `${hostText(host)}:${String(port)}:${String(election)}:`
-}
-
-function hostText(host: string): string {
-  return host.includes(':') ? `[${host}]` : host
+  return `${formatAddress(address)}:${String(election)}:`
 }
 
 /**
@@ -73,7 +71,7 @@ function hostText(host: string): string {
 export function configurationText({ members }: Configuration, zxid: Zxid): Uint8Array {
   const lines = members.map(({ id, role, address, clientAddress: of }) => {
     const place = address === undefined ? '' : placeText(address)
-    const clients = of === undefined ? '' : `;${hostText(of.host)}:${String(of.port)}`
+    const clients = of === undefined ? '' : `;${formatAddress(of)}`
     return `server.${String(id)}=${place}${role === 'voter' ? 'participant' : 'observer'}${clients}\n`
   })
   const text = `${lines.join('')}${groupsText(members)}version=${zxid.toString(16)}`

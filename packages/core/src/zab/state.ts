@@ -214,12 +214,6 @@ export class ZabState {
       this.#openAppends.push({ seq, sinceMs: this.nowMs })
     }
     for (const record of records) this.#note(record, seq)
-    // The log forgets the configuration with the pages before its record. Voters that have left rely on it (F5).
-    const { committed } = this.configurations
-    const cuts = records.some(({ type }) => type === 'truncate' || type === 'snapshot-installed')
-    if (cuts && committed !== null && this.isBound) {
-      this.append({ type: 'configuration', configuration: committed })
-    }
     return seq
   }
 
@@ -233,9 +227,11 @@ export class ZabState {
         assert(record.to.last >= this.machine.end.last, 'Z10: applied pages are never cut')
         this.history.truncate(record.to, seq)
         this.configurations.truncate(record.to.last)
+        this.#restateConfiguration()
         break
       case 'snapshot-installed':
         this.history.install(record.at, seq)
+        this.#restateConfiguration()
         break
       case 'accepted-epoch':
         assert(record.epoch > this.#acceptedEpoch, 'Z2: acceptedEpoch rises')
@@ -258,6 +254,13 @@ export class ZabState {
         this.damaged = null
         break
     }
+  }
+
+  /** The log forgets a configuration with the pages before its record. Voters that have left rely on it (F5). */
+  #restateConfiguration(): void {
+    const { committed: configuration } = this.configurations
+    if (configuration !== null && this.isBound)
+      this.append({ type: 'configuration', configuration })
   }
 
   /**
