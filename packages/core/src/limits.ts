@@ -85,7 +85,7 @@ export interface Limits {
   readonly maxSessionEphemerals: number
   /** Time between two searches for containers and TTL znodes to delete, in ms. Default: 6,000. */
   readonly reapMs: number
-  /** Maximum number of znodes that one such search deletes. Default: 1,000. */
+  /** Maximum number of znodes that one such search deletes. If it finds that many, the next one follows at once. Default: 1,000. */
   readonly maxReaped: number
   /**
    * Maximum size of the old data that a peer keeps for running scans, in bytes. Beyond it, the oldest scan

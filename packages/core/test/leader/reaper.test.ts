@@ -97,7 +97,7 @@ describe('the reaper', () => {
     expect(after(leader, 1e6)).toEqual([])
   })
 
-  test('deletes up to maxReaped znodes at each look', () => {
+  test('deletes up to maxReaped znodes at a time, and goes on as soon as they are gone', () => {
     const leader = leading({ maxReaped: 2 })
     const session = leader.session()
     leader.write(
@@ -106,9 +106,9 @@ describe('the reaper', () => {
     )
 
     expect(after(leader, 150)).toHaveLength(2)
+    expect(after(leader, 151)).toEqual([])
     leader.applyAll()
-    expect(after(leader, 200)).toEqual([])
-    expect(after(leader, 250)).toHaveLength(1)
+    expect(after(leader, 152)).toHaveLength(1)
     leader.applyAll()
     expect(leader.replica.tree.childrenOf('/')).toEqual(['zookeeper'])
   })
