@@ -10,88 +10,140 @@ const { AbortController } = globalThis
 
 type Callback = () => void
 
-/** A signal that aborts with others, or when `abort` is called. */
-export interface FollowingSignal {
-  /** The signal. Reading `aborted` also reads it of the signals that it follows. */
-  readonly signal: AbortSignal
-  /** Aborts the signal, unless it is aborted. */
-  abort(reason: unknown): void
+/** What a wait can be cancelled by. */
+export type Abortable = AbortSignal | FollowingSignal
+
+/** The reason with which timers are stopped. Without one, each abort makes a `DOMException` with its stack. */
+const noLongerNeeded = new Error('the timer is no longer needed')
+
+/**
+ * Aborts with others, or when `abort` is called. Its `AbortSignal` is only made for those who ask: making and aborting
+ * one costs more than all else that a lock does in this thread.
+ */
+export class FollowingSignal {
+  #leaders: readonly Abortable[]
+  #releases: Callback[] = []
+  #callbacks: Set<Callback> | undefined
+  #controller: AbortController | undefined
+  /** Set once it has aborted. */
+  #reasonOf: (() => unknown) | undefined
+  #reason: unknown
+
+  constructor(leaders: readonly Abortable[]) {
+    this.#leaders = leaders
+    if (this.aborted) return
+    for (const leader of leaders)
+      this.#releases.push(listen(leader, () => this.abort(leader.reason)))
+  }
+
+  /** Also asks the signals that it follows. */
+  get aborted(): boolean {
+    this.#ask()
+    return this.#reasonOf !== undefined
+  }
+
+  get reason(): unknown {
+    return (this.#reason ??= this.#reasonOf?.())
+  }
+
+  /** The same as an `AbortSignal`, for sessions and for the application. */
+  get signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      const isAborted = this.aborted
+      this.#controller = createAskingController(() => this.#ask())
+      if (isAborted) this.#controller.abort(this.reason)
+    }
+    return this.#controller.signal
+  }
+
+  throwIfAborted(): void {
+    if (this.aborted) throw this.reason
+  }
+
+  /** Aborts, unless it is aborted. */
+  abort(reason: unknown): void {
+    this.abortLazily(() => reason)
+  }
+
+  /** Like `abort`, but makes the reason only if somebody reads it. */
+  abortLazily(reasonOf: () => unknown): void {
+    if (this.#reasonOf !== undefined) return
+    this.#reasonOf = reasonOf
+    this.release()
+    this.#controller?.abort(this.reason)
+    for (const callback of this.#callbacks ?? []) callback()
+    this.#callbacks = undefined
+  }
+
   /** Stops following the others. */
-  release(): void
+  release(): void {
+    const releases = this.#releases
+    this.#leaders = []
+    this.#releases = []
+    for (const release of releases) release()
+  }
+
+  /** Calls back when it is released or aborts. */
+  onRelease(callback: Callback): void {
+    if (this.#reasonOf === undefined) this.#releases.push(callback)
+    else callback()
+  }
+
+  /** See `listen`. */
+  onAbort(callback: Callback): Callback {
+    const once = (): void => callback()
+    this.#callbacks ??= new Set()
+    this.#callbacks.add(once)
+    return () => this.#callbacks?.delete(once)
+  }
+
+  #ask(): void {
+    for (const leader of this.#leaders) if (leader.aborted) this.abort(leader.reason)
+  }
 }
 
 /**
  * Returns a signal that aborts with the first of `leaders`, and with its reason. A signal of `session.certain()` looks
  * at the clock whenever `aborted` is read; so does the new one. `AbortSignal.any` would not.
  */
-export function follow(...leaders: readonly AbortSignal[]): FollowingSignal {
-  const controller = createAskingController(() => {
-    const first = releases.length === 0 ? undefined : leaders.find((one) => one.aborted)
-    if (first !== undefined) abort(first.reason)
-  })
-  const { signal } = controller
-  const releases: Callback[] = []
-  const release = (): void => {
-    for (const one of releases.splice(0)) one()
-  }
-  const abort = (reason: unknown): void => {
-    release()
-    controller.abort(reason)
-  }
-  for (const leader of leaders) {
-    if (leader.aborted) {
-      abort(leader.reason)
-      break
-    }
-    releases.push(onAbort(leader, () => abort(leader.reason)))
-  }
-  return { signal, abort, release }
+export function follow(...leaders: readonly Abortable[]): FollowingSignal {
+  return new FollowingSignal(leaders)
 }
 
-/** The limits of one call as one signal. */
-export interface CallLimits {
-  /** Aborts with a `CoordinationError`: `TIMEOUT` or `ABORTED`. */
-  readonly signal: AbortSignal
-  /** Call it when the call has ended: it stops the timer. */
-  release(): void
+/** Calls back when the signal aborts, unless the returned function is called first. Check `aborted` before. */
+export function listen(signal: Abortable, callback: Callback): Callback {
+  return signal instanceof FollowingSignal ? signal.onAbort(callback) : onAbort(signal, callback)
 }
 
 /**
- * Returns a signal that aborts when the caller's `signal` does, or after `timeoutMs`. `what` begins the message of the
- * error, such as `lock /a`. `leftMs` is the rest of `timeoutMs` if the call has waited before.
+ * Returns a signal that aborts with `ABORTED` when the caller's `signal` does, or with `TIMEOUT` after `timeoutMs`.
+ * Release it when the call has ended. `what` begins the message of the error, such as `lock /a`. `leftMs` is the rest of
+ * `timeoutMs` if the call has waited before.
  */
 export function limitCall(
   call: Call | undefined,
   clock: Clock,
   what: string,
   leftMs = call?.timeoutMs ?? Infinity,
-): CallLimits {
+): FollowingSignal {
   const limits = follow()
-  // Only for a timeout: to abort one takes as long as all else here.
-  let timer: AbortController | undefined
-  const { signal, timeoutMs } = call ?? {}
+  const signal = call?.signal
   const onAborted = (): void => {
     const message = `${what} was cancelled: its signal aborted`
     limits.abort(new CoordinationError('ABORTED', message, { cause: signal?.reason }))
   }
-  let release: Callback = () => undefined
   if (signal?.aborted === true) onAborted()
-  else if (signal !== undefined) release = onAbort(signal, onAborted)
+  else if (signal !== undefined) limits.onRelease(onAbort(signal, onAborted))
   if (Number.isFinite(leftMs)) {
-    const message = `${what} was cancelled after ${String(timeoutMs)} ms (timeoutMs); try again, or wait longer`
-    timer = new AbortController()
-    clock.sleep(leftMs, timer.signal).then(
-      () => limits.abort(new CoordinationError('TIMEOUT', message)),
-      () => undefined,
-    )
+    const onTimeout = (): void => {
+      const message = `${what} was cancelled after ${String(call?.timeoutMs)} ms (timeoutMs); try again, or wait longer`
+      limits.abort(new CoordinationError('TIMEOUT', message))
+    }
+    const timer = new AbortController()
+    clock.sleep(leftMs, timer.signal).then(onTimeout, () => undefined)
+    limits.onRelease(() => timer.abort(noLongerNeeded))
   }
-  return {
-    signal: limits.signal,
-    release: () => {
-      release()
-      timer?.abort()
-    },
-  }
+  return limits
 }
 
 /** Returns the limits that a call has left, if it began at `beganMs`. For a call that consists of others. */
@@ -120,11 +172,11 @@ export class SharedLimits {
   }
 
   /** Waits with a signal that aborts when the caller cancels, or when no time is left. */
-  async during<T>(wait: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  async during<T>(wait: (limits: FollowingSignal) => Promise<T>): Promise<T> {
     const beganMs = this.#clock.now()
     const limits = limitCall(this.#call, this.#clock, this.#what, this.#leftMs)
     try {
-      return await wait(limits.signal)
+      return await wait(limits)
     } finally {
       limits.release()
       // The clock can go back.
@@ -135,7 +187,7 @@ export class SharedLimits {
 }
 
 /** Settles like the promise. Rejects with the reason of the signal if that aborts first. */
-export function orAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+export function orAborted<T>(promise: Promise<T>, signal: Abortable): Promise<T> {
   return new Promise((resolve, reject) => {
     // The reason belongs to whoever aborted: it is passed on as it is.
     // oxlint-disable-next-line typescript/prefer-promise-reject-errors
@@ -145,17 +197,18 @@ export function orAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<
       abort()
       return
     }
-    const release = onAbort(signal, abort)
-    promise.then(resolve, reject).finally(release)
+    const release = listen(signal, abort)
+    promise.then(resolve, reject)
+    promise.then(release, release)
   })
 }
 
 /** Resolves when the first of the signals aborts. */
 export async function whenAborted(...signals: readonly AbortSignal[]): Promise<void> {
   const either = follow(...signals)
-  if (!either.signal.aborted) {
+  if (!either.aborted) {
     await new Promise<void>((resolve) => {
-      onAbort(either.signal, resolve)
+      either.onAbort(resolve)
     })
   }
   either.release()

@@ -3,8 +3,7 @@
  * the ownership to another member.
  */
 import { CoordinationError, type Session, type Stat, type Watch } from '@conclave/core'
-import { onAbort } from '@conclave/runtime'
-import { follow, type FollowingSignal } from './abort-signals.ts'
+import { follow, orAborted, type Abortable, type FollowingSignal } from './abort-signals.ts'
 import type { Owner, OwnershipProof } from './owner.ts'
 
 /** Returns the fencing token of a znode: its czxid, which rises with every creation in the ensemble. */
@@ -14,10 +13,10 @@ export function tokenOf(stat: Stat): bigint {
 
 /** One ownership, from its grant to its end. */
 export class Ownership implements Owner {
-  readonly signal: AbortSignal
   readonly token: bigint
   readonly proof: OwnershipProof
   readonly #following: FollowingSignal
+  readonly #czxid: Stat['czxid']
 
   /**
    * Begins the ownership that the znode at `path` proves. Read `certain` from `session.certain()` before the last look
@@ -25,21 +24,45 @@ export class Ownership implements Owner {
    */
   constructor(certain: AbortSignal, path: string, stat: Stat) {
     this.#following = follow(certain)
-    this.signal = this.#following.signal
+    this.#czxid = stat.czxid
     this.token = tokenOf(stat)
     this.proof = { path, version: stat.version }
   }
 
+  get signal(): AbortSignal {
+    return this.#following.signal
+  }
+
+  /** The same as `signal.aborted`, without making the signal. */
+  get hasEnded(): boolean {
+    return this.#following.aborted
+  }
+
+  /** Returns what a function of the application gets: a plain object. */
+  owner(): Owner {
+    const following = this.#following
+    return {
+      get signal() {
+        return following.signal
+      },
+      token: this.token,
+      proof: this.proof,
+    }
+  }
+
   /**
-   * Ends the ownership if somebody deletes its znode: another member can become the owner then. `watch` is a watch of the
-   * znode from before the last look at it, so that no deletion slips between the two. It ends with the ownership. `of`
-   * names what is owned, for the error.
+   * Ends the ownership if somebody deletes its znode: another member can become the owner then. `of` names what is owned,
+   * for the error. `watch` is a watch of the znode from before the last look at it, so that no deletion slips between the
+   * two; by default one that begins at its creation. It ends with the ownership.
    */
-  async endWhenDeleted(session: Session, watch: Watch, of: string): Promise<void> {
-    const { signal } = this
+  async endWhenDeleted(
+    session: Session,
+    of: string,
+    watch = session.watch(this.proof.path, { since: this.#czxid }),
+  ): Promise<void> {
     const { path } = this.proof
-    if (signal.aborted) endWatch(watch)
-    else onAbort(signal, () => endWatch(watch))
+    if (this.hasEnded) endWatch(watch)
+    else this.#following.onAbort(() => endWatch(watch))
     try {
       for await (const { type } of watch) {
         const isGone = type === 'deleted' || (type === 'gap' && !(await session.exists(path)))
@@ -58,6 +81,11 @@ export class Ownership implements Owner {
   end(reason: unknown): void {
     this.#following.abort(reason)
   }
+
+  /** Ends it in the usual way: with `ABORTED` and this message. */
+  finish(message: string): void {
+    this.#following.abortLazily(() => new CoordinationError('ABORTED', message))
+  }
 }
 
 /** Ends a watch without waiting for it. */
@@ -69,7 +97,7 @@ export function endWatch(watch: Watch): void {
  * Waits until the session is certain to live, and returns the signal that says so. Rejects with the reason of
  * `session.alive` if the session ends, and with that of `signal` if it aborts.
  */
-export async function certainty(session: Session, signal: AbortSignal): Promise<AbortSignal> {
+export async function certainty(session: Session, signal: Abortable): Promise<AbortSignal> {
   for (;;) {
     signal.throwIfAborted()
     session.alive.throwIfAborted()
@@ -80,26 +108,15 @@ export async function certainty(session: Session, signal: AbortSignal): Promise<
 }
 
 /** Resolves after the next change of the session's state. */
-function connected(session: Session, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const either = follow(session.alive, signal)
-    const stop = (): void => {
-      either.release()
-      session.off('state', onState)
-      either.signal.removeEventListener('abort', onEnd)
-    }
-    const onState = (): void => {
-      stop()
-      resolve()
-    }
-    const onEnd = (): void => {
-      stop()
-      // The reason belongs to whoever aborted: it is passed on as it is.
-      // oxlint-disable-next-line typescript/prefer-promise-reject-errors
-      reject(either.signal.reason)
-    }
-    session.on('state', onState)
-    if (either.signal.aborted) onEnd()
-    else either.signal.addEventListener('abort', onEnd, { once: true })
-  })
+async function connected(session: Session, signal: Abortable): Promise<void> {
+  const either = follow(session.alive, signal)
+  let onState = (): void => undefined
+  const changed = new Promise<void>((resolve) => (onState = () => resolve()))
+  session.on('state', onState)
+  try {
+    await orAborted(changed, either)
+  } finally {
+    either.release()
+    session.off('state', onState)
+  }
 }

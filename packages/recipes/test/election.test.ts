@@ -209,19 +209,19 @@ describe('errors that other elections had', { timeout: 30_000 }, () => {
   test('a znode with the name of a former leader proves no leadership (etcd)', async () => {
     await using group = await ensemble()
     const [a, b, c] = await sessionsOf(group)
-    const old = await new Election(a, '/e').campaign()
+    const former = new Election(a, '/e', { clock: group.clock })
+    const old = await former.campaign()
     let next: Leadership | undefined
     void new Election(b, '/e').campaign().then((leadership) => (next = leadership))
     await group.advance(50)
     const { path } = old.proof
     await c.txn().delete(path).create(path, 'not theirs').commit()
     await group.until(() => old.signal.aborted)
-    await group.advance(100)
-    // The znode of the same name is no owner, but it is in the queue.
-    expect(next).toBeUndefined()
-    await c.delete(path)
-
     await group.until(() => next)
+    const campaign = former.campaign({ timeoutMs: 100 })
+    await expect(campaign).rejects.toMatchObject({ code: 'TIMEOUT' })
+
+    expect(next?.signal.aborted).toBe(false)
   })
 
   test('a process that was stopped for too long knows that it no longer leads, and cannot write (Redlock)', async () => {

@@ -85,7 +85,7 @@ describe('lock', { timeout: 30_000 }, () => {
     await held
 
     expect(await waiting).toBeTypeOf('bigint')
-    expect(await sessions[1]?.children('/billing/locks')).toEqual(['invoice%2F7'])
+    expect(await sessions[1]?.children('/billing/locks')).toEqual([])
   })
 
   test('tryLock runs the function only if the lock is free, readLock shares it', async () => {

@@ -123,8 +123,9 @@ describe('Counter', { timeout: 30_000 }, () => {
     const counter = new Counter(await group.peer(1).session(), '/n', { clock: group.clock })
     await counter.add()
     group.partition([1])
-    const calls = [counter.add(1, { timeoutMs: 500 }), counter.add(1, { timeoutMs: 500 })]
-    const outcomes = calls.map((call) => call.catch((error: unknown) => error))
+    const add = (): Promise<unknown> =>
+      counter.add(1, { timeoutMs: 500 }).catch((error: unknown) => error)
+    const outcomes = [add(), group.advance(10).then(add)]
 
     expect(await Promise.all(outcomes)).toMatchObject([
       { code: 'TIMEOUT', outcome: 'unknown' },

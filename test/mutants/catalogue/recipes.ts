@@ -106,8 +106,8 @@ export const recipeMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/runs/run-znode.ts`,
-        from: 'const txn = this.#session.txn().set(this.path, textOf(stored), version)\n        const {',
-        to: 'const txn = this.#session.txn().set(this.path, textOf(stored))\n        const {',
+        from: 'else txn.set(this.path, textOf(stored), version)',
+        to: 'else txn.set(this.path, textOf(stored))',
       },
     ],
     found: failing(
@@ -171,8 +171,8 @@ export const recipeMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/lock/queue.ts`,
-        from: 'if (!isUnordered(own)) return',
-        to: 'if (own) return',
+        from: 'return names.some(isUnordered) ? this.#byCreation(names) : names',
+        to: 'return names',
       },
     ],
     found: failing(`${tests}/lock.test.ts`, 'counter stops at its maximum'),

@@ -99,13 +99,13 @@ async function askBriefly(
   closing: AbortSignal,
 ): Promise<HeldLock | undefined> {
   const deadline = limitCall({ timeoutMs }, reconnecting.clock, what)
-  const ending = follow(closing, deadline.signal)
+  const ending = follow(closing, deadline)
   const asked = askAcross(reconnecting, what, ask, { signal }, ending.signal)
   try {
     // Without a quorum the attempt cannot delete its znode either. It does that later, without the caller.
-    return await orAborted(asked, deadline.signal)
+    return await orAborted(asked, deadline)
   } catch (error) {
-    if (error !== deadline.signal.reason) throw error
+    if (error !== deadline.reason) throw error
     asked.then((held) => held?.release()).catch(() => undefined)
     const message = `${what} got no answer within ${String(timeoutMs)} ms (timeoutMs), so the function did not run: ${reasonForSilence(reconnecting)}; try again later`
     throw new CoordinationError('TIMEOUT', message, {
@@ -135,20 +135,31 @@ async function askAcross<H>(
 ): Promise<H> {
   const { clock } = reconnecting
   const beganMs = clock.now()
-  const either = signal === undefined ? follow(closing) : follow(closing, signal)
+  const following = signal && follow(closing, signal)
+  const either = following?.signal ?? closing
   try {
     for (;;) {
-      const call = restOfCall({ signal: either.signal, timeoutMs }, clock, beganMs)
-      const limits = limitCall(call, clock, what)
-      const session = await reconnecting.session(limits.signal).finally(() => limits.release())
+      const call = restOfCall({ signal: either, timeoutMs }, clock, beganMs)
+      const { present } = reconnecting
+      const session =
+        present?.alive.aborted === false ? present : await nextSession(reconnecting, what, call)
       try {
         return await ask(session, call)
       } catch (error) {
         // The wait goes on in the next session, at the end of the queue.
-        if (!session.alive.aborted || either.signal.aborted) throw error
+        if (!session.alive.aborted || either.aborted) throw error
       }
     }
   } finally {
-    either.release()
+    following?.release()
   }
+}
+
+function nextSession(
+  reconnecting: ReconnectingSession,
+  what: string,
+  call: Call,
+): Promise<Session> {
+  const limits = limitCall(call, reconnecting.clock, what)
+  return reconnecting.session(limits).finally(() => limits.release())
 }

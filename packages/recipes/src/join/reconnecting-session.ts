@@ -4,7 +4,7 @@
  */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { onAbort, withCaller } from '@conclave/runtime'
-import { follow, limitCall, orAborted } from '../abort-signals.ts'
+import { follow, limitCall, orAborted, type Abortable } from '../abort-signals.ts'
 import { safely } from '../application-callbacks.ts'
 import type { Clock } from '../clock.ts'
 import type { Entropy } from '../entropy.ts'
@@ -78,7 +78,7 @@ export class ReconnectingSession {
   }
 
   get isClosing(): boolean {
-    return this.#closing.signal.aborted
+    return this.#closing.aborted
   }
 
   /** The state of all work that goes on. */
@@ -90,15 +90,15 @@ export class ReconnectingSession {
   readonly onError: (error: unknown, work: string) => void
 
   /** Waits for a session that lives. Rejects if the signal aborts first, or if the app closes and has none. */
-  readonly session = async (signal: AbortSignal): Promise<Session> => {
-    if (this.isClosing && !this.#drained.signal.aborted && this.#present?.alive.aborted === false) {
+  readonly session = async (signal: Abortable): Promise<Session> => {
+    if (!this.#drained.aborted && this.#present?.alive.aborted === false) {
       signal.throwIfAborted()
       return this.#present
     }
-    const either = follow(this.#closing.signal, signal)
+    const either = follow(this.#closing, signal)
     try {
       for (;;) {
-        const session = await orAborted(this.#session, either.signal)
+        const session = await orAborted(this.#session, either)
         if (!session.alive.aborted) return session
       }
     } finally {
@@ -133,7 +133,7 @@ export class ReconnectingSession {
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     checkReadOptions(call, name)
-    const isDraining = this.isClosing && !this.#drained.signal.aborted
+    const isDraining = this.isClosing && !this.#drained.aborted
     if (!isDraining) return this.owning(name, call, task)
     return withCaller(this.#limited(name, call, this.#drained.signal, task))
   }
@@ -186,8 +186,9 @@ export class ReconnectingSession {
     ending: AbortSignal,
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
+    if (call?.signal === undefined && call?.timeoutMs === undefined) return task(ending)
     const limits = limitCall(call, this.clock, name)
-    const either = follow(ending, limits.signal)
+    const either = follow(ending, limits)
     return task(either.signal).finally(() => {
       either.release()
       limits.release()

@@ -1,6 +1,6 @@
 /** What a contender waits for, and the one watch that it has for that. */
 import type { Change, Session, Watch } from '@conclave/core'
-import { orAborted } from '../abort-signals.ts'
+import { orAborted, type Abortable } from '../abort-signals.ts'
 import { endWatch } from '../ownership.ts'
 import type { QueuedName } from './queue.ts'
 
@@ -18,12 +18,14 @@ export type FindBlocker = (ahead: readonly QueuedName[]) => Blocker | undefined
 /** Watches one blocker after the other. */
 export class BlockerWatch {
   readonly #session: Session
-  readonly #signal: AbortSignal
+  readonly #signal: Abortable
+  readonly #onGone: (path: string) => void
   #blocker: Blocker | undefined
   #watch: Watch | undefined
 
-  /** The wait rejects with the reason of the signal when that aborts. */
-  constructor(session: Session, signal: AbortSignal) {
+  /** The wait rejects with the reason of the signal when that aborts. `onGone` hears of each deletion that it notices. */
+  constructor(session: Session, signal: Abortable, onGone: (path: string) => void) {
+    this.#onGone = onGone
     this.#session = session
     this.#signal = signal
   }
@@ -39,14 +41,17 @@ export class BlockerWatch {
       this.end()
       this.#blocker = blocker
       const depth = until === 'child-deleted' ? 'children' : 'node'
-      this.#watch = this.#session.watch(path, { signal: this.#signal, depth })
+      this.#watch = this.#session.watch(path, { depth })
       if (until !== 'deleted') return look()
       const stat = await orAborted(this.#session.exists(path), this.#signal)
-      if (stat === undefined) return look()
+      if (stat === undefined) {
+        this.#onGone(path)
+        return look()
+      }
     }
     for (;;) {
-      const change = await this.#watch?.next()
-      if (change?.done !== false) this.#signal.throwIfAborted()
+      const change = this.#watch && (await orAborted(this.#watch.next(), this.#signal))
+      if (change?.done === false && change.value.type === 'deleted') this.#onGone(change.value.path)
       // At once: the former owner can be in this session, and enter the queue again as soon as its release has resolved. A
       // read after that write would wait for it.
       if (change?.done !== false || wakes(change.value, until)) return look()

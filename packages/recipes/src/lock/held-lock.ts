@@ -1,5 +1,5 @@
 /** What a contender holds after its turn has come, and how it gets there. All recipes with a queue use this. */
-import { CoordinationError, type Call } from '@conclave/core'
+import type { Call } from '@conclave/core'
 import { assert } from '@conclave/core/internal'
 import { checkCall, onAbort } from '@conclave/runtime'
 import { limitCall, orAborted } from '../abort-signals.ts'
@@ -32,7 +32,9 @@ export interface LockRequest {
   readonly what: string
   /** Whether others watch for the moment in which this contender becomes an owner. */
   readonly isMarked?: boolean
-  /** Runs in the queue, before the wait. Rejects if this contender does not belong there. */
+  /** Runs before it enters the queue. Rejects if this contender does not belong there. */
+  readonly onEntering?: () => Promise<void>
+  /** The same in the queue, before the wait, unless it has created the queue. */
   readonly onEntered?: () => Promise<void>
 }
 
@@ -103,10 +105,10 @@ export class Holding implements HeldLock {
     return this.#released !== undefined
   }
 
-  async #release(): Promise<void> {
+  #release(): Promise<void> {
     // First the signal: the next owner must not begin before this one was told to stop.
-    this.#ownership.end(new CoordinationError('ABORTED', `${this.#turn.what} was released`))
-    await this.#node.leave()
+    this.#ownership.finish(`${this.#turn.what} was released`)
+    return this.#node.leave()
   }
 }
 
@@ -125,7 +127,8 @@ export async function tryAcquire(
   checkAcquiring(request, call)
   const { queue, findBlocker } = request
   // Most attempts at a lock that is held end here, without a write.
-  const isHeld = findBlocker(await queue.names(call)) !== undefined
+  const { numChildren = 0 } = (await queue.session.exists(queue.path, call)) ?? {}
+  const isHeld = numChildren > 0 && findBlocker(await queue.names(call)) !== undefined
   if (isHeld && findBlocker(await queue.names({ ...call, read: 'linearizable' })) !== undefined) {
     return undefined
   }
@@ -171,19 +174,20 @@ async function contend(
   waits: boolean,
 ): Promise<Holding | undefined> {
   checkAcquiring(request, call)
-  const { queue, kind, what, findBlocker, isMarked = false, onEntered } = request
+  const { queue, kind, what, findBlocker, isMarked = false, onEntering, onEntered } = request
   const turn = { what, findBlocker, isMarked, waits }
   const limits = limitCall(call, queue.clock, what)
-  const { signal } = limits
   const sinceMs = queue.clock.now()
   try {
     for (;;) {
-      signal.throwIfAborted()
+      limits.throwIfAborted()
+      if (onEntering !== undefined) await orAborted(onEntering(), limits)
       const node = new LockNode(queue, kind)
       try {
-        await node.entered(signal)
-        if (onEntered !== undefined) await orAborted(onEntered(), signal)
-        const ownership = await node.own(turn, signal)
+        if (onEntered !== undefined && !(await node.entered(limits)).isFirst) {
+          await orAborted(onEntered(), limits)
+        }
+        const ownership = await node.own(turn, limits)
         if (typeof ownership !== 'string') {
           publishAcquired(queue.path, sinceMs, queue.clock.now())
           return new Holding(turn, node, ownership)

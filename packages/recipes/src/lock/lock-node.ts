@@ -6,14 +6,16 @@
  * - A node whose request is cancelled never stays in the queue: the deletion is repeated until it
  *   is done or the session ends.
  */
-import { CoordinationError, type CreatedZnode, type Stat } from '@conclave/core'
+import { CoordinationError, type Stat } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import { orAborted } from '../abort-signals.ts'
+import { orAborted, type Abortable } from '../abort-signals.ts'
 import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
-import { Backoff } from '../backoff.ts'
 import { certainty, endWatch, Ownership } from '../ownership.ts'
 import { BlockerWatch, type FindBlocker } from './blocker.ts'
+import { enter, leave, type Entered } from './contender-writes.ts'
 import type { ContenderKind } from './layout.ts'
+import type { Listing } from './listing.ts'
+import { LocalQueue } from './local-queue.ts'
 import type { ContenderQueue, QueuedName } from './queue.ts'
 
 /**
@@ -21,7 +23,6 @@ import type { ContenderQueue, QueuedName } from './queue.ts'
  * without waiting.
  */
 const leavingMs = 1_000
-const leavingBackoff = { fromMs: 50, upToMs: 5_000 }
 
 /** How a contender behaves in its queue. */
 export interface Turn {
@@ -41,37 +42,67 @@ interface Look {
 
 export class LockNode {
   readonly #queue: ContenderQueue
-  readonly #created: Promise<CreatedZnode>
+  readonly #local: LocalQueue
+  readonly #entered: Promise<Entered>
+  /** Set while the ownership can begin without a look at the queue: `certain()` from before the znode's creation. */
+  #certainSinceEntry: AbortSignal | undefined
+  /** The list of contenders that the last look used. */
+  #listing: Listing | undefined
   #leaving: Promise<void> | undefined
 
-  /** Enters the queue. The methods wait until the znode exists. */
-  constructor(queue: ContenderQueue, kind: ContenderKind, data?: string) {
+  /** Enters the queue. The methods wait until the znode exists. End with `leave` or `cancel`. */
+  constructor(queue: ContenderQueue, kind: ContenderKind) {
     this.#queue = queue
-    this.#created = queue.create(kind, data)
-    this.#created.catch(() => undefined)
+    this.#local = LocalQueue.of(queue)
+    this.#local.hold()
+    this.#certainSinceEntry = queue.session.certain()
+    this.#entered = enter(queue, this.#local, kind)
   }
 
   /** Waits until the znode exists. */
-  async entered(signal: AbortSignal): Promise<void> {
-    await orAborted(this.#created, signal)
+  entered(signal: Abortable): Promise<Entered> {
+    return orAborted(this.#entered, signal)
   }
 
   /**
    * Waits for the turn of this contender, then begins its ownership. Returns `gone` if its znode no longer exists,
    * because somebody deleted it: then enter the queue again. Rejects with the reason of the signal if that aborts.
-   *
-   * Everything that a new owner must know is read at once, so a hand-over takes one read after the watch event.
    */
-  async own(
+  async own(turn: Turn, signal: Abortable): Promise<Ownership | 'busy' | 'gone'> {
+    const entered = await this.entered(signal)
+    const certain = this.#certainSinceEntry
+    this.#certainSinceEntry = undefined
+    if (entered.isFirst && certain?.aborted === false) {
+      const ownership = new Ownership(certain, entered.path, entered.stat)
+      void ownership.endWhenDeleted(this.#queue.session, this.#queue.path)
+      return ownership
+    }
+    if (!turn.waits) return this.#await(entered, turn, signal, () => undefined)
+    const place = this.#local.lineUp(entered.stat.czxid)
+    try {
+      await orAborted(place.reached, signal)
+      while (this.#local.listed !== undefined) await orAborted(this.#local.listed, signal)
+      return await this.#await(entered, turn, signal, place.pass)
+    } finally {
+      place.pass()
+    }
+  }
+
+  /**
+   * Looks at the queue until nobody is in the way, and calls `pass` as soon as that is known. Everything that a new owner
+   * must know is read at once, so a hand-over takes one read after the watch event.
+   */
+  async #await(
+    { path, stat: created }: Entered,
     { findBlocker, isMarked, waits }: Turn,
-    signal: AbortSignal,
+    signal: Abortable,
+    pass: () => void,
   ): Promise<Ownership | 'busy' | 'gone'> {
     const { session } = this.#queue
-    const { path, stat: created } = await orAborted(this.#created, signal)
     // Before the reads, so that no deletion slips between them and the ownership.
     const ownWatch = session.watch(path)
-    const blocked = new BlockerWatch(session, signal)
-    const look = (): Look => this.#look(path)
+    const blocked = new BlockerWatch(session, signal, (gone) => this.#listing?.remove(gone))
+    const look = (): Look => this.#look(path, findBlocker, pass)
     let latest = look()
     let ownership: Ownership | undefined
     try {
@@ -84,17 +115,22 @@ export class LockNode {
         }
         const [ahead, stat] = await orAborted(reads, signal)
         const isOwn = stat?.czxid === created.czxid && stat.ephemeralOwner === session.id
-        if (ahead === undefined || !isOwn) return 'gone'
+        if (ahead === undefined || !isOwn) {
+          if (this.#leaving === undefined) this.#local.release()
+          this.#leaving ??= Promise.resolve()
+          return 'gone'
+        }
         const blocker = findBlocker(ahead)
         if (blocker !== undefined) {
           if (!waits) return 'busy'
           latest = await blocked.wait(blocker, look)
         } else if (isMarked && stat.version === 0) {
+          pass()
           await this.#mark(path)
           latest = look()
         } else if (!latest.certain.aborted) {
           ownership = new Ownership(certain, path, stat)
-          void ownership.endWhenDeleted(session, ownWatch, this.#queue.path)
+          void ownership.endWhenDeleted(session, this.#queue.path, ownWatch)
           return ownership
         }
       }
@@ -105,13 +141,32 @@ export class LockNode {
   }
 
   /** Reads what decides about the turn of the contender at `path`. */
-  #look(path: string): Look {
+  #look(path: string, findBlocker: FindBlocker, pass: () => void): Look {
     const { session } = this.#queue
     // Before the reads, so that a suspension between them and the ownership is noticed.
     const certain = session.certain()
-    const reads = Promise.all([this.#queue.ahead(path), session.exists(path)])
+    this.#listing = this.#local.listing
+    const known = this.#listing?.before(path)
+    // Nobody can enter ahead, so those of an old list are too many, never too few.
+    const isFree = known !== undefined && findBlocker(known) === undefined
+    if (isFree) pass()
+    const reads = Promise.all([isFree ? known : this.#ahead(path, known), session.exists(path)])
     reads.catch(() => undefined)
     return { certain, reads }
+  }
+
+  /** Reads the contenders before the one at `path`; `undefined` if that one is not there. `known` were ahead earlier. */
+  async #ahead(
+    path: string,
+    known: readonly QueuedName[] | undefined,
+  ): Promise<readonly QueuedName[] | undefined> {
+    const listing = this.#listing
+    if (known !== undefined && listing?.isWorthChecking(known) === true) {
+      await listing.check(this.#queue.session, known)
+      return listing.before(path)
+    }
+    this.#listing = await this.#local.list(this.#queue)
+    return this.#listing.before(path)
   }
 
   /** Deletes the znode. Resolves when it is deleted, or when the session has ended. */
@@ -144,19 +199,11 @@ export class LockNode {
   }
 
   async #leave(): Promise<void> {
-    const { session, clock, entropy } = this.#queue
-    const own = await this.#created.catch(() => undefined)
-    if (own === undefined) return
-    const backoff = new Backoff(leavingBackoff, clock, entropy)
-    for (;;) {
-      try {
-        await session.delete(own.path)
-        return
-      } catch (error) {
-        if (session.alive.aborted || codeOf(error) === 'NO_NODE') return
-        if (!isOutcomeUnknown(error) && codeOf(error) !== 'BUSY') throw error
-        await backoff.wait(session.alive).catch(() => undefined)
-      }
+    try {
+      const entered = await this.#entered.catch(() => undefined)
+      if (entered !== undefined) await leave(this.#queue, this.#local, entered)
+    } finally {
+      this.#local.release()
     }
   }
 

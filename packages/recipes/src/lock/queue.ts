@@ -1,26 +1,15 @@
 /**
  * The queue of contenders below one znode, which locks, semaphores and elections share. Each contender is an ephemeral
  * sequential znode; those with lower numbers entered before it. lock-node.ts has the life of one contender.
- *
- * Deviation: the queue's own znode is a container, so that the ensemble deletes it after the last contender. Names of
- * locks can be as many as invoices. In kazoo's layout it stays, because a lock of kazoo creates it only once.
  */
 import { TextDecoder } from 'node:util'
-import type { CreatedZnode, ReadOptions, Session } from '@conclave/core'
+import type { ReadOptions, Session } from '@conclave/core'
 import { childPath, validatePath } from '@conclave/core/internal'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
-import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
+import { codeOf } from '../error-codes.ts'
 import { tokenOf } from '../ownership.ts'
-import {
-  contenderName,
-  isBefore,
-  isUnordered,
-  parseName,
-  type ContenderKind,
-  type Layout,
-  type ParsedName,
-} from './layout.ts'
+import { isBefore, isUnordered, parseName, type Layout, type ParsedName } from './layout.ts'
 
 /** A contender's znode, from its name alone. */
 export interface QueuedName extends ParsedName {
@@ -57,9 +46,9 @@ export class ContenderQueue {
   readonly id: string
   readonly clock: Clock
   readonly entropy: Entropy
-  readonly #parentData: string
+  /** The data of the queue's znode if this contender creates it. */
+  readonly parentData: string
 
-  /** `parentData` is the data of the queue's znode if this contender creates it. */
   constructor(
     session: Session,
     path: string,
@@ -73,44 +62,13 @@ export class ContenderQueue {
     this.id = options?.id ?? session.id
     this.clock = options?.clock ?? systemClock
     this.entropy = options?.entropy ?? systemEntropy
-    this.#parentData = parentData
-  }
-
-  /** Creates the znode of a new contender. Finds it if the answer was lost, so that it never blocks the others. */
-  async create(kind: ContenderKind, data = this.id): Promise<CreatedZnode> {
-    const prefix = childPath(this.path, contenderName(this.layout, kind, this.entropy.id()))
-    for (;;) {
-      try {
-        return await this.session.create(prefix, data, { mode: 'ephemeral', sequential: true })
-      } catch (error) {
-        const isLost = isOutcomeUnknown(error) && !this.session.alive.aborted
-        if (codeOf(error) === 'NO_NODE') await this.#createParent()
-        else if (!isLost) throw error
-        const found = isLost ? await this.#find(prefix) : undefined
-        if (found !== undefined) return found
-      }
-    }
+    this.parentData = parentData
   }
 
   /** Reads all contenders, in the order in which they entered. */
   async names(options?: ReadOptions): Promise<QueuedName[]> {
-    const names = this.#inOrder(await this.#children(options), () => true)
+    const names = this.#inOrder(await this.#children(options))
     return names.some(isUnordered) ? this.#byCreation(names) : names
-  }
-
-  /**
-   * Reads the contenders before the one at `path`, in their order. Returns `undefined` if that one is not there. Every
-   * next owner does this, and nearly always there is none. So the others are neither kept nor sorted.
-   */
-  async ahead(path: string): Promise<QueuedName[] | undefined> {
-    const children = await this.#children()
-    const name = path.slice(path.lastIndexOf('/') + 1)
-    const own = children.includes(name) ? parseName(this.layout, name) : undefined
-    if (own === undefined) return undefined
-    if (!isUnordered(own)) return this.#inOrder(children, (other) => isBefore(other, own))
-    const names = await this.#byCreation(this.#inOrder(children, () => true))
-    const index = names.findIndex((one) => one.path === path)
-    return index < 0 ? undefined : names.slice(0, index)
   }
 
   /** Reads who the contenders are. Those that leave meanwhile are left out. */
@@ -132,15 +90,12 @@ export class ContenderQueue {
     }
   }
 
-  /** Returns the contenders among these znodes that `isWanted` selects. */
-  #inOrder(
-    children: readonly string[],
-    isWanted: (contender: ParsedName) => boolean,
-  ): QueuedName[] {
+  /** Returns the contenders among these znodes. */
+  #inOrder(children: readonly string[]): QueuedName[] {
     const names: QueuedName[] = []
     for (const name of children) {
       const parsed = parseName(this.layout, name)
-      if (parsed === undefined || !isWanted(parsed)) continue
+      if (parsed === undefined) continue
       // With a spread, this took four times as long.
       const { kind, sequence } = parsed
       names.push({ kind, sequence, path: childPath(this.path, name) })
@@ -156,24 +111,5 @@ export class ContenderQueue {
       if (stat !== undefined) created.push({ name, czxid: stat.czxid })
     }
     return created.sort((a, b) => a.czxid - b.czxid).map(({ name }) => name)
-  }
-
-  async #createParent(): Promise<void> {
-    const mode = this.layout === 'kazoo' ? 'persistent' : 'container'
-    try {
-      await this.session.create(this.path, this.#parentData, { mode, parents: true })
-    } catch (error) {
-      // Another contender was first, or the next attempt shows whether the znode exists.
-      if (codeOf(error) !== 'NODE_EXISTS' && !isOutcomeUnknown(error)) throw error
-    }
-  }
-
-  /** Returns the contender whose creation was not answered, if there is one. */
-  async #find(prefix: string): Promise<CreatedZnode | undefined> {
-    // The session can be on another server now, which may not have applied the creation yet.
-    const names = await this.names({ read: 'linearizable' })
-    const path = names.find((one) => one.path.startsWith(prefix))?.path
-    const stat = path === undefined ? undefined : await this.session.exists(path)
-    return path === undefined || stat === undefined ? undefined : { path, stat }
   }
 }

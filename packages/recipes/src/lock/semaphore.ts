@@ -2,6 +2,7 @@
 import { TextDecoder } from 'node:util'
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
 import { integerOption } from '@conclave/runtime'
+import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
 import { checkOptions } from '../option-checks.ts'
 import { acquire, runHolding, tryAcquire, type LockRequest, type HeldLock } from './held-lock.ts'
 import type { FindBlocker } from './blocker.ts'
@@ -46,6 +47,7 @@ export class Semaphore {
       findBlocker: upTo(size, path),
       what: `semaphore ${path}`,
       isMarked: true,
+      onEntering: () => this.#dropOtherSize(),
       onEntered: () => this.#checkSize(),
     }
   }
@@ -75,6 +77,22 @@ export class Semaphore {
   async waiters(options?: ReadOptions): Promise<readonly Contender[]> {
     const names = await this.#queue.names(options)
     return this.#queue.describe(names.slice(this.size))
+  }
+
+  /** Deletes the znode of an unused semaphore with another size, which the ensemble has not cleaned up yet. */
+  async #dropOtherSize(): Promise<void> {
+    const { path, session } = this.#queue
+    const znode = await session.find(path)
+    if (znode === undefined || znode.stat.numChildren > 0) return
+    const stored = new TextDecoder().decode(znode.data)
+    if (stored === String(this.size) || !/^\d+$/.test(stored)) return
+    try {
+      await session.delete(path, { version: znode.stat.version })
+    } catch (error) {
+      // The check in the queue decides then.
+      const isRace = ['NO_NODE', 'NOT_EMPTY', 'BAD_VERSION'].includes(codeOf(error) ?? '')
+      if (!isRace && !isOutcomeUnknown(error)) throw error
+    }
   }
 
   /** The znode cannot be replaced while it has a child. So this is checked when the own contender is there. */

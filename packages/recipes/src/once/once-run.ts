@@ -6,7 +6,13 @@
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { onAbort } from '@conclave/runtime'
-import { follow, orAborted, SharedLimits } from '../abort-signals.ts'
+import {
+  follow,
+  orAborted,
+  SharedLimits,
+  type Abortable,
+  type FollowingSignal,
+} from '../abort-signals.ts'
 import { codeOf } from '../error-codes.ts'
 import type { Owner } from '../owner.ts'
 import { certainty } from '../ownership.ts'
@@ -16,6 +22,8 @@ import type { CheckedOnceCall } from './once-call.ts'
 
 /** The result is a part of the replicated state, which every peer has in memory. */
 const maxResultLength = 100_000
+
+const idle: StoredRun = { state: 'idle' }
 
 /** How a call ends: with a result, or with the error of the function. */
 export type Ending<T> = { readonly value: T | undefined } | { readonly error: unknown }
@@ -50,7 +58,7 @@ export class OnceRun<T> {
   }
 
   /** Waits for the next session. Once the function has finished, only the caller's signal limits that. */
-  nextSession(open: (signal: AbortSignal) => Promise<Session>): Promise<Session> {
+  nextSession(open: (signal: Abortable) => Promise<Session>): Promise<Session> {
     const { signal } = this.#call
     const hasFinished = this.#unstored?.ending !== undefined
     return hasFinished && signal !== undefined ? open(signal) : this.#limits.during(open)
@@ -87,40 +95,56 @@ export class OnceRun<T> {
   async #begin(
     session: Session,
     znode: RunZnode,
-    giving: AbortSignal,
+    giving: Abortable,
   ): Promise<Run | Ending<T> | undefined> {
     const either = follow(giving, session.alive)
     try {
-      const found = await this.#wait(session, znode, either.signal)
-      if (!('version' in found)) return found
-      const certain = await certainty(session, either.signal)
+      const found = await this.#wait(session, znode, either)
+      if (found !== undefined && !('version' in found)) return found
+      const certain = await certainty(session, either)
+      if (found === undefined) return await this.#beginFirst(znode, certain, either)
       return await znode.begin({}, found.version, certain)
     } finally {
       either.release()
     }
   }
 
-  /** Waits until the function may run here, or must not run any more. */
+  /** Creates the record together with its first run. */
+  async #beginFirst(
+    znode: RunZnode,
+    certain: AbortSignal,
+    signal: Abortable,
+  ): Promise<Run | undefined> {
+    const { keepMs } = this.#call
+    const begun = znode.begin({}, { keepMs }, certain)
+    const run = await orAborted(begun, signal).catch((error: unknown) => {
+      // The caller no longer waits, so a run that begins after all must leave the turn to others.
+      begun.then((late) => late && znode.end(late, idle)).catch(() => undefined)
+      throw error
+    })
+    // Another member was faster, or the ancestors are missing.
+    if (run === undefined) await orAborted(znode.create(idle, keepMs), signal)
+    return run
+  }
+
+  /** Waits until the function may run here, or must not run any more. Returns `undefined` if there is no record. */
   async #wait(
     session: Session,
     znode: RunZnode,
-    signal: AbortSignal,
-  ): Promise<RunReading | Ending<T>> {
-    const changes = new RunChanges(session, this.#path, signal)
+    signal: FollowingSignal,
+  ): Promise<RunReading | Ending<T> | undefined> {
+    let changes: RunChanges | undefined
     try {
       for (;;) {
         signal.throwIfAborted()
         const reading = await orAborted(znode.read(), signal)
-        if (reading === undefined) {
-          await orAborted(znode.create({ state: 'idle' }, this.#call.keepMs), signal)
-          continue
-        }
-        const decided = this.#decide(reading)
+        const decided = reading && this.#decide(reading)
         if (decided !== 'wait') return decided
+        changes ??= new RunChanges(session, this.#path, signal.signal)
         await changes.next()
       }
     } finally {
-      await changes.end()
+      if (changes !== undefined) await changes.end()
     }
   }
 
@@ -153,8 +177,8 @@ export class OnceRun<T> {
     if (signal?.aborted === true) abort()
     const release = signal === undefined ? undefined : onAbort(signal, abort)
     try {
-      ownership.signal.throwIfAborted()
-      const result = await this.#fn(ownership)
+      if (ownership.hasEnded) throw ownership.signal.reason
+      const result = await this.#fn(ownership.owner())
       this.#unstored = { run, ...this.#success(result, run.stored) }
     } catch (error) {
       this.#unstored = { run, ...this.#failure(error, run) }
@@ -183,7 +207,7 @@ export class OnceRun<T> {
 
   #failure(error: unknown, run: Run): Omit<Unstored<T>, 'run'> {
     const endedMs = this.#runner.clock.now()
-    if (!run.ownership.signal.aborted) {
+    if (!run.ownership.hasEnded) {
       const stored = { ...run.stored, endedMs, error: recordedError(error) }
       return { stored: { ...stored, state: 'failed' }, ending: { error } }
     }

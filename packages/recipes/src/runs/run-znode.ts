@@ -3,25 +3,18 @@
  * ephemeral, proves that the run lasts.
  *
  * - A run begins with one transaction: it replaces the data, if that has the version that was read, and creates the
- *   child. So of two members one is refused, and nobody begins on outdated data.
+ *   child. So of two members one is refused, and nobody begins on outdated data. A first run can create both.
  * - The name of the child is random and never used again. It also finds a run whose transaction was not answered.
  * - If the data names a child that is gone, the process of that run has ended, or somebody has deleted the child. Then the
  *   signal of the run aborts.
  */
-import { TextEncoder } from 'node:util'
-import {
-  CoordinationError,
-  type ReadOptions,
-  type Session,
-  type Stat,
-  type Watch,
-} from '@conclave/core'
+import type { ReadOptions, Session, Stat, Watch } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import type { Clock } from '../clock.ts'
 import type { Entropy } from '../entropy.ts'
 import { codeOf } from '../error-codes.ts'
 import { Backoff } from '../backoff.ts'
-import { endWatch, Ownership } from '../ownership.ts'
+import { Ownership } from '../ownership.ts'
 import { isPassing, repeatWrite } from '../repeated-write.ts'
 import { parseRun, type StoredRun } from './run-record.ts'
 
@@ -52,6 +45,13 @@ export interface Run {
   readonly stored: StoredRun
   /** When it began, by the clock of the ensemble's leader, in ms since 1970. */
   readonly leaderMs: number
+  /** The version of the znode when the run began; `undefined` if the reply was lost. */
+  readonly version: number | undefined
+}
+
+/** A znode that does not exist yet. With `keepMs`, the ensemble deletes it that long after the last run. */
+export interface NewZnode {
+  readonly keepMs: number | undefined
 }
 
 export class RunZnode {
@@ -67,9 +67,8 @@ export class RunZnode {
 
   /** Creates the znode, unless it exists. With `keepMs`, the ensemble deletes it that long after the last run. */
   async create(stored: StoredRun, keepMs?: number): Promise<void> {
-    const mode = keepMs === undefined ? 'persistent' : { ttlMs: keepMs }
     try {
-      await this.#session.create(this.path, textOf(stored), { mode, parents: true })
+      await this.#session.create(this.path, textOf(stored), { mode: modeOf(keepMs), parents: true })
     } catch (error) {
       // The caller reads the znode next, and finds out whether it exists.
       if (!['NODE_EXISTS', 'RESULT_LOST'].includes(codeOf(error) ?? '')) throw error
@@ -105,12 +104,12 @@ export class RunZnode {
   }
 
   /**
-   * Begins a run, unless the znode has changed since `version`: then returns `undefined`. `certain` is the signal of
-   * the session, from before the call.
+   * Begins a run, unless the znode has changed since `version`, or a new one cannot be created: then returns `undefined`.
+   * `certain` is the signal of the session, from before the call.
    */
   async begin(
     planned: Pick<StoredRun, 'plannedMs' | 'nextMs'>,
-    version: number,
+    version: number | NewZnode,
     certain: AbortSignal,
   ): Promise<Run | undefined> {
     const { id: by, clock, entropy } = this.#runner
@@ -122,18 +121,11 @@ export class RunZnode {
       startedMs: clock.now(),
       ...planned,
     }
-    const path = this.#childPath(name)
-    const watch = this.#session.watch(path)
-    let ownership: Ownership | undefined
-    try {
-      const stat = await this.#createChild(name, stored, version)
-      if (stat === undefined) return undefined
-      ownership = new Ownership(certain, path, stat)
-      void ownership.endWhenDeleted(this.#session, watch, this.path)
-      return { ownership, name, stored, leaderMs: stat.ctime }
-    } finally {
-      if (ownership === undefined) endWatch(watch)
-    }
+    const child = await this.#createChild(name, stored, version)
+    if (child === undefined) return undefined
+    const ownership = new Ownership(certain, this.#childPath(name), child.stat)
+    void ownership.endWhenDeleted(this.#session, this.path)
+    return { ownership, name, stored, leaderMs: child.stat.ctime, version: child.version }
   }
 
   /**
@@ -143,7 +135,7 @@ export class RunZnode {
    * Rejects if the ensemble refuses the record, for example because of a quota. The run has ended then, too.
    */
   async end(run: Run, stored: StoredRun): Promise<boolean> {
-    run.ownership.end(new CoordinationError('ABORTED', `the run at ${this.path} has ended`))
+    run.ownership.finish(`the run at ${this.path} has ended`)
     try {
       return await this.#store(run, stored)
     } catch (error) {
@@ -160,23 +152,25 @@ export class RunZnode {
   async #store(run: Run, stored: StoredRun): Promise<boolean> {
     const backoff = new Backoff(retryBackoff, this.#runner.clock, this.#runner.entropy)
     const child = this.#childPath(run.name)
-    let read: ReadOptions | undefined
-    for (;;) {
-      const now = await this.#session.find(this.path, read)
-      // Somebody has deleted the record: nothing is left to be ended.
-      if (now === undefined) return true
-      const current = parseRun(now.data, this.path)
-      if (current.run !== run.name) return false
-      if (current.state !== 'running') return true
-      const hasChild = (await this.#session.exists(child, read)) !== undefined
-      const txn = this.#session.txn().set(this.path, textOf(stored), now.stat.version)
+    // Nearly always the znode and the child are as the run has left them. The transaction fails otherwise.
+    for (let { version } = run, hasChild = true; ; version = undefined) {
+      if (version === undefined) {
+        const now = await this.#session.find(this.path, linearizable)
+        // Somebody has deleted the record: nothing is left to be ended.
+        if (now === undefined) return true
+        const current = parseRun(now.data, this.path)
+        if (current.run !== run.name) return false
+        if (current.state !== 'running') return true
+        hasChild = (await this.#session.exists(child, linearizable)) !== undefined
+        version = now.stat.version
+      }
+      const txn = this.#session.txn().set(this.path, textOf(stored), version)
       try {
         await (hasChild ? txn.delete(child) : txn).commit()
         return true
       } catch (error) {
         if (!mayRepeat(error)) throw error
-        read = linearizable
-        await backoff.wait(this.#session.alive)
+        if (!isOvertaken(error)) await backoff.wait(this.#session.alive)
       }
     }
   }
@@ -192,20 +186,31 @@ export class RunZnode {
     }
   }
 
-  async #createChild(name: string, stored: StoredRun, version: number): Promise<Stat | undefined> {
+  /** Returns the stat of the child, and the new version of the znode. */
+  async #createChild(
+    name: string,
+    stored: StoredRun,
+    version: number | NewZnode,
+  ): Promise<{ readonly stat: Stat; readonly version: number | undefined } | undefined> {
     const path = this.#childPath(name)
     const backoff = new Backoff(retryBackoff, this.#runner.clock, this.#runner.entropy)
+    const isNew = typeof version === 'object'
     let wasLost = false
     for (;;) {
       try {
-        const txn = this.#session.txn().set(this.path, textOf(stored), version)
+        const txn = this.#session.txn()
+        if (isNew) txn.create(this.path, textOf(stored), { mode: modeOf(version.keepMs) })
+        else txn.set(this.path, textOf(stored), version)
         const { results } = await txn.create(path, stored.by, { mode: 'ephemeral' }).commit()
-        const created = results[1]
-        return created?.type === 'create' ? created.stat : undefined
+        const [record, child] = results.map((result) =>
+          'stat' in result ? result.stat : undefined,
+        )
+        return child && { stat: child, version: record?.version }
       } catch (error) {
         // An earlier transaction may have been applied: then the next one was refused because of it.
         if (isOvertaken(error)) {
-          return wasLost ? await this.#session.exists(path, linearizable) : undefined
+          const stat = wasLost ? await this.#session.exists(path, linearizable) : undefined
+          return stat && { stat, version: undefined }
         }
         // Aborting after a lost result could leave a run behind that nobody performs.
         if (!isPassing(error)) throw error
@@ -257,6 +262,10 @@ function mayRepeat(error: unknown): boolean {
   return isOvertaken(error) || ['RESULT_LOST', 'BUSY', 'TIMEOUT'].includes(codeOf(error) ?? '')
 }
 
-function textOf(stored: StoredRun): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify(stored))
+function modeOf(keepMs: number | undefined): 'persistent' | { readonly ttlMs: number } {
+  return keepMs === undefined ? 'persistent' : { ttlMs: keepMs }
+}
+
+function textOf(stored: StoredRun): string {
+  return JSON.stringify(stored)
 }

@@ -53,23 +53,37 @@ interface Stored {
   readonly writers: ReadResult | undefined
 }
 
-/** Makes one change after the other. Each object in each process is a writer of its own. */
+/** The name under which changes are noted. Writers can share one, unless they write the same znode at the same time. */
+export class WriterName {
+  readonly id: string
+  #lastChange = 0
+
+  constructor(entropy: Entropy) {
+    this.id = entropy.id().slice(0, 16)
+  }
+
+  nextChange(): number {
+    return (this.#lastChange += 1)
+  }
+}
+
+/** Makes one change after the other. */
 export class ExactWriter {
   readonly #path: string
   readonly #writersPath: string
   readonly #clock: Clock
   readonly #entropy: Entropy
-  readonly #id: string
+  readonly #name: WriterName
   /** The number of the present change. */
   #change = 0
   #last: Promise<unknown> = Promise.resolve()
 
-  constructor(path: string, clock: Clock, entropy: Entropy) {
+  constructor(path: string, clock: Clock, entropy: Entropy, name = new WriterName(entropy)) {
     this.#path = path
     this.#writersPath = childPath(path, 'writers')
     this.#clock = clock
     this.#entropy = entropy
-    this.#id = entropy.id().slice(0, 16)
+    this.#name = name
   }
 
   /**
@@ -81,10 +95,10 @@ export class ExactWriter {
     let onEnd = (): void => undefined
     const own = new Promise<void>((resolve) => (onEnd = resolve))
     // If this call is cancelled while it waits, the next one must still wait for the earlier ones.
-    this.#last = Promise.all([earlier, own])
+    this.#last = earlier.then(() => own)
     try {
       await orAborted(earlier, signal)
-      this.#change += 1
+      this.#change = this.#name.nextChange()
       return await task()
     } finally {
       onEnd()
@@ -98,10 +112,10 @@ export class ExactWriter {
   async write(session: Session, change: TextChange, signal: AbortSignal): Promise<Written> {
     const backoff = new Backoff(afterConflict, this.#clock, this.#entropy)
     try {
-      for (let isFirst = true; ; isFirst = false) {
+      for (;;) {
         signal.throwIfAborted()
-        // This peer may not have applied yet what another writer has written.
-        const read = isFirst && change.open === undefined ? 'local' : 'linearizable'
+        // A refusal comes after the write that caused it, so only a lost result needs a quorum.
+        const read = change.open === undefined ? 'local' : 'linearizable'
         const written = await this.#attempt(session, change, { read, signal })
         if (written !== undefined) return written
         await backoff.wait(signal)
@@ -144,14 +158,14 @@ export class ExactWriter {
     if (open === undefined) return undefined
     const { text, before } = open
     const known = readWriters(writers?.data)
-    if (known.get(this.#id) === this.#change) return text
+    if (known.get(this.#name.id) === this.#change) return text
     const isUnchanged =
       value?.stat.czxid === before.value?.stat.czxid &&
       value?.stat.version === before.value?.stat.version
     // The write may still be on its way. The same one again does no harm: only one of the two can take effect.
     if (isUnchanged) return undefined
     const laterCount = (writers?.stat.version ?? 0) - (before.writers?.stat.version ?? 0)
-    if (!known.has(this.#id) && known.size >= maxWriters && laterCount > maxWriters) {
+    if (!known.has(this.#name.id) && known.size >= maxWriters && laterCount > maxWriters) {
       const message = `the result of a write to ${this.#path} is lost, and too many others have written since to find out; read the value before you repeat the change`
       throw new CoordinationError('RESULT_LOST', message, { outcome: 'unknown', path: this.#path })
     }
@@ -186,7 +200,7 @@ export class ExactWriter {
     { value, writers }: Stored,
     { signal }: Call,
   ): Promise<Stat | undefined> {
-    const noted = formatWriters(readWriters(writers?.data), this.#id, this.#change)
+    const noted = formatWriters(readWriters(writers?.data), this.#name.id, this.#change)
     const txn = session.txn()
     if (value === undefined) txn.create(this.#path, text)
     else txn.set(this.#path, text, value.stat.version)

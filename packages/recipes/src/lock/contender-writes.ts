@@ -1,0 +1,111 @@
+/**
+ * The writes with which a contender enters a queue and leaves it.
+ *
+ * The first contender creates the queue's znode and its own in one transaction, whose success proves that nobody is
+ * ahead. If nobody has come meanwhile, it deletes both in another. All others create and delete only their own znode.
+ *
+ * Deviation: the queue's znode is a container, so that the ensemble deletes it after the last of several contenders. In
+ * kazoo's layout it stays, because a lock of kazoo creates it only once.
+ */
+import type { CreatedZnode } from '@conclave/core'
+import { assert, childPath, parentOf } from '@conclave/core/internal'
+import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
+import { ensureZnode, repeatWrite } from '../repeated-write.ts'
+import { contenderName, type ContenderKind } from './layout.ts'
+import type { LocalQueue } from './local-queue.ts'
+import type { ContenderQueue } from './queue.ts'
+
+/** The znode of a contender. */
+export interface Entered extends CreatedZnode {
+  /** True if it was created together with the queue's znode. */
+  readonly isFirst: boolean
+}
+
+const contender = { mode: 'ephemeral', sequential: true } as const
+
+/** Creates the znode of a new contender. Finds it if the answer was lost, so that it never blocks the others. */
+export async function enter(
+  queue: ContenderQueue,
+  local: LocalQueue,
+  kind: ContenderKind,
+): Promise<Entered> {
+  const prefix = childPath(queue.path, contenderName(queue.layout, kind, queue.entropy.id()))
+  for (;;) {
+    // Otherwise this contender would overtake the one that has asked first, if that is refused.
+    while (local.isOpening) await local.opened()
+    const isOpener = !local.hasZnode
+    if (isOpener) local.beginOpening()
+    try {
+      if (isOpener) {
+        const entered = await createQueue(queue, prefix)
+        local.hasZnode = true
+        if (entered !== undefined) return entered
+      } else {
+        const { path, stat } = await queue.session.create(prefix, queue.id, contender)
+        return { path, stat, isFirst: false }
+      }
+    } catch (error) {
+      const isLost = isOutcomeUnknown(error) && !queue.session.alive.aborted
+      if (codeOf(error) === 'NO_NODE') local.hasZnode = false
+      else if (!isLost) throw error
+      const found = isLost ? await find(queue, prefix) : undefined
+      if (found !== undefined) return found
+    } finally {
+      if (isOpener) local.endOpening()
+    }
+  }
+}
+
+/** Deletes the znode of a contender. Resolves when it is deleted, or when the session has ended. */
+export async function leave(
+  queue: ContenderQueue,
+  local: LocalQueue,
+  { path, isFirst }: Entered,
+): Promise<void> {
+  const { session } = queue
+  // Only its creator knows that the queue's znode is not one of the application.
+  if (isFirst && queue.layout === 'native' && local.isAlone) {
+    local.hasZnode = false
+    try {
+      await session.txn().delete(path).delete(queue.path).commit()
+      return
+    } catch (error) {
+      if (codeOf(error) === 'NOT_EMPTY') local.hasZnode = true
+    }
+  }
+  try {
+    await repeatWrite(queue, () => session.delete(path))
+  } catch (error) {
+    if (!session.alive.aborted && codeOf(error) !== 'NO_NODE') throw error
+  }
+  local.listing?.remove(path)
+}
+
+/** Creates the queue's znode with its first contender. Returns `undefined` if the queue exists. */
+async function createQueue(queue: ContenderQueue, prefix: string): Promise<Entered | undefined> {
+  const { session, path } = queue
+  const mode = queue.layout === 'kazoo' ? 'persistent' : 'container'
+  for (;;) {
+    try {
+      const txn = session.txn().create(path, queue.parentData, { mode })
+      const [, created] = (await txn.create(prefix, queue.id, contender).commit()).results
+      assert(created?.type === 'create', 'a transaction has the results of its operations')
+      return { path: created.path, stat: created.stat, isFirst: true }
+    } catch (error) {
+      if (codeOf(error) === 'NODE_EXISTS') return undefined
+      if (codeOf(error) === 'NO_NODE') await ensureZnode(queue, parentOf(path))
+      // An ACL above the queue can refuse to create one that exists.
+      else if (codeOf(error) === 'NO_AUTH' && (await session.exists(path))) return undefined
+      else throw error
+    }
+  }
+}
+
+/** Returns the contender whose creation was not answered, if there is one. */
+async function find(queue: ContenderQueue, prefix: string): Promise<Entered | undefined> {
+  // The session can be on another server now, which may not have applied the creation yet.
+  const names = await queue.names({ read: 'linearizable' })
+  const path = names.find((one) => one.path.startsWith(prefix))?.path
+  const stat = path === undefined ? undefined : await queue.session.exists(path)
+  return path === undefined || stat === undefined ? undefined : { path, stat, isFirst: false }
+}
