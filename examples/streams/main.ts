@@ -142,7 +142,6 @@ async function main(scratch: string, workers: Launcher): Promise<boolean> {
   await using app = await join(peer, '/demo', { signal })
   await using session = await peer.session({ signal })
   const settings = await app.value('settings', { initial })
-  await until(async () => (await session.exists('/demo/totals', { signal })) !== undefined)
   await untilAllGoOn(session)
   say(`all ${streamCount} streams have an owner`)
   await delay(1_500, undefined, { signal })

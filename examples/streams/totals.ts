@@ -1,7 +1,7 @@
 /**
  * The streams, and what the workers add up.
  *
- * Each stream has a new event every few ms. The total of a stream is one znode with the number of its next event, the sum
+ * Each stream has a new event every few ms. The total of a stream is its checkpoint: the number of its next event, the sum
  * so far, and who has worked on it. A commit replaces them together, and only if its worker still owns the stream. So each
  * event counts exactly once, whoever is killed.
  */
@@ -52,36 +52,25 @@ export function sumOf(stream: number, from: number, upTo: number): number {
   return sum
 }
 
-/** Creates the znodes of all totals, unless they exist. */
-export async function createTotals(session: Session): Promise<void> {
-  if ((await session.exists('/demo/totals')) !== undefined) return
-  const txn = session.txn().create('/demo/totals')
-  for (let stream = 0; stream < streamCount; stream += 1) {
-    txn.create(pathOf(stream), JSON.stringify(noTotal))
-  }
-  await txn.commit()
-}
-
-/** Reads the total of a stream, with everything that was committed before the call. */
+/** Reads the total of a stream from outside, with everything that was committed before the call. */
 export async function readTotal(
   session: Session,
   stream: number,
   signal: AbortSignal,
 ): Promise<Total> {
-  const { data } = await session.get(pathOf(stream), { read: 'linearizable', signal })
-  return JSON.parse(new TextDecoder().decode(data)) as Total
+  const path = `/demo/partitions/streams%checkpoints/${stream}`
+  const znode = await session.find(path, { read: 'linearizable', signal })
+  const text = new TextDecoder().decode(znode?.data)
+  return text === '' ? noTotal : (JSON.parse(text) as Total)
 }
 
 /** Adds up a stream for as long as the worker owns it. */
 export async function addUp(
-  session: Session,
-  owner: PartitionOwner<number>,
+  { partition: stream, signal, checkpoint = noTotal, commit }: PartitionOwner<number, Total>,
   worker: number,
   settings: () => Settings,
 ): Promise<void> {
-  const { partition: stream, signal } = owner
-  let total = await readTotal(session, stream, signal)
-  const { spans } = total
+  let total = checkpoint
   const fromMs = Date.now()
   while (!signal.aborted) {
     const nowMs = Date.now()
@@ -89,13 +78,9 @@ export async function addUp(
     total = {
       count,
       sum: total.sum + sumOf(stream, total.count, count),
-      spans: [...spans, { worker, fromMs, untilMs: nowMs }],
+      spans: [...checkpoint.spans, { worker, fromMs, untilMs: nowMs }],
     }
-    await session.txn().guard(owner).set(pathOf(stream), JSON.stringify(total)).commit()
+    await commit(total)
     await delay(settings().commitMs, undefined, { signal })
   }
-}
-
-function pathOf(stream: number): string {
-  return `/demo/totals/${stream}`
 }

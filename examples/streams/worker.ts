@@ -4,7 +4,7 @@
  */
 import { open } from 'conclave'
 import { join } from 'conclave/recipes'
-import { addUp, createTotals, streamCount, type Settings } from './totals.ts'
+import { addUp, streamCount, type Settings, type Total } from './totals.ts'
 
 export interface WorkerOptions {
   /** The number of the worker in the output. Conclave does not need it. */
@@ -34,14 +34,9 @@ const peer = await open({ dir, ensemble })
 const app = await join(peer, '/demo', { id: `worker ${id}`, sessionTimeoutMs: 3_000 })
 const settings = await app.value('settings', { initial })
 
-await app.once('create totals', async () => {
-  await using session = await peer.session()
-  await createTotals(session)
-})
-app.partitions('streams', { count: streamCount, weight }, async (owner) => {
-  await using session = await peer.session()
-  await addUp(session, owner, id, () => settings.current)
-})
+app.partitions<number, Total>('streams', { count: streamCount, weight }, (owner) =>
+  addUp(owner, id, () => settings.current),
+)
 
 process.on('message', (stallMs: number) => {
   // An endless loop or a large JSON.parse does the same.

@@ -1,28 +1,22 @@
 /** The examples of docs/recipes/partitions.md. */
-import { join, type App } from 'conclave/recipes'
+import { join, type App, type PartitionOwner } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
 
-test('partitions distribute streams, and no entry counts twice', { timeout: 30_000 }, async () => {
+test('partitions distribute streams, and no entry is read twice', { timeout: 30_000 }, async () => {
   await using group = await ensemble()
-  const streams = Array.from({ length: 12 }, () => 20)
-  const read = async (stream: number, from: number): Promise<number | undefined> => {
-    await group.clock.sleep(20)
-    return from < (streams[stream] ?? 0) ? from + 1 : undefined
+  const streams = Array.from({ length: 12 }, (): number[] => [])
+  const read = async (stream: number, from: number): Promise<number> => {
+    await group.clock.sleep(200)
+    streams[stream]?.push(from)
+    return from + 1
   }
-  const session = await group.peer(1).session()
-  await session.create('/shop/positions', '', { parents: true })
-  for (const stream of streams.keys()) await session.create(`/shop/positions/${stream}`, '0')
   const start = (app: App): void => {
-    app.partitions('streams', { count: 12 }, async (owner) => {
-      const path = `/shop/positions/${owner.partition}`
-      const { data } = await session.get(path, { read: 'linearizable' })
-      let position = Number(new TextDecoder().decode(data))
+    app.partitions('streams', { count: 12 }, async (owner: PartitionOwner<number, number>) => {
+      let position = owner.checkpoint ?? 0
       while (!owner.signal.aborted) {
-        const next = await read(owner.partition, position)
-        if (next === undefined) continue
-        await session.txn().guard(owner).set(path, String(next)).commit()
-        position = next
+        position = await read(owner.partition, position)
+        await owner.commit(position)
       }
     })
   }
@@ -30,10 +24,16 @@ test('partitions distribute streams, and no entry counts twice', { timeout: 30_0
     group.peers.map((peer) => join(peer, '/shop', { clock: group.clock })),
   )
   apps.forEach(start)
-  await group.advance(5_000)
+  for (const app of apps) {
+    await group.advance(1_000)
+    await app.close()
+  }
 
-  const positions = await Promise.all(
-    [...streams.keys()].map((stream) => session.get(`/shop/positions/${stream}`)),
-  )
-  expect(positions.map(({ data }) => new TextDecoder().decode(data))).toEqual(streams.map(String))
+  const session = await group.peer(1).session()
+  const { data } = await session.get('/shop/partitions/streams%checkpoints/3')
+  expect(Number(new TextDecoder().decode(data))).toBe(streams[3]?.length)
+  for (const entries of streams) {
+    expect(entries.length).toBeGreaterThan(10)
+    expect(entries).toEqual([...entries.keys()])
+  }
 })

@@ -218,10 +218,10 @@ export class App implements AsyncDisposable {
    * Assigns partitions to all members, such as `{ count: 256 }`, and calls `work` for each that
    * this one gets. See `Partitioner.run`. Goes on in each new session, until it is stopped.
    */
-  partitions<Partition extends number | string = number>(
+  partitions<Partition extends number | string = number, Checkpoint = unknown>(
     name: string,
     options: PartitionOptions<Partition>,
-    work: PartitionWork<Partition>,
+    work: PartitionWork<Partition, Checkpoint>,
   ): Work {
     const path = this.#pathOf('partitions', name)
     checkPartitions(options)
@@ -232,7 +232,7 @@ export class App implements AsyncDisposable {
     let partitioner: Partitioner<Partition> | undefined
     const share: SupervisedWork = (session, signal, supervisor) => {
       partitioner = new Partitioner(session, path, { ...options, ...this.#around, onError })
-      return partitioner.run(
+      return partitioner.run<Checkpoint>(
         (owner) => supervisor.run(nameOf(owner.partition), owner.signal, () => work(owner)),
         signal,
       )

@@ -4,14 +4,27 @@ import type { Owner } from '../owner.ts'
 import { Ownership } from '../ownership.ts'
 
 /** What the function of a partition gets. */
-export interface PartitionOwner<Partition extends number | string> extends Owner {
+export interface PartitionOwner<
+  Partition extends number | string,
+  Checkpoint = unknown,
+> extends Owner {
   /** The partition: its number with the option `count`, one of the `keys` otherwise. */
   readonly partition: Partition
+  /** The last checkpoint that an owner has committed before this function began; `undefined` if there is none. */
+  readonly checkpoint: Checkpoint | undefined
+  /**
+   * Stores how far the work has come, as JSON of at most 65,536 bytes. The next owner begins with it. It still works
+   * after the signal has aborted because the partition moves, until the function ends.
+   *
+   * Rejects with `BAD_VERSION` once the partition is given back or has another owner, and with the error of the
+   * session if that has ended.
+   */
+  readonly commit: (checkpoint: Checkpoint) => Promise<void>
 }
 
 /** Works on a partition until its signal aborts. */
-export type PartitionWork<Partition extends number | string> = (
-  owner: PartitionOwner<Partition>,
+export type PartitionWork<Partition extends number | string, Checkpoint = unknown> = (
+  owner: PartitionOwner<Partition, Checkpoint>,
 ) => Promise<void>
 
 /** The znode that proves an ownership. */

@@ -5,6 +5,8 @@
  * - `assignment`: who should have what, as JSON: `{ "<member>": ["<partition>", …] }`.
  * - `owners/<partition>`: the id of the member that has it; empty if nobody has. It is persistent, and its version rises
  *   with each owner, so the version proves an ownership. A member that no longer exists owns nothing.
+ * - `<root>%checkpoints/<partition>`: the last checkpoint, as JSON. It is beside the root, because all members watch
+ *   everything below that. No encoded name ends like this.
  *
  * A partition without an owner stays as a znode, also when no member wants it any more: a new znode would begin with an
  * old version. So there are as many as there were ever different partitions.
@@ -32,6 +34,11 @@ export class PartitionPaths {
   /** Returns the path of the znode that says who has a partition. */
   owner(partition: string): string {
     return childPath(this.owners, partition)
+  }
+
+  /** Returns the path of a partition's checkpoint. */
+  checkpoint(partition: string): string {
+    return childPath(`${this.root}%checkpoints`, partition)
   }
 
   /** Returns the path of a member. */

@@ -12,6 +12,7 @@ import { encodeName } from '../names.ts'
 import { checkFunction, checkOptions } from '../option-checks.ts'
 import type { Problem } from '../problem.ts'
 import { ensureZnode } from '../repeated-write.ts'
+import { CheckpointZnode } from './checkpoint.ts'
 import { PartitionMember } from './partition-member.ts'
 import type { PartitionWork } from './partition-run.ts'
 import { PartitionPaths } from './partition-znodes.ts'
@@ -99,7 +100,10 @@ export class Partitioner<Partition extends number | string = number> {
    * Resolves after all functions have ended and everything is given back. Rejects if the session ends, also after all
    * functions have ended.
    */
-  async run(work: PartitionWork<Partition>, signal: AbortSignal): Promise<void> {
+  async run<Checkpoint = unknown>(
+    work: PartitionWork<Partition, Checkpoint>,
+    signal: AbortSignal,
+  ): Promise<void> {
     checkFunction(work, `the partitioner ${this.#paths.root}`)
     if (this.#member !== undefined) {
       const message = `the partitioner ${this.#paths.root} runs already: create another one for another function`
@@ -118,7 +122,13 @@ export class Partitioner<Partition extends number | string = number> {
       membership,
       weight: this.#weight,
       partitions: new Set(this.#partitions.keys()),
-      work: (name, owner) => work({ ...owner, partition: this.#partitionOf(name) }),
+      work: async (name, owner) => {
+        const znode = new CheckpointZnode(around, this.#paths.checkpoint(name), owner)
+        const checkpoint = (await znode.read()) as Checkpoint | undefined
+        owner.signal.throwIfAborted()
+        const partition = this.#partitionOf(name)
+        await work({ ...owner, partition, checkpoint, commit: znode.commit })
+      },
       onError: (error, name) => this.#onError(error, this.#partitionOf(name)),
     })
     try {
