@@ -5,9 +5,10 @@
  */
 export {
   ConclaveHealth,
+  ConclaveJobs,
   ConclaveModule,
   type ConclaveHealthResult,
   type ConclaveModuleAsyncOptions,
 } from './adapters/nest-module.ts'
 export type { HostedAppOptions } from './adapters/nest-parts.ts'
-export { Once } from './adapters/once-jobs.ts'
+export { Once, type OnceJobOptions } from './adapters/once-jobs.ts'

@@ -28,7 +28,8 @@ export type { Place } from './overview/places.ts'
 export { join, type JoinOptions } from './join/join.ts'
 export type { OpeningOptions, SessionHost, SessionSource } from './join/session-source.ts'
 export type { Ran } from './join/owned-work.ts'
-export type { SessionWork, Work, WorkHealth, WorkOptions } from './join/work.ts'
+export type { CloseOptions } from './join/reconnecting-session.ts'
+export type { JobStats, SessionWork, Work, WorkHealth, WorkOptions } from './join/work.ts'
 export type { HeldLock } from './lock/held-lock.ts'
 export type { Layout } from './lock/layout.ts'
 export { Lock, type LockOptions } from './lock/lock.ts'
@@ -49,12 +50,10 @@ export { Value, type ValueOptions } from './value/value.ts'
 export { Once, type OnceOptions, type OnceRecord } from './once/once.ts'
 export type { OnceCall } from './once/once-call.ts'
 export type { RecordedError, RunRecord, RunState } from './runs/run-record.ts'
-export type { JobFunction, JobRun } from './schedule/job-loop.ts'
+export type { JobFunction, JobRun } from './schedule/attempt.ts'
+export { JobControl, type JobControlOptions, type JobRecord } from './schedule/job-control.ts'
+export type { JobFigures } from './schedule/job-monitor.ts'
+export type { RetryOptions, RunOptions } from './schedule/run-rules.ts'
 export type { Missed } from './schedule/next-run.ts'
 export type { When } from './schedule/scheduled-times.ts'
-export {
-  Schedule,
-  type JobOptions,
-  type JobRecord,
-  type ScheduleOptions,
-} from './schedule/schedule.ts'
+export { Schedule, type JobOptions, type ScheduleOptions } from './schedule/schedule.ts'

@@ -11,7 +11,8 @@ const deletions = [
   {
     what: 'its child',
     remove: async (admin: Session) => {
-      const [child = ''] = await admin.children(path, { read: 'linearizable' })
+      const children = await admin.children(path, { read: 'linearizable' })
+      const child = children.find((name) => name.startsWith('run-')) ?? ''
       await admin.delete(`${path}/${child}`)
     },
   },

@@ -1,7 +1,13 @@
 /** An `App` with its peer, which begin and end with a web framework. */
-import { join, type App, type JoinOptions, type SessionSource } from '@conclave/recipes'
+import {
+  join,
+  type App,
+  type CloseOptions,
+  type JoinOptions,
+  type SessionSource,
+} from '@conclave/recipes'
 import { CoordinationError } from '@conclave/core'
-import { refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import { checkCall, integerOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import type { Peer } from '../peer/peer.ts'
 import { connect } from '../session/remote/connect.ts'
@@ -26,17 +32,23 @@ export interface HostedAppOptions {
    * quorum, which may need other processes that start later. Default: `{ waitForSession: false }`.
    */
   readonly join?: JoinOptions | undefined
+  /** The limits of `app.close()` at the shutdown, such as `{ graceMs: 20_000 }`. Default: those of `close()`. */
+  readonly close?: Pick<CloseOptions, 'graceMs' | 'timeoutMs'> | undefined
 }
 
 /** The options that `startApp` knows. */
-export const hostedAppKeys = ['path', 'peer', 'source', 'join'] as const
+export const hostedAppKeys = ['path', 'peer', 'source', 'join', 'close'] as const
+
+const graceBounds = { min: 0, max: 2 ** 31 - 1, what: 'a time in ms' }
 
 /** An `App`, and the peer that closes with it. */
 export class HostedApp {
   readonly app: App
   readonly #peer: Peer | undefined
+  readonly #closing: CloseOptions
 
-  constructor(app: App, peer: Peer | undefined) {
+  constructor(app: App, peer: Peer | undefined, closing: CloseOptions) {
+    this.#closing = closing
     this.app = app
     this.#peer = peer
   }
@@ -44,7 +56,7 @@ export class HostedApp {
   /** Ends all work of the app, then closes its peer. The peer also closes if a function does not end in time. */
   async close(): Promise<void> {
     try {
-      await this.app.close()
+      await this.app.close(this.#closing)
     } finally {
       await this.#peer?.close()
     }
@@ -59,14 +71,18 @@ export class HostedApp {
 /** Opens the peer if there are options for one, and joins. Rejects like `open` and `join`; then nothing stays open. */
 export async function startApp(options: HostedAppOptions): Promise<HostedApp> {
   refuseUnknownKeys(requireBag(options, 'the options'), hostedAppKeys)
-  const { path, peer: given, source, join: joining } = options
+  const { path, peer: given, source, join: joining, close = {} } = options
+  // Now, because at the shutdown it is too late to correct them.
+  refuseUnknownKeys(requireBag(close, 'the option close'), ['graceMs', 'timeoutMs'])
+  integerOption(close.graceMs ?? 0, 'close.graceMs', graceBounds)
+  checkCall(close)
   if ((given === undefined) === (source === undefined)) {
     throw new CoordinationError('BAD_OPTION', 'pass either the option peer or the option source')
   }
   const peer = given === undefined || 'session' in given ? given : await open(given)
   try {
     const app = await join(openerOf(peer ?? source), path, { waitForSession: false, ...joining })
-    return new HostedApp(app, peer)
+    return new HostedApp(app, peer, close)
   } catch (error) {
     await peer?.close()
     throw error

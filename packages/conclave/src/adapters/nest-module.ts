@@ -1,7 +1,14 @@
 /** The module for NestJS. hosted-app.ts opens and closes what it needs, once-jobs.ts has `@Once()`. */
 import { Module, type DynamicModule, type FactoryProvider } from '@nestjs/common'
 import { DiscoveryModule, DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core'
-import { App, HostedApp, messageOf, startApp, type HostedAppOptions } from './nest-parts.ts'
+import {
+  App,
+  HostedApp,
+  messageOf,
+  startApp,
+  type HostedAppOptions,
+  type Job,
+} from './nest-parts.ts'
 import { OnceJobs } from './once-jobs.ts'
 
 /** How `forRootAsync` gets the options: as the factory of a provider. */
@@ -49,10 +56,25 @@ export class ConclaveHealth {
   }
 }
 
+/** The jobs of the methods whose `@Once()` has options: `jobs.get('report').runNow()`. */
+export class ConclaveJobs {
+  readonly #get: (name: string) => Job
+
+  /** NestJS creates it. */
+  constructor(get: (name: string) => Job) {
+    this.#get = get
+  }
+
+  /** Returns the job with this name in its `@Cron()`. Throws `BAD_ARGUMENT` if there is none, as before the start. */
+  get(name: string): Job {
+    return this.#get(name)
+  }
+}
+
 const optionsToken = Symbol('options of ConclaveModule')
 
 /**
- * A global module: joins the other processes, and provides the `App` and `ConclaveHealth` to all modules.
+ * A global module: joins the other processes, and provides the `App`, `ConclaveHealth` and `ConclaveJobs` to all modules.
  *
  * Leaves in `onApplicationShutdown`, after all requests. Call `enableShutdownHooks()`, or signals end the process
  * without it.
@@ -89,8 +111,13 @@ export class ConclaveModule {
           useFactory: (...given: ConstructorParameters<typeof OnceJobs>) => new OnceJobs(...given),
           inject: [App, DiscoveryService, MetadataScanner, ModuleRef],
         },
+        {
+          provide: ConclaveJobs,
+          useFactory: (jobs: OnceJobs) => new ConclaveJobs((name) => jobs.get(name)),
+          inject: [OnceJobs],
+        },
       ],
-      exports: [App, ConclaveHealth],
+      exports: [App, ConclaveHealth, ConclaveJobs],
     }
   }
 }

@@ -4,6 +4,6 @@
  */
 export { CoordinationError } from '@conclave/core'
 export { messageOf } from '@conclave/core/internal'
-export { App, systemClock } from '@conclave/recipes'
+export { App, systemClock, type Job, type JobOptions, type JobRun } from '@conclave/recipes'
 export { claimFire } from './fires.ts'
 export { HostedApp, startApp, type HostedAppOptions } from './hosted-app.ts'

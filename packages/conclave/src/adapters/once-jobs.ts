@@ -1,10 +1,32 @@
-/** `@Once()` for jobs of `@nestjs/schedule`. fires.ts decides which process runs a fire. */
+/**
+ * `@Once()` for jobs of `@nestjs/schedule`. Without options, the timer of NestJS calls the method, and fires.ts decides
+ * which process runs it. With options, it is a job of `app.schedule`, because an attempt after a crash has no timer.
+ */
 import type { DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core'
 import type { SchedulerRegistry } from '@nestjs/schedule'
 import { claimFire, CoordinationError, systemClock, type App } from './nest-parts.ts'
+import type { Job, JobOptions, JobRun } from './nest-parts.ts'
 import { scheduledFire } from './scheduled-fire.ts'
 
 type Method = (this: object, ...args: unknown[]) => unknown
+
+/** Options of `@Once()`: those of `app.schedule`. The time zone is that of `@Cron()`. */
+export type OnceJobOptions = Omit<JobOptions, 'timeZone'>
+
+/** What `@Once()` notes about a method. */
+interface OnceMetadata {
+  readonly target: object
+  readonly options: OnceJobOptions | undefined
+}
+
+/** What `@Cron()` notes about it. */
+interface CronMetadata {
+  readonly name: string
+  readonly cronTime: string | { valueOf(): number }
+  readonly timeZone?: string
+  readonly utcOffset?: number
+  readonly disabled?: boolean
+}
 
 /**
  * The metadata of a method with `@Once()`. It belongs to the class and the method's name, not to the function, which
@@ -13,20 +35,27 @@ type Method = (this: object, ...args: unknown[]) => unknown
 const onceMetadata = Symbol('@Once()')
 /** The jobs that the methods of an object belong to. */
 const jobsOf = new WeakMap<object, OnceJobs>()
+/** The runs that have not reached their method yet. They tell a call of `app.schedule` from one of the timer. */
+const admitted = new WeakSet<object>()
 
 /** The metadata with the options of `@Cron()`. */
 const cronMetadata = 'SCHEDULE_CRON_OPTIONS'
 const timeoutMs = 4_000
 /** For the differences of the clocks. */
 const minKeepMs = 60_000
+/** For the fire of a job with options. Only a timer asks for it, and that is at most seconds late. */
+const scheduledKeepMs = 600_000
 
 /**
  * Lets one process run each scheduled time of a job, at most once. Put it below `@Cron()`, which
  * needs a name: `@Cron('0 3 * * *', { name: 'report' })`. The module `ConclaveModule` must be imported.
  *
  * A direct call of the method also counts as a run of the last scheduled time.
+ *
+ * With options, such as `{ retry: { attempts: 3 } }`, the method is a job of `app.schedule` under that name. It gets the
+ * `JobRun` as its argument, and a direct call does nothing.
  */
-export function Once(): MethodDecorator {
+export function Once(options?: OnceJobOptions): MethodDecorator {
   return (target, key, descriptor: PropertyDescriptor) => {
     const method = descriptor.value as Method
     const once: Method = async function (...args) {
@@ -35,13 +64,17 @@ export function Once(): MethodDecorator {
         const message = `@Once() of ${String(key)} has no app: import ConclaveModule`
         throw new CoordinationError('BAD_OPTION', message)
       }
-      return (await jobs.claim(nameOf(this, key))) ? method.apply(this, args) : undefined
+      const isOwn =
+        options === undefined
+          ? await jobs.claim(cronOf(this, key).name)
+          : admitted.delete(args[0] as object)
+      return isOwn ? method.apply(this, args) : undefined
     }
     // Decorators below this one have left it there.
     for (const name of Reflect.getMetadataKeys(method) as unknown[]) {
       Reflect.defineMetadata(name, Reflect.getMetadata(name, method), once)
     }
-    Reflect.defineMetadata(onceMetadata, target, target, key)
+    Reflect.defineMetadata(onceMetadata, { target, options } satisfies OnceMetadata, target, key)
     descriptor.value = once
   }
 }
@@ -52,6 +85,8 @@ export class OnceJobs {
   readonly #discovery: DiscoveryService
   readonly #scanner: MetadataScanner
   readonly #moduleRef: ModuleRef
+  readonly #methods: (readonly [instance: object, key: string])[] = []
+  readonly #scheduled = new Map<string, Job>()
   #registry: SchedulerRegistry | undefined
 
   constructor(
@@ -73,12 +108,42 @@ export class OnceJobs {
       if (typeof instance !== 'object' || instance === null) continue
       const keys = this.#onceMethodsOf(instance)
       if (keys.length === 0) continue
-      for (const key of keys) nameOf(instance, key)
+      for (const key of keys) cronOf(instance, key)
+      this.#methods.push(...keys.map((key) => [instance, key] as const))
       jobsOf.set(instance, this)
       // Only now: applications without such jobs need not have the package.
       const { SchedulerRegistry } = await import('@nestjs/schedule')
       this.#registry ??= this.#moduleRef.get(SchedulerRegistry, { strict: false })
     }
+  }
+
+  /** Schedules the methods that have options, when NestJS starts its timers. Throws if one is invalid. */
+  onApplicationBootstrap(): void {
+    for (const [instance, key] of this.#methods) {
+      const { options } = Reflect.getMetadata(onceMetadata, instance, key) as OnceMetadata
+      const { name, cronTime, timeZone, utcOffset, disabled = false } = cronOf(instance, key)
+      if (options === undefined || disabled) continue
+      if (utcOffset !== undefined) {
+        const message = `@Cron() of ${key} has utcOffset ${String(utcOffset)}, and @Once() has options: use timeZone instead`
+        throw new CoordinationError('BAD_OPTION', message)
+      }
+      const when =
+        typeof cronTime === 'string' ? cronTime : new Date(cronTime.valueOf()).toISOString()
+      const job = this.#app.schedule(name, when, (run) => this.#perform(instance, key, run), {
+        ...options,
+        // As in NestJS.
+        timeZone: timeZone ?? new Intl.DateTimeFormat().resolvedOptions().timeZone,
+      })
+      this.#scheduled.set(name, job)
+    }
+  }
+
+  /** Returns the job of a method whose `@Once()` has options, by the name in its `@Cron()`. Throws `BAD_ARGUMENT` if there is none. */
+  get(name: string): Job {
+    const job = this.#scheduled.get(name)
+    if (job !== undefined) return job
+    const message = `there is no job ${JSON.stringify(name)}: it needs @Cron() with that name and @Once() with options, and the application must have started`
+    throw new CoordinationError('BAD_ARGUMENT', message)
   }
 
   /** Returns true if this process shall run the present fire of the job. */
@@ -91,13 +156,30 @@ export class OnceJobs {
       job,
       job.lastDate()?.getTime() ?? systemClock.now(),
     )
-    return claimFire(this.#app, {
-      parent: `${this.#app.path}/fires`,
-      key: `${name}:${new Date(plannedMs).toISOString()}`,
-      // However late a process is, `scheduledFire` never returns a fire that is older than a period.
-      keepMs: 2 * periodMs + minKeepMs,
-      timeoutMs,
-    })
+    // However late a process is, `scheduledFire` never returns a fire that is older than a period.
+    return this.#claimFire(name, new Date(plannedMs), 2 * periodMs + minKeepMs)
+  }
+
+  #claimFire(name: string, plannedAt: Date, keepMs: number): Promise<boolean> {
+    const key = `${name}:${plannedAt.toISOString()}`
+    return claimFire(this.#app, { parent: `${this.#app.path}/fires`, key, keepMs, timeoutMs })
+  }
+
+  async #perform(instance: object, key: string, run: JobRun): Promise<void> {
+    const { name } = cronOf(instance, key)
+    // During the deploy that adds the options, the timers of other processes still run the job.
+    const hasTimer = run.attempt === 1 && !run.isManual
+    if (hasTimer && !(await this.#claimFire(name, run.plannedAt, scheduledKeepMs))) {
+      // A claim also fails if the app closes.
+      run.signal.throwIfAborted()
+      return
+    }
+    admitted.add(run)
+    // Through the decorators above ours.
+    await (Reflect.get(instance, key) as Method).call(instance, run)
+    if (!admitted.has(run)) return
+    const message = `the method ${key} did not run: a decorator above @Once() must call it with its arguments, and await it`
+    throw new CoordinationError('BAD_OPTION', message)
   }
 
   /** Returns the names of the methods with `@Once()`, unless a subclass overrides them. */
@@ -105,17 +187,17 @@ export class OnceJobs {
     const prototype = Object.getPrototypeOf(instance) as object | null
     if (prototype === null) return []
     return this.#scanner.getAllMethodNames(prototype).filter((key) => {
-      const decorated = Reflect.getMetadata(onceMetadata, prototype, key) as object | undefined
-      return decorated !== undefined && Reflect.get(decorated, key) === Reflect.get(prototype, key)
+      const found = Reflect.getMetadata(onceMetadata, prototype, key) as OnceMetadata | undefined
+      return found !== undefined && Reflect.get(found.target, key) === Reflect.get(prototype, key)
     })
   }
 }
 
-/** Returns the name of the job. As NestJS does, it looks at the function that the outermost decorator has left. */
-function nameOf(instance: object, key: string | symbol): string {
+/** Returns the plan of the job. As NestJS does, it looks at the function that the outermost decorator has left. */
+function cronOf(instance: object, key: string | symbol): CronMetadata {
   const method = Reflect.get(instance, key) as object
-  const options = Reflect.getMetadata(cronMetadata, method) as { name?: string } | undefined
-  if (options?.name !== undefined) return options.name
+  const options = Reflect.getMetadata(cronMetadata, method) as Partial<CronMetadata> | undefined
+  if (options?.name !== undefined) return options as CronMetadata
   const advice =
     "give the job a name that all processes know: @Cron('0 3 * * *', { name: 'report' })"
   throw new CoordinationError(

@@ -1,5 +1,11 @@
-import { ConclaveHealth, ConclaveModule, Once, type HostedAppOptions } from 'conclave/nest'
-import { App } from 'conclave/recipes'
+import {
+  ConclaveHealth,
+  ConclaveJobs,
+  ConclaveModule,
+  Once,
+  type HostedAppOptions,
+} from 'conclave/nest'
+import { App, type JobRun } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { Injectable, Module, type INestApplicationContext } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
@@ -116,6 +122,50 @@ describe('@Once()', { timeout: 30_000 }, () => {
     const nest = await startNest({ options, providers: [LateReports] })
 
     expect(await nest.get(LateReports).run()).toBe('sent')
+  })
+
+  test('with options repeats a failed run, can be run now, and may finish at the shutdown', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const steps: string[] = []
+    class Reports {
+      @Cron('15 23 * * *', { name: 'report', timeZone: 'Europe/Berlin' })
+      @Once({ retry: { attempts: 3 }, maxRunMs: 600_000 })
+      async run(run?: JobRun): Promise<void> {
+        steps.push(`${run?.plannedAt.toISOString().slice(11, 16)} #${run?.attempt}`)
+        if (steps.length === 1) throw new Error('no paper')
+        await group.clock.sleep(1_000, run?.signal)
+        steps.push('sent')
+      }
+    }
+    const join = { clock: group.clock, onError: () => undefined }
+    const options = { path: '/billing', source: group.peer(1), join, close: { graceMs: 5_000 } }
+    const nest = await startNest({ options, providers: [Reports] })
+    await nest.get(Reports).run()
+    await group.advance(105_000)
+    await nest.get(ConclaveJobs).get('report').runNow()
+    await group.until(() => steps.length === 4)
+    await nest.close()
+
+    expect(steps).toEqual(['22:15 #1', '22:15 #2', 'sent', '22:15 #1', 'sent'])
+    expect(() => nest.get(ConclaveJobs).get('other')).toThrow('there is no job "other"')
+  })
+
+  test('with options leaves a time to a process without them that has taken it', async () => {
+    await using group = await ensemble({ peers: 1 })
+    class Reports {
+      @Cron('21 13 22 * * *', { name: 'report', timeZone: 'UTC' })
+      @Once({})
+      run(): void {
+        expect.unreachable()
+      }
+    }
+    const session = await group.peer(1).session()
+    await session.create('/billing/fires/report:2023-11-14T22:13:21.000Z', '', { parents: true })
+    const options = { path: '/billing', source: group.peer(1), join: { clock: group.clock } }
+    const nest = await startNest({ options, providers: [Reports] })
+    await group.advance(2_000)
+
+    expect(await nest.get(ConclaveJobs).get('report').lastRun()).toMatchObject({ state: 'done' })
   })
 
   test('a job without a name fails the start', async () => {

@@ -30,12 +30,19 @@ import { inSession } from '../sessions.ts'
 import { Counter } from '../value/counter.ts'
 import { Value, type ValueOptions } from '../value/value.ts'
 import type { When } from '../schedule/scheduled-times.ts'
-import type { JobFunction } from '../schedule/job-loop.ts'
+import type { JobFunction } from '../schedule/attempt.ts'
 import type { JobOptions } from '../schedule/schedule.ts'
 import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
-import type { ReconnectingSession } from './reconnecting-session.ts'
+import type { CloseOptions, ReconnectingSession } from './reconnecting-session.ts'
 import { acquireAcross, leadOnce, runAcross, tryAcross, type Ran } from './owned-work.ts'
-import type { SessionWork, SupervisedWork, Work, WorkHealth, WorkOptions } from './work.ts'
+import type {
+  JobStats,
+  SessionWork,
+  SupervisedWork,
+  Work,
+  WorkHealth,
+  WorkOptions,
+} from './work.ts'
 
 /** The time that `close` gives to functions that still run, in ms. */
 const defaultCloseMs = 10_000
@@ -305,12 +312,17 @@ export class App implements AsyncDisposable {
    * fn)`. `when` is a cron expression, in UTC unless `options` has a time zone, or an interval. All
    * members need the same plan.
    *
-   * A scheduled time never runs twice, also if a process dies during the run. Errors of `fn` go to
+   * Without `retry`, a scheduled time never runs twice, also if its process dies. Errors of `fn` go to
    * `onError` of `join` and to `health().works`, and so does a time that is overdue or skipped. A
    * member runs nothing if its clock is wrong by more than 30 minutes, and reports that there, too.
    */
   schedule(name: string, when: When, fn: JobFunction, options?: JobOptions): Job {
     return beginJob(this.#member, name, when, fn, options)
+  }
+
+  /** Returns the figures of each job of `schedule`, for metrics. Asks nothing of the ensemble. */
+  jobStats(): readonly JobStats[] {
+    return this.#reconnecting.jobStats
   }
 
   /** Waits until there is a session that is certain to live. */
@@ -346,14 +358,14 @@ export class App implements AsyncDisposable {
 
   /**
    * Aborts the signals of all functions and waits until they have ended, then frees what they owned, then closes the
-   * session. Calling it again has no effect.
+   * session. Calling it again has no effect. With `graceMs`, runs of jobs may finish first.
    *
    * Rejects with `TIMEOUT` if a function still runs after `timeoutMs`. Default: 10,000. Such a function keeps what it
    * owns; the session is closed when it ends.
    */
-  async close(call: Call = {}): Promise<void> {
+  async close(call: CloseOptions = {}): Promise<void> {
     // A listener of a signal or an event passes something else.
-    if (typeof call === 'object') checkOptions({ ...call }, callKeys, 'close()')
+    if (typeof call === 'object') checkOptions({ ...call }, [...callKeys, 'graceMs'], 'close()')
     await this.#reconnecting.close({ timeoutMs: defaultCloseMs, ...call })
   }
 

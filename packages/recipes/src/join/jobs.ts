@@ -1,28 +1,42 @@
 /** `once` and `schedule` of an `App`: the recipes go on in its next session if one ends. */
-import type { ReadOptions } from '@conclave/core'
+import type { Call, ReadOptions, Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
+import { orAborted } from '../abort-signals.ts'
 import { encodeName } from '../names.ts'
 import { checkFunction, checkOptions } from '../option-checks.ts'
 import type { Owner } from '../owner.ts'
 import { checkOnceCall, type OnceCall } from '../once/once-call.ts'
 import { OnceRun, valueOf } from '../once/once-run.ts'
 import { Once, type OnceRecord } from '../once/once.ts'
-import { JobLoop, type JobDefinition, type JobFunction } from '../schedule/job-loop.ts'
+import type { JobFunction } from '../schedule/attempt.ts'
+import type { JobRecord } from '../schedule/job-control.ts'
+import { JobLoop, type JobDefinition } from '../schedule/job-loop.ts'
+import { checkRules } from '../schedule/run-rules.ts'
 import type { When } from '../schedule/scheduled-times.ts'
-import {
-  checkPlan,
-  jobKeys,
-  readLastRun,
-  type JobOptions,
-  type JobRecord,
-} from '../schedule/schedule.ts'
+import { checkPlan, jobKeys, controlOf, operate, type JobOptions } from '../schedule/schedule.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 import type { Work } from './work.ts'
 
 /** A job that was given to `schedule`. */
 export interface Job extends Work {
-  /** Reads the last run, of any member, which may still last. Returns `undefined` if there was none. */
+  /** Reads the last attempt, of any member, which may still last. Returns `undefined` if there was none. */
   lastRun(options?: ReadOptions): Promise<JobRecord | undefined>
+  /** Reads the last attempt and up to `historySize` before it, of all members, the newest first. */
+  history(options?: ReadOptions): Promise<readonly JobRecord[]>
+  /**
+   * Reads when the next attempt or run is due: the present time if one is due already. Returns `undefined` if the job is
+   * paused, or its plan has no more times.
+   */
+  nextRun(options?: ReadOptions): Promise<Date | undefined>
+  /**
+   * Asks for a run, and resolves when the request is stored. One member begins it as soon as no other run lasts, also
+   * in a paused job. Requests that wait together cause one run. If a run waits for its next attempt, that begins instead.
+   */
+  runNow(call?: Call): Promise<void>
+  /** Lets no member begin a scheduled time or another attempt, until `resume()`. A run that lasts goes on. */
+  pause(call?: Call): Promise<void>
+  /** Ends a pause for all members. Its scheduled times count as missed. */
+  resume(call?: Call): Promise<void>
 }
 
 /** The member that runs the functions. */
@@ -84,6 +98,8 @@ export function beginJob(
   checkOptions(given, jobKeys, what)
   const job: JobDefinition = {
     plan: checkPlan(when, given, clock),
+    rules: checkRules(given),
+    grace: reconnecting.grace,
     path: pathOf(path, 'jobs', name),
     runner: { id, clock, entropy },
     onError: (error) => reconnecting.onError(error, what),
@@ -93,20 +109,36 @@ export function beginJob(
     what,
     (session, signal, supervisor) =>
       loop.runIn(session, (run) => supervisor.run(what, run.signal, () => fn(run)), signal),
-    { problem: () => loop.monitor.problem },
+    {
+      problem: () => loop.monitor.problem,
+      stats: () => ({ name, ...loop.monitor.figures }),
+    },
   )
   // Beside the work, so that it also reports while there is no session.
   const ended = new AbortController()
   void loop.monitor.watch(ended.signal)
   void work.ended.then(() => ended.abort())
+  const withSession = <T>(
+    call: Call | undefined,
+    task: (session: Session, signal: AbortSignal) => Promise<T>,
+  ): Promise<T> =>
+    reconnecting.during(what, call, async (signal) =>
+      task(await reconnecting.session(signal), signal),
+    )
+  const operation = (method: 'runNow' | 'pause' | 'resume') => (call?: Call) =>
+    withSession(call, (session, signal) =>
+      orAborted(operate(session, job, method, { signal }), signal),
+    )
   return {
     name: what,
     stop: () => work.stop(),
     [Symbol.asyncDispose]: () => work.stop(),
-    lastRun: (options) =>
-      reconnecting.during(what, options, async (signal) =>
-        readLastRun(await reconnecting.session(signal), job, options),
-      ),
+    lastRun: (options) => withSession(options, (one) => controlOf(one, job).lastRun(options)),
+    history: (options) => withSession(options, (one) => controlOf(one, job).history(options)),
+    nextRun: (options) => withSession(options, (one) => loop.nextRun(one, options)),
+    runNow: operation('runNow'),
+    pause: operation('pause'),
+    resume: operation('resume'),
   }
 }
 

@@ -3,16 +3,18 @@
  * its recipes on the two functions here, `eachSession` and `inSession`.
  */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
-import { onAbort, withCaller } from '@conclave/runtime'
+import { integerOption, onAbort, withCaller } from '@conclave/runtime'
 import { follow, limitCall, orAborted, type Abortable } from '../abort-signals.ts'
 import { safely } from '../application-callbacks.ts'
 import type { Clock } from '../clock.ts'
 import type { Entropy } from '../entropy.ts'
 import { Backoff } from '../backoff.ts'
+import { Grace } from '../grace.ts'
 import { checkReadOptions } from '../option-checks.ts'
 import type { OpeningOptions } from './session-source.ts'
 import {
   RepeatedWork,
+  type JobStats,
   type RepeatedWorkOptions,
   type SupervisedWork,
   type WorkHealth,
@@ -20,6 +22,7 @@ import {
 
 /** A source can fail at once, for example while its peer restarts. */
 const openingBackoff = { fromMs: 100, upToMs: 10_000 }
+const graceBounds = { min: 0, max: 2 ** 31 - 1, what: 'a time in ms' }
 
 /** What a `ReconnectingSession` needs. */
 export interface KeepingOptions {
@@ -31,7 +34,17 @@ export interface KeepingOptions {
   readonly onError: (error: unknown, work: string) => void
 }
 
+/** Options of `close`. */
+export interface CloseOptions extends Call {
+  /**
+   * The time that runs of jobs get to finish before their signals abort, in ms. No run begins here meanwhile, and
+   * everything else goes on. `timeoutMs` counts from its end. Default: 0.
+   */
+  readonly graceMs?: number | undefined
+}
+
 export class ReconnectingSession {
+  readonly grace: Grace
   readonly #options: KeepingOptions
   /** Aborts when the app closes. Then all work ends, and no other session is opened. */
   readonly #closing = follow()
@@ -49,6 +62,7 @@ export class ReconnectingSession {
   /** Keeps `first`, and replaces it when it ends. Opens the first session itself if there is none yet. */
   constructor(first: Session | undefined, options: KeepingOptions) {
     this.#options = options
+    this.grace = new Grace(options.clock)
     this.onError = safely('onError', options.onError)
     if (first === undefined) {
       this.#session = this.#reopen()
@@ -84,6 +98,11 @@ export class ReconnectingSession {
   /** The state of all work that goes on. */
   get works(): readonly WorkHealth[] {
     return [...this.#works].map((work) => work.health)
+  }
+
+  /** The figures of all jobs that go on. */
+  get jobStats(): readonly JobStats[] {
+    return [...this.#works].flatMap((work) => work.stats?.() ?? [])
   }
 
   /** Reports an error that no caller can receive. */
@@ -158,7 +177,12 @@ export class ReconnectingSession {
    * Aborts all work and waits for it, then closes the session. Rejects with `TIMEOUT` if work still runs at the end of
    * `call`. What it owns stays its own then, and the session is closed as soon as it ends.
    */
-  async close(call: Call): Promise<void> {
+  async close({ graceMs = 0, ...call }: CloseOptions): Promise<void> {
+    if (integerOption(graceMs, 'graceMs', graceBounds) > 0 && !this.isClosing) {
+      const over = this.grace.give(graceMs)
+      // A caller that cancels the wait still closes the app.
+      await (call.signal === undefined ? over : orAborted(over, call.signal)).catch(() => undefined)
+    }
     this.#closing.abort(new CoordinationError('SESSION_CLOSED', 'the app is closing'))
     this.#closed ??= this.#close()
     const limits = limitCall(call, this.clock, 'close')

@@ -17,7 +17,7 @@ export class Supervisor {
   readonly #onError: (error: unknown, work: string) => void
   /** The name of the stack frame that awaits each function. */
   readonly #frameName = `supervised_${String((supervisorCount += 1))}_`
-  /** At most one entry for each function that runs. */
+  /** At most one entry for each function that runs, also if its job has abandoned it. */
   readonly #stuck = new Set<Problem>()
   #runningCount = 0
 

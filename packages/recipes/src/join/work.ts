@@ -6,6 +6,7 @@ import type { Entropy } from '../entropy.ts'
 import { isEnding } from '../error-codes.ts'
 import { Backoff } from '../backoff.ts'
 import type { Problem, WorkProblem } from '../problem.ts'
+import type { JobFigures } from '../schedule/job-monitor.ts'
 import { Supervisor } from './supervisor.ts'
 
 /** The backoff after a failure doubles up to a minute. */
@@ -48,6 +49,12 @@ export interface WorkHealth {
   readonly problem?: WorkProblem | undefined
 }
 
+/** The figures of a job that was given to `schedule`. */
+export interface JobStats extends JobFigures {
+  /** The name of the job. */
+  readonly name: string
+}
+
 /** Work in one session that calls the application's functions through the supervisor. */
 export type SupervisedWork = (
   session: Session,
@@ -59,6 +66,8 @@ export type SupervisedWork = (
 export interface RepeatedWorkOptions extends WorkOptions {
   /** Returns the present problem of a recipe that handles the errors of its functions itself. */
   readonly problem?: () => Problem | undefined
+  /** Returns the figures of a job. */
+  readonly stats?: () => JobStats
 }
 
 /** What repeated work needs of its app. */
@@ -74,6 +83,7 @@ export class RepeatedWork implements Work {
   readonly name: string
   /** Resolves when the work has ended. Never rejects. */
   readonly ended: Promise<void>
+  readonly stats: RepeatedWorkOptions['stats']
   readonly #dependencies: WorkDependencies
   readonly #stopping: ReturnType<typeof follow>
   readonly #supervisor: Supervisor
@@ -88,6 +98,7 @@ export class RepeatedWork implements Work {
       work,
       isEndless = false,
       problem,
+      stats,
     }: RepeatedWorkOptions & { name: string; work: SupervisedWork },
     closing: AbortSignal,
     dependencies: WorkDependencies,
@@ -97,6 +108,7 @@ export class RepeatedWork implements Work {
     this.#stopping = follow(closing)
     this.#supervisor = new Supervisor(dependencies.clock, dependencies.onError)
     this.#problem = problem
+    this.stats = stats
     this.ended = this.#repeat(work, isEndless).finally(() => this.#stopping.release())
   }
 

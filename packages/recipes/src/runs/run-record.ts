@@ -50,6 +50,15 @@ export interface StoredRun {
   readonly nextMs?: number | undefined
   /** When the plan of a job was changed, if there was no run since. Earlier times of the new plan were not missed. */
   readonly sinceMs?: number
+  /** The number of this attempt, and of all that its writer allows. Left out if that is one. */
+  readonly attempt?: number
+  readonly attempts?: number
+  /** The time between this attempt and the next one. */
+  readonly backoffMs?: number
+  /** When `runNow()` asked for this run. `plannedMs` is that of an earlier run then. */
+  readonly requestedMs?: number | undefined
+  /** When `runNow()` asked for a run that a member has begun, and left before its function began. */
+  readonly returnedMs?: number | undefined
 }
 
 const states: readonly unknown[] = ['idle', 'running', 'done', 'failed', 'interrupted']
@@ -91,9 +100,20 @@ export function recordedError(error: unknown): RecordedError {
   }
 }
 
+/** Returns when the next attempt of a run is due; `undefined` if there is none. */
+export function retryMsOf(stored: StoredRun): number | undefined {
+  const { state, attempt = 1, attempts = 1, startedMs = 0, endedMs, backoffMs = 0 } = stored
+  if (attempt >= attempts || (state !== 'failed' && state !== 'interrupted')) return undefined
+  // Nobody knows when a process died.
+  return (endedMs ?? startedMs) + backoffMs
+}
+
 /** Returns `has failed in host-1: TypeError: …` for the record of a run that has failed or was interrupted. */
-export function describeFailure({ state, by = '', error }: StoredRun): string {
-  if (state === 'interrupted') return `was interrupted in ${by}, and that run is not repeated`
+export function describeFailure(stored: StoredRun): string {
+  const { state, by = '', error } = stored
+  if (state === 'interrupted') {
+    return `was interrupted in ${by}, and that run is ${retryMsOf(stored) === undefined ? 'not ' : ''}repeated`
+  }
   const { name = 'Error', message = '' } = error ?? {}
   return `has failed in ${by}: ${name}: ${message}`
 }

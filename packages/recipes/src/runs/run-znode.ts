@@ -8,7 +8,7 @@
  * - If the data names a child that is gone, the process of that run has ended, or somebody has deleted the child. Then the
  *   signal of the run aborts.
  */
-import type { ReadOptions, Session, Stat, Watch } from '@conclave/core'
+import type { ReadOptions, Session, Stat, Transaction, Watch } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import type { Clock } from '../clock.ts'
 import type { Entropy } from '../entropy.ts'
@@ -48,6 +48,9 @@ export interface Run {
   /** The version of the znode when the run began; `undefined` if the reply was lost. */
   readonly version: number | undefined
 }
+
+/** What the record of a job says about a run, apart from how far it has come. */
+export type Planned = Omit<StoredRun, 'state' | 'run' | 'by' | 'startedMs'>
 
 /** A znode that does not exist yet. With `keepMs`, the ensemble deletes it that long after the last run. */
 export interface NewZnode {
@@ -105,12 +108,13 @@ export class RunZnode {
 
   /**
    * Begins a run, unless the znode has changed since `version`, or a new one cannot be created: then returns `undefined`.
-   * `certain` is the signal of the session, from before the call.
+   * `certain` is the signal of the session, from before the call. `also` adds writes to the transaction.
    */
   async begin(
-    planned: Pick<StoredRun, 'plannedMs' | 'nextMs'>,
+    planned: Planned,
     version: number | NewZnode,
     certain: AbortSignal,
+    also?: (txn: Transaction) => void,
   ): Promise<Run | undefined> {
     const { id: by, clock, entropy } = this.#runner
     const name = `run-${entropy.id()}`
@@ -121,7 +125,7 @@ export class RunZnode {
       startedMs: clock.now(),
       ...planned,
     }
-    const child = await this.#createChild(name, stored, version)
+    const child = await this.#createChild(name, stored, version, also)
     if (child === undefined) return undefined
     const ownership = new Ownership(certain, this.#childPath(name), child.stat)
     void ownership.endWhenDeleted(this.#session, this.path)
@@ -191,6 +195,7 @@ export class RunZnode {
     name: string,
     stored: StoredRun,
     version: number | NewZnode,
+    also: ((txn: Transaction) => void) | undefined,
   ): Promise<{ readonly stat: Stat; readonly version: number | undefined } | undefined> {
     const path = this.#childPath(name)
     const backoff = new Backoff(retryBackoff, this.#runner.clock, this.#runner.entropy)
@@ -201,7 +206,9 @@ export class RunZnode {
         const txn = this.#session.txn()
         if (isNew) txn.create(this.path, textOf(stored), { mode: modeOf(version.keepMs) })
         else txn.set(this.path, textOf(stored), version)
-        const { results } = await txn.create(path, stored.by, { mode: 'ephemeral' }).commit()
+        txn.create(path, stored.by, { mode: 'ephemeral' })
+        also?.(txn)
+        const { results } = await txn.commit()
         const [record, child] = results.map((result) =>
           'stat' in result ? result.stat : undefined,
         )
@@ -254,7 +261,8 @@ function isOvertaken(error: unknown): boolean {
   return ['BAD_VERSION', 'NO_NODE', 'NODE_EXISTS'].includes(codeOf(error) ?? '')
 }
 
-function isTooLarge(error: unknown): boolean {
+/** Returns true if a limit or a quota has refused a write. */
+export function isTooLarge(error: unknown): boolean {
   return ['LIMIT_EXCEEDED', 'QUOTA_EXCEEDED'].includes(codeOf(error) ?? '')
 }
 

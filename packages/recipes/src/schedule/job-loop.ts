@@ -1,20 +1,25 @@
 /**
- * One member's part in a job, in one session after the other. next-run.ts decides what runs, and job-monitor.ts reports
- * what does not.
+ * One member's part in a job, in one session after the other. next-step.ts decides what runs, attempt.ts calls the
+ * function, and job-monitor.ts reports what does not run.
  *
  * The job's znode holds the last scheduled time that has run. A run begins by replacing it, with the version that was
  * read. So a member that is late, or whose clock differs, cannot run a time again. There is one run at a time: a
- * scheduled time that comes during a run counts as missed.
+ * scheduled time that comes during a run, or between its attempts, counts as missed.
  */
-import { CoordinationError, type Session } from '@conclave/core'
-import { onAbort } from '@conclave/runtime'
-import { isCausedBy } from '../error-codes.ts'
-import type { Owner } from '../owner.ts'
+import { CoordinationError, type ReadOptions, type Session } from '@conclave/core'
+import { whenAborted } from '../abort-signals.ts'
+import type { Grace } from '../grace.ts'
 import { certainty } from '../ownership.ts'
-import { recordedError, type StoredRun } from '../runs/run-record.ts'
-import { RunChanges, RunZnode, type Run, type Runner, type RunReading } from '../runs/run-znode.ts'
+import { isTooLarge, RunZnode } from '../runs/run-znode.ts'
+import type { Planned, Run, Runner, RunReading } from '../runs/run-znode.ts'
+import { attempt, type JobFunction } from './attempt.ts'
+import { JobChanges } from './job-changes.ts'
+import { detailsAfter, openRequestMs, readDetails, writeDetails } from './job-details.ts'
+import type { DetailsReading, JobDetails } from './job-details.ts'
 import { JobMonitor } from './job-monitor.ts'
-import { nextRun, planStart, type Plan } from './next-run.ts'
+import type { Plan } from './next-run.ts'
+import { nextStep, type NextStep } from './next-step.ts'
+import type { RunRules } from './run-rules.ts'
 
 /** A member looks at its clock again after this time, because somebody can set it. */
 const maxSleepMs = 60_000
@@ -26,19 +31,12 @@ const maxClockErrorMs = 30 * 60_000
 /** Members wait for a random part of this after a scheduled time, so that it is not always the same one that runs. */
 const spreadMs = 50
 
-/** What the function of a job gets: the proof that it owns this run, and the time that it runs for. */
-export interface JobRun extends Owner {
-  /** The scheduled time. The function begins after it, and its member's clock can differ. */
-  readonly plannedAt: Date
-}
-
-/** The function of a job. */
-export type JobFunction = (run: JobRun) => unknown
-
 /** What a member knows of a job. */
 export interface JobDefinition {
   readonly path: string
   readonly plan: Plan
+  readonly rules: RunRules
+  readonly grace?: Grace
   readonly runner: Runner
   /** Never throws. */
   readonly onError: (error: unknown) => void
@@ -48,8 +46,15 @@ export interface JobDefinition {
 interface Turn {
   readonly session: Session
   readonly znode: RunZnode
+  readonly changes: JobChanges
   readonly fn: JobFunction
   readonly signal: AbortSignal
+}
+
+/** The record of a job and its details. A run only begins if neither has changed. */
+interface JobReading {
+  readonly record: RunReading
+  readonly child: DetailsReading
 }
 
 export class JobLoop {
@@ -71,92 +76,130 @@ export class JobLoop {
    * that reason, after `fn` has settled.
    */
   async runIn(session: Session, fn: JobFunction, signal: AbortSignal): Promise<never> {
-    const { path, plan, runner } = this.#job
+    const { path, runner, grace } = this.#job
     const znode = new RunZnode(session, path, runner)
-    const changes = new RunChanges(session, path, signal)
+    const changes = new JobChanges(session, path, runner.clock, signal)
     try {
       for (;;) {
+        if (grace?.hasBegun === true) await whenAborted(signal, session.alive)
         signal.throwIfAborted()
         session.alive.throwIfAborted()
-        const reading = await znode.read()
-        if (reading === undefined) {
-          await znode.create({ state: 'idle', nextMs: plan.times.after(runner.clock.now()) })
+        const record = await znode.read()
+        if (record === undefined) {
+          await this.create(session)
           continue
         }
-        this.monitor.onRecord(reading.stored)
-        if (reading.stored.state === 'running') await changes.next()
-        else await this.#step({ session, znode, fn, signal }, reading)
+        const child = await readDetails(session, path)
+        this.monitor.onRecord(record.stored)
+        this.monitor.onDetails(child.details)
+        if (record.stored.state === 'running') await changes.next()
+        else await this.#step({ session, znode, changes, fn, signal }, { record, child })
       }
     } finally {
       await changes.end()
     }
   }
 
-  /** Stores a changed plan, waits, or runs the function. */
-  async #step(turn: Turn, reading: RunReading): Promise<void> {
-    const { plan, runner } = this.#job
-    const { stored, version, createdMs } = reading
+  /** Creates the znode of the job, unless it exists. */
+  create(session: Session): Promise<void> {
+    const { path, plan, runner } = this.#job
+    const nextMs = plan.times.after(runner.clock.now())
+    return new RunZnode(session, path, runner).create({ state: 'idle', nextMs })
+  }
+
+  /** Reads when the next attempt or run is due by the plan of this member; `undefined` if none is. */
+  async nextRun(session: Session, options?: ReadOptions): Promise<Date | undefined> {
+    const { path, plan, runner } = this.#job
+    const record = await new RunZnode(session, path, runner).read(options)
+    const { details } = await readDetails(session, path, options)
     const nowMs = runner.clock.now()
+    const step = record && this.#nextStep(record, details, nowMs)
+    if (step?.type === 'paused') return undefined
+    if (step?.type === 'run') return new Date(nowMs)
+    const dueMs = step?.untilMs ?? plan.times.after(nowMs) ?? Infinity
+    return dueMs === Infinity ? undefined : new Date(dueMs)
+  }
+
+  #nextStep(record: RunReading, details: JobDetails, nowMs: number): NextStep {
     // The clock can go back.
     this.#startedMs = Math.min(this.#startedMs, nowMs)
-    const { sinceMs, isChanged } = planStart(plan.times, stored, createdMs, this.#startedMs)
-    const next = nextRun(plan, Math.max(stored.plannedMs ?? sinceMs, sinceMs), nowMs)
-    if (next.type === 'run') return this.#run(turn, reading, next.plannedMs, nowMs)
-    if (isChanged && !this.#hasStoredPlan) {
-      const changed = { ...stored, nextMs: plan.times.after(nowMs), sinceMs }
-      this.#hasStoredPlan = await turn.znode.replace(changed, version)
-      if (!this.#hasStoredPlan) await runner.clock.sleep(spreadMs, turn.signal)
-      return
-    }
-    this.monitor.onWaiting(nowMs)
-    const waitMs = next.untilMs - nowMs + runner.entropy.fraction() * spreadMs
-    await runner.clock.sleep(Math.min(waitMs, maxSleepMs), turn.signal)
+    return nextStep(this.#job, record, details, this.#startedMs, nowMs)
   }
 
-  /** Runs the function for a scheduled time, unless another member is faster. */
-  async #run(turn: Turn, reading: RunReading, plannedMs: number, nowMs: number): Promise<void> {
-    const { path, plan, runner } = this.#job
-    const { session, znode, signal } = turn
+  /** Corrects the next time in the record, waits, or runs the function. */
+  async #step(turn: Turn, reading: JobReading): Promise<void> {
+    const { clock, entropy } = this.#job.runner
+    const nowMs = clock.now()
+    const step = this.#nextStep(reading.record, reading.child.details, nowMs)
+    if (step.type === 'run') return this.#run(turn, reading, step.planned, nowMs)
+    if (step.type === 'paused') return turn.changes.next()
+    if (step.type === 'wait') {
+      const { outdated } = step
+      if (outdated !== undefined && (outdated.cause === 'pause' || !this.#hasStoredPlan)) {
+        const isStored = await turn.znode.replace(outdated.stored, reading.record.version)
+        this.#hasStoredPlan ||= isStored && outdated.cause === 'plan'
+        if (!isStored) await clock.sleep(spreadMs, turn.signal)
+        return
+      }
+      this.monitor.onWaiting(nowMs)
+    }
+    const untilMs = step.untilMs + entropy.fraction() * spreadMs
+    await turn.changes.next(Math.min(untilMs, nowMs + maxSleepMs))
+  }
+
+  /** Runs the function, unless another member is faster. */
+  async #run(turn: Turn, reading: JobReading, planned: Planned, nowMs: number): Promise<void> {
+    const { path, rules, runner, grace } = this.#job
+    const { clock } = runner
+    const { session, znode, fn, signal } = turn
+    const { stored } = reading.record
     const certain = await certainty(session, signal)
     // After a wait for a quorum, it may be too late for this time.
-    if (runner.clock.now() - nowMs > 1_000) return
-    const planned = { plannedMs, nextMs: plan.times.after(nowMs) }
-    const run = await znode.begin(planned, reading.version, certain)
-    if (run === undefined) return
-    this.monitor.onRecord(run.stored)
-    const clockErrorMs = nowMs - run.leaderMs
-    const isWrong = Math.abs(clockErrorMs) > maxClockErrorMs
-    // The function has not begun: leave the scheduled time to another member.
-    const isLeft = isWrong || run.ownership.signal.aborted || signal.aborted
-    await znode.end(run, isLeft ? reading.stored : await this.#perform(turn, run, plannedMs))
-    if (!isWrong) return
-    this.monitor.onFailure(clockError(path, clockErrorMs), reading.stored)
-    await runner.clock.sleep(maxSleepMs, signal)
+    if (clock.now() - nowMs > 1_000 || grace?.hasBegun === true) return
+    const perform = async (): Promise<CoordinationError | undefined> => {
+      const run = await this.#begin(znode, reading, planned, certain)
+      if (run === undefined) return undefined
+      this.monitor.onRecord(run.stored)
+      const clockErrorMs = nowMs - run.leaderMs
+      const isWrong = Math.abs(clockErrorMs) > maxClockErrorMs
+      if (isWrong || run.ownership.signal.aborted || signal.aborted) {
+        // The function has not begun: leave the scheduled time, or the request, to another member.
+        const returnedMs = openRequestMs(reading.child.details, stored)
+        await znode.end(run, { ...stored, returnedMs })
+        return isWrong ? clockError(path, clockErrorMs) : undefined
+      }
+      const onFailure = this.monitor.onFailure.bind(this.monitor)
+      const ended = await attempt(fn, run, { path, rules, clock, stopping: signal, onFailure })
+      this.monitor.onAttempt(ended)
+      await znode.end(run, ended)
+      return undefined
+    }
+    const wrongClock = await (grace?.during(perform) ?? perform())
+    if (wrongClock === undefined) return
+    this.monitor.onFailure(wrongClock, stored)
+    await clock.sleep(maxSleepMs, signal)
   }
 
-  /** Runs the function. Returns what the znode says about it afterwards. */
-  async #perform(turn: Turn, { ownership, stored }: Run, plannedMs: number): Promise<StoredRun> {
-    const { path, runner } = this.#job
-    const { fn, signal: stopping } = turn
-    const stop = (): void => {
-      const message = `the job at ${path} was stopped`
-      ownership.end(new CoordinationError('ABORTED', message, { cause: stopping.reason }))
+  /** Begins a run, and moves the last record into the history. */
+  async #begin(
+    znode: RunZnode,
+    { record, child }: JobReading,
+    planned: Planned,
+    certain: AbortSignal,
+  ): Promise<Run | undefined> {
+    const { path, rules } = this.#job
+    const begin = (historySize: number): Promise<Run | undefined> => {
+      const details = detailsAfter(child.details, record.stored, historySize)
+      return znode.begin(planned, record.version, certain, (txn) =>
+        writeDetails(txn, path, { details, version: child.version }),
+      )
     }
-    const release = onAbort(stopping, stop)
-    const { signal, token, proof } = ownership
-    const ended = (): StoredRun => ({ ...stored, endedMs: runner.clock.now() })
     try {
-      await fn({ signal, token, proof, plannedAt: new Date(plannedMs) })
-      return { ...ended(), state: 'done' }
+      return await begin(rules.historySize)
     } catch (error) {
-      const after: StoredRun = signal.aborted
-        ? { ...ended(), state: 'interrupted' }
-        : { ...ended(), state: 'failed', error: recordedError(error) }
-      // A function that ends because of its signal has not failed. Other errors matter: this time never runs again.
-      if (!isCausedBy(signal, error)) this.monitor.onFailure(error, after)
-      return after
-    } finally {
-      release()
+      // A quota must not end a job because of its history.
+      if (isTooLarge(error)) return begin(0)
+      throw error
     }
   }
 }

@@ -5,11 +5,28 @@
 import { CoordinationError } from '@conclave/core'
 import type { Clock } from '../clock.ts'
 import type { Problem } from '../problem.ts'
-import { describeFailure, type StoredRun } from '../runs/run-record.ts'
+import { describeFailure, retryMsOf, type StoredRun } from '../runs/run-record.ts'
+import { lastDoneMs, type JobDetails } from './job-details.ts'
 import type { Plan } from './next-run.ts'
 
 /** A scheduled time that has not begun after this time is overdue. */
 const overdueMs = 60_000
+
+/** The figures of a job, as one process knows them. */
+export interface JobFigures {
+  /** The number of attempts that have ended in this process. */
+  readonly attemptCount: number
+  /** How many of them have failed or were interrupted. */
+  readonly failureCount: number
+  /** Their durations together, in ms. */
+  readonly totalMs: number
+  /** When a run succeeded last, in any process, in ms since 1970; `undefined` if none is known. */
+  readonly lastDoneMs: number | undefined
+  /** Whether the job is paused. */
+  readonly isPaused: boolean
+  /** Whether a scheduled time has not run, as in `health().works`. */
+  readonly isOverdue: boolean
+}
 
 /** What a monitor needs. */
 export interface MonitoredJob {
@@ -26,6 +43,8 @@ export class JobMonitor {
   #dueMs: number | undefined
   /** The record as this member saw it last. */
   #seen: StoredRun | undefined
+  #details: JobDetails = { history: [] }
+  readonly #counts = { attemptCount: 0, failureCount: 0, totalMs: 0 }
   #overdue: Problem | undefined
   #failing: Problem | undefined
   /** What was reported last, so that one cause is reported once. */
@@ -38,6 +57,15 @@ export class JobMonitor {
 
   get problem(): Problem | undefined {
     return this.#overdue ?? this.#failing
+  }
+
+  get figures(): JobFigures {
+    return {
+      ...this.#counts,
+      lastDoneMs: this.#seen && lastDoneMs(this.#details, this.#seen),
+      isPaused: this.#details.pausedMs !== undefined,
+      isOverdue: this.#overdue !== undefined,
+    }
   }
 
   /** Reports overdue times until the signal aborts. Never rejects. */
@@ -60,14 +88,33 @@ export class JobMonitor {
     const seen = this.#seen
     this.#seen = stored
     if (stored.run !== seen?.run) {
-      this.#overdue = undefined
+      // Further attempts and requested runs use up no scheduled time.
+      const isScheduled = stored.plannedMs !== seen?.plannedMs
+      if (isScheduled || (stored.attempt ?? 1) === 1) this.#overdue = undefined
       // Counted from now, not from the start of the run: the clock of its member can differ.
-      if (stored.state === 'running') this.#expectNext()
+      if (isScheduled && stored.state === 'running') this.#expectNext()
     } else if (stored.state === seen?.state) return
     if (stored.state === 'done') this.#failing = undefined
     if (stored.state !== 'failed' && stored.state !== 'interrupted') return
     const error = new Error(`the job at ${this.#job.path} ${describeFailure(stored)}`)
     this.#failing = { type: 'failing', error }
+  }
+
+  /** Notes the details of the job. Nothing is due during a pause. */
+  onDetails(details: JobDetails): void {
+    const before = this.#details
+    this.#details = details
+    if (details.pausedMs === before.pausedMs && details.resumedMs === before.resumedMs) return
+    this.#overdue = undefined
+    this.#expectNext()
+  }
+
+  /** Counts an attempt of this member that has ended. */
+  onAttempt({ state, startedMs = 0, endedMs = 0 }: StoredRun): void {
+    this.#counts.attemptCount += 1
+    if (state !== 'done') this.#counts.failureCount += 1
+    // The clock can go back.
+    this.#counts.totalMs += Math.max(0, endedMs - startedMs)
   }
 
   /** Reports an error of this member. `stored` is the record that the run leaves. */
@@ -93,7 +140,7 @@ export class JobMonitor {
 
   #expectNext(): void {
     const { plan, clock } = this.#job
-    this.#dueMs = plan.times.after(clock.now())
+    this.#dueMs = this.#details.pausedMs === undefined ? plan.times.after(clock.now()) : undefined
   }
 
   #report(cause: number | 'future', error: CoordinationError): void {
@@ -106,10 +153,13 @@ export class JobMonitor {
   #overdueError(dueMs: number): CoordinationError {
     const { path } = this.#job
     const { state, by = '', startedMs = 0 } = this.#seen ?? {}
+    const retryMs = (this.#seen && retryMsOf(this.#seen)) ?? -Infinity
     const reason =
       state === 'running'
-        ? `the run that began in ${by} at ${iso(startedMs)} has not ended, as far as this process knows; give its calls a timeout, or restart that process`
-        : 'this process cannot use the ensemble; check that it has a session and the ensemble a quorum'
+        ? `the run that began in ${by} at ${iso(startedMs)} has not ended, as far as this process knows; set maxRunMs, give its calls a timeout, or restart that process`
+        : retryMs > this.#job.clock.now()
+          ? `an earlier run has its next attempt at ${iso(retryMs)}; call runNow(), or lower retry.maxBackoffMs`
+          : 'this process cannot use the ensemble; check that it has a session and the ensemble a quorum'
     const message = `the job at ${path} is overdue by more than ${String(overdueMs)} ms for ${iso(dueMs)}: ${reason}`
     return new CoordinationError('TIMEOUT', message, { path })
   }
@@ -126,7 +176,7 @@ export class JobMonitor {
 
   #futureError(lastMs: number, nowMs: number): CoordinationError {
     const { path } = this.#job
-    const message = `the job at ${path} does not run here before ${iso(lastMs)}: it has run for that time already, although this machine's clock shows ${iso(nowMs)}; correct the clocks, and if they are right, delete the znode ${path}`
+    const message = `the job at ${path} does not run here before ${iso(lastMs)}: it has run for that time already, although this machine's clock shows ${iso(nowMs)}; correct the clocks, and if they are right, delete the znode ${path} with its children`
     return new CoordinationError('BAD_ARGUMENT', message, { path })
   }
 }

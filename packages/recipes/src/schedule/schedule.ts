@@ -1,19 +1,21 @@
 /** `Schedule`: a job with scheduled times, in one session. job-loop.ts has the steps of a member. */
-import type { ReadOptions, Session } from '@conclave/core'
+import type { Call, ReadOptions, Session } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
 import { integerOption, wordOption } from '@conclave/runtime'
 import { safely } from '../application-callbacks.ts'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
+import { codeOf } from '../error-codes.ts'
 import { checkFunction, checkOptions } from '../option-checks.ts'
-import { recordOf, type RunRecord } from '../runs/run-record.ts'
-import { RunZnode } from '../runs/run-znode.ts'
-import { JobLoop, type JobDefinition, type JobFunction } from './job-loop.ts'
+import type { JobFunction } from './attempt.ts'
+import { JobControl, type JobRecord } from './job-control.ts'
+import { JobLoop, type JobDefinition } from './job-loop.ts'
 import type { Missed, Plan } from './next-run.ts'
+import { checkRules, runKeys, type RunOptions } from './run-rules.ts'
 import { scheduledTimes, type When } from './scheduled-times.ts'
 
 /** Options of a job. All members need the same. */
-export interface JobOptions {
+export interface JobOptions extends RunOptions {
   /** The time zone of the cron expression, such as `Europe/Berlin`. Default: `UTC`. */
   readonly timeZone?: string | undefined
   /**
@@ -42,14 +44,8 @@ export interface ScheduleOptions extends JobOptions {
   readonly onError?: ((error: unknown) => void) | undefined
 }
 
-/** A run of a job, as other members see it. */
-export interface JobRecord extends RunRecord {
-  /** The scheduled time that it ran for. */
-  readonly plannedAt: Date
-}
-
 /** The options that `JobOptions` has. */
-export const jobKeys = ['timeZone', 'missed', 'maxLateMs']
+export const jobKeys = ['timeZone', 'missed', 'maxLateMs', ...runKeys]
 const lateBounds = { min: 1_000, max: Number.MAX_SAFE_INTEGER, what: 'a time in ms' }
 
 /** A job at a path. One member runs each scheduled time. It ends with its session. */
@@ -69,6 +65,7 @@ export class Schedule {
     this.#job = {
       path,
       plan: checkPlan(when, options, clock),
+      rules: checkRules(options),
       runner: { id, clock, entropy },
       onError: safely('onError', options.onError ?? (() => undefined)),
     }
@@ -90,21 +87,58 @@ export class Schedule {
     }
   }
 
-  /** Reads the last run, which may still last. Returns `undefined` if there was none. */
+  /** Reads the last attempt, which may still last. Returns `undefined` if there was none. */
   lastRun(options?: ReadOptions): Promise<JobRecord | undefined> {
-    return readLastRun(this.#session, this.#job, options)
+    return controlOf(this.#session, this.#job).lastRun(options)
+  }
+
+  /** See `Job.history`. */
+  history(options?: ReadOptions): Promise<readonly JobRecord[]> {
+    return controlOf(this.#session, this.#job).history(options)
+  }
+
+  /** See `Job.nextRun`. */
+  nextRun(options?: ReadOptions): Promise<Date | undefined> {
+    return new JobLoop(this.#job).nextRun(this.#session, options)
+  }
+
+  /** See `Job.runNow`. */
+  runNow(call?: Call): Promise<void> {
+    return operate(this.#session, this.#job, 'runNow', call)
+  }
+
+  /** See `Job.pause`. */
+  pause(call?: Call): Promise<void> {
+    return operate(this.#session, this.#job, 'pause', call)
+  }
+
+  /** See `Job.resume`. */
+  resume(call?: Call): Promise<void> {
+    return operate(this.#session, this.#job, 'resume', call)
   }
 }
 
-/** Reads the last run of a job. Returns `undefined` if there was none. */
-export async function readLastRun(
+/** Returns the control of a job. */
+export function controlOf(session: Session, { path, runner }: JobDefinition): JobControl {
+  return new JobControl(session, path, { clock: runner.clock, entropy: runner.entropy })
+}
+
+/** Calls a method of the job's control. Creates the job first if no member has done that yet. */
+export async function operate(
   session: Session,
-  { path, runner }: JobDefinition,
-  options?: ReadOptions,
-): Promise<JobRecord | undefined> {
-  const { stored } = (await new RunZnode(session, path, runner).read(options)) ?? {}
-  const record = stored && recordOf(stored)
-  return record && { ...record, plannedAt: new Date(stored.plannedMs ?? 0) }
+  job: JobDefinition,
+  method: 'runNow' | 'pause' | 'resume',
+  call: Call | undefined,
+): Promise<void> {
+  for (;;) {
+    try {
+      await controlOf(session, job)[method](call)
+      return
+    } catch (error) {
+      if (codeOf(error) !== 'NO_NODE') throw error
+      await new JobLoop(job).create(session)
+    }
+  }
 }
 
 /** Checks a plan. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */

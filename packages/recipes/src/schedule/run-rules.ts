@@ -1,0 +1,83 @@
+/** The options that say how long a run of a job may last, how often it is tried, and how many runs are kept. */
+import { badOption, integerOption } from '@conclave/runtime'
+import { checkOptions } from '../option-checks.ts'
+import type { StoredRun } from '../runs/run-record.ts'
+
+/** How a run is repeated after its function has thrown, or was interrupted. */
+export interface RetryOptions {
+  /** The number of attempts in all, from 1 to 1,000. */
+  readonly attempts: number
+  /** The time between the first attempt and the second, in ms. It doubles after each attempt. Default: 1,000. */
+  readonly backoffMs?: number | undefined
+  /** The longest time between two attempts, in ms. Default: 3,600,000, or `backoffMs` if that is more. */
+  readonly maxBackoffMs?: number | undefined
+}
+
+/** Options of the runs of a job. */
+export interface RunOptions {
+  /**
+   * Repeats a run that has failed or was interrupted, in any member. The function must be safe to repeat. Default: one
+   * attempt.
+   */
+  readonly retry?: RetryOptions | undefined
+  /** After this time in ms, the signal of an attempt aborts with `TIMEOUT`, and that is reported. Default: no limit. */
+  readonly maxRunMs?: number | undefined
+  /**
+   * Lets the job go on if a function still runs this long after its signal aborted, in ms. The next run has a higher
+   * token, and overlaps with that function. Default: the job waits for it.
+   */
+  readonly abandonAfterMs?: number | undefined
+  /** The number of earlier attempts that the history keeps, from 0 to 100. Default: 20. */
+  readonly historySize?: number | undefined
+}
+
+/** The options that `RunOptions` has. */
+export const runKeys = ['retry', 'maxRunMs', 'abandonAfterMs', 'historySize']
+
+/** `RunOptions` with their defaults. */
+export interface RunRules {
+  readonly attempts: number
+  readonly backoffMs: number
+  readonly maxBackoffMs: number
+  readonly maxRunMs: number | undefined
+  readonly abandonAfterMs: number | undefined
+  readonly historySize: number
+}
+
+const timeBounds = { min: 0, max: 2 ** 31 - 1, what: 'a time in ms' }
+const attemptBounds = { min: 1, max: 1_000, what: 'the number of attempts in all' }
+const historyBounds = { min: 0, max: 100, what: 'a number of attempts' }
+const hourMs = 3_600_000
+
+/** Checks the options. Throws `BAD_OPTION`. */
+export function checkRules(options: RunOptions): RunRules {
+  const { retry = { attempts: 1 }, maxRunMs, abandonAfterMs, historySize = 20 } = options
+  if (typeof retry !== 'object') {
+    throw badOption('retry', retry, 'expected an object such as { attempts: 3 }')
+  }
+  checkOptions(retry, ['attempts', 'backoffMs', 'maxBackoffMs'], 'retry')
+  const backoffMs = integerOption(retry.backoffMs ?? 1_000, 'retry.backoffMs', timeBounds)
+  const { maxBackoffMs = Math.max(hourMs, backoffMs) } = retry
+  const optional = (value: number | undefined, key: string, min: number): number | undefined =>
+    value === undefined ? undefined : integerOption(value, key, { ...timeBounds, min })
+  return {
+    attempts: integerOption(retry.attempts, 'retry.attempts', attemptBounds),
+    backoffMs,
+    maxBackoffMs: integerOption(maxBackoffMs, 'retry.maxBackoffMs', {
+      ...timeBounds,
+      min: backoffMs,
+    }),
+    maxRunMs: optional(maxRunMs, 'maxRunMs', 1),
+    abandonAfterMs: optional(abandonAfterMs, 'abandonAfterMs', 0),
+    historySize: integerOption(historySize, 'historySize', historyBounds),
+  }
+}
+
+/** Returns what the record of an attempt says about the next one. It is written first, because the process can die. */
+export function attemptFields(
+  { attempts, backoffMs, maxBackoffMs }: RunRules,
+  attempt: number,
+): Pick<StoredRun, 'attempt' | 'attempts' | 'backoffMs'> {
+  if (attempts === 1) return {}
+  return { attempt, attempts, backoffMs: Math.min(backoffMs * 2 ** (attempt - 1), maxBackoffMs) }
+}
