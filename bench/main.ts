@@ -17,6 +17,7 @@ import { locksBench } from './locks.bench.ts'
 import { manySessionsBench } from './many-sessions.bench.ts'
 import { logWritersBench } from './log-writers.bench.ts'
 import { microBenches } from './micro.bench.ts'
+import { plansBench } from './plans.bench.ts'
 import { replicasBench } from './replicas.bench.ts'
 import { shortSessionsBench } from './short-sessions.bench.ts'
 import { stallsBench } from './stalls.bench.ts'
@@ -35,6 +36,7 @@ const benches = [
   backupBench,
   manySessionsBench,
   locksBench,
+  plansBench,
   replicasBench,
 ]
 const { names, json, ...options } = benchArguments()

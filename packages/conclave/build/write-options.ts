@@ -56,6 +56,9 @@ const chapters: Record<string, Record<string, string>> = {
   Recipes: {
     JoinOptions: 'For `join()` of `conclave/recipes`.',
     JobOptions: 'For `app.schedule()`.',
+    SchedulesOptions: 'For `app.schedules()`.',
+    PlanOptions: 'For `set()` of stored plans.',
+    PlanListOptions: 'For `list()` of stored plans, and for `listPlans()`.',
     OnceCall: 'For `app.once()`.',
     PartitionOptions: 'For `app.partitions()`.',
     DiscoveryOptions: 'For `app.discover()`.',

@@ -43,6 +43,14 @@ export {
   type PartitionOptions,
 } from './partitions/partitioner.ts'
 export type { PartitionOwner, PartitionWork } from './partitions/partition-run.ts'
+export type { PlanFunction, PlanOptions, Schedules, SchedulesOptions } from './join/schedules.ts'
+export {
+  listPlans,
+  type PlanListOptions,
+  type PlanPage,
+  type StoredPlan,
+} from './plans/plan-list.ts'
+export type { PlanRun } from './plans/plan-runs.ts'
 export type { WorkProblem } from './problem.ts'
 export { Counter, type CounterOptions } from './value/counter.ts'
 export type { ValueFormat } from './value/value-text.ts'

@@ -34,6 +34,12 @@ import type { JobFunction } from '../schedule/attempt.ts'
 import type { JobOptions } from '../schedule/schedule.ts'
 import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
 import type { CloseOptions, ReconnectingSession } from './reconnecting-session.ts'
+import {
+  beginSchedules,
+  type PlanFunction,
+  type Schedules,
+  type SchedulesOptions,
+} from './schedules.ts'
 import { acquireAcross, leadOnce, runAcross, tryAcross, type Ran } from './owned-work.ts'
 import type {
   JobStats,
@@ -323,6 +329,23 @@ export class App implements AsyncDisposable {
   /** Returns the figures of each job of `schedule`, for metrics. Asks nothing of the ensemble. */
   jobStats(): readonly JobStats[] {
     return this.#reconnecting.jobStats
+  }
+
+  /**
+   * Runs `fn` for plans that are stored in the ensemble, and that any member can set and delete: `await
+   * app.schedules('report', fn).set('acme', '0 6 * * 1')`. The members divide them. Without `fn`, this one runs none.
+   */
+  schedules<Data = unknown>(
+    name: string,
+    fn?: PlanFunction<Data>,
+    options?: SchedulesOptions,
+  ): Schedules<Data> {
+    return beginSchedules(
+      this.#member,
+      { name, path: this.#pathOf('schedules', name) },
+      fn,
+      options,
+    )
   }
 
   /** Waits until there is a session that is certain to live. */
