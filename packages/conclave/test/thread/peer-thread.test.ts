@@ -3,6 +3,7 @@ import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { makeZxid } from '@conclave/core/internal'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Clock } from '@conclave/runtime'
+import { packMail } from '../../src/thread/messages/packed-mail.ts'
 import { SharedPeerState } from '../../src/thread/messages/shared-state.ts'
 import { WorkerChannel } from '../../src/thread/app-side/worker-channel.ts'
 import { ManualClock } from '../manual-clock.ts'
@@ -60,7 +61,7 @@ test('C6: the visible state stays the same until the mail of the peer is read', 
 
   const taken = new Promise<void>((resolve) => thread.listen(() => undefined, resolve))
   sharedState.noteMail()
-  mail.postMessage({ at: newer, messages: [{ type: 'lapsed' }] })
+  mail.postMessage(packMail({ at: newer, messages: [{ type: 'lapsed' }] }))
   await taken
   clock.turn()
 

@@ -6,7 +6,8 @@ import { systemClock } from '@conclave/runtime'
 import { resolveOptions } from '../../src/options/options.ts'
 import type { Status } from '../../src/peer/peer.ts'
 import { SharedPeerState } from '../../src/thread/messages/shared-state.ts'
-import type { Mail, ToApplication } from '../../src/thread/messages/messages.ts'
+import type { ToApplication } from '../../src/thread/messages/messages.ts'
+import { packMail } from '../../src/thread/messages/packed-mail.ts'
 import { packError } from '../../src/thread/messages/packed-errors.ts'
 import { WorkerChannel } from '../../src/thread/app-side/worker-channel.ts'
 import { ThreadPeer } from '../../src/thread/app-side/thread-peer.ts'
@@ -35,7 +36,7 @@ function peerElsewhere(): {
   const peer = new ThreadPeer(options, thread, dependencies)
   onTestFinished(() => peer.onCrashed('the test is over'))
   const tell = (...sent: readonly ToApplication[]): void =>
-    messages.port2.postMessage({ at: makeZxid(1, 1), messages: sent } satisfies Mail)
+    messages.port2.postMessage(packMail({ at: makeZxid(1, 1), messages: sent }))
   return { peer, tell }
 }
 

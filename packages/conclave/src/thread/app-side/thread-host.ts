@@ -14,7 +14,6 @@ import type { SessionListener, SessionHost } from '../../session/local/session-h
 import type { UnseenEvents } from '../../session/session-life.ts'
 import { pulseMs, SharedSessionState } from '../messages/shared-state.ts'
 import { costOf } from '../messages/messages.ts'
-import { unpackSetReplies } from '../messages/packed-sets.ts'
 import type { PeerMessage, WorkerChannel } from './worker-channel.ts'
 import { ThreadState } from './thread-state.ts'
 import { endingIn } from '../../session/local/ending.ts'
@@ -103,9 +102,6 @@ export class ThreadHost implements SessionHost {
         break
       case 'deliver':
         this.#deliver(message)
-        break
-      case 'set-replies':
-        this.#sessions.deliver(message.to, unpackSetReplies(message.numbers))
         break
       case 'lapsed':
         this.#sessions.onTimeMoved()

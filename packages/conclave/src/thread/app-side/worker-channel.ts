@@ -20,7 +20,9 @@ import type {
 } from '../messages/messages.ts'
 import { Outbox } from '../messages/outbox.ts'
 import { unpackError } from '../messages/packed-errors.ts'
-import { packMessages } from '../messages/packed-sets.ts'
+import { unpackMail } from '../messages/packed-mail.ts'
+import { packRequests } from '../messages/packed-requests.ts'
+import type { Packet } from '../messages/packet.ts'
 import type { FollowedSeries, Reading, SeriesReader } from './thread-state.ts'
 
 /** Maximum time for reading messages in one turn of the application's event loop. */
@@ -84,14 +86,12 @@ export class WorkerChannel {
     this.#clock = clock
     this.#outbox = new Outbox(
       (messages) => {
-        if (this.#over !== undefined) return
-        const { packed, transferred } = packMessages(messages)
-        port.postMessage(packed, transferred)
+        if (this.#over === undefined) port.postMessage(packRequests(messages))
       },
       (callback) => clock.soon(callback),
     )
-    port.on('message', (mail: Mail) => {
-      this.#inbox.push(mail)
+    port.on('message', (packet: Packet) => {
+      this.#inbox.push(unpackMail(packet))
       if (!this.#isScheduled) this.#takeTurn()
     })
   }
@@ -256,7 +256,8 @@ export class WorkerChannel {
     this.#sees(mail.at)
     const endMs = this.#clock.nowMs() + maxTurnMs
     do {
-      for (let count = 0; count < messagesPerLook; count += 1) this.#takeOne(mail)
+      const count = Math.min(messagesPerLook, mail.messages.length - this.#taken)
+      for (let taken = 0; taken < count; taken += 1) this.#takeOne(mail)
     } while (this.#taken < mail.messages.length && this.#clock.nowMs() < endMs)
     if (this.#taken === mail.messages.length) {
       this.#inbox.shift()

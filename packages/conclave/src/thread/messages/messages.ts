@@ -1,6 +1,6 @@
 /**
  * The messages between the application's thread and the peer's thread. `postMessage` can clone all of them;
- * errors are packed (packed-errors.ts). Each thread sends its messages as one list per turn of its loop.
+ * errors are packed (packed-errors.ts). Each thread sends its messages as one packet per turn of its loop.
  */
 import type {
   CallId,
@@ -111,8 +111,6 @@ export type ToApplication =
       readonly effect: Effect & { readonly type: 'fail-session' }
     }
   | { readonly type: 'deliver'; readonly to: SessionId; readonly items: readonly Delivery[] }
-  /** Replies to `set` requests, packed by packed-sets.ts. */
-  | { readonly type: 'set-replies'; readonly to: SessionId; readonly numbers: Float64Array }
   /** Asks for a lookup of discovery. There is one at a time. */
   | { readonly type: 'discover' }
   /** The deadline of a session has passed. */

@@ -24,7 +24,6 @@ import { CallNames } from './call-names.ts'
 import type { Outbox } from '../messages/outbox.ts'
 import { costOf, type ToApplication } from '../messages/messages.ts'
 import { packError } from '../messages/packed-errors.ts'
-import { packSetReplies, unpackSets, type PackedSets } from '../messages/packed-sets.ts'
 import { endingIn } from '../../session/local/ending.ts'
 
 /**
@@ -86,21 +85,12 @@ export class ApplicationSessions implements GuestSessions {
     } else if ('call' in event) {
       const call = driver.nextCall()
       this.#names.add(event.call, call)
-      driver.submit({ ...event, call })
+      // The event was made for this thread. A copy by spread would slow down every read of it.
+      driver.submit(Object.assign(event, { call }))
     } else {
       if (event.type === 'read-only-session-opened') this.#add(event.session, Infinity)
       driver.submit(event)
     }
-  }
-
-  submitSets(sets: PackedSets): void {
-    const driver = this.#driver
-    if (driver === undefined) return
-    unpackSets(sets, (session, application, request) => {
-      const call = driver.nextCall()
-      this.#names.add(application, call)
-      driver.submit({ type: 'request-received', session, call, request })
-    })
   }
 
   /** The zxid up to which the application has been sent all changes. */
@@ -143,13 +133,7 @@ export class ApplicationSessions implements GuestSessions {
   deliver(to: SessionId, items: readonly Delivery[]): boolean {
     const guest = this.#guests.get(to)
     if (guest === undefined) return false
-    const numbers = packSetReplies(items, this.#nameOf)
-    if (numbers === undefined) {
-      this.#deliverAll(guest, to, items)
-    } else {
-      this.#tellGaps(to, guest)
-      this.#outbox.add({ type: 'set-replies', to, numbers })
-    }
+    this.#deliverAll(guest, to, items)
     if (endingIn(items) !== undefined) {
       guest.sharedState.noteEnd()
       this.#guests.delete(to)
@@ -204,8 +188,6 @@ export class ApplicationSessions implements GuestSessions {
     for (const [to, guest] of this.#guests) this.#tellGaps(to, guest)
   }
 
-  readonly #nameOf = (call: CallId): CallId | undefined => this.#names.take(call)
-
   #deliverAll(guest: Guest, to: SessionId, items: readonly Delivery[]): void {
     const sent: Delivery[] = []
     for (const item of items) {
@@ -213,7 +195,9 @@ export class ApplicationSessions implements GuestSessions {
         if (this.#fits(guest, item.watch, costOf(item.event))) sent.push(item)
       } else if ('call' in item) {
         const call = this.#names.take(item.call)
-        if (call !== undefined) sent.push(...takeGaps(guest), { ...item, call })
+        if (call === undefined) continue
+        if (guest.overflown.size > 0) sent.push(...takeGaps(guest))
+        sent.push(renamed(item, call))
       } else {
         if (item.type === 'ended') sent.push(...takeGaps(guest))
         sent.push(item)
@@ -285,6 +269,11 @@ export class ApplicationSessions implements GuestSessions {
     this.#awaited = left
     this.#outbox.add({ type: 'applied', zxid })
   }
+}
+
+function renamed(item: Extract<Delivery, { readonly call: CallId }>, call: CallId): Delivery {
+  if (item.type !== 'reply') return { ...item, call }
+  return { type: 'reply', call, zxid: item.zxid, result: item.result }
 }
 
 /** Returns a gap for each watch that has missed changes. After it, the watch receives changes again. */

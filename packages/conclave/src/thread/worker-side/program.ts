@@ -18,7 +18,6 @@ import { ApplicationSessions } from './application-sessions.ts'
 import { SharedPeerState } from '../messages/shared-state.ts'
 import { DiagnosticsSource } from '../messages/diagnostics-relay.ts'
 import type {
-  Mail,
   WorkerRequest,
   Reply,
   ToApplication,
@@ -28,7 +27,9 @@ import type {
 } from '../messages/messages.ts'
 import { Outbox } from '../messages/outbox.ts'
 import { packError } from '../messages/packed-errors.ts'
-import type { PackedSets } from '../messages/packed-sets.ts'
+import { packMail } from '../messages/packed-mail.ts'
+import { unpackRequests } from '../messages/packed-requests.ts'
+import type { Packet } from '../messages/packet.ts'
 import { SeriesTable } from './series.ts'
 
 /** The first message to this program if it is for a peer. */
@@ -226,7 +227,7 @@ async function serve(data: ProgramData): Promise<void> {
   const sharedState = new SharedPeerState(memory)
   const outbox = new Outbox<ToApplication>((messages) => {
     sharedState.noteMail()
-    port.postMessage({ at: guests.lastApplied, messages } satisfies Mail)
+    port.postMessage(packMail({ at: guests.lastApplied, messages }))
   }, queueMicrotask)
   const tell = (message: ToApplication): void => outbox.add(message)
   const diagnostics = new DiagnosticsSource(
@@ -250,13 +251,11 @@ async function serve(data: ProgramData): Promise<void> {
   guests.start(driver)
   relayEvents(started, sharedState, tell)
   const service = new PeerService(started, guests, { sharedState, urgentPort, outbox, diagnostics })
-  port.on('message', (messages: readonly (ToPeer | PackedSets)[]) => {
-    for (const message of messages) {
-      if (message.type === 'sets') guests.submitSets(message)
-      else if (message.type === 'discovered') lookups.onDiscovered(message.found)
-      else service.onMessage(message)
-    }
-  })
+  const onMessage = (message: ToPeer): void => {
+    if (message.type === 'discovered') lookups.onDiscovered(message.found)
+    else service.onMessage(message)
+  }
+  port.on('message', (packet: Packet) => unpackRequests(packet, onMessage))
   // The peer may already lead: opening the port for clients can take long, for example for a DNS lookup.
   sharedState.role = peer.role
   tell({ type: 'opened', status: peer.status() })
