@@ -3,20 +3,24 @@ import type { Clock } from '@conclave/runtime'
 import { HeapCapacity, heapUse } from '../platform/heap-capacity.ts'
 import type { StartedPeer } from './start-peer.ts'
 
-/** Time between two looks at the heap: each takes a few microseconds. */
-const lookMs = 25
+/** Time between two looks at the heap while the tree changes, and otherwise. */
+const lookMs = { busy: 25, idle: 1_000 }
 
-/** Looks at the heap of this thread until the peer is closed. */
-export function watchHeap({ core, driver, peer }: StartedPeer, clock: Clock): void {
+/** Looks at the heap of this thread, after steps of the peer. */
+export function watchHeap({ core, driver }: StartedPeer, clock: Clock): void {
   const capacity = new HeapCapacity()
   let told: number | undefined
-  let cancel: () => void
-  const look = (): void => {
-    const maxZnodes = capacity.measure(heapUse(), core.replica.tree.size)
+  let lookedMs = -Infinity
+  let lookedAt = core.replica.lastApplied
+  const look = (nowMs: number): void => {
+    const { lastApplied, tree } = core.replica
+    if (nowMs - lookedMs < (lastApplied === lookedAt ? lookMs.idle : lookMs.busy)) return
+    lookedMs = nowMs
+    lookedAt = lastApplied
+    const maxZnodes = capacity.measure(heapUse(), tree.size)
     if (maxZnodes !== told) driver.events.add({ type: 'memory-measured', maxZnodes }, 'world')
     told = maxZnodes
-    cancel = clock.after(lookMs, look)
   }
-  look()
-  void peer.closed.then(() => cancel())
+  look(clock.nowMs())
+  driver.afterStep = look
 }

@@ -190,6 +190,11 @@ export class Formation {
     this.#nextDecisionMs = 0
   }
 
+  /** True if decisions can wait for the steps of heartbeats. */
+  get isSettled(): boolean {
+    return this.#waitsFor === null && this.#departure === null
+  }
+
   /** Makes all decisions, if it is time or something has happened. */
   step(): void {
     const { nowMs, configurations } = this.#state

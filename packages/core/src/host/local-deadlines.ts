@@ -61,10 +61,23 @@ export class LocalDeadlines {
   #wallAheadMs: number | null = null
   #lastNumber = 0
   #nextListMs = 0
+  /** No deadline that is still to come is earlier than this. */
+  #earliestMs = Infinity
 
   /** The current time, on the clock that `open` uses. */
   get nowMs(): number {
     return this.#nowMs
+  }
+
+  /** No session is suspended between now and this time, on the monotonic clock. */
+  get earliestMs(): number {
+    if (this.#earliestMs <= this.#nowMs) {
+      this.#earliestMs = Infinity
+      for (const { deadlineMs } of this.#lives.values()) {
+        if (deadlineMs > this.#nowMs) this.#earliestMs = Math.min(this.#earliestMs, deadlineMs)
+      }
+    }
+    return this.#earliestMs - this.#sleptMs
   }
 
   tick(nowMs: number, wallMs: number, appAliveMs: number): void {
@@ -84,6 +97,7 @@ export class LocalDeadlines {
   /** Adds a session. The request that created it, sent at `sentMs`, is its first session heartbeat. */
   open(id: SessionId, timeoutMs: number, sentMs: number): void {
     const deadlineMs = sentMs + trustedPart * timeoutMs
+    this.#earliestMs = Math.min(this.#earliestMs, deadlineMs)
     this.#lives.set(id, {
       timeoutMs,
       heardMs: null,
@@ -170,6 +184,7 @@ export class LocalDeadlines {
       const resumption = life?.resumption ?? null
       if (life === undefined || resumption === null || resumption.upTo > applied) continue
       life.deadlineMs = resumption.deadlineMs
+      this.#earliestMs = Math.min(this.#earliestMs, life.deadlineMs)
       life.resumption = null
       this.#resuming.delete(id)
     }

@@ -23,6 +23,11 @@ export class Reaper {
     this.#nextMs = nowMs + limits.reapMs
   }
 
+  /** When the next regular search is due. */
+  get nextMs(): number {
+    return this.#nextMs
+  }
+
   /** Returns the paths of znodes to delete, or none before the next search is due. */
   tick(nowMs: number, wallMs: number): readonly string[] {
     const goesOn = this.#full.some((path) => this.#tree.get(path) === undefined)

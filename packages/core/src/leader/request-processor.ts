@@ -135,6 +135,11 @@ export class RequestProcessor {
     return this.waitingCount > 0 && this.#changes.walkedCount >= this.#walksUpTo
   }
 
+  /** The next moment at which a session may expire, or the reaper looks. */
+  get restsUntilMs(): number {
+    return Math.min(this.#expiry.earliestMs, this.#reaper.nextMs)
+  }
+
   get isDraining(): boolean {
     return this.#isDraining
   }

@@ -46,6 +46,11 @@ export class SessionExpiry {
     this.#lastTickMs = nowMs
   }
 
+  /** No session is due before this time, on the clock of `tick`. */
+  get earliestMs(): number {
+    return this.#lastTickMs + this.#earliestMs - this.#clockMs
+  }
+
   /** Gives a session its full timeout from now. */
   add(session: SessionRecord): void {
     const { id, timeoutMs } = session

@@ -124,6 +124,15 @@ export class PeerCore {
   }
 
   /**
+   * Until when the peer needs no step unless an event arrives: its next deadline. That is in the past while it elects,
+   * synchronizes, closes, or misses a heartbeat. Then it needs several steps per heartbeat.
+   */
+  get restsUntilMs(): number {
+    if (this.#formation?.isSettled === false) return -Infinity
+    return Math.min(this.#zab.restsUntilMs, this.#router.restsUntilMs)
+  }
+
+  /**
    * Handles all events since the last step; a tick must come first. Throws an `InvariantError` if a rule of
    * docs/internals/PROTOCOL.md is broken. The peer must stop then.
    */
@@ -181,7 +190,7 @@ export class PeerCore {
   #on(event: Event): void {
     switch (event.type) {
       case 'tick':
-        this.#state.tick(event.nowMs)
+        this.#state.tick(event.nowMs, event.dueMs)
         this.#router.tick(event.nowMs, event.wallMs, event.appAliveMs)
         this.#formation?.tick(event.wallMs)
         return

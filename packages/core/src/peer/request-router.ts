@@ -120,6 +120,11 @@ export class RequestRouter implements StateMachine {
     return this.#replica.configuration
   }
 
+  /** The next moment at which a session may be suspended or expire. */
+  get restsUntilMs(): number {
+    return Math.min(this.#hosting.deadlines.earliestMs, this.#processor?.restsUntilMs ?? Infinity)
+  }
+
   /** Sets the clocks, first in every step. See `tick` in events.ts. */
   tick(nowMs: number, wallMs: number, appAliveMs: number): void {
     this.#nowMs = nowMs

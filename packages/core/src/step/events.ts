@@ -19,13 +19,15 @@ export type Event =
   /**
    * Time has passed. This is the first event of every batch. `nowMs` is monotonic. `wallMs` is used for
    * the times in txns, and to notice that the machine slept. `appAliveMs`, on the clock of `nowMs`, is
-   * when the application was last seen running, which proves the life of its sessions.
+   * when the application was last seen running, which proves the life of its sessions. `dueMs` is until when
+   * the driver meant to sleep, if it lets the peer rest.
    */
   | {
       readonly type: 'tick'
       readonly nowMs: number
       readonly wallMs: number
       readonly appAliveMs: number
+      readonly dueMs?: number
     }
   /** Both connections of a link are open, and the handshake is done. A peer with discovery has named its directory. */
   | {

@@ -101,6 +101,11 @@ export class Following {
       : `synchronizes with ${leader}`
   }
 
+  /** See `PeerCore`. */
+  get restsUntilMs(): number {
+    return this.#phase === 'broadcast' ? this.#state.punctualUntilMs(this.#lastHeardMs) : -Infinity
+  }
+
   onTick(): void {
     const { nowMs, options } = this.#state
     if (nowMs - this.#lastHeardMs > options.timing.silentPeerMs) {

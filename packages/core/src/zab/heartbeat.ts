@@ -36,6 +36,11 @@ export class Heartbeat {
     return this.#confirmedRound
   }
 
+  /** The time of the next heartbeat, as long as a quorum is heard. */
+  get restsUntilMs(): number {
+    return Math.min(this.#nextBeatMs, this.#state.punctualUntilMs(this.#quorumAliveMs))
+  }
+
   requestRound(): number {
     return this.#rounds.request()
   }

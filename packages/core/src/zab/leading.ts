@@ -111,6 +111,17 @@ export class Leading {
     return syncedAmong(this.#learners.values())
   }
 
+  /** See `PeerCore`. */
+  get restsUntilMs(): number {
+    const state = this.#state
+    if (this.servedLearners === null || !state.allSynced) return -Infinity
+    let untilMs = this.#heartbeat.restsUntilMs
+    for (const { lastHeardMs } of this.#learners.values()) {
+      untilMs = Math.min(untilMs, state.punctualUntilMs(lastHeardMs))
+    }
+    return untilMs
+  }
+
   onLinkDown(peer: PeerId): void {
     this.#forget(peer)
   }

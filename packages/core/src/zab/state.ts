@@ -121,9 +121,17 @@ export class ZabState {
     return this.#checksSilence
   }
 
-  /** Sets the time. After a pause, silence is checked one step later, but never two steps. */
-  tick(nowMs: number): void {
-    const paused = nowMs - this.#nowMs > this.options.timing.heartbeatMs
+  /** Returns until when a peer that was heard at `heardMs` is not late with its next ping or pong. */
+  punctualUntilMs(heardMs: number): number {
+    return heardMs + 1.5 * this.options.timing.heartbeatMs
+  }
+
+  /**
+   * Sets the time. After a pause, silence is checked one step later, but never two steps. The time before `dueMs` is
+   * no pause.
+   */
+  tick(nowMs: number, dueMs = -Infinity): void {
+    const paused = nowMs - Math.max(this.#nowMs, dueMs) > this.options.timing.heartbeatMs
     this.#checksSilence = !(paused && this.#checksSilence)
     this.#nowMs = nowMs
     this.#appliedBytes = 0

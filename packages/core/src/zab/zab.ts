@@ -138,6 +138,11 @@ export class Zab implements Agreement {
     this.#dropImpostors()
   }
 
+  /** See `PeerCore`. */
+  get restsUntilMs(): number {
+    return this.#phase instanceof Election || this.#closing ? -Infinity : this.#phase.restsUntilMs
+  }
+
   onTick(): void {
     this.#tickPhase()
     this.#settle()

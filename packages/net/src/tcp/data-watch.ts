@@ -40,7 +40,12 @@ export class DataWatch {
     this.#fresh = true
   }
 
-  /** Must be called `ticksPerDeadline` times within the deadline. Returns true if bytes were lost. */
+  /** Returns true if no bytes are known to be on their way, in either direction. */
+  hasAllArrived(ours: DataCount): boolean {
+    return this.#claimed <= ours.received && this.#reported >= ours.sent
+  }
+
+  /** Must be called `ticksPerDeadline` times within the deadline, until all has arrived. Returns true if bytes were lost. */
   tick(ours: DataCount): boolean {
     const missing = this.#claimed > ours.received && ours.received === this.#received
     this.#missingTicks = missing ? this.#missingTicks + 1 : 0

@@ -61,7 +61,8 @@ export class Link {
   readonly #options: LinkOptions
   readonly #watch = new DataWatch()
   #broken = false
-  #cancelTick: CancelTimer = () => undefined
+  /** Set while the connections are watched: as long as bytes are on their way. */
+  #cancelTick: CancelTimer | undefined
   /** For each connection, the ticks without a byte in the middle of a frame. */
   readonly #stalls = { liveness: new Stall(), data: new Stall() }
 
@@ -94,7 +95,6 @@ export class Link {
     }
     liveness.assign(this.#ownerOf('liveness'), livenessFrames)
     data.assign(this.#ownerOf('data'), dataFrames)
-    this.#scheduleTick()
     liveness.release()
     if (!this.#broken) data.release()
   }
@@ -120,6 +120,7 @@ export class Link {
         const frame = codec.encodeLiveness(count, ofLiveness, remote.protocolVersion)
         this.#write(liveness, [frame], limits.maxLivenessQueueBytes)
       }
+      this.#beginTicks()
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error
       this.break(describeFault(error, `the link to ${this.remote.address}`))
@@ -154,7 +155,7 @@ export class Link {
   #end(reason: string): boolean {
     if (this.#broken) return false
     this.#broken = true
-    this.#cancelTick()
+    this.#cancelTick?.()
     this.#options.owner.onBroken(this, reason)
     return true
   }
@@ -204,6 +205,7 @@ export class Link {
         for (const message of decoded.messages) messages.push(message)
       }
     }
+    this.#beginTicks()
     if (messages.length > 0) owner.onMessages(this, messages)
     if (farewell !== null) this.break(`peer ${this.peer} broke the link: ${farewell}`)
   }
@@ -215,16 +217,20 @@ export class Link {
     else this.conclude(reason)
   }
 
-  #scheduleTick(): void {
-    const { clock, silentPeerMs } = this.#options
-    this.#cancelTick = clock.after(silentPeerMs / ticksPerDeadline, () => {
-      this.#onTick()
-    })
+  get #isQuiet(): boolean {
+    const { data, liveness } = this.#options
+    const count = { sent: data.sentBytes, received: data.receivedBytes }
+    return this.#watch.hasAllArrived(count) && !data.partial && !liveness.partial
+  }
+
+  #beginTicks(): void {
+    if (this.#cancelTick === undefined && !this.#broken && !this.#isQuiet) this.#onTick()
   }
 
   #onTick(): void {
-    const { data, liveness, silentPeerMs, limits } = this.#options
-    this.#scheduleTick()
+    const { data, liveness, silentPeerMs, limits, clock } = this.#options
+    const tickMs = silentPeerMs / ticksPerDeadline
+    this.#cancelTick = this.#isQuiet ? undefined : clock.after(tickMs, () => this.#onTick())
     if (this.#watch.tick({ sent: data.sentBytes, received: data.receivedBytes })) {
       const message =
         `bytes that were sent on the data connection did not arrive within ${silentPeerMs} ms, nor ` +
@@ -232,7 +238,6 @@ export class Link {
       const error = new ProtocolError('DATA_LOST', message)
       return this.break(describeFault(error, `the link to ${this.remote.address}`))
     }
-    const tickMs = silentPeerMs / ticksPerDeadline
     for (const [lane, connection] of [
       ['data', data],
       ['liveness', liveness],

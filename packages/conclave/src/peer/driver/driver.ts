@@ -25,6 +25,7 @@ import type { Log, LogListener, Snapshot } from '@conclave/storage'
 import { sleptMs, type Clock } from '@conclave/runtime'
 import { ApplicationCallbacks } from '../../platform/application-callbacks.ts'
 import { ReplicaState } from '../../session/local/applied-state.ts'
+import { Alarm } from './alarm.ts'
 import type { ClientSessions } from './client-sessions.ts'
 import { storeChannel } from '../../platform/diagnostics.ts'
 import type { DriverListener } from './driver-listener.ts'
@@ -41,9 +42,6 @@ import { LoopPulse } from '../../platform/loop-pulse.ts'
 import { SnapshotTransfers } from './snapshot-transfers.ts'
 import { StoreWork } from './store-work.ts'
 
-/** Number of `tick` events per heartbeat. */
-const ticksPerHeartbeat = 4
-
 /** The core, and the parts on which the driver performs its effects. */
 export interface DriverWorld {
   readonly core: PeerCore
@@ -58,7 +56,7 @@ export interface DriverWorld {
 export class Driver implements SessionHost {
   readonly clock: Clock
   readonly limits: Limits
-  readonly #tickMs: number
+  readonly #alarm: Alarm
   readonly #listener: DriverListener
   readonly #recorder = new FlightRecorder()
   readonly measured = new Measurements()
@@ -70,7 +68,6 @@ export class Driver implements SessionHost {
   /** Events for the next steps. */
   readonly events = new EventLanes()
   #isScheduled = false
-  #cancelTick: (() => void) | undefined
   #wallAheadMs: number | undefined
   readonly #pulse: LoopPulse
   #lastCall: CallId = 0
@@ -79,6 +76,8 @@ export class Driver implements SessionHost {
   readonly #sessions: SessionRegistry
   readonly #callbacks: ApplicationCallbacks
   #onHandedOver: (() => void) | undefined
+  /** Called with the time of each step, for work that needs no timer of its own. */
+  afterStep: ((nowMs: number) => void) | undefined
 
   constructor(
     clock: Clock,
@@ -89,7 +88,7 @@ export class Driver implements SessionHost {
   ) {
     this.clock = clock
     this.limits = limits
-    this.#tickMs = timing.heartbeatMs / ticksPerHeartbeat
+    this.#alarm = new Alarm(clock, timing, (dueMs) => this.#onAlarm(dueMs))
     this.#listener = listener
     this.#guests = guests
     this.#pulse = new LoopPulse(clock.nowMs())
@@ -146,7 +145,6 @@ export class Driver implements SessionHost {
     this.#storeWork = new StoreWork({ ...world, clock, measured, onEvent, onFailed })
     this.#transfers = new SnapshotTransfers(world.snapshot, onEvent, onFailed)
     this.#schedule()
-    this.#armTick()
     const early = this.#earlyFailure
     if (early !== undefined) this.clock.soon(() => this.fail(early.cause))
   }
@@ -225,7 +223,7 @@ export class Driver implements SessionHost {
   stop(error: CoordinationError): void {
     if (this.#isStopped) return
     this.#isStopped = true
-    this.#cancelTick?.()
+    this.#alarm.stop()
     const unsent = neverForwarded(this.#world?.core, this.events.calls, error)
     this.events.clear()
     this.#sessions.endAll(error, unsent)
@@ -276,14 +274,10 @@ export class Driver implements SessionHost {
     })
   }
 
-  #armTick(): void {
-    const dueMs = this.clock.nowMs() + this.#tickMs
-    this.#cancelTick = this.clock.after(this.#tickMs, () => {
-      this.measured.onTick(dueMs, this.clock, this.#guests)
-      // Not directly: after a pause of the loop, `soon` lets the messages in that arrived meanwhile.
-      this.#schedule()
-      this.#armTick()
-    })
+  #onAlarm(dueMs: number): void {
+    this.measured.onTick(dueMs, this.clock)
+    // Not directly: after a pause of the loop, `soon` lets the messages in that arrived meanwhile.
+    this.#schedule()
   }
 
   /** Runs one step. Callbacks of the application wait until it is complete. */
@@ -303,7 +297,7 @@ export class Driver implements SessionHost {
     const nowMs = this.clock.nowMs()
     const wallMs = this.clock.wallMs()
     const appAliveMs = this.#guests?.aliveMs(nowMs) ?? nowMs
-    const tick: Event = { type: 'tick', nowMs, wallMs, appAliveMs }
+    const tick: Event = { type: 'tick', nowMs, wallMs, appAliveMs, dueMs: this.#alarm.dueMs }
     // Before the step, because it can extend deadlines: a session must notice one that has passed (S8).
     this.#sessions.onTime()
     this.#guests?.onTime(nowMs, wallMs)
@@ -332,6 +326,9 @@ export class Driver implements SessionHost {
     this.#sessions.onApplied(core.replica.lastApplied)
     this.measured.onApplied(core.replica.lastApplied, this.clock)
     this.#listener.onStepped(core.replica)
+    this.afterStep?.(nowMs)
+    if (this.#isStopped || !this.#alarm.set(nowMs, core.restsUntilMs)) return
+    this.measured.longestLoopDelay.add(this.#guests?.stalledMs(nowMs) ?? 0, nowMs)
   }
 
   /** Performs deliveries first, so that an application in another thread continues during the writes. */

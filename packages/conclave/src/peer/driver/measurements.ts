@@ -4,7 +4,6 @@
  */
 import type { LogRecord, Zxid } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
-import type { GuestSessions } from './guest-sessions.ts'
 import { Histogram } from './histogram.ts'
 import { RecentMaximum } from './recent-maximum.ts'
 
@@ -43,12 +42,12 @@ export class Measurements {
     this.#readyEpoch = epoch
   }
 
-  /** `dueMs` is when this timer should have run. `guests` are the sessions of another thread. */
-  onTick(dueMs: number, clock: Now, guests: GuestSessions | undefined): void {
+  /** `dueMs` is when this timer should have run. */
+  onTick(dueMs: number, clock: Now): void {
     const nowMs = clock.nowMs()
     const delayMs = Math.max(0, nowMs - dueMs)
     this.loopDelay.add(delayMs)
-    this.longestLoopDelay.add(Math.max(delayMs, guests?.stalledMs(nowMs) ?? 0), nowMs)
+    this.longestLoopDelay.add(delayMs, nowMs)
   }
 
   /** Must be called before the log can report this append as synced. */
