@@ -19,11 +19,15 @@ export interface Dirtyable {
   dirtyPlace: number
 }
 
+/** Fewer dropped items than this keep their places. */
+const minCompacted = 1_024
+
 export class DirtySet<Item extends Dirtyable> {
   readonly #recordOf: (item: Item) => SnapshotRecord
   #generation = 2
-  /** In the order of their first change. An item that is final was replaced by its record. */
-  #changed: (Item | SnapshotRecord)[] = []
+  /** In the order of their first change. An item that is final was replaced by its record, a dropped one by `null`. */
+  #changed: (Item | SnapshotRecord | null)[] = []
+  #droppedCount = 0
   #frozen: (Item | SnapshotRecord | null)[] = []
   #takenCount = 0
 
@@ -34,7 +38,12 @@ export class DirtySet<Item extends Dirtyable> {
 
   /** Number of records that have changed since the last freeze. */
   get size(): number {
-    return this.#changed.length
+    return this.#changed.length - this.#droppedCount
+  }
+
+  /** Rises with each freeze. */
+  get generation(): number {
+    return this.#generation
   }
 
   /** Notes that an item is about to change. */
@@ -53,9 +62,17 @@ export class DirtySet<Item extends Dirtyable> {
     this.#changed[item.dirtyPlace] = gone
   }
 
+  /** Forgets a deleted item that was created in this generation: no checkpoint has it, or will need it. */
+  drop(item: Item): void {
+    this.#changed[item.dirtyPlace] = null
+    this.#droppedCount += 1
+    if (this.#droppedCount > this.size + minCompacted) this.#compact()
+  }
+
   /** Ends the generation. Its changes can be taken from now on. */
   freeze(): void {
     assert(this.#frozen.length === 0, 'D2: never two checkpoints at once')
+    if (this.#droppedCount > 0) this.#compact()
     this.#frozen = this.#changed
     this.#changed = []
     this.#generation += 1
@@ -82,5 +99,16 @@ export class DirtySet<Item extends Dirtyable> {
       this.#takenCount = 0
     }
     return taken
+  }
+
+  #compact(): void {
+    const kept: (Item | SnapshotRecord)[] = []
+    for (const one of this.#changed) {
+      if (one === null) continue
+      if ('dirtyPlace' in one) one.dirtyPlace = kept.length
+      kept.push(one)
+    }
+    this.#changed = kept
+    this.#droppedCount = 0
   }
 }

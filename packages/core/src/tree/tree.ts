@@ -37,6 +37,8 @@ export class Tree {
   readonly #acls = new AclPool()
   #bytes = 0
   #lastParent: Znode | undefined
+  /** The first create in a generation of `dirty`. Znodes from then on are in no checkpoint until the next freeze. */
+  #firstCreate = { generation: 0, zxid: Infinity }
 
   /** Called with each path whose znode is about to be changed, created or deleted. */
   onChange: ((path: string) => void) | undefined
@@ -180,7 +182,9 @@ export class Tree {
     const parent = this.#existingParentOf(path, zxid)
     this.#touch(parent, staleness.stat)
     this.#touch(znode, staleness.deleted)
-    this.dirty.remove(znode, { type: 'znode-gone', path })
+    const { generation, zxid: since } = this.#firstCreate
+    if (generation === this.dirty.generation && znode.czxid >= since) this.dirty.drop(znode)
+    else this.dirty.remove(znode, { type: 'znode-gone', path })
     this.#acls.release(znode.acl)
     this.#znodes.delete(path)
     if (this.#lastParent === znode) this.#lastParent = undefined
@@ -203,6 +207,8 @@ export class Tree {
     if (parentCreateCount !== nextCreateCount(parent.createCount)) {
       throw misfit('Q1: a create adds one to the count of creates', path, zxid)
     }
+    const { generation } = this.dirty
+    if (generation !== this.#firstCreate.generation) this.#firstCreate = { generation, zxid }
     const znode = Znode.created(txn, zxid, timeMs, this.#rows)
     this.#touch(parent, staleness.stat)
     this.#insert(znode)

@@ -151,7 +151,20 @@ describe('checkpoint', () => {
     apply(replica, remove('/a'), create('/a', 3))
 
     expect(taken(checkpoint).sort()).toEqual(['/ 0', '/a gone'])
-    expect(taken(replica.freeze())).toEqual(['/ 0', '/a gone', '/a 0'])
+    expect(taken(replica.freeze())).toEqual(['/ 0', '/a 0'])
+  })
+
+  test('znodes that come and go between two checkpoints are in neither', () => {
+    const replica = Replica.empty()
+    apply(replica, create('/old', 1))
+    taken(replica.freeze())
+    apply(replica, create('/early', 2), remove('/old'))
+    for (let count = 3; count < 3_000; count += 1)
+      apply(replica, create('/old', count), remove('/old'))
+    apply(replica, create('/late', 3_000), set('/early', 1))
+
+    expect(replica.dirtyCount).toBe(4)
+    expect(taken(replica.freeze())).toEqual(['/ 0', '/early 1', '/old gone', '/late 0'])
   })
 
   test('D2: a znode deleted and created again after the freeze is returned in its old state', () => {

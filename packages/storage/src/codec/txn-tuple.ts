@@ -178,12 +178,16 @@ export function readTxn(value: unknown): Txn {
     case txnCodes.check:
       readTuple(tuple, at + 1)
       return { type: 'check', timeMs, session, requestId, path: readString(tuple[at]) }
+    case txnCodes.transaction: {
+      const txns = readTreeTxns(readTuple(tuple, at + 1)[at])
+      return { type: 'transaction', timeMs, session, requestId, txns }
+    }
     default:
       return readRareTxn(tuple, timeMs, session, requestId)
   }
 }
 
-/** Reads the other types. Nearly all txns have one of the four types above. */
+/** Reads the other types. Nearly all txns have one of the five types above. */
 function readRareTxn(
   tuple: readonly unknown[],
   timeMs: number,
@@ -199,8 +203,6 @@ function readRareTxn(
       const acl = readAcl(tuple[at + 1])
       return { type: 'set-acl', ...header, path, acl, aversion: readInteger(tuple[at + 2]) }
     }
-    case txnCodes.transaction:
-      return { type: 'transaction', ...header, txns: readTreeTxns(readTuple(tuple, at + 1)[at]) }
     case txnCodes['create-with-parents']: {
       const txns = readTreeTxns(readTuple(tuple, at + 1)[at])
       return { type: 'create-with-parents', ...header, txns }
