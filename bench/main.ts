@@ -4,6 +4,7 @@ import { backupBench } from './backup.bench.ts'
 import { bareBench } from './bare-pipeline.bench.ts'
 import { busyHostBench } from './busy-host.bench.ts'
 import { ensembleBench } from './ensemble-writes.bench.ts'
+import { idleBench, manyLocksBench, waitersBench } from './guest.bench.ts'
 import {
   benchArguments,
   benchDirectory,
@@ -37,6 +38,9 @@ const benches = [
   manySessionsBench,
   locksBench,
   plansBench,
+  manyLocksBench,
+  waitersBench,
+  idleBench,
   replicasBench,
 ]
 const { names, json, ...options } = benchArguments()

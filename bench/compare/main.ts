@@ -1,5 +1,5 @@
 /**
- * Compares Conclave with Apache ZooKeeper and etcd on this machine: `npm run bench:compare`. bench/README.md
+ * Compares Conclave with Apache ZooKeeper, etcd and Redis on this machine: `npm run bench:compare`. bench/README.md
  * explains the lines, the options and the output.
  */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -13,21 +13,23 @@ import { findEtcd } from './systems/etcd.ts'
 import { groups } from './lines/all-lines.ts'
 import { describeMachine } from './report/machine.ts'
 import { compareOptions, type CompareOptions } from './options.ts'
-import { joined, type Comparison, type Row } from './report/rows.ts'
+import { compareRecipes } from './recipes/compare-recipes.ts'
+import { recipeLines } from './recipes/recipe-lines.ts'
+import { joined, stubName, type Comparison, type Results, type Row } from './report/rows.ts'
 import { stub } from './systems/stub.ts'
 import { MissingProgram, type System } from './systems/system.ts'
 import { headOf, textOf } from './report/table.ts'
 import { findZooKeeper } from './systems/zookeeper.ts'
 
 /** Returns the systems that can be started here, and says why one is left out. */
-async function findSystems(): Promise<readonly System[]> {
+async function findSystems(without: readonly string[]): Promise<readonly System[]> {
   const found: System[] = [conclave]
   for (const [name, find] of [
     ['ZooKeeper', findZooKeeper],
     ['etcd', findEtcd],
   ] as const) {
     try {
-      found.push(await find())
+      if (!without.includes(name)) found.push(await find())
     } catch (error) {
       if (!(error instanceof MissingProgram)) throw error
       console.log(`without ${name}: ${error.message}`)
@@ -38,14 +40,14 @@ async function findSystems(): Promise<readonly System[]> {
 
 /** Measures the lines. Calls `onLine` with all results so far, because a later line may fail. */
 async function compare(
-  { names, rounds, seconds }: CompareOptions,
+  { names, rounds, seconds, without }: CompareOptions,
   onLine: (results: Comparison) => void,
 ): Promise<void> {
-  const found = await findSystems()
+  const found = await findSystems(without)
   const environment = describeMachine(found)
   for (const [key, value] of Object.entries(environment)) console.log(`${key.padEnd(12)} ${value}`)
   const systems = found.map(({ name }) => name)
-  console.log(`\n${headOf(systems)}`)
+  console.log(`\n${headOf([...systems, stubName])}`)
   const rows: Row[] = []
   for (const group of groups) {
     const left = group.lines.filter(({ name }) => names.includes(name))
@@ -55,7 +57,7 @@ async function compare(
           await group.prepare?.(contenders)
           for (let [line] = left; line !== undefined; [line] = left) {
             const measured = await line.measure(contenders, { rounds, seconds })
-            for (const row of measured) console.log(textOf(row, systems))
+            for (const row of measured) console.log(textOf(row, [...systems, stubName]))
             rows.push(...measured)
             onLine({ environment, systems, rows })
             left.shift()
@@ -69,10 +71,10 @@ async function compare(
   }
 }
 
-function write(comparison: Comparison, folder: string): void {
+function write(results: Results, folder: string): void {
   mkdirSync(folder, { recursive: true })
-  writeFileSync(join(folder, 'compare.json'), `${JSON.stringify(comparison, null, 2)}\n`)
-  writeFileSync(join(folder, 'compare.svg'), chartOf(comparison))
+  writeFileSync(join(folder, 'compare.json'), `${JSON.stringify(results, null, 2)}\n`)
+  if (results.requests) writeFileSync(join(folder, 'compare.svg'), chartOf(results.requests))
 }
 
 // Ends the servers and deletes their data: `exit` listeners run, which `service-process.ts` has begun.
@@ -83,17 +85,19 @@ process.once('exit', () =>
 
 const options = compareOptions()
 const earlier =
-  options.from === undefined
-    ? undefined
-    : (JSON.parse(readFileSync(options.from, 'utf8')) as Comparison)
-let comparison = earlier
-if (options.names.length > 0) {
-  await compare(options, (results) => {
-    comparison = joined(earlier, results)
-    write(comparison, options.out)
+  options.from === undefined ? {} : (JSON.parse(readFileSync(options.from, 'utf8')) as Results)
+const results = { ...earlier }
+for (const [kind, lines, measure] of [
+  ['recipes', recipeLines, compareRecipes],
+  ['requests', groups.flatMap((group) => group.lines), compare],
+] as const) {
+  if (!lines.some(({ name }) => options.names.includes(name))) continue
+  await measure(options, (latest) => {
+    results[kind] = joined(earlier[kind], latest)
+    write(results, options.out)
   })
 }
-if (comparison === undefined) throw new Error('nothing was measured')
-write(comparison, options.out)
-console.log(`\nwritten to ${options.out}: compare.json, compare.svg`)
-if (options.docs) writeDocuments(comparison)
+if (Object.keys(results).length === 0) throw new Error('nothing was measured')
+write(results, options.out)
+console.log(`\nwritten to ${options.out}`)
+if (options.docs) writeDocuments(results)

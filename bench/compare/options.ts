@@ -1,10 +1,13 @@
 /** Reads the command line: `npm run bench:compare -- [lines] [options]`. */
 import { parseArgs } from 'node:util'
 import { groups, type LineOptions } from './lines/all-lines.ts'
+import { recipeLines } from './recipes/recipe-lines.ts'
 
 export interface CompareOptions extends LineOptions {
   /** The lines to measure. With `from`, there may be none. */
   readonly names: readonly string[]
+  /** The systems that are not started. */
+  readonly without: readonly string[]
   /** The folder for the results. */
   readonly out: string
   /** A file with earlier results, which stay unless they are measured again. */
@@ -24,6 +27,7 @@ export function compareOptions(): CompareOptions {
       out: { type: 'string', default: 'bench/results' },
       rounds: { type: 'string', default: '5' },
       seconds: { type: 'string', default: '2' },
+      without: { type: 'string', multiple: true, default: [] },
     },
   })
   const rounds = Number(values.rounds)
@@ -31,14 +35,22 @@ export function compareOptions(): CompareOptions {
   if (!(seconds > 0) || !(Number.isInteger(rounds) && rounds > 0)) {
     throw new Error('--seconds must be a number above 0, --rounds a whole number above 0')
   }
-  const lines = groups.flatMap((group) => group.lines.map(({ name }) => ({ name, ...group })))
+  const ofRecipes = recipeLines.map(({ name }) => name)
+  const lines = [
+    ...ofRecipes.map((name) => ({ name, isSlow: false })),
+    ...groups.flatMap(({ lines, isSlow }) => lines.map(({ name }) => ({ name, isSlow }))),
+  ]
+  const named = positionals.flatMap((name) => (name === 'recipes' ? ofRecipes : [name]))
   const known = lines.map(({ name }) => name)
-  const unknown = positionals.filter((name) => !known.includes(name))
+  const unknown = named.filter((name) => !known.includes(name))
   if (unknown.length > 0) {
-    throw new Error(`unknown line ${unknown.join(', ')}; use one of ${known.join(', ')}`)
+    throw new Error(
+      `unknown line ${unknown.join(', ')}; use recipes, or one of ${known.join(', ')}`,
+    )
   }
   const usual = lines.filter(({ isSlow }) => !isSlow).map(({ name }) => name)
   const unnamed = values.all ? known : values.from === undefined ? usual : []
-  const names = positionals.length > 0 ? positionals : unnamed
-  return { names, rounds, seconds, out: values.out, from: values.from, docs: values.docs }
+  const names = named.length > 0 ? named : unnamed
+  const { without, out, from, docs } = values
+  return { names, rounds, seconds, without, out, from, docs }
 }

@@ -5,7 +5,9 @@ import { join } from 'node:path'
 import { benchDirectory, environment, median } from '../../harness.ts'
 import type { System } from '../systems/system.ts'
 
-export function describeMachine(systems: readonly System[]): Readonly<Record<string, string>> {
+export function describeMachine(
+  systems: readonly Pick<System, 'about'>[],
+): Readonly<Record<string, string>> {
   const { commit = '', cpu = '', fileSystem = '', date = '' } = environment()
   return {
     cpu,

@@ -24,6 +24,12 @@ export interface Comparison {
   readonly rows: readonly Row[]
 }
 
+/** The two comparisons, as far as they were measured. They have different columns. */
+export interface Results {
+  requests?: Comparison
+  recipes?: Comparison
+}
+
 /** Returns the earlier results with new ones, which replace those with the same title. */
 export function joined(earlier: Comparison | undefined, latest: Comparison): Comparison {
   const keyOf = ({ title, kind }: Row): string => `${kind} ${title}`

@@ -2,16 +2,16 @@
 import { format, resultOf, stubName, type Comparison, type Row } from './rows.ts'
 
 const titleWidth = 42
-const cellWidth = 14
+const cellWidth = 13
 
 /** Returns the first line of the text. */
-export function headOf(systems: readonly string[]): string {
-  return lineOf('', [...systems, stubName])
+export function headOf(columns: readonly string[]): string {
+  return lineOf('', columns)
 }
 
 /** Returns one line of the text. */
-export function textOf(row: Row, systems: readonly string[]): string {
-  return lineOf(row.title, cellsOf(row, [...systems, stubName]))
+export function textOf(row: Row, columns: readonly string[]): string {
+  return lineOf(row.title, cellsOf(row, columns))
 }
 
 function lineOf(title: string, cells: readonly string[]): string {
@@ -24,7 +24,7 @@ function cellsOf(row: Row, columns: readonly string[]): readonly string[] {
 
 /** Returns the results, without their costs. */
 export function markdownOf({ systems, rows }: Comparison): string {
-  const columns = [...systems, stubName]
+  const columns = rows.some(({ rounds }) => stubName in rounds) ? [...systems, stubName] : systems
   const lines = [
     ['', ...columns],
     ['---', ...columns.map(() => '---:')],

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
@@ -20,9 +21,11 @@ const childrenPerParent = 1_000
 type load struct {
 	clients []*clientv3.Client
 	watches []clientv3.WatchChan
+	// sessions has the session of each caller of a mutex.
+	sessions map[int]*concurrency.Session
 	// prepared is the operation whose keys exist for these clients.
 	prepared string
-	// created counts the keys of `create`, which need different names.
+	// created counts the keys of `create` and the new locks, which need different names.
 	created atomic.Int64
 }
 
@@ -65,6 +68,7 @@ func (load *load) connect(ports []int, connections int) error {
 	earlier := load.clients
 	load.clients = make([]*clientv3.Client, connections)
 	load.watches = nil
+	load.sessions = map[int]*concurrency.Session{}
 	load.prepared = ""
 	if err := forEach(len(earlier), func(index int) error { return earlier[index].Close() }); err != nil {
 		return err

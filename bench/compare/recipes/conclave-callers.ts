@@ -1,0 +1,49 @@
+/** A service that calls the recipes of Conclave: on its own peer, on the peer of another process, or over `zk://`. */
+import { connect, open, share, type OpenOptions } from 'conclave'
+import { join, type SessionSource } from 'conclave/recipes'
+import { answerRequests } from '../../../test/processes/ipc.ts'
+import { answerCallers, machineMs, onSeen, type CallersRequest, type Calls } from './callers.ts'
+
+export type ConclaveRequest =
+  | CallersRequest
+  | { readonly type: 'open' | 'share'; readonly options: OpenOptions }
+  | { readonly type: 'connect'; readonly port: number }
+
+const value = new Uint8Array(100)
+let calls: Calls = {}
+
+answerRequests(async (request: ConclaveRequest): Promise<unknown> => {
+  if (request.type === 'run' || request.type === 'seen') return answerCallers(request, calls)
+  const source: SessionSource =
+    request.type === 'connect'
+      ? (options) => connect(`zk://127.0.0.1:${request.port}`, options)
+      : await (request.type === 'open' ? open : share)(request.options)
+  calls = await callsOf(source, `/${request.type}`)
+  return 'ready'
+})
+
+async function callsOf(source: SessionSource, path: string): Promise<Calls> {
+  const app = await join(source, path)
+  const session = await app.session()
+  const announced = await app.value('announced', { initial: 0 })
+  void (async () => {
+    for await (const announcedMs of announced.changes()) if (announcedMs > 0) onSeen(announcedMs)
+  })()
+  const created = new Set<string>()
+  const lock = (name: string): Promise<unknown> => app.lock(name, () => 1)
+  return {
+    'lock-new': lock,
+    'lock-reused': lock,
+    'lock-contended': lock,
+    'lock-signal': (name) => app.lock(name, ({ signal }) => signal.aborted),
+    'try-lock': (name) => app.tryLock(name, () => 1),
+    once: (name) => app.once(name, () => 1, { keepMs: 5_000 }),
+    counter: (name) => app.counter(name).add(),
+    set(name) {
+      if (created.has(name)) return session.set(`${path}/${name}`, value)
+      created.add(name)
+      return session.create(`${path}/${name}`, value)
+    },
+    announce: () => announced.update(machineMs),
+  }
+}
