@@ -177,4 +177,46 @@ export const recipeMutants: readonly Mutant[] = [
     ],
     found: failing(`${tests}/lock.test.ts`, 'counter stops at its maximum'),
   },
+  {
+    id: 'X205',
+    bug: 'a contender that has found the queue there takes itself for its first',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/lock/contender-writes.ts`,
+        from: '        return { path, stat, isFirst: false }',
+        to: '        return { path, stat, isFirst: true }',
+      },
+    ],
+    found: failing(`${tests}/lock.test.ts`, 'has one owner at a time, in the order of the calls'),
+  },
+  {
+    id: 'X206',
+    bug: 'a lock deletes a znode of the application as its queue',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/lock/contender-writes.ts`,
+        from: 'if (isFirst && queue.layout',
+        to: 'if (queue.layout',
+      },
+    ],
+    found: failing(`${tests}/costs.test.ts`, 'a lock at a znode of the application keeps it'),
+  },
+  {
+    id: 'X207',
+    bug: 'later callers of a process overtake one whose first write is refused',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/lock/contender-writes.ts`,
+        from: '    while (local.isOpening) await local.opened()\n    const isOpener = !local.hasZnode',
+        to: '    const isOpener = !local.hasZnode && !local.isOpening',
+      },
+    ],
+    found: failing(`${tests}/costs.test.ts`, 'callers of one process get a lock in their order'),
+  },
 ]
