@@ -82,7 +82,8 @@ export const recipe: Recipe = (run) => {
       while (!quiet.aborted) {
         await clock.sleep(random.integer(1, 6_000))
         if (random.chance(0.6)) continue
-        await app.close({ timeoutMs: 60_000 })
+        // Rejects if the peer crashes meanwhile.
+        await app.close({ timeoutMs: 60_000 }).catch(() => undefined)
         app = await joinAs(member)
       }
       const quietMs = run.clock.now()

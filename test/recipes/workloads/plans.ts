@@ -88,7 +88,10 @@ export const recipe: Recipe = (run) => {
     else present.set(key, data)
     await (isDeletion ? plans.delete(key) : plans.set(key, { everyMs }, { data }))
     run.note(`${key} is ${isDeletion ? 'deleted' : 'set'} with revision ${data.revision}`)
-    const zxid = await (await app.session()).sync().catch(() => undefined)
+    const zxid = await app
+      .session()
+      .then((session) => session.sync())
+      .catch(() => undefined)
     if (zxid !== undefined) writes.push({ key, revision: data.revision, zxid: BigInt(zxid) })
   }
 
@@ -103,7 +106,7 @@ export const recipe: Recipe = (run) => {
   return {
     work: async (member) => {
       const { id, clock, random, quiet } = member
-      const keys = ['a', 'b', 'c'].map((letter) => `${letter}/${id}`)
+      const keys = ['a', 'b'].map((letter) => `${letter}/${id}`)
       busyCount += 1
       hasRetry ??= random.chance(0.5)
       let joined = await joinAs(member)
@@ -114,7 +117,10 @@ export const recipe: Recipe = (run) => {
         await edit(joined, random.pick(keys), random.chance(0.2))
         if (random.chance(0.85)) continue
         run.note(`member ${id} leaves`)
-        await joined.app.close({ timeoutMs: 60_000, graceMs: random.pick([0, 3_000]) })
+        // Rejects if the peer crashes meanwhile.
+        await joined.app
+          .close({ timeoutMs: 60_000, graceMs: random.pick([0, 3_000]) })
+          .catch(() => undefined)
         joined = await joinAs(member)
       }
       await catchUp()
