@@ -1,11 +1,15 @@
-/** docs/monitoring.md and the dashboard name only metrics that a peer has, and the code for Fastify works. */
+/** docs/monitoring.md and the dashboard name only metrics that a peer or an app has, and the code for Fastify works. */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { compileFunction } from 'node:vm'
 import { open } from 'conclave'
 import { httpHandler } from 'conclave/http'
+import { register } from 'conclave/metrics'
+import { join as joinApp } from 'conclave/recipes'
+import { ensemble } from 'conclave/testing'
 import { fastify, type FastifyInstance } from 'fastify'
+import { Registry } from 'prom-client'
 import { expect, onTestFinished, test } from 'vitest'
 import { readText } from './source-files.ts'
 
@@ -31,9 +35,12 @@ async function application(): Promise<FastifyInstance> {
   return app
 }
 
-test('the guide and the dashboard name metrics that /metrics has', async () => {
+test('the guide and the dashboard name metrics that /metrics or an app has', async () => {
   const app = await application()
-  const { body } = await app.inject('/conclave/metrics')
+  const registry = new Registry()
+  await using group = await ensemble({ peers: 1 })
+  register(await joinApp(group.peer(1), '/shop', { clock: group.clock }), registry)
+  const body = `${(await app.inject('/conclave/metrics')).body}${await registry.metrics()}`
   const known = new Set(
     Array.from(body.matchAll(/^(?:# TYPE )?(conclave_\w+)/gm), ([, name]) => name),
   )

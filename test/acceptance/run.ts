@@ -4,6 +4,7 @@
  */
 import { blockedOwner } from './blocked-owner.ts'
 import { cutOffOwners } from './cut-off-owners.ts'
+import { jobRetries } from './job-retries.ts'
 import { partitions } from './partitions.ts'
 import { pm2 } from './pm2.ts'
 import * as programs from './programs.ts'
@@ -31,13 +32,14 @@ const all: Readonly<Record<string, programs.Program>> = {
   'stateful-set': statefulSet,
   pm2,
   schedule,
+  'job-retries': jobRetries,
   'blocked-owner': blockedOwner,
   'cut-off-owners': cutOffOwners,
   partitions,
 }
 const runner = new Runner(all, programs.fullExtent, programs.shortExtent)
 /** Only in full runs: packages/conclave/test/sharing has the same without PM2. */
-const longOnly = ['pm2']
+const longOnly = ['job-retries', 'pm2']
 const usual = Object.keys(all).filter((name) => !runner.isShort || !longOnly.includes(name))
 await runner.run(runner.named.length > 0 ? runner.named : usual)
 runner.finish()

@@ -1,7 +1,7 @@
 /**
  * `npm run test:dashboard`: the pages of `conclave/dashboard` in Chromium, on three peers with a service. Prints how long
  * the first screen takes with 10,000 znodes and 1,000 sessions. With `--screenshot FILE` it also takes the picture of the
- * manual. Needs Debian's `chromium`.
+ * manual, and with `--job-screenshot FILE` one of a job's page. Needs Debian's `chromium`.
  */
 import assert from 'node:assert/strict'
 import type { Browser, Page } from 'playwright-core'
@@ -9,6 +9,7 @@ import type { Peer, Session } from 'conclave'
 import { Group, Lock } from 'conclave/recipes'
 import { sleep, until } from '../processes/waiting.ts'
 import { openPage, startBrowser } from './browser.ts'
+import { checkJobs } from './jobs.ts'
 import { startEnsemble, startShop } from './lively-ensemble.ts'
 
 const sessionCount = 1_000
@@ -151,6 +152,7 @@ try {
   }
   await checkChanges(browser, address, session)
   say('a value is changed with the keyboard, and never over that of somebody else')
+  await checkJobs(browser, { peer: first, address }, (one) => checkPage(browser, one), say)
   await fill(peers)
   say(`with ${znodeCount} znodes and ${sessionCount} sessions:`)
   await measure(browser, address, session)

@@ -3,6 +3,7 @@ import { agreementMutants } from './catalogue/agreement.ts'
 import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
 import { checkerMutants } from './catalogue/checkers.ts'
 import { formationMutants } from './catalogue/formation.ts'
+import { jobMutants } from './catalogue/jobs.ts'
 import { memberMutants } from './catalogue/members.ts'
 import { moveMutants, returnMutants } from './catalogue/moves.ts'
 import { namespaceMutants } from './catalogue/namespace.ts'
@@ -31,6 +32,7 @@ export const allMutants: readonly Mutant[] = [
   ...moveMutants,
   ...recipeMutants,
   ...formationMutants,
+  ...jobMutants,
   ...checkerMutants,
 ]
 

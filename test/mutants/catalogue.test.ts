@@ -47,7 +47,9 @@ describe('the catalogue of mutants', () => {
   test('the tests that must find mutants exist', () => {
     const lost = allMutants.filter(({ found }) => {
       if (found.type !== 'tests') return false
-      return !readFileSync(root + found.file, 'utf8').includes(found.test)
+      const text = readFileSync(root + found.file, 'utf8')
+      // The first word can be the case of a `test.each`.
+      return ![found.test, found.test.replace(/^\S+/, '%s')].some((name) => text.includes(name))
     })
 
     expect(lost.map(({ id }) => id)).toEqual([])

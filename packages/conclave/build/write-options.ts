@@ -56,6 +56,10 @@ const chapters: Record<string, Record<string, string>> = {
   Recipes: {
     JoinOptions: 'For `join()` of `conclave/recipes`.',
     JobOptions: 'For `app.schedule()`.',
+    RunOptions: 'The runs of a job, and of stored plans.',
+    RetryOptions: 'The option `retry`.',
+    JobControlOptions: 'For `new JobControl()`.',
+    CloseOptions: 'For `app.close()`.',
     SchedulesOptions: 'For `app.schedules()`.',
     PlanOptions: 'For `set()` of stored plans.',
     PlanListOptions: 'For `list()` of stored plans, and for `listPlans()`.',

@@ -1,5 +1,5 @@
 /**
- * The metrics of a peer for prom-client and OpenTelemetry. `conclave/http` has them without either.
+ * The metrics of a peer and of jobs, for prom-client and OpenTelemetry. `conclave/http` has a peer's without either.
  *
  * @module conclave/metrics
  */

@@ -15,6 +15,7 @@ export type { Membership } from './group/membership.ts'
 export { App, type AppHealth } from './join/app.ts'
 export type { Job } from './join/jobs.ts'
 export { encodeName } from './names.ts'
+export { jobCondition, troubledFirst, type JobCondition } from './overview/job-conditions.ts'
 export type { JobState } from './overview/jobs.ts'
 export type { LockState, LockUser } from './overview/locks.ts'
 export {
@@ -24,6 +25,7 @@ export {
   type OverviewOptions,
 } from './overview/overview.ts'
 export type { PartitionMember, PartitionsState } from './overview/partitions.ts'
+export type { FailedPlan, SchedulesState } from './overview/schedules.ts'
 export type { Place } from './overview/places.ts'
 export { join, type JoinOptions } from './join/join.ts'
 export type { OpeningOptions, SessionHost, SessionSource } from './join/session-source.ts'

@@ -1,5 +1,6 @@
 /** Retries, time limits, requests, pauses and the history of jobs. Virtual time begins at 22:13:20. */
-import { JobControl, type JobOptions, type JobRun } from 'conclave/recipes'
+import { CoordinationError, type Session, type Transaction } from 'conclave'
+import { JobControl, Schedule, type JobOptions, type JobRun } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { hang, memberOf, serve } from './members-of.ts'
@@ -9,6 +10,25 @@ const soon = '21 13 22 * * *'
 const nightly = '0 3 * * *'
 const fail = (): Promise<never> => Promise.reject(new Error('no paper'))
 const timeOf = (date: Date | undefined): string | undefined => date?.toISOString().slice(11, 19)
+
+/** Returns the session, with `around` in the place of the commit of its first transaction. */
+function withFirstCommit(
+  session: Session,
+  around: (commit: () => Promise<unknown>) => Promise<unknown>,
+): Session {
+  let count = 0
+  const txn = (): Transaction => {
+    const made = session.txn()
+    const commit = made.commit.bind(made)
+    return (count += 1) > 1 ? made : Object.assign(made, { commit: () => around(commit) })
+  }
+  return new Proxy(session, {
+    get(target, key) {
+      const value: unknown = key === 'txn' ? txn : Reflect.get(target, key)
+      return typeof value === 'function' ? (value.bind(target) as unknown) : value
+    },
+  })
+}
 
 describe('a job with retry', () => {
   test('doubles its backoff up to the limit, and stops when the attempts are used up', async () => {
@@ -131,6 +151,22 @@ describe('runNow', () => {
     expect(await job.history()).toMatchObject([{ isManual: true }, { isManual: false }])
   })
 
+  test('whose reply is lost causes one run', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    const job = app.schedule('a', nightly, () => undefined)
+    await group.advance(100)
+    const session = withFirstCommit(await app.session(), async (commit) => {
+      await commit()
+      await group.clock.sleep(100)
+      throw new CoordinationError('RESULT_LOST', 'the reply is lost', { outcome: 'unknown' })
+    })
+    await new JobControl(session, path, { clock: group.clock }).runNow()
+    await group.advance(100)
+
+    expect(await job.history()).toHaveLength(1)
+  })
+
   test('ends the backoff before the next attempt', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await memberOf(group)
@@ -167,6 +203,20 @@ describe('runNow', () => {
 })
 
 describe('a paused job', () => {
+  test('begins no run that a member had decided on before', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const session = await group.peer(1).session()
+    const job = new Schedule(session, path, soon, { clock: group.clock })
+    await job.pause()
+    await job.resume()
+    const slow = withFirstCommit(session, (commit) => job.pause().then(commit))
+    const member = new Schedule(slow, path, soon, { clock: group.clock })
+    member.run(() => undefined, session.alive).catch(() => undefined)
+    await group.advance(2_000)
+
+    expect([await job.history(), await job.nextRun()]).toEqual([[], undefined])
+  })
+
   test('runs in no member, also after a restart, and is not overdue', async () => {
     await using group = await ensemble({ peers: 1 })
     const [first, second] = [await memberOf(group), await memberOf(group)]
@@ -222,10 +272,11 @@ describe('the history', () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await memberOf(group, { id: 'x' })
     await (await app.session()).setQuota('/shop/jobs', { hard: { bytes: 700 } })
-    app.schedule('a', { everyMs: 1_000 }, () => undefined)
+    const job = app.schedule('a', { everyMs: 1_000 }, () => undefined, { missed: 'all' })
     await group.advance(9_500)
 
     expect(app.jobStats()[0]?.attemptCount).toBe(9)
+    expect(await job.history()).toHaveLength(1)
   })
 })
 

@@ -12,6 +12,7 @@ import { completionOver } from './completion.ts'
 import { doctor } from './doctor/doctor.ts'
 import { handover } from './ensemble/handover.ts'
 import { health } from './ensemble/health.ts'
+import { jobs } from './ensemble/jobs.ts'
 import { locks } from './ensemble/locks.ts'
 import { members } from './ensemble/members.ts'
 import { sessions } from './ensemble/sessions.ts'
@@ -34,7 +35,10 @@ import { watch } from './znodes/watch.ts'
 const groups: readonly CommandGroup[] = [
   { title: 'Znodes', commands: [get, ls, tree, stat, set, create, rm, watch, find, du] },
   { title: 'Programs that only one process may run', commands: [lock, lead, once] },
-  { title: 'The ensemble', commands: [status, health, members, sessions, locks, handover, doctor] },
+  {
+    title: 'The ensemble',
+    commands: [status, health, members, sessions, locks, jobs, handover, doctor],
+  },
   { title: 'Backups', commands: [backup, restore, recover, inspect, check, dump, load] },
 ]
 

@@ -1,13 +1,15 @@
 /**
- * The metrics of a peer for OpenTelemetry. It has no instrument for a histogram that was counted elsewhere, so
+ * The metrics of a peer and of jobs for OpenTelemetry. It has no instrument for a histogram that was counted elsewhere, so
  * durations are two gauges, as for the delay of Node's event loop: median and 99th percentile since the last export.
  */
 import type { BatchObservableCallback, Meter, MeterProvider, Observable } from '@opentelemetry/api'
+import type { App } from '@conclave/recipes'
 import { refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { bucketBoundsMs, type HistogramReading } from '../peer/driver/histogram.ts'
-import { inspected, readingsOf } from '../peer/inspection.ts'
+import { inspected, readingsOf, type InspectedPeer } from '../peer/inspection.ts'
 import type { Peer } from '../peer/peer.ts'
 import { metricDefinitions, type MetricDefinition } from '../peer/readings.ts'
+import { isApp, jobMetrics, jobValues } from './job-metrics.ts'
 
 /** Options of `instrument`. */
 export interface InstrumentOptions {
@@ -18,15 +20,39 @@ export interface InstrumentOptions {
 const quantiles = { p50: 0.5, p99: 0.99 }
 
 /**
- * Reports the metrics of a peer to OpenTelemetry until the peer is closed. Call it after the SDK has started:
- * without a provider, there is nowhere to report to.
+ * Reports the metrics of a peer, or of the jobs of an `App`, to OpenTelemetry until that is closed. Call it after the SDK
+ * has started: without a provider, there is nowhere to report to.
  */
-export async function instrument(peer: Peer, options: InstrumentOptions = {}): Promise<void> {
+export async function instrument(
+  source: Peer | App,
+  options: InstrumentOptions = {},
+): Promise<void> {
   const bag = requireBag(options, 'the second argument of instrument()')
   refuseUnknownKeys(bag, ['meterProvider'])
-  const known = inspected(peer)
+  const known = isApp(source) ? source : inspected(source)
   const provider = options.meterProvider ?? (await globalProvider())
   const meter = provider.getMeter('conclave')
+  if (isApp(known)) instrumentJobs(known, meter)
+  else instrumentPeer(known, meter)
+}
+
+function instrumentJobs(app: App, meter: Meter): void {
+  const instruments = jobMetrics.flatMap((metric) =>
+    instrumentsOf(meter, metric).map(([, instrument]) => ({ metric, instrument })),
+  )
+  const observed = instruments.map(({ instrument }) => instrument)
+  const report: BatchObservableCallback = (result) => {
+    for (const { metric, instrument } of instruments) {
+      for (const { group, name, value } of jobValues(metric, [app])) {
+        result.observe(instrument, value, { 'conclave.group': group, 'conclave.job.name': name })
+      }
+    }
+    if (app.health().state === 'closed') meter.removeBatchObservableCallback(report, observed)
+  }
+  meter.addBatchObservableCallback(report, observed)
+}
+
+function instrumentPeer(peer: Peer & InspectedPeer, meter: Meter): void {
   const instruments = new Map(metricDefinitions.flatMap((metric) => instrumentsOf(meter, metric)))
   const before = new Map<string, HistogramReading>()
 
@@ -36,7 +62,7 @@ export async function instrument(peer: Peer, options: InstrumentOptions = {}): P
       const instrument = instruments.get(name)
       if (instrument !== undefined) result.observe(instrument, value, attributes)
     }
-    for (const [name, value] of (await readingsOf(known)).values) {
+    for (const [name, value] of (await readingsOf(peer)).values) {
       if (typeof value === 'number') {
         observe(name, value)
         continue

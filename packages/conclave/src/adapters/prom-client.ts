@@ -1,12 +1,14 @@
 /**
- * The metrics of peers in a registry of prom-client. The registry asks each metric for its values, so its classes
+ * The metrics of peers and jobs in a registry of prom-client. The registry asks each metric for its values, so its classes
  * are not needed: they cannot take a histogram that was counted elsewhere.
  */
+import type { App } from '@conclave/recipes'
 import type { Metric, Registry } from 'prom-client'
 import { inspected, readingsOf, type InspectedPeer } from '../peer/inspection.ts'
 import type { Peer } from '../peer/peer.ts'
 import { metricDefinitions, type MetricDefinition, type Readings } from '../peer/readings.ts'
 import { histogramSamples, prometheusName } from '../admin/metrics/prometheus-text.ts'
+import { isApp, jobMetrics, jobValues } from './job-metrics.ts'
 
 /** The peers of a registry. Their ids are a label of each value. */
 class RegisteredPeers {
@@ -38,41 +40,64 @@ class RegisteredPeers {
 }
 
 const registered = new WeakMap<Registry, RegisteredPeers>()
+const registeredApps = new WeakMap<Registry, Set<App>>()
 
 /**
- * Adds the metrics of a peer to a registry of prom-client, until the peer is closed. Several peers can share a
- * registry. Throws if another metric has one of the names.
+ * Adds the metrics of a peer, or of the jobs of an `App`, to a registry of prom-client, until that is closed. Several can
+ * share a registry. Throws if another metric has one of the names.
  */
-export function register(peer: Peer, registry: Registry): void {
+export function register(source: Peer | App, registry: Registry): void {
+  if (isApp(source)) appsOf(registry).add(source)
+  else peersOf(registry).add(source)
+}
+
+function peersOf(registry: Registry): RegisteredPeers {
   let peers = registered.get(registry)
   if (peers === undefined) {
-    peers = new RegisteredPeers()
+    const added = (peers = new RegisteredPeers())
     for (const metric of metricDefinitions) {
-      registry.registerMetric(metricOf(metric, peers) as unknown as Metric)
+      const values = async (): Promise<object[]> =>
+        (await added.read()).flatMap((readings) => valuesOf(metric, readings))
+      registry.registerMetric(metricOf(metric, ['peer'], values))
     }
     registered.set(registry, peers)
   }
-  peers.add(peer)
+  return peers
 }
 
-function metricOf(metric: MetricDefinition, peers: RegisteredPeers): object {
+function appsOf(registry: Registry): Set<App> {
+  const apps = registeredApps.get(registry) ?? new Set()
+  for (const app of apps) if (app.health().state === 'closed') apps.delete(app)
+  if (registeredApps.has(registry)) return apps
+  for (const metric of jobMetrics) {
+    const values = (): object[] =>
+      jobValues(metric, apps).map(({ value, ...labels }) => ({ value, labels }))
+    registry.registerMetric(metricOf(metric, ['group', 'name'], values))
+  }
+  registeredApps.set(registry, apps)
+  return apps
+}
+
+function metricOf(
+  metric: MetricDefinition,
+  labelNames: readonly string[],
+  values: () => object[] | Promise<object[]>,
+): Metric {
   const name = prometheusName(metric)
   const { kind: type, description: help } = metric
   // Over several processes, sums of states would be wrong.
   const shape = { name, help, type, aggregator: type === 'gauge' ? 'max' : 'sum' }
   return {
     ...shape,
-    labelNames: ['peer'],
-    get: async () => {
-      const values = (await peers.read()).flatMap((readings) => valuesOf(name, metric, readings))
-      return { ...shape, values }
-    },
-    /** Counters are those of the peer: only its restart resets them. */
+    labelNames,
+    get: async () => ({ ...shape, values: await values() }),
+    /** Counters are those of the peer or the app: only its restart resets them. */
     reset: () => undefined,
-  }
+  } as unknown as Metric
 }
 
-function valuesOf(name: string, metric: MetricDefinition, { id, values }: Readings): object[] {
+function valuesOf(metric: MetricDefinition, { id, values }: Readings): object[] {
+  const name = prometheusName(metric)
   const value = values.get(metric.name)
   const labels = { peer: String(id) }
   if (value === undefined) return []

@@ -86,7 +86,7 @@ describe('the dashboard', { timeout: 30_000 }, () => {
       problem: undefined,
       events: [],
       nowMs,
-      filter: '',
+      query: new URLSearchParams(),
     })
 
     expect(text.match(/(overdue|held): [^<]*/g)).toEqual([

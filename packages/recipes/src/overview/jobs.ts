@@ -1,6 +1,13 @@
 /** The last run of each job of `schedule` and `once`. */
 import { TextEncoder } from 'node:util'
-import { parseRun, type RecordedError, type RunState, type StoredRun } from '../runs/run-record.ts'
+import {
+  parseRun,
+  retryMsOf,
+  type RecordedError,
+  type RunState,
+  type StoredRun,
+} from '../runs/run-record.ts'
+import type { JobDetails } from '../schedule/job-details.ts'
 import { lastOf, parentOf, placeOf, type Place } from './places.ts'
 
 /** A job, and its last run. */
@@ -20,14 +27,29 @@ export interface JobState extends Place {
   readonly endedMs: number | undefined
   /** The error of a run that has failed. */
   readonly error: RecordedError | undefined
-  /** The scheduled time that it ran for; `undefined` for `once`. */
+  /** The scheduled time that it ran for, or that of the call of `runNow()`; `undefined` for `once`. */
   readonly plannedMs: number | undefined
   /**
    * The next scheduled time. It is in the past if no process has run it. `undefined` for `once`,
    * and if the last run was in a process with an older version of Conclave.
    */
   readonly nextMs: number | undefined
+  /** The number of the last attempt, from 1. */
+  readonly attempt: number
+  /** The number of attempts that its run may have. */
+  readonly attempts: number
+  /** When its next attempt is due; `undefined` if there is none. */
+  readonly retryMs: number | undefined
+  /** True if `runNow()` has asked for the last run. */
+  readonly isManual: boolean
+  /** When `runNow()` has asked for a run that has not begun yet; `undefined` if it has not. */
+  readonly requestedMs: number | undefined
+  /** When the job was paused; `undefined` unless it is. */
+  readonly pausedMs: number | undefined
 }
+
+/** What operators have asked of a job. */
+export type Asked = Pick<JobDetails, 'pausedMs' | 'requestedMs'>
 
 /** A record begins like this: `JSON.stringify` keeps the order in which run-znode.ts writes the fields. */
 const beginning = new TextEncoder().encode('{"state":"')
@@ -57,18 +79,31 @@ export function recordAt(path: string, data: Uint8Array): StoredRun | undefined 
 }
 
 /** Returns the job with this record. `lasts` tells whether the znode of its run exists. */
-export function jobAt(path: string, stored: StoredRun, lasts: boolean): JobState {
-  const { state, by = '', startedMs, endedMs, error, plannedMs, nextMs } = stored
+export function jobAt(
+  path: string,
+  stored: StoredRun,
+  lasts: boolean,
+  asked: Asked = {},
+): JobState {
+  const { by = '', startedMs, endedMs, error, nextMs, attempt = 1, attempts = 1 } = stored
+  const plannedMs = stored.requestedMs ?? stored.plannedMs
+  const state = stored.state === 'running' && !lasts ? 'interrupted' : stored.state
   const isPlanned = plannedMs !== undefined || nextMs !== undefined
   return {
     ...placeOf(path),
     kind: isPlanned || lastOf(parentOf(path)) === 'jobs' ? 'schedule' : 'once',
-    state: state === 'running' && !lasts ? 'interrupted' : state,
+    state,
     by,
     startedMs,
     endedMs,
     error,
     plannedMs,
     nextMs,
+    attempt,
+    attempts,
+    retryMs: retryMsOf({ ...stored, state }),
+    isManual: stored.requestedMs !== undefined,
+    requestedMs: stored.returnedMs ?? asked.requestedMs,
+    pausedMs: asked.pausedMs,
   }
 }

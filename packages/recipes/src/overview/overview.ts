@@ -11,11 +11,13 @@ import { checkCall, integerOption } from '@conclave/runtime'
 import { decodeMember, type Member } from '../group/member.ts'
 import { callKeys, checkOptions } from '../option-checks.ts'
 import type { StoredRun } from '../runs/run-record.ts'
+import { detailsName, parseDetails } from '../schedule/job-details.ts'
 import { recognize } from './contenders.ts'
-import { isRunName, jobAt, maybeRecord, recordAt, type JobState } from './jobs.ts'
+import { isRunName, jobAt, maybeRecord, recordAt, type Asked, type JobState } from './jobs.ts'
 import { lockAt, type FoundContender, type LockState } from './locks.ts'
 import { groupOwners, partitionsAt, type PartitionsState } from './partitions.ts'
 import { byPath, lastOf, parentOf } from './places.ts'
+import { FoundPlans, type SchedulesState } from './schedules.ts'
 
 /** Options of `overview`. */
 export interface OverviewOptions extends ReadOptions {
@@ -47,6 +49,8 @@ export interface Overview {
   readonly locks: readonly LockState[]
   /** Jobs of `schedule` and `once`. */
   readonly jobs: readonly JobState[]
+  /** The functions of `schedules` that have plans. */
+  readonly schedules: readonly SchedulesState[]
   /** Shared-out partitions. */
   readonly partitions: readonly PartitionsState[]
   /** Processes that have joined others. */
@@ -98,6 +102,9 @@ class FoundZnodes {
   /** Numbers in znodes, by path: some are sizes of semaphores. */
   readonly #sizes = new Map<string, number>()
   readonly #records = new Map<string, StoredRun>()
+  /** By the path of the job. */
+  readonly #asked = new Map<string, Asked>()
+  readonly #plans = new FoundPlans()
   readonly #runs = new Set<string>()
   /** Members by the path of the znode above them. */
   readonly #members = new Map<string, Member[]>()
@@ -107,11 +114,15 @@ class FoundZnodes {
 
   add(znode: Znode): void {
     const { path, data, stat } = znode
+    if (this.#plans.add(path, data, stat.numChildren)) return
     const name = lastOf(path)
     if (stat.ephemeralOwner !== undefined) this.#addEphemeral(znode, name, stat.ephemeralOwner)
     else if (maybeRecord(data)) {
       const record = recordAt(path, data)
       if (record !== undefined) this.#records.set(path, record)
+    } else if (name === detailsName && data[0] === openingBrace) {
+      const { pausedMs, requestedMs } = parseDetails(data) ?? {}
+      this.#asked.set(parentOf(path), { pausedMs, requestedMs })
     } else if (name === 'assignment' && data[0] === openingBrace) {
       this.#assignments.add(parentOf(path))
     } else if (data.length <= 32) {
@@ -121,7 +132,7 @@ class FoundZnodes {
     }
   }
 
-  describe(): Pick<Overview, 'locks' | 'jobs' | 'partitions' | 'groups'> {
+  describe(): Pick<Overview, 'locks' | 'jobs' | 'schedules' | 'partitions' | 'groups'> {
     const owners = groupOwners(this.#owners, this.#assignments)
     const partitions: PartitionsState[] = []
     const groups: GroupState[] = []
@@ -146,9 +157,9 @@ class FoundZnodes {
       lockAt(path, found, this.#sizes.get(path), nameOf),
     )
     const jobs = [...this.#records].map(([path, stored]) =>
-      jobAt(path, stored, this.#runs.has(`${path}/${stored.run ?? ''}`)),
+      jobAt(path, stored, this.#runs.has(`${path}/${stored.run ?? ''}`), this.#asked.get(path)),
     )
-    const lists = { locks, jobs, partitions, groups }
+    const lists = { locks, jobs, schedules: this.#plans.describe(), partitions, groups }
     for (const list of Object.values(lists)) list.sort(byPath)
     return lists
   }

@@ -12,7 +12,15 @@ export interface Place {
 }
 
 /** The znodes that `join` creates below the joined path. */
-const folders = new Set(['locks', 'semaphores', 'leaders', 'jobs', 'once', 'partitions'])
+const folders = new Set([
+  'locks',
+  'semaphores',
+  'leaders',
+  'jobs',
+  'once',
+  'partitions',
+  'schedules',
+])
 
 /** Returns the last element of a path. */
 export function lastOf(path: string): string {

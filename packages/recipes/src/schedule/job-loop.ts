@@ -64,10 +64,13 @@ export class JobLoop {
   #startedMs: number
   /** A member stores its plan once. Otherwise members with different plans would overwrite each other for ever. */
   #hasStoredPlan = false
+  /** 0 once a quota has refused a write: it must not end a job because of its history. */
+  #historySize: number
 
   constructor(job: JobDefinition) {
     this.#job = job
     this.#startedMs = job.runner.clock.now()
+    this.#historySize = job.rules.historySize
     this.monitor = new JobMonitor({ ...job, clock: job.runner.clock })
   }
 
@@ -171,7 +174,10 @@ export class JobLoop {
       const onFailure = this.monitor.onFailure.bind(this.monitor)
       const ended = await attempt(fn, run, { path, rules, clock, stopping: signal, onFailure })
       this.monitor.onAttempt(ended)
-      await znode.end(run, ended)
+      await znode.end(run, ended).catch((error: unknown) => {
+        if (isTooLarge(error)) this.#historySize = 0
+        throw error
+      })
       return undefined
     }
     const wrongClock = await (grace?.during(perform) ?? perform())
@@ -187,19 +193,16 @@ export class JobLoop {
     planned: Planned,
     certain: AbortSignal,
   ): Promise<Run | undefined> {
-    const { path, rules } = this.#job
-    const begin = (historySize: number): Promise<Run | undefined> => {
-      const details = detailsAfter(child.details, record.stored, historySize)
-      return znode.begin(planned, record.version, certain, (txn) =>
-        writeDetails(txn, path, { details, version: child.version }),
-      )
-    }
-    try {
-      return await begin(rules.historySize)
-    } catch (error) {
-      // A quota must not end a job because of its history.
-      if (isTooLarge(error)) return begin(0)
-      throw error
+    for (;;) {
+      const details = detailsAfter(child.details, record.stored, this.#historySize)
+      try {
+        return await znode.begin(planned, record.version, certain, (txn) =>
+          writeDetails(txn, this.#job.path, { details, version: child.version }),
+        )
+      } catch (error) {
+        if (!isTooLarge(error) || this.#historySize === 0) throw error
+        this.#historySize = 0
+      }
     }
   }
 }

@@ -4,6 +4,7 @@ import { defineCommand } from '../../frame/command.ts'
 import { whileAnswered } from '../../frame/silence.ts'
 import { jsonLine } from '../../text/printable.ts'
 import { tableOf } from '../../text/table.ts'
+import { timeText } from '../../text/time-text.ts'
 import { zxidText } from '../../text/zxid-text.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
 
@@ -61,8 +62,4 @@ function rowsOfPartitions({
 }: PartitionsState): readonly (readonly string[])[] {
   const owned = members.map(({ name, partitions }) => [path, name, partitions.join(' ')])
   return free.length === 0 ? owned : [...owned, [path, '-', free.join(' ')]]
-}
-
-function timeText(ms: number | undefined): string {
-  return ms === undefined ? '-' : new Date(ms).toISOString().slice(0, 19) + 'Z'
 }

@@ -1,12 +1,15 @@
-/** Changes a znode for somebody who has used a form. Each change has a session of its own. */
+/** Changes a znode or a job for somebody who has used a form. Each change has a session of its own. */
 import { CoordinationError } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
+import { JobControl } from '@conclave/recipes'
 import type { Peer } from '../../peer/peer.ts'
+import { readJob } from './job-page.ts'
+import { jobHref, znodeHref } from './links.ts'
 import { bytesOf } from './znode-value.ts'
 
 const timeoutMs = 10_000
 
-/** Performs the change and returns the path of the znode to show next. Rejects if it is refused. */
+/** Performs the change and returns the address of the page to show next. Rejects if it is refused. */
 export async function change(peer: Peer, form: URLSearchParams): Promise<string> {
   const field = (name: string): string => {
     const value = form.get(name)
@@ -27,10 +30,18 @@ export async function change(peer: Peer, form: URLSearchParams): Promise<string>
     throw new CoordinationError('BAD_ARGUMENT', 'the version is no number: load the page again')
   }
   await using session = await peer.session(call)
-  switch (field('action')) {
+  const action = field('action')
+  switch (action) {
+    case 'runNow':
+    case 'pause':
+    case 'resume':
+      // The record of a function that runs once looks like that of a job.
+      await readJob(session, path)
+      await new JobControl(session, path)[action](call)
+      return jobHref(path)
     case 'set':
       await session.set(path, value(), { ...call, version: version() })
-      return path
+      return znodeHref(path)
     case 'create': {
       const name = field('name')
       if (name.includes('/')) {
@@ -40,11 +51,11 @@ export async function change(peer: Peer, form: URLSearchParams): Promise<string>
         )
       }
       const created = await session.create(childPath(path, name), value(), call)
-      return created.path
+      return znodeHref(created.path)
     }
     case 'delete':
       await session.delete(path, { ...call, version: version() })
-      return path.slice(0, path.lastIndexOf('/')) || '/'
+      return znodeHref(path.slice(0, path.lastIndexOf('/')) || '/')
     default:
       throw new CoordinationError(
         'BAD_ARGUMENT',

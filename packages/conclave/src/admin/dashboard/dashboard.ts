@@ -17,16 +17,18 @@ import type { Peer } from '../../peer/peer.ts'
 import { change, changeProblem } from './changes.ts'
 import { askedByFetch, askedByNode, responseOf, send, type Answer, type Asked } from './exchange.ts'
 import { contentSecurityPolicy, mainPart, wholePage } from './frame.ts'
-import { znodeHref } from './links.ts'
-import type { Markup } from './markup.ts'
+import { jobPage } from './job-page.ts'
+import { html, type Markup } from './markup.ts'
 import { eventSection, overviewPage } from './overview-page.ts'
+import { plansPage } from './plans-page.ts'
 import { RecentEvents } from './recent-events.ts'
 import { TreeReader } from './tree-reader.ts'
+import { capitalized } from './words.ts'
 import { missingZnode, znodePage } from './znode-page.ts'
 
 /** Options of `dashboard`. */
 export interface DashboardOptions {
-  /** Allows everybody who can open the pages to create, change and delete znodes. Default: false. */
+  /** Allows everybody who can open the pages to create, change and delete znodes, and to run and pause jobs. Default: false. */
   readonly writable?: boolean | undefined
 }
 
@@ -128,7 +130,27 @@ class Pages {
   async #body(path: string | null, query: URLSearchParams, isPart: boolean): Promise<Markup> {
     // It knows nothing of the present: neither of other peers nor of locks.
     if (this.#isClosed) return eventSection(this.#events.with(this.#peer.status().lostSessions))
-    return path === null ? this.#overview(query, isPart) : this.#znode(path, query)
+    if (path !== null) return this.#znode(path, query)
+    const [job, plans] = [query.get('job'), query.get('plans')]
+    try {
+      if (job !== null) return await this.#job(job, query)
+      if (plans !== null) return await this.#plans(plans, query.get('after') ?? undefined)
+    } catch (error) {
+      return html`<p class="notice bad">${capitalized(messageOf(error))}.</p>`
+    }
+    return this.#overview(query, isPart)
+  }
+
+  async #job(path: string, query: URLSearchParams): Promise<Markup> {
+    const session = await this.#tree.session()
+    const nowMs = this.#clock.wallMs()
+    return jobPage(session, { path, query, isWritable: this.#isWritable, nowMs })
+  }
+
+  async #plans(path: string, after: string | undefined): Promise<Markup> {
+    const found = (await this.#tree.overview()).schedules.find((one) => one.path === path)
+    if (found === undefined) throw new Error(`there are no stored plans at ${path}`)
+    return plansPage(await this.#tree.session(), found, after, this.#clock.wallMs())
   }
 
   /** A whole page does not wait long for the tree: its script asks for the rest at once. */
@@ -149,7 +171,7 @@ class Pages {
       problem,
       events: this.#events.with(status.lostSessions),
       nowMs: this.#clock.wallMs(),
-      filter: query.get('find') ?? '',
+      query,
     })
   }
 
@@ -163,12 +185,16 @@ class Pages {
   }
 
   async #znode(path: string, query: URLSearchParams): Promise<Markup> {
-    const page = Math.max(1, Math.floor(Number(query.get('page') ?? 1)) || 1)
     const given = query.get('as')
     const format = given === 'hex' || given === 'text' ? given : undefined
     try {
       const session = await this.#tree.session()
-      return await znodePage(session, { path, page, format, isWritable: this.#isWritable })
+      return await znodePage(session, {
+        path,
+        parameters: query,
+        format,
+        isWritable: this.#isWritable,
+      })
     } catch (error) {
       return missingZnode(path, error)
     }
@@ -188,7 +214,7 @@ class Pages {
     const problem = foreignChange((name) => asked.header(name))
     if (problem !== undefined) return plain(403, `This change is refused: ${problem}.`)
     try {
-      return plain(200, znodeHref(await change(this.#peer, await asked.form())))
+      return plain(200, await change(this.#peer, await asked.form()))
     } catch (error) {
       return plain(409, changeProblem(error))
     }

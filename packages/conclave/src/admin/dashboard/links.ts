@@ -13,3 +13,13 @@ export function znodeHref(path: string, more: Readonly<Record<string, string>> =
 export function znodeLink(path: string, name: string): Markup {
   return html`<a href="${znodeHref(path)}">${name}</a>`
 }
+
+/** Returns the address of a job's page. */
+export function jobHref(path: string): string {
+  return `?${new URLSearchParams({ job: path }).toString()}`
+}
+
+/** Returns the address of the page with the stored plans at a path. */
+export function plansHref(path: string, more: Readonly<Record<string, string>> = {}): string {
+  return `?${new URLSearchParams({ plans: path, ...more }).toString()}`
+}

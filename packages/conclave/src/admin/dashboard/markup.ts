@@ -81,6 +81,13 @@ export function cell(label: string, content: Content): Markup {
   return html`<td data-label="${label}">${content}</td>`
 }
 
+/** Returns the hidden fields of a form. */
+export function hidden(fields: Readonly<Record<string, string | number>>): Content {
+  return Object.entries(fields).map(
+    ([name, value]) => html`<input type="hidden" name="${name}" value="${exact(String(value))}" />`,
+  )
+}
+
 function write(content: Content): string {
   if (content === undefined || content === false) return ''
   if (content instanceof Markup) return content.text

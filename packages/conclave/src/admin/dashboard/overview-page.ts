@@ -1,9 +1,11 @@
 /** The first page: the state of the ensemble, who has what, and what has happened. */
-import type { GroupState, JobState, Overview, PartitionsState } from '@conclave/recipes'
+import { troubledFirst, type Member, type Overview, type PartitionsState } from '@conclave/recipes'
 import type { OtherEnsemble, Status } from '../../peer/peer.ts'
-import { delayOf, jobRows, lockRows } from './overview-rows.ts'
+import { jobRows, lockRows } from './overview-rows.ts'
+import { paged } from './paging.ts'
 import { peerCards } from './peer-cards.ts'
 import { cell, html, moment, visible, type Content, type Markup } from './markup.ts'
+import { schedulesRows } from './plans-page.ts'
 import type { RecentEvent } from './recent-events.ts'
 import { capitalized, counted, listed } from './words.ts'
 
@@ -17,18 +19,27 @@ export interface OverviewFacts {
   readonly problem: string | undefined
   readonly events: readonly RecentEvent[]
   readonly nowMs: number
-  /** Shows only what has this text in its name. */
-  readonly filter: string
+  /** The query of the address: the page of each list, and `find`, which shows only what has this text in its name. */
+  readonly query: URLSearchParams
 }
 
-/** The number of rows that a table has at most. A filter finds the others. */
+/** The number of rows on a page of a table. */
 const maxRows = 25
 /** The changes of the peers are above the locks and jobs, so only the latest are shown. */
 const maxChanges = 5
+/** The title of each list, its parameter in the address, and what it says while it is empty. */
+const lists = {
+  locks: ['Leaders and locks', 'locks', 'No process has a lock or leads.'],
+  jobs: ['Jobs', 'jobs', 'No job yet. Jobs of schedule() and once() appear here.'],
+  schedules: ['Stored plans', 'schedules', ''],
+  partitions: ['Partitions', 'partitions', ''],
+  members: ['Members', 'members', 'No process has called join() yet.'],
+} as const
 
 /** Returns the sections of the page. */
 export function overviewPage(facts: OverviewFacts): Markup {
-  const { overview, problem, events, filter } = facts
+  const { overview, problem, events } = facts
+  const filter = facts.query.get('find') ?? ''
   return html`
     ${peerCards(facts.status)} ${filter === '' && changeSection(facts.status)}
     ${problem !== undefined && html`<p class="notice bad">The tree cannot be read: ${problem}</p>`}
@@ -61,10 +72,8 @@ function changeSection({ changes }: Status): Content {
   return section('Changes of the peers', undefined, eventList(latest))
 }
 
-function treeSections(
-  overview: Overview,
-  { status, filter, nowMs, readMs }: OverviewFacts,
-): Markup {
+function treeSections(overview: Overview, { status, query, nowMs, readMs }: OverviewFacts): Markup {
+  const filter = query.get('find') ?? ''
   const wanted = filter.toLowerCase()
   const isShown = (...texts: readonly (string | undefined)[]): boolean =>
     wanted === '' || texts.some((text) => text?.toLowerCase().includes(wanted))
@@ -72,62 +81,43 @@ function treeSections(
     isShown(path, name, ...[...owners, ...waiters].map((one) => one.name)),
   )
   const jobs = overview.jobs.filter(({ path, name, by }) => isShown(path, name, by))
+  const schedules = overview.schedules
+    .filter(({ path, name }) => isShown(path, name))
+    .toSorted((a, b) => Number(b.failedCount > 0) - Number(a.failedCount > 0))
   const partitions = overview.partitions.filter(({ path, name, members }) =>
     isShown(path, name, ...members.map((one) => one.name)),
   )
-  const groups = overview.groups
-    .map(({ path, folder, members }) => ({
-      path,
-      folder,
-      members: members.filter(({ name, address }) => isShown(path, name, address)),
-    }))
-    .filter(({ members }) => members.length > 0)
-  const memberCount = groups.reduce((sum, { members }) => sum + members.length, 0)
-  const none = (text: string): Markup =>
-    html`<p class="empty">${filter === '' ? text : `Nothing here matches “${filter}”.`}</p>`
+  const members = overview.groups.flatMap(({ path, members: all }) =>
+    all.filter(({ name, address }) => isShown(path, name, address)).map((one) => ({ path, one })),
+  )
+  const list = <T>(
+    [title, key, none]: readonly [string, string, string],
+    items: readonly T[],
+    table: (shown: readonly T[]) => Content,
+  ): Markup => {
+    const { shown, links } = paged(items, maxRows, query, key)
+    const empty = html`<p class="empty">
+      ${filter === '' ? none : `Nothing here matches “${filter}”.`}
+    </p>`
+    return section(title, items.length, items.length === 0 ? empty : [table(shown), links], key)
+  }
   return html`
     ${finder(overview, filter, status.ready, readMs)}
-    ${section('Leaders and locks', locks.length, [
-      locks.length === 0 && none('No process has a lock or leads.'),
-      locks.length > 0 && lockRows(byUrgency(locks).slice(0, maxRows), nowMs),
-      more(locks.length),
-    ])}
-    ${section('Jobs', jobs.length, [
-      jobs.length === 0 && none('No job yet. Jobs of schedule() and once() appear here.'),
-      jobs.length > 0 && jobRows(troubledFirst(jobs, nowMs).slice(0, maxRows), nowMs),
-      more(jobs.length),
-    ])}
-    ${
-      partitions.length > 0 &&
-      section('Partitions', partitions.length, [
-        unservedFirst(partitions).slice(0, maxRows).map(partitionRow),
-        more(partitions.length),
-      ])
-    }
-    ${section('Members', memberCount, [
-      memberCount === 0 && none('No process has called join() yet.'),
-      groupTables(groups),
-      more(memberCount),
-    ])}
+    ${list(lists.locks, byUrgency(locks), (shown) => lockRows(shown, nowMs))}
+    ${list(lists.jobs, troubledFirst(jobs, nowMs), (shown) => jobRows(shown, nowMs))}
+    ${schedules.length > 0 && list(lists.schedules, schedules, schedulesRows)}
+    ${partitions.length > 0 && list(lists.partitions, unservedFirst(partitions), (shown) => shown.map(partitionRow))}
+    ${list(lists.members, members, groupTables)}
   `
 }
 
-function section(title: string, count: number | undefined, body: Content): Markup {
-  return html`<section>
+function section(title: string, count: number | undefined, body: Content, id?: string): Markup {
+  return html`<section ${id !== undefined && html`id="${id}"`}>
     <h2>
       ${title} ${count !== undefined && count > 0 && html`<span class="count">${count}</span>`}
     </h2>
     ${body}
   </section>`
-}
-
-function more(count: number): Content {
-  return (
-    count > maxRows &&
-    html`<p class="more">
-      ${counted(count - maxRows, 'more row')}. Search for a name to see them.
-    </p>`
-  )
 }
 
 function finder(
@@ -157,19 +147,6 @@ function byUrgency(locks: Overview['locks']): Overview['locks'] {
   const rank = ({ waiters, kind }: Overview['locks'][number]): number =>
     kind === 'leadership' ? 1 : waiters.length > 0 ? 0 : 2
   return locks.toSorted((a, b) => rank(a) - rank(b))
-}
-
-/**
- * Jobs that do not run come first, then those that went wrong. Records of `once` can be many, so they come after scheduled
- * jobs that went wrong. The others keep their order, so that rows do not jump.
- */
-function troubledFirst(jobs: readonly JobState[], nowMs: number): readonly JobState[] {
-  const rank = (job: JobState): number => {
-    if (delayOf(job, nowMs) !== undefined) return 0
-    if (job.state !== 'failed' && job.state !== 'interrupted') return 3
-    return job.kind === 'schedule' ? 1 : 2
-  }
-  return jobs.toSorted((a, b) => rank(a) - rank(b))
 }
 
 /** Partitions that nobody has come first. */
@@ -203,12 +180,9 @@ function shownPartitions(partitions: readonly string[]): string {
   return rest === 0 ? shown.join(', ') : `${shown.join(', ')} and ${rest} more`
 }
 
-function groupTables(groups: readonly GroupState[]): Content {
-  let left = maxRows
-  return groups.map(({ path, members }) => {
-    const shown = members.slice(0, left)
-    left -= shown.length
-    if (shown.length === 0) return undefined
+function groupTables(members: readonly { readonly path: string; readonly one: Member }[]): Content {
+  return [...new Set(members.map(({ path }) => path))].map((path) => {
+    const shown = members.filter((member) => member.path === path).map(({ one }) => one)
     return html`<table>
       <caption>
         ${path}

@@ -1,6 +1,6 @@
 /** The tables of locks and jobs. */
-import type { JobState, LockState } from '@conclave/recipes'
-import { znodeLink } from './links.ts'
+import { jobCondition, type JobCondition, type JobState, type LockState } from '@conclave/recipes'
+import { jobHref, znodeLink } from './links.ts'
 import { cell, html, moment, type Content, type Markup } from './markup.ts'
 import { duration } from './words.ts'
 
@@ -14,8 +14,21 @@ const layouts = { native: '', curator: ', of Curator', kazoo: ', of kazoo' }
 /** The number of names in a cell. */
 const maxNames = 5
 const hourMs = 3_600_000
-/** A scheduled time that has not begun after this time is overdue. */
-const overdueMs = 60_000
+/** Why a job does not run at its scheduled times. */
+const delays: Readonly<Partial<Record<JobCondition, string>>> = {
+  held: 'held: a wrong clock ran it for a future time',
+  blocked: 'overdue: the last run has not ended',
+  overdue: 'overdue: no process runs it',
+}
+
+/** The colour of each state of a run. */
+export const tones: Readonly<Record<JobState['state'], string>> = {
+  done: 'good',
+  failed: 'bad',
+  interrupted: 'warning',
+  running: 'busy',
+  idle: '',
+}
 
 /** Returns the table of locks. */
 export function lockRows(locks: readonly LockState[], nowMs: number): Markup {
@@ -89,16 +102,15 @@ export function jobRows(jobs: readonly JobState[], nowMs: number): Markup {
 }
 
 function jobRow(job: JobState, nowMs: number): Markup {
-  const { name, group, path, kind, state, by, startedMs, error } = job
-  const tone = { done: 'good', failed: 'bad', interrupted: 'warning', running: 'busy', idle: '' }[
-    state
-  ]
+  const { name, group, path, kind, by, startedMs, error } = job
+  const link =
+    kind === 'once' ? znodeLink(path, name) : html`<a href="${jobHref(path)}">${name}</a>`
   const message = error && `${error.name}: ${error.message.slice(0, 200)}`
   return html`<tr>
-    <td>${znodeLink(path, name)} <small>${group !== undefined && `${group} · `}${kind}</small></td>
+    <td>${link} <small>${group !== undefined && `${group} · `}${kind}</small></td>
     <td data-label="Last result">
-      <span class="badge ${tone}">${state === 'idle' ? 'not run yet' : state}</span>
-      ${lasted(job, nowMs)} ${message !== undefined && html`<small class="bad">${message}</small>`}
+      ${resultBadge(job)} ${lasted(job, nowMs)}
+      ${message !== undefined && html`<small class="bad">${message}</small>`}
     </td>
     ${cell('Began', startedMs !== undefined && moment(startedMs, 'seconds'))} ${cell('Where', by)}
     ${cell('Next', nextTime(job, nowMs))}
@@ -111,21 +123,28 @@ function lasted({ state, startedMs, endedMs }: JobState, nowMs: number): Content
   return endedMs !== undefined && html`<span class="dim">in ${duration(endedMs - startedMs)}</span>`
 }
 
-function nextTime(job: JobState, nowMs: number): Content {
-  const { kind, nextMs, state } = job
-  if (kind === 'once') return state === 'done' && 'never again'
-  if (nextMs === undefined) return 'unknown'
-  const delay = delayOf(job, nowMs)
-  return [
-    moment(nextMs, nextMs - nowMs < hourMs ? 'seconds' : 'minutes'),
-    delay !== undefined && html` <small class="warning">${delay}</small>`,
-  ]
+/** Returns how the last attempt of a job has ended. */
+export function resultBadge({ state, attempt, attempts }: JobState): Markup {
+  const count = attempts > 1 && (attempt > 1 || state !== 'done') && `, ${attempt} of ${attempts}`
+  return html`<span class="badge ${tones[state]}"
+    >${state === 'idle' ? 'not run yet' : state}${count}</span
+  >`
 }
 
-/** Returns why a job does not run at its scheduled times; `undefined` if it does. */
-export function delayOf({ state, plannedMs, nextMs }: JobState, nowMs: number): string | undefined {
-  if ((plannedMs ?? nowMs) - nowMs > overdueMs)
-    return 'held: a wrong clock ran it for a future time'
-  if (nowMs - (nextMs ?? nowMs) <= overdueMs) return undefined
-  return state === 'running' ? 'overdue: the last run has not ended' : 'overdue: no process runs it'
+/** Returns when a job runs next, and why it does not. */
+export function nextTime(job: JobState, nowMs: number): Content {
+  const { kind, state, pausedMs, requestedMs, retryMs } = job
+  if (kind === 'once') return state === 'done' && 'never again'
+  const dueMs = retryMs ?? job.nextMs
+  const delay = delays[jobCondition(job, nowMs)]
+  const time =
+    dueMs === undefined ? 'unknown' : moment(dueMs, dueMs - nowMs < hourMs ? 'seconds' : 'minutes')
+  return [
+    pausedMs === undefined
+      ? time
+      : html`<span class="badge warning">paused</span> since ${moment(pausedMs)}`,
+    pausedMs === undefined && retryMs !== undefined && html` <small>another attempt</small>`,
+    requestedMs !== undefined && html` <small>a run is requested</small>`,
+    delay !== undefined && html` <small class="warning">${delay}</small>`,
+  ]
 }

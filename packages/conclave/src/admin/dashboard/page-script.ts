@@ -103,6 +103,8 @@ document.addEventListener('submit', async (event) => {
     if (!response.ok) throw new Error(text)
     const address = new URL(location.href)
     address.search = text
+    // With a fragment, the browser would not load the same page again.
+    address.hash = ''
     location.replace(address)
   } catch (error) {
     output.textContent = error.message

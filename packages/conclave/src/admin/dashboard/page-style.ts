@@ -31,7 +31,7 @@ h2 { margin-bottom: .6rem; font-size: 1rem; }
 h3 { font-size: .95rem; }
 section { margin-top: 1.75rem; }
 small { display: block; color: var(--dim); font-size: .8rem; overflow-wrap: anywhere; }
-.dim, .empty, .more { color: var(--dim); }
+.dim, .empty { color: var(--dim); }
 .count { margin-left: .25rem; color: var(--dim); font-weight: 400; }
 .good { --tone: var(--good); --soft: var(--soft-good); }
 .warning { --tone: var(--warning); --soft: var(--soft-warning); }
@@ -43,13 +43,20 @@ small.bad, small.warning, dt.bad { color: var(--tone); }
 .notice { margin: 0 0 1.25rem; padding: .6rem .9rem; border-radius: 8px; background: var(--soft); color: var(--tone); overflow-wrap: anywhere; }
 #lost { position: sticky; top: 0; z-index: 1; margin: 0; padding: .5rem 1.5rem; background: var(--bad); color: var(--card); }
 .peers { display: grid; grid-template-columns: repeat(auto-fit, minmax(15rem, 1fr)); gap: .75rem; margin-top: 0; }
-.card, table, .partitions, .events, .empty { background: var(--card); border: 1px solid var(--line); border-radius: 8px; }
+.card, .timeline, table, .partitions, .events, .empty { background: var(--card); border: 1px solid var(--line); border-radius: 8px; }
 .card { padding: .75rem 1rem; font-size: .875rem; }
 .card h3 { margin-bottom: .15rem; }
 .card h3 em { font-style: normal; font-weight: 400; }
 .leader { border-color: var(--link); }
 .empty { padding: .75rem 1rem; }
-.more { margin-top: .5rem; }
+.title { font-size: 1.2rem; overflow-wrap: anywhere; }
+.timeline { margin: 0 0 .75rem; padding: .75rem 1rem; font-size: .8rem; }
+.timeline svg { display: block; max-width: 100%; margin-bottom: .4rem; }
+.timeline rect { fill: var(--tone); }
+.attempts th:nth-child(2) { width: 40%; }
+.attempts th:nth-child(4):last-child { width: 18%; }
+.attempts small.bad { white-space: pre-wrap; }
+.facts small { display: inline; }
 table { width: 100%; table-layout: fixed; border-spacing: 0; font-size: .9rem; }
 caption { padding: 0 0 .35rem; color: var(--dim); font-size: .85rem; text-align: left; }
 th, td { padding: .55rem 1rem; text-align: left; vertical-align: top; overflow-wrap: anywhere; }

@@ -3,15 +3,16 @@ import { TextDecoder } from 'node:util'
 import { CoordinationError, formatZxid, type ReadResult, type Session } from '@conclave/core'
 import { childPath, messageOf } from '@conclave/core/internal'
 import { znodeHref, znodeLink } from './links.ts'
-import { cell, exact, html, moment, type Content, type Markup } from './markup.ts'
+import { cell, exact, hidden, html, moment, type Content, type Markup } from './markup.ts'
+import { paged } from './paging.ts'
 import { capitalized, counted } from './words.ts'
 import { hexOf, isTypable, textOf, type ValueFormat } from './znode-value.ts'
 
 /** What to show of a znode. */
 export interface ZnodeQuery {
   readonly path: string
-  /** The page of children, from 1. */
-  readonly page: number
+  /** The query of the address, which says which page of children to show. */
+  readonly parameters: URLSearchParams
   /** Default: text, if the value is text. */
   readonly format: ValueFormat | undefined
   readonly isWritable: boolean
@@ -28,9 +29,7 @@ export async function znodePage(session: Session, query: ZnodeQuery): Promise<Ma
   const { path, isWritable } = query
   const znode = await session.get(path, { timeoutMs })
   const children = await session.children(path, { timeoutMs })
-  const pageCount = Math.max(1, Math.ceil(children.length / pageSize))
-  const page = Math.min(query.page, pageCount)
-  const names = children.slice((page - 1) * pageSize, page * pageSize)
+  const { shown: names, links } = paged(children, pageSize, query.parameters, 'page', 'children')
   const read = await session.findAll(
     names.map((name) => childPath(path, name)),
     { timeoutMs },
@@ -42,13 +41,12 @@ export async function znodePage(session: Session, query: ZnodeQuery): Promise<Ma
       <h2>Value <span class="count">${counted(znode.data.length, 'byte')}</span></h2>
       ${valuePart(znode, query)} ${factsOf(znode)}
     </section>
-    <section>
+    <section id="page">
       <h2>
         Children ${children.length > 0 && html`<span class="count">${children.length}</span>`}
       </h2>
       ${names.length === 0 ? html`<p class="empty">This znode has no children.</p>` : childTable(rows)}
-      ${pageCount > 1 && pageLinks(path, page, pageCount)}
-      ${isWritable && znode.stat.ephemeralOwner === undefined && creationForm(path)}
+      ${links} ${isWritable && znode.stat.ephemeralOwner === undefined && creationForm(path)}
     </section>
     ${isWritable && path !== '/' && deletionForm(path, znode)}
   `
@@ -161,17 +159,6 @@ function preview(data: Uint8Array): string {
   return isWhole ? shown : `${shown}…`
 }
 
-function pageLinks(path: string, page: number, pageCount: number): Markup {
-  const link = (to: number, words: string): Content =>
-    to >= 1 &&
-    to <= pageCount &&
-    html`<a href="${znodeHref(path, { page: String(to) })}">${words}</a>`
-  return html`<nav class="pages" aria-label="Pages of children">
-    ${link(page - 1, '← Previous')}
-    <span class="dim">Page ${page} of ${pageCount}</span> ${link(page + 1, 'Next →')}
-  </nav>`
-}
-
 function creationForm(path: string): Markup {
   return html`<details data-own="create ${path}">
     <summary>Create a child</summary>
@@ -198,10 +185,4 @@ function deletionForm(path: string, { stat }: ReadResult): Markup {
       </form>
     </details>
   </section>`
-}
-
-function hidden(fields: Readonly<Record<string, string | number>>): Content {
-  return Object.entries(fields).map(
-    ([name, value]) => html`<input type="hidden" name="${name}" value="${exact(String(value))}" />`,
-  )
 }

@@ -1,0 +1,87 @@
+/** The tables of `conclave jobs`. */
+import type {
+  JobRecord,
+  JobState,
+  RecordedError,
+  SchedulesState,
+  StoredPlan,
+} from 'conclave/recipes'
+import { tableOf } from '../../text/table.ts'
+import { timeText } from '../../text/time-text.ts'
+
+/** A table has the beginning of a message, JSON has all of it. */
+const maxErrorLength = 100
+
+/** Returns the table of the jobs, and that of the functions with stored plans. */
+export function jobsText(
+  jobs: readonly (JobState & { readonly condition: string })[],
+  schedules: readonly SchedulesState[],
+): string {
+  const plans = schedules.map(({ path, planCount, failedCount }) => [
+    path,
+    String(planCount),
+    String(failedCount),
+  ])
+  const tables = [
+    [['JOB', 'CONDITION', 'LAST RUN', 'BY', 'BEGAN', 'NEXT', 'ERROR'], jobs.map(rowOf)],
+    [['STORED PLANS', 'COUNT', 'FAILED'], plans],
+  ] as const
+  const shown = tables.filter(([, rows]) => rows.length > 0)
+  return shown.map(([heading, rows]) => tableOf(rows, heading)).join('\n') || 'there are no jobs\n'
+}
+
+/** Returns the table of stored plans. */
+export function plansText(plans: readonly StoredPlan[], hasHeading: boolean): string {
+  const rows = plans.map(({ key, when, timeZone, nextAt, lastRun }) => [
+    key,
+    [whenText(when), timeZone ?? []].flat().join(' '),
+    lastRun?.state ?? 'idle',
+    timeText(lastRun?.startedAt.getTime()),
+    timeText(nextAt?.getTime()),
+    errorText(lastRun?.error),
+  ])
+  return tableOf(
+    rows,
+    hasHeading ? ['KEY', 'WHEN', 'LAST RUN', 'BEGAN', 'NEXT', 'ERROR'] : undefined,
+  )
+}
+
+function whenText(when: StoredPlan['when']): string {
+  if (typeof when === 'string') return when
+  return when instanceof Date ? timeText(when.getTime()) : `every ${String(when.everyMs)} ms`
+}
+
+function rowOf(job: JobState & { readonly condition: string }): readonly string[] {
+  const { path, condition, state, by, startedMs, attempt, attempts, error } = job
+  const last = attempts > 1 ? `${state} ${String(attempt)}/${String(attempts)}` : state
+  return [path, condition, last, by || '-', timeText(startedMs), nextText(job), errorText(error)]
+}
+
+function nextText({ requestedMs, pausedMs, retryMs, nextMs }: JobState): string {
+  if (requestedMs !== undefined) return 'requested'
+  return pausedMs === undefined ? timeText(retryMs ?? nextMs) : '-'
+}
+
+/** Returns the table of a job's attempts. */
+export function historyText(records: readonly JobRecord[]): string {
+  if (records.length === 0) return 'the job has not run yet\n'
+  const rows = records.map((record) => {
+    const { plannedAt, isManual, attempt, state, by, startedAt, endedAt, error } = record
+    const tookMs = endedAt && endedAt.getTime() - startedAt.getTime()
+    return [
+      timeText(startedAt.getTime()),
+      isManual ? 'request' : timeText(plannedAt.getTime()),
+      String(attempt),
+      state,
+      tookMs === undefined ? '-' : `${(tookMs / 1_000).toFixed(1)} s`,
+      by,
+      errorText(error),
+    ]
+  })
+  return tableOf(rows, ['BEGAN', 'FOR', 'ATTEMPT', 'RESULT', 'TOOK', 'BY', 'ERROR'])
+}
+
+function errorText(error: RecordedError | undefined): string {
+  const text = error === undefined ? '' : `${error.name}: ${error.message}`
+  return text.length > maxErrorLength ? `${text.slice(0, maxErrorLength)}…` : text
+}

@@ -1,0 +1,74 @@
+/** `jobs`, with a service that schedules them. */
+import { join } from 'conclave/recipes'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { run } from './captured-screen.ts'
+import { sharedPeer } from './shared-peer.ts'
+
+const shared = sharedPeer()
+const yearly = '0 3 1 1 *'
+
+async function service(path: string): ReturnType<typeof join> {
+  const { to } = shared()
+  const servers = to.includes('://') ? to : `zk://${to}`
+  const app = await join(servers, path, { id: 'worker-a', onError: () => undefined })
+  onTestFinished(() => app.close())
+  return app
+}
+
+const jobs = (...words: string[]): ReturnType<typeof run> =>
+  run(['jobs', ...words, '--to', shared().to])
+
+test('jobs runs a job, lists it first when it has failed, shows its history, and pauses it', async () => {
+  const app = await service('/shop')
+  const fail = (): Promise<never> => Promise.reject(new Error('no\u001b paper'))
+  await app.schedule('backup', yearly, () => undefined).resume()
+  const job = app.schedule('invoices', yearly, fail, { retry: { attempts: 2, backoffMs: 0 } })
+  await job.resume()
+
+  expect((await jobs('run', 'invoices')).out).toBe('requested /shop/jobs/invoices\n')
+  const last = { state: 'failed', attempt: 2 }
+  await vi.waitFor(async () => expect(await job.lastRun()).toMatchObject(last), 10_000)
+  expect((await jobs('/shop')).out.split('\n').slice(1)).toEqual([
+    expect.stringMatching(/^\S+invoices +failed +failed 2\/2 +worker-a .*Error: no\\x1b paper$/),
+    expect.stringMatching(/^\S+backup +ok +idle /),
+    '',
+  ])
+  expect((await jobs('history', 'invoices')).out).toMatch(/request +2 +failed.*\n.*request +1 /)
+  const [line = ''] = (await jobs('history', '/shop/jobs/invoices', '--json')).out.split('\n')
+  expect(JSON.parse(line)).toMatchObject({ ...last, error: { message: 'no\u001b paper' } })
+
+  await jobs('pause', 'invoices')
+  const listed = await jobs('/shop/jobs/invoices', '--json')
+  expect(JSON.parse(listed.out)).toMatchObject({ name: 'invoices', condition: 'paused' })
+  await jobs('resume', 'invoices')
+  expect(await job.nextRun({ read: 'linearizable' })).toBeInstanceOf(Date)
+})
+
+test('jobs refuses an unknown verb, an unknown or ambiguous name, and a record of once', async () => {
+  const [a, b] = [await service('/a'), await service('/b')]
+  for (const app of [a, b]) await app.schedule('report', yearly, () => undefined).resume()
+  await a.once('migration', () => 1)
+
+  for (const [words, message] of [
+    [['pauze', 'report'], 'pause'],
+    [['run'], 'write jobs /PATH, or jobs run|pause|resume|history'],
+    [['run', 'reprot'], 'there is no job reprot'],
+    [['run', 'report'], 'pass its path: /a/jobs/report, /b/jobs/report'],
+    [['pause', '/a/once/migration'], 'there is no job /a/once/migration'],
+  ] as const) {
+    const { code, notes } = await jobs(...words)
+    expect([code, notes]).toEqual([2, expect.stringContaining(message)])
+  }
+})
+
+test('jobs counts stored plans, and lists them', async () => {
+  const reports = (await service('/saas')).schedules('tenant-report')
+  await reports.set('acme', '0 6 * * 1', { timeZone: 'Asia/Tokyo', data: { tier: 'pro' } })
+
+  expect((await jobs('/saas')).out).toMatch(/^\/saas\/schedules\/tenant-report +1 +0$/m)
+  expect((await jobs('plans', 'tenant-report')).out).toMatch(
+    /^acme +0 6 \* \* 1 Asia\/Tokyo +idle/m,
+  )
+  const { out } = await jobs('plans', '/saas/schedules/tenant-report', '--json')
+  expect(JSON.parse(out)).toMatchObject({ key: 'acme', data: { tier: 'pro' } })
+})

@@ -1,0 +1,117 @@
+/** Jobs and stored plans on the dashboard and in metrics, in virtual time. */
+import { dashboard, type Dashboard } from 'conclave/dashboard'
+import { instrument, register } from 'conclave/metrics'
+import { join } from 'conclave/recipes'
+import { ensemble } from 'conclave/testing'
+import {
+  AggregationTemporality,
+  InMemoryMetricExporter,
+  MeterProvider,
+  PeriodicExportingMetricReader,
+} from '@opentelemetry/sdk-metrics'
+import { Registry } from 'prom-client'
+import { expect, onTestFinished, test } from 'vitest'
+
+const base = 'http://here/any/path'
+
+async function read(pages: Dashboard, query: string): Promise<string> {
+  return (await pages.fetch(new Request(`${base}?part=main&${query}`))).text()
+}
+
+test('a list of the dashboard has pages, which keep the search', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const session = await group.peer(1).session()
+  const create = (at: number): Promise<unknown> =>
+    session.create(`/shop/jobs/a-${at + 10}`, '{"state":"idle"}', { parents: true })
+  await Promise.all(Array.from({ length: 30 }, (_, at) => create(at)))
+  const pages = dashboard(group.peer(1))
+
+  expect(await read(pages, 'find=a-')).toContain('href="?find=a-&amp;jobs=2#jobs"')
+  for (const [page, count] of [
+    ['x', 25],
+    ['2', 5],
+    ['7', 5],
+  ] as const) {
+    expect((await read(pages, `jobs=${page}`)).match(/>a-\d+</g)).toHaveLength(count)
+  }
+})
+
+test('the page of a job has its attempts, and buttons that only a writable dashboard obeys', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const peer = group.peer(1)
+  const [pages, readOnly] = [dashboard(peer, { writable: true }), dashboard(peer)]
+  const app = await join(peer, '/shop', { clock: group.clock, onError: () => undefined })
+  const job = app.schedule('<b>', '0 3 1 1 *', () => Promise.reject(new Error('<script>')))
+  await Promise.all([job.resume(), app.once('migration', () => 1)])
+  const path = '/shop/jobs/<b>'
+  const statusOf = async (to: Dashboard, action: string, znode = path): Promise<number> => {
+    const [headers, body] = [
+      { 'conclave-dashboard': 'change' },
+      new URLSearchParams({ action, znode }),
+    ]
+    return (await to.fetch(new Request(base, { method: 'POST', headers, body }))).status
+  }
+
+  expect(await statusOf(readOnly, 'runNow')).toBe(403)
+  expect(await statusOf(pages, 'pause', '/shop/once/migration')).toBe(409)
+  expect([await statusOf(pages, 'pause'), await statusOf(pages, 'runNow')]).toEqual([200, 200])
+  await group.advance(100)
+  const page = await read(pages, `job=${path}`)
+  expect(page).toMatch(/paused.*Resume.*<rect class="bad".*on request.*Error: &lt;script&gt;/s)
+  expect(page).not.toMatch(/<script|<b>/)
+  expect(await read(readOnly, `job=${path}`)).not.toContain('<button')
+  expect(await read(pages, 'job=/shop')).toContain('There is no job at /shop')
+})
+
+test('the dashboard has stored plans page by page, and those that have failed before them', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
+  const reports = app.schedules('report', () => Promise.reject(new Error('<script>')))
+  await Promise.all(Array.from({ length: 29 }, (_, at) => reports.set(`k${at}`, '0 3 1 1 *')))
+  await reports.set('a/<b>', new Date(group.clock.now()))
+  await group.advance(3_000)
+  const pages = dashboard(group.peer(1))
+  const first = await read(pages, 'plans=/shop/schedules/report')
+  const [, next = ''] = /href="\?([^"]*)">Next/.exec(first) ?? []
+  const second = await read(pages, next.replace('&amp;', '&'))
+
+  expect(await read(pages, '')).toMatch(/Stored plans.*30 plans.*1 failed/s)
+  expect(first).toMatch(/Failed.*a\/&lt;b&gt;.*Error: &lt;script&gt;.*Plans/s)
+  expect(new Set((first + second).match(/<td>k\d+/g)).size).toBe(29)
+  expect(await read(pages, 'plans=/shop')).toContain('There are no stored plans at /shop')
+})
+
+test('the jobs of an app have metrics in prom-client and OpenTelemetry, and a job that does not run is overdue', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
+  const registry = new Registry()
+  register(app, registry)
+  const reader = new PeriodicExportingMetricReader({
+    exporter: new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE),
+  })
+  await instrument(app, { meterProvider: new MeterProvider({ readers: [reader] }) })
+  onTestFinished(() => reader.shutdown())
+  let count = 0
+  app.schedule('a"b', { everyMs: 1_000 }, async () => {
+    await group.clock.sleep((count += 1) === 3 ? 600_000 : 250)
+    if (count === 2) throw new Error('no paper')
+  })
+  await group.advance(65_000)
+  const samples = (await registry.metrics()).matchAll(
+    /^conclave_job_(\w+)\{group="\/shop",name="a\\"b"\} (.+)$/gm,
+  )
+
+  expect(Object.fromEntries([...samples].map(([, name, value]) => [name, Number(value)]))).toEqual({
+    runs_total: 2,
+    failures_total: 1,
+    duration_seconds_total: expect.closeTo(0.5) as number,
+    last_success_timestamp_seconds: expect.closeTo(1_700_000_001.25, 0) as number,
+    overdue: 1,
+    paused: 0,
+  })
+  const { metrics = [] } = (await reader.collect()).resourceMetrics.scopeMetrics[0] ?? {}
+  const overdue = metrics.find(({ descriptor }) => descriptor.name === 'conclave.job.overdue')
+  expect(overdue?.dataPoints).toMatchObject([
+    { value: 1, attributes: { 'conclave.job.name': 'a"b' } },
+  ])
+})
