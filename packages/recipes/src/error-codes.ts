@@ -7,6 +7,13 @@ export function codeOf(error: unknown): ErrorCode | undefined {
   return isCoordinationError(error) ? error.code : undefined
 }
 
+/** Returns a handler for `catch` that passes on all errors but those with this code. */
+export function ignoring(code: ErrorCode): (error: unknown) => undefined {
+  return (error) => {
+    if (codeOf(error) !== code) throw error
+  }
+}
+
 /** Returns true if the error leaves open whether the write took effect. */
 export function isOutcomeUnknown(error: unknown): boolean {
   return isCoordinationError(error) && error.outcome === 'unknown'

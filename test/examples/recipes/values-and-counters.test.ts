@@ -31,3 +31,16 @@ test('a value and a counter are the same everywhere', async () => {
   await other.counter('orders').add(5)
   expect([count, await app.counter('orders').get()]).toEqual([1, 6])
 })
+
+test('a large value exceeds a znode', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  const loadRoutes = (): string[] =>
+    Array.from({ length: 50_000 }, (_, at) => `/tenants/${at}/orders`)
+
+  const routes = await app.value<string[]>('routes', { initial: [], large: true })
+  await routes.update(() => loadRoutes())
+
+  const other = await app.value<string[]>('routes', { initial: [], large: true })
+  expect(other.current.at(-1)).toBe('/tenants/49999/orders')
+})

@@ -1,4 +1,5 @@
 /** A value as the text of its znode. */
+import { Buffer } from 'node:buffer'
 import { CoordinationError } from '@conclave/core'
 import { messageOf, show } from '@conclave/core/internal'
 import { checkFunction } from '../option-checks.ts'
@@ -18,8 +19,10 @@ export interface ValueFormat<T> {
 export class ValueText<T> {
   readonly #parse: (text: string) => T
   readonly #format: (value: T) => string
+  readonly #maxBytes: number
 
-  constructor({ parse, format }: ValueFormat<T>) {
+  constructor({ parse, format }: ValueFormat<T>, maxBytes: number) {
+    this.#maxBytes = maxBytes
     if (parse !== undefined) checkFunction(parse, 'the option parse')
     if (format !== undefined) checkFunction(format, 'the option format')
     this.#parse = parse ?? (JSON.parse as (text: string) => T)
@@ -37,16 +40,22 @@ export class ValueText<T> {
     return value
   }
 
-  /** Returns the text of a value. Throws `BAD_ARGUMENT` if the other members could not read it. */
+  /** Returns the text of a value. Throws `BAD_ARGUMENT` if the other members could not read it, or `LIMIT_EXCEEDED`. */
   format(value: T): string {
+    let bytes: number
     try {
       const text = this.#format(value)
       if (typeof text !== 'string') throw new Error(`its text is ${show(text)}`)
-      this.parse(text)
-      return text
+      bytes = Buffer.byteLength(text)
+      if (bytes <= this.#maxBytes) {
+        this.parse(text)
+        return text
+      }
     } catch (error) {
       const message = `the new value ${show(value)} is not valid: ${messageOf(error)}`
       throw new CoordinationError('BAD_ARGUMENT', message, { cause: error })
     }
+    const message = `the new value has ${String(bytes)} bytes as text, and the limit is ${String(this.#maxBytes)}; split it into several values, or keep it elsewhere and share its address`
+    throw new CoordinationError('LIMIT_EXCEEDED', message)
   }
 }

@@ -3,15 +3,19 @@ import { TextDecoder } from 'node:util'
 import { emitWarning } from 'node:process'
 import { CoordinationError, type Call, type ReadResult, type Session } from '@conclave/core'
 import { messageOf, show } from '@conclave/core/internal'
-import { checkCall } from '@conclave/runtime'
+import { badOption, checkCall, flagOption, integerOption } from '@conclave/runtime'
 import { safely } from '../application-callbacks.ts'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
 import { Feed } from '../feed.ts'
+import type { ValueZnode } from '../large/chunks.ts'
+import { LargeReader, type Content, type Reading } from '../large/large-reader.ts'
+import { chunkBytesBounds, isManifest, maxTextBytes, unset } from '../large/manifest.ts'
 import { checkFunction, checkOptions } from '../option-checks.ts'
 import { inSession, sessionsOf, untilOver, type Sessions } from '../sessions.ts'
 import { ZnodeView } from '../znode-view.ts'
 import { ExactWriter, type TextChange } from './exact-writer.ts'
+import { LargeChange, type LargeParts } from './large-change.ts'
 import { ValueText, type ValueFormat } from './value-text.ts'
 
 /** Options of a value. */
@@ -23,15 +27,33 @@ export interface ValueOptions<T> extends ValueFormat<T> {
    * a warning of the process.
    */
   readonly onInvalid?: ((error: CoordinationError) => void) | undefined
+  /**
+   * Allows a text of up to 64 MiB. It is compressed and split over znodes if it exceeds `chunkBytes`; then only processes
+   * with this option can read or update it. Default: false.
+   */
+  readonly large?: boolean | undefined
+  /** With `large`: the most data in one znode, in bytes, from 1,024 to 1,000,000. Default: 262,144. */
+  readonly chunkBytes?: number | undefined
   /** The clock, for tests in virtual time. Default: the machine's. */
   readonly clock?: Clock | undefined
   /** The source of randomness, for deterministic tests. Default: the machine's. */
   readonly entropy?: Entropy | undefined
 }
 
-const optionKeys = ['initial', 'parse', 'format', 'onInvalid', 'clock', 'entropy']
+const optionKeys = [
+  'initial',
+  'parse',
+  'format',
+  'onInvalid',
+  'large',
+  'chunkBytes',
+  'clock',
+  'entropy',
+]
 
-/** The value in one znode, as text. */
+const defaultChunkBytes = 256 * 1_024
+
+/** The value in one znode, as text; a large one in chunks below it. */
 export class Value<T> implements AsyncDisposable {
   readonly #path: string
   readonly #sessions: Sessions
@@ -39,6 +61,8 @@ export class Value<T> implements AsyncDisposable {
   readonly #initial: T
   readonly #onInvalid: (error: CoordinationError) => void
   readonly #writer: ExactWriter
+  readonly #around: { readonly clock: Clock; readonly entropy: Entropy }
+  readonly #large: LargeParts | undefined
   #current: T
   /** The zxid that set the text of `#current`. */
   #currentAt = 0
@@ -60,10 +84,12 @@ export class Value<T> implements AsyncDisposable {
     checkFunction(onInvalid, 'the option onInvalid')
     this.#path = path
     this.#sessions = sessionsOf(session, clock, entropy)
-    this.#text = new ValueText(options)
+    this.#around = { clock, entropy }
     this.#initial = options.initial
     this.#onInvalid = safely('onInvalid', onInvalid)
     this.#writer = new ExactWriter(path, clock, entropy)
+    this.#large = this.#largePartsOf(options)
+    this.#text = new ValueText(options, this.#large === undefined ? Infinity : maxTextBytes)
     this.#current = options.initial
   }
 
@@ -80,7 +106,9 @@ export class Value<T> implements AsyncDisposable {
     this.#follow()
     await this.#sessions.during(this.#name, call, (signal) =>
       inSession(this.#sessions, signal, async (session) => {
-        this.#take(await session.find(this.#path, { read: 'linearizable', signal }))
+        const znode = await session.find(this.#path, { read: 'linearizable', signal })
+        if (this.#large === undefined) this.#takeZnode(znode)
+        else await this.#large.reader.read(this.#znodeIn(session, signal))
       }),
     )
   }
@@ -90,22 +118,18 @@ export class Value<T> implements AsyncDisposable {
    * calls `change` again with the new value. Each update takes effect once, also if a reply is lost.
    *
    * If the present text is not valid, `change` gets the last valid value. Rejects with `BAD_ARGUMENT` if `parse` would
-   * not accept the new one, and with the error of `change`.
+   * not accept the new one, and with the error of `change`. Rejects with `LIMIT_EXCEEDED` if it is too large.
    */
   async update(change: (current: T) => T | Promise<T>, call?: Call): Promise<T> {
     checkFunction(change, `update of value ${this.#path}`)
-    const apply = async (text: string | undefined): Promise<string> => {
-      return this.#text.format(await change(this.#valueOf(text)))
-    }
-    const textChange: TextChange = { apply }
-    const { text, znode } = await this.#sessions.during(this.#name, call, (signal) =>
+    const compute = async (content: Content): Promise<string> =>
+      this.#text.format(await change(this.#valueOf(content)))
+    const write = this.#writing(compute)
+    const text = await this.#sessions.during(this.#name, call, (signal) =>
       this.#writer.inTurn(signal, () =>
-        inSession(this.#sessions, signal, (session) =>
-          this.#writer.write(session, textChange, signal),
-        ),
+        inSession(this.#sessions, signal, (session) => write(this.#znodeIn(session, signal))),
       ),
     )
-    this.#take(znode)
     return this.#text.parse(text)
   }
 
@@ -148,45 +172,103 @@ export class Value<T> implements AsyncDisposable {
     return `value ${this.#path}`
   }
 
+  #largePartsOf({ large, chunkBytes }: ValueOptions<T>): LargeParts | undefined {
+    if (!flagOption(large, 'large')) {
+      if (chunkBytes === undefined) return undefined
+      throw badOption('chunkBytes', chunkBytes, 'only a large value has chunks; pass large: true')
+    }
+    return {
+      writer: this.#writer,
+      reader: new LargeReader((reading) => this.#take(reading)),
+      chunkBytes: integerOption(chunkBytes ?? defaultChunkBytes, 'chunkBytes', chunkBytesBounds),
+    }
+  }
+
+  #znodeIn(session: Session, signal: AbortSignal): ValueZnode {
+    return { session, signal, path: this.#path, ...this.#around }
+  }
+
+  /** Returns the function that makes one change and returns the new text. It is called again in each new session. */
+  #writing(compute: (content: Content) => Promise<string>): (znode: ValueZnode) => Promise<string> {
+    if (this.#large !== undefined) {
+      const largeChange = new LargeChange(this.#large, compute)
+      return (znode) => largeChange.write(znode)
+    }
+    const change: TextChange = {
+      apply: (stored = unset) => {
+        const content = plainContentOf(stored)
+        if ('text' in content) return compute(content)
+        // The update would replace a value that it has not seen.
+        const message = `${this.#name} was not updated: ${messageOf(content.error)}`
+        throw new CoordinationError('BAD_OPTION', message, { path: this.#path })
+      },
+    }
+    return async ({ session, signal }) => {
+      const { text, znode } = await this.#writer.write(session, change, signal)
+      this.#takeZnode(znode)
+      return text
+    }
+  }
+
   #follow(): void {
-    this.#following ??= this.#sessions.eachSession(this.#name, async (session, signal) => {
+    this.#following ??= this.#sessions.eachSession(this.#name, (session, signal) => {
+      if (this.#large !== undefined)
+        return this.#large.reader.follow(this.#znodeIn(session, signal))
       const view = new ZnodeView(session, this.#path, 'node')
-      await view.follow(signal, () => this.#take(view.znodes.get(this.#path)))
+      return view.follow(signal, () => this.#takeZnode(view.znodes.get(this.#path)))
     })
   }
 
+  #takeZnode(znode: ReadResult | undefined): void {
+    const stored = new TextDecoder().decode(znode?.data)
+    this.#take(znode && { stat: znode.stat, stored, content: plainContentOf(stored) })
+  }
+
   /** Takes over what a session has read, unless this process knows something newer. */
-  #take(znode: Pick<ReadResult, 'data' | 'stat'> | undefined): void {
-    if (znode !== undefined && znode.stat.mzxid <= this.#currentAt) return
+  #take(reading: Reading | undefined): void {
     let value = this.#initial
-    if (znode !== undefined) {
-      this.#currentAt = znode.stat.mzxid
+    if (reading !== undefined) {
+      if (reading.stat.mzxid <= this.#currentAt) return
+      this.#currentAt = reading.stat.mzxid
       try {
-        value = this.#text.parse(new TextDecoder().decode(znode.data))
+        value = this.#parse(reading.content)
       } catch (error) {
-        this.#onInvalid(invalidError(this.#path, znode, error))
+        this.#onInvalid(invalidError(this.#path, reading, error))
         return
       }
     }
-    if (znode === undefined && value === this.#current) return
+    if ((reading?.stored ?? unset) === unset && value === this.#current) return
     this.#current = value
     this.#changeCount += 1
     for (const listener of this.#listeners) listener()
   }
 
-  #valueOf(text: string | undefined): T {
-    if (text === undefined) return this.#initial
+  #parse(content: Content): T {
+    if ('error' in content) throw content.error
+    return content.text === undefined ? this.#initial : this.#text.parse(content.text)
+  }
+
+  #valueOf(content: Content): T {
     try {
-      return this.#text.parse(text)
+      return this.#parse(content)
     } catch {
       return this.#current
     }
   }
 }
 
-function invalidError(path: string, { data, stat }: ReadResult, cause: unknown): CoordinationError {
-  const text = show(new TextDecoder().decode(data))
-  const message = `value ${path} is ${text} since version ${String(stat.version)}, which is not valid: ${messageOf(cause)}. The last valid value stays in use; correct the text`
+/** Returns what the text of a znode means to a process without the option `large`. */
+function plainContentOf(stored: string): Content {
+  if (stored === unset) return { text: undefined }
+  if (!isManifest(stored)) return { text: stored }
+  return { error: new Error('it is a large value, which needs the option large: true') }
+}
+
+function invalidError(path: string, { stored, stat }: Reading, cause: unknown): CoordinationError {
+  const [what, advice] = isManifest(stored)
+    ? ['in chunks', '']
+    : [show(stored), '; correct the text']
+  const message = `value ${path} is ${what} since version ${String(stat.version)}, which is not valid: ${messageOf(cause)}. The last valid value stays in use${advice}`
   return new CoordinationError('BAD_ARGUMENT', message, { path, cause })
 }
 

@@ -1,0 +1,106 @@
+/**
+ * One update of a large value: reads the present text, uploads the new one, and lets `ExactWriter` switch the manifest.
+ * A text that fits into one chunk is stored as that of any value, so that processes without `large` can read it.
+ */
+import { Buffer } from 'node:buffer'
+import { orAborted } from '../abort-signals.ts'
+import { ignoring } from '../error-codes.ts'
+import { remove, unmark, upload, type ValueZnode } from '../large/chunks.ts'
+import { contentOf, type Content, type LargeReader } from '../large/large-reader.ts'
+import { formatManifest, isManifest, unset } from '../large/manifest.ts'
+import { sweep } from '../large/sweep.ts'
+import { repeatWrite } from '../repeated-write.ts'
+import { textOf, type ExactWriter, type TextChange } from './exact-writer.ts'
+
+/** Ends an attempt whose reading of the value's znode is out of date. */
+const outOfDate = new Error('the value has changed')
+
+/** What the changes of one value share. */
+export interface LargeParts {
+  readonly writer: ExactWriter
+  readonly reader: LargeReader
+  readonly chunkBytes: number
+}
+
+export class LargeChange {
+  readonly #parts: LargeParts
+  readonly #compute: (content: Content) => Promise<string>
+  #open: TextChange['open']
+  /** The new text, and the text of the znode that it is based on. */
+  #computed: { readonly base: string; readonly text: string } | undefined
+  /** The upload of the last attempt. */
+  #uploadId: string | undefined
+
+  /** `compute` returns the new text for the present one. */
+  constructor(parts: LargeParts, compute: (content: Content) => Promise<string>) {
+    this.#parts = parts
+    this.#compute = compute
+  }
+
+  /** Makes the change, and returns the new text. If it rejects because the session has ended, call it with the next. */
+  async write(value: ValueZnode): Promise<string> {
+    const { reader } = this.#parts
+    try {
+      const { text: stored, znode } = await this.#switch(value)
+      const text = this.#computed?.text ?? stored
+      const isLatest = znode !== undefined && textOf(znode) === stored
+      if (isLatest) reader.take({ stat: znode.stat, stored, content: { text } })
+      // The change has taken effect, so nothing may fail it now.
+      else await reader.read(value).catch(() => undefined)
+      return text
+    } finally {
+      reader.own = undefined
+      // If this fails or is cancelled, the readers sweep.
+      await orAborted(this.#cleanUp(value), value.signal).catch(() => undefined)
+    }
+  }
+
+  async #switch(value: ValueZnode): ReturnType<ExactWriter['write']> {
+    const change: TextChange = { apply: (stored) => this.#apply(value, stored), open: this.#open }
+    for (;;) {
+      try {
+        return await this.#parts.writer.write(value.session, change, value.signal)
+      } catch (error) {
+        this.#open = change.open
+        if (error !== outOfDate) throw error
+      }
+    }
+  }
+
+  /** Returns the next text of the znode. It is only called when no earlier attempt can take effect any more. */
+  async #apply(value: ValueZnode, stored: string | undefined): Promise<string> {
+    const { chunkBytes, reader } = this.#parts
+    const { session, path, signal } = value
+    if (this.#uploadId !== undefined) {
+      await remove(value, this.#uploadId)
+      await unmark(value, this.#uploadId)
+      this.#uploadId = undefined
+    }
+    const text = await this.#textFor(value, stored ?? unset)
+    if (Buffer.byteLength(text) <= chunkBytes && !isManifest(text)) return text
+    if (stored === undefined) {
+      await repeatWrite(value, () =>
+        session.create(path, unset, { parents: true, signal }).catch(ignoring('NODE_EXISTS')),
+      )
+      throw outOfDate
+    }
+    this.#uploadId = value.entropy.id()
+    const manifest = formatManifest(await upload(value, this.#uploadId, text, chunkBytes))
+    reader.own = { stored: manifest, text }
+    return manifest
+  }
+
+  async #textFor(value: ValueZnode, base: string): Promise<string> {
+    if (this.#computed?.base !== base) {
+      const content = await contentOf(value, base)
+      if (content === undefined) throw outOfDate
+      this.#computed = { base, text: await this.#compute(content) }
+    }
+    return this.#computed.text
+  }
+
+  async #cleanUp(value: ValueZnode): Promise<void> {
+    if (this.#uploadId !== undefined) await unmark(value, this.#uploadId)
+    await sweep(value)
+  }
+}
