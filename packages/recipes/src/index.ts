@@ -3,6 +3,9 @@
  *
  * @module recipes
  */
+export { Barrier, type BarrierOptions } from './barrier/barrier.ts'
+export { Cache, type CacheOptions } from './cache/cache.ts'
+export type { CacheChange } from './cache/pending-changes.ts'
 export { systemClock, type Clock } from './clock.ts'
 export type { Entropy } from './entropy.ts'
 export { Election, type ElectionOptions } from './election/election.ts'
@@ -13,6 +16,8 @@ export { Group, type GroupOptions, type MemberChange } from './group/group.ts'
 export type { Member, MemberDetails } from './group/member.ts'
 export type { Membership } from './group/membership.ts'
 export { App, type AppHealth } from './join/app.ts'
+export type { LockCall } from './join/app-locks.ts'
+export type { HeldLocks } from './join/several-locks.ts'
 export type { Job } from './join/jobs.ts'
 export { encodeName } from './names.ts'
 export { jobCondition, troubledFirst, type JobCondition } from './overview/job-conditions.ts'

@@ -1,6 +1,6 @@
 /**
- * A copy of a part of the tree that follows every change: a znode, its children, or its subtree. Group, value and
- * partitions decide by such a view. It can lag, so each of their writes checks the versions that it depends on.
+ * A copy of a part of the tree that follows every change: a znode, its children, or its subtree. `Cache` hands it
+ * to applications. Group, value and partitions decide by such a view. It can lag, so each of their writes checks the versions that it depends on.
  */
 import {
   CoordinationError,
@@ -22,6 +22,8 @@ export class ZnodeView {
   #znodes = new Map<string, ReadResult>()
   /** The zxid of the last complete reading. Earlier changes are part of it. */
   #readAt = 0
+  /** The znodes that came from `note`. */
+  readonly #noted = new WeakSet<ReadResult>()
 
   constructor(session: Session, path: string, depth: Depth) {
     this.#session = session
@@ -41,18 +43,19 @@ export class ZnodeView {
 
   /**
    * Reads the znodes and follows their changes until the signal aborts. Calls `onChange` after the first reading, and
-   * after each change. Rejects if the session ends or a read fails.
+   * after each change: with its path, or without one if all was read again. Rejects if the session ends or a read fails.
    */
-  async follow(signal: AbortSignal, onChange: () => void): Promise<void> {
+  async follow(signal: AbortSignal, onChange: (path?: string) => void): Promise<void> {
     // The watch comes first, so that no change is between the reading and the watch.
     const changes = this.#session.watch(this.#path, { depth: this.#depth, signal })
     try {
       await this.read({ signal })
       onChange()
       for await (const change of changes) {
-        if (change.type === 'gap') await this.read({ signal })
-        else if (!this.#apply(change)) continue
-        onChange()
+        if (change.type === 'gap') {
+          await this.read({ signal })
+          onChange()
+        } else if (this.#apply(change)) onChange(change.path)
       }
     } catch (error) {
       // Its error can arrive before the session says that it is over. A caller looks at the session first.
@@ -71,7 +74,9 @@ export class ZnodeView {
   /** Notes a write of this session, which the watch may report later. */
   note(path: string, znode: ReadResult): void {
     const known = this.#znodes.get(path)
-    if (known === undefined || known.stat.mzxid < znode.stat.mzxid) this.#znodes.set(path, znode)
+    if (known !== undefined && known.stat.mzxid >= znode.stat.mzxid) return
+    this.#znodes.set(path, znode)
+    this.#noted.add(znode)
   }
 
   /** Reads all of the znodes, at one zxid. */
@@ -102,7 +107,9 @@ export class ZnodeView {
   #apply(change: Exclude<Change, { readonly type: 'gap' }>): boolean {
     const { path, zxid } = change
     const known = this.#znodes.get(path)
-    if (zxid <= this.#readAt || (known !== undefined && known.stat.mzxid >= zxid)) return false
+    if (zxid <= this.#readAt || (known !== undefined && known.stat.mzxid > zxid)) return false
+    // One transaction can change a znode several times, all at one zxid. A noted write has the last state already.
+    if (known?.stat.mzxid === zxid && this.#noted.has(known)) return false
     if (change.type === 'deleted') return this.#znodes.delete(path)
     this.#znodes.set(path, { data: change.data, stat: change.stat })
     return true

@@ -83,3 +83,22 @@ test('a token is sent in JSON as text', async () => {
 
   expect(received).toBeGreaterThan(former)
 })
+
+test('one call takes two locks, and a reentrant lock is entered again', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  let balance = 0
+  const add = (amount: number): number => (balance += amount)
+  const transfer = (from: bigint, to: bigint, signal: AbortSignal): void => {
+    signal.throwIfAborted()
+    if (from > to) add(10)
+  }
+
+  await app.lock(['account/7', 'account/3'], ({ signal, owner }) =>
+    transfer(owner('account/7').token, owner('account/3').token, signal),
+  )
+  const book = (amount: number) => app.lock('balance', () => add(amount), { reentrant: true })
+  await app.lock('balance', () => book(5).then(() => book(-2)), { reentrant: true })
+
+  expect(balance).toBe(13)
+})

@@ -4,6 +4,8 @@
  */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
+import { Barrier } from '../barrier/barrier.ts'
+import { Cache, type CacheOptions } from '../cache/cache.ts'
 import type { Clock } from '../clock.ts'
 import { Election } from '../election/election.ts'
 import type { Leader } from '../election/leader-changes.ts'
@@ -13,9 +15,7 @@ import type { Discovery, DiscoveryOptions } from '../group/discovery.ts'
 import { Group, type MemberChange } from '../group/group.ts'
 import type { Member, MemberDetails } from '../group/member.ts'
 import type { HeldLock } from '../lock/held-lock.ts'
-import { Lock } from '../lock/lock.ts'
 import type { QueueOptions } from '../lock/queue.ts'
-import { ReadWriteLock } from '../lock/read-write-lock.ts'
 import { Semaphore } from '../lock/semaphore.ts'
 import { encodeName } from '../names.ts'
 import { callKeys, checkFunction, checkOptions } from '../option-checks.ts'
@@ -32,6 +32,7 @@ import { Value, type ValueOptions } from '../value/value.ts'
 import type { When } from '../schedule/scheduled-times.ts'
 import type { JobFunction } from '../schedule/attempt.ts'
 import type { JobOptions } from '../schedule/schedule.ts'
+import { AppLocks, type LockCall } from './app-locks.ts'
 import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
 import type { CloseOptions, ReconnectingSession } from './reconnecting-session.ts'
 import {
@@ -40,7 +41,8 @@ import {
   type Schedules,
   type SchedulesOptions,
 } from './schedules.ts'
-import { acquireAcross, leadOnce, runAcross, tryAcross, type Ran } from './owned-work.ts'
+import { leadOnce, runAcross, type Ran } from './owned-work.ts'
+import type { HeldLocks } from './several-locks.ts'
 import type {
   JobStats,
   SessionWork,
@@ -78,12 +80,14 @@ export class App implements AsyncDisposable {
   /** The name of this process. */
   readonly id: string
   readonly #reconnecting: ReconnectingSession
+  readonly #locks: AppLocks
 
   /** @internal Call `join`. */
   constructor(path: string, id: string, reconnecting: ReconnectingSession, details: MemberDetails) {
     this.path = path
     this.id = id
     this.#reconnecting = reconnecting
+    this.#locks = new AppLocks(reconnecting, childPath(path, 'locks'), this.#queueOptions)
     reconnecting.eachSession(announcing, async (session, signal) => {
       const membership = await new Group(session, this.#membersPath, this.#around).join({
         name: id,
@@ -116,15 +120,24 @@ export class App implements AsyncDisposable {
    * `fn` must end when its signal aborts: then another member can soon have the lock. `call` limits the wait. If the
    * session ends during the wait, it goes on in the next one.
    */
-  async lock<T>(name: string, fn: (held: HeldLock) => T | PromiseLike<T>, call?: Call): Promise<T> {
-    const path = this.#pathOf('locks', name)
-    return runAcross(
-      this.#reconnecting,
-      `lock ${name}`,
-      (session, limits) => new Lock(session, path, this.#queueOptions).acquire(limits),
-      fn,
-      call,
-    )
+  lock<T>(name: string, fn: (held: HeldLock) => T | PromiseLike<T>, call?: LockCall): Promise<T>
+  /**
+   * Waits for all of these locks, and runs `fn` with them. Calls that list their names in different orders do not
+   * deadlock. `call` limits the whole wait.
+   */
+  lock<T>(
+    names: readonly string[],
+    fn: (held: HeldLocks) => T | PromiseLike<T>,
+    call?: LockCall,
+  ): Promise<T>
+  async lock<T>(
+    name: string | readonly string[],
+    fn: (held: HeldLock & HeldLocks) => T | PromiseLike<T>,
+    call?: LockCall,
+  ): Promise<T> {
+    const run = fn as (held: HeldLock | HeldLocks) => T | PromiseLike<T>
+    if (Array.isArray(name)) return this.#locks.lockAll(name as readonly string[], run, call)
+    return this.#locks.lock(name as string, run, call)
   }
 
   /**
@@ -132,13 +145,7 @@ export class App implements AsyncDisposable {
    * app.acquire('invoice/7')`. Release it, or leave the block. It ends with its session.
    */
   async acquire(name: string, call?: Call): Promise<HeldLock> {
-    const path = this.#pathOf('locks', name)
-    return acquireAcross(
-      this.#reconnecting,
-      `lock ${name}`,
-      (session, limits) => new Lock(session, path, this.#queueOptions).acquire(limits),
-      call,
-    )
+    return this.#locks.acquire(name, call)
   }
 
   /**
@@ -152,14 +159,7 @@ export class App implements AsyncDisposable {
     fn: (held: HeldLock) => T | PromiseLike<T>,
     call?: Call,
   ): Promise<Ran<T> | undefined> {
-    const path = this.#pathOf('locks', name)
-    return tryAcross(
-      this.#reconnecting,
-      `lock ${name}`,
-      (session, limits) => new Lock(session, path, this.#queueOptions).tryAcquire(limits),
-      fn,
-      call,
-    )
+    return this.#locks.tryLock(name, fn, call)
   }
 
   /**
@@ -171,15 +171,7 @@ export class App implements AsyncDisposable {
     fn: (held: HeldLock) => T | PromiseLike<T>,
     call?: Call,
   ): Promise<T> {
-    const path = this.#pathOf('locks', name)
-    return runAcross(
-      this.#reconnecting,
-      `read lock ${name}`,
-      (session, limits) =>
-        new ReadWriteLock(session, path, this.#queueOptions).read.acquire(limits),
-      fn,
-      call,
-    )
+    return this.#locks.readLock(name, fn, call)
   }
 
   /** Runs `fn` with one of the `size` permits of the semaphore `name`. Otherwise like `lock()`. */
@@ -288,6 +280,25 @@ export class App implements AsyncDisposable {
     return value
   }
 
+  /**
+   * Returns a copy of the znodes at and below `path`, a whole path such as `/routes`. It follows their changes, in each
+   * new session, until it is closed. Resolves when it has read them.
+   */
+  async cache(path: string, options?: CacheOptions): Promise<Cache> {
+    const cache = new Cache(this.#reconnecting, path, { ...this.#around, ...options })
+    await cache.ready().catch(async (error: unknown) => {
+      await cache.close()
+      throw error
+    })
+    return cache
+  }
+
+  /** Waits until `size` calls wait at the barrier `name`; then they go on together. See `Barrier.wait`. */
+  async barrier(name: string, size: number, call?: Call): Promise<void> {
+    const path = this.#pathOf('barriers', name)
+    await new Barrier(this.#reconnecting, path, size, this.#around).wait(call)
+  }
+
   /** Returns a number that all members count up and down. Each `add` counts once, whatever fails. */
   counter(name: string): Counter {
     return new Counter(this.#reconnecting, this.#pathOf('counters', name), this.#around)
@@ -359,11 +370,12 @@ export class App implements AsyncDisposable {
    * each time: after an expiry, there is another one. The app closes it, after all functions have ended.
    */
   session(call?: Call): Promise<Session> {
-    return this.#reconnecting.during('session()', call, async (signal) => {
-      const session = await this.#reconnecting.session(signal)
-      await certainty(session, signal)
-      return session
-    })
+    return this.#reconnecting.during('session()', call, (signal) =>
+      inSession(this.#reconnecting, signal, async (session) => {
+        await certainty(session, signal)
+        return session
+      }),
+    )
   }
 
   /** Returns the state of the session and of all work. */

@@ -1,0 +1,92 @@
+/** `Barrier`: members wait until there are enough of them, and then go on together. waiter.ts has the znodes. */
+import { CoordinationError, type Call, type Session } from '@conclave/core'
+import { messageOf, show, validatePath } from '@conclave/core/internal'
+import { limitCall, orAborted } from '../abort-signals.ts'
+import { systemClock, type Clock } from '../clock.ts'
+import { systemEntropy, type Entropy } from '../entropy.ts'
+import { codeOf } from '../error-codes.ts'
+import { callKeys, checkOptions } from '../option-checks.ts'
+import { inSession, sessionsOf, type Sessions } from '../sessions.ts'
+import { Waiter } from './waiter.ts'
+
+/** One transaction lets all waiters pass, and Apache ZooKeeper refuses requests from 1 MiB on. */
+const maxSize = 1_000
+
+/** How long a cancelled call waits to learn whether it has passed after all. */
+const withdrawalMs = 1_000
+
+/** Options of a barrier. */
+export interface BarrierOptions {
+  /** The clock, for tests in virtual time. Default: the machine's. */
+  readonly clock?: Clock | undefined
+  /** The source of randomness, for deterministic tests. Default: the machine's. */
+  readonly entropy?: Entropy | undefined
+}
+
+/** A barrier at a path. It lets waiters pass in groups of `size`, in the order of their arrival, again and again. */
+export class Barrier {
+  readonly #path: string
+  readonly #size: number
+  readonly #sessions: Sessions
+  readonly #around: { readonly clock: Clock; readonly entropy: Entropy }
+
+  /** `size` is from 1 to 1,000, and the same in all members. Creates no znode yet. */
+  constructor(session: Session, path: string, size: number, options?: BarrierOptions)
+  /** @internal `join` passes all its sessions. */
+  // Only the first signature is public.
+  // oxlint-disable-next-line typescript/unified-signatures
+  constructor(session: Session | Sessions, path: string, size: number, options?: BarrierOptions)
+  constructor(session: Session | Sessions, path: string, size: number, options?: BarrierOptions) {
+    validatePath(path)
+    checkOptions(options, ['clock', 'entropy'], 'a barrier')
+    if (!Number.isInteger(size) || size < 1 || size > maxSize) {
+      const message = `the size of barrier ${path} is ${show(size)}: expected an integer from 1 to ${String(maxSize)}`
+      throw new CoordinationError('BAD_ARGUMENT', message, { path })
+    }
+    const { clock = systemClock, entropy = systemEntropy } = options ?? {}
+    this.#path = path
+    this.#size = size
+    this.#sessions = sessionsOf(session, clock, entropy)
+    this.#around = { clock, entropy }
+  }
+
+  /**
+   * Resolves when `size` calls wait, this one included. Rejects with `BAD_ARGUMENT` if others wait with another size.
+   *
+   * Rejects with `TIMEOUT` or `ABORTED` if the caller cancels. Then no group has counted this call, unless the outcome is
+   * `unknown`.
+   */
+  async wait(call?: Call): Promise<void> {
+    const name = `barrier ${this.#path}`
+    checkOptions(call, callKeys, name)
+    const waiter = new Waiter(this.#path, this.#size, this.#around)
+    await this.#sessions.during(name, call, async (signal) => {
+      try {
+        await inSession(this.#sessions, signal, (session) => waiter.wait(session, signal))
+      } catch (error) {
+        const hasPassed = await this.#withdraw(waiter)
+        if (hasPassed === true) return
+        const cause: unknown = signal.aborted ? signal.reason : error
+        const count = `${String(waiter.arrivedAs)} of ${String(this.#size)}`
+        const arrival = waiter.arrivedAs > 0 ? ` (this call had arrived as number ${count})` : ''
+        throw new CoordinationError(codeOf(cause) ?? 'ABORTED', messageOf(cause) + arrival, {
+          outcome: hasPassed === false ? 'not-applied' : 'unknown',
+          path: this.#path,
+          cause,
+        })
+      }
+    })
+  }
+
+  /** Returns whether the waiter has passed; `undefined` if the ensemble does not say so in time. */
+  async #withdraw(waiter: Waiter): Promise<boolean | undefined> {
+    const limits = limitCall({ timeoutMs: withdrawalMs }, this.#around.clock, 'the withdrawal')
+    try {
+      return await orAborted(waiter.withdraw(), limits.signal)
+    } catch {
+      return undefined
+    } finally {
+      limits.release()
+    }
+  }
+}

@@ -1,0 +1,165 @@
+/** `Cache`: a copy of a subtree in this process, which follows every change and outlives sessions. */
+import { CoordinationError, type Call, type ReadResult, type Session } from '@conclave/core'
+import { validatePath } from '@conclave/core/internal'
+import { checkCall, wordOption } from '@conclave/runtime'
+import { follow, orAborted } from '../abort-signals.ts'
+import { systemClock, type Clock } from '../clock.ts'
+import { systemEntropy, type Entropy } from '../entropy.ts'
+import { Feed } from '../feed.ts'
+import { checkOptions } from '../option-checks.ts'
+import { inSession, sessionsOf, untilOver, type Sessions } from '../sessions.ts'
+import { ZnodeView } from '../znode-view.ts'
+import { PendingChanges, type CacheChange } from './pending-changes.ts'
+
+/** Options of a cache. */
+export interface CacheOptions {
+  /** How much it covers: the znode alone, also its children, or its whole subtree. Default: `subtree`. */
+  readonly depth?: 'node' | 'children' | 'subtree' | undefined
+  /** The clock, for tests in virtual time. Default: the machine's. */
+  readonly clock?: Clock | undefined
+  /** The source of randomness, for deterministic tests. Default: the machine's. */
+  readonly entropy?: Entropy | undefined
+}
+
+/** The znodes at and below a path, to read without a request. */
+export class Cache implements AsyncDisposable {
+  readonly #path: string
+  readonly #depth: NonNullable<CacheOptions['depth']>
+  readonly #sessions: Sessions
+  readonly #closing = follow()
+  #znodes: ReadonlyMap<string, ReadResult> = new Map()
+  /** The session whose watch keeps `#znodes` up to date now. */
+  #watchedIn: Session | undefined
+  #following: { stop(): Promise<void> } | undefined
+  /** Those who wait for the next change, or for the error of a reading. */
+  readonly #listeners = new Set<Listener>()
+
+  /** `path` need not exist. Call `ready()` before you read. */
+  constructor(session: Session, path: string, options?: CacheOptions)
+  /** @internal `join` passes all its sessions. */
+  // Only the first signature is public.
+  // oxlint-disable-next-line typescript/unified-signatures
+  constructor(session: Session | Sessions, path: string, options?: CacheOptions)
+  constructor(session: Session | Sessions, path: string, options: CacheOptions = {}) {
+    validatePath(path)
+    checkOptions(options, ['depth', 'clock', 'entropy'], 'a cache')
+    const { depth = 'subtree', clock = systemClock, entropy = systemEntropy } = options
+    this.#path = path
+    this.#depth = wordOption(depth, 'depth', ['node', 'children', 'subtree'])
+    this.#sessions = sessionsOf(session, clock, entropy)
+  }
+
+  /**
+   * The znodes by their whole paths, in no fixed order. Read this property anew after each `await`, and do not write to
+   * the bytes. A stat is that of the znode's last change: it does not count later children.
+   */
+  get znodes(): ReadonlyMap<string, ReadResult> {
+    return this.#znodes
+  }
+
+  /** True while changes arrive. Otherwise `znodes` has the last known state, for example without a quorum. */
+  get isLive(): boolean {
+    return this.#watchedIn?.state === 'connected'
+  }
+
+  /**
+   * Follows the subtree from now on, and resolves when it was read. That reading has every change that was made before
+   * the first call. Rejects if it fails, for example with `NO_AUTH` or `LIMIT_EXCEEDED`.
+   */
+  async ready(call?: Call): Promise<void> {
+    await this.#sessions.during(this.#name, call, async (signal) => {
+      this.#following ??= this.#sessions.eachSession(this.#name, (session, ending) =>
+        this.#follow(session, ending),
+      )
+      await inSession(this.#sessions, signal, (session) => this.#untilRead(session, signal))
+    })
+  }
+
+  /**
+   * Returns a `created` for each znode, and then each change. A slow loop misses states that are out of date already, and
+   * never the latest. Ends when the cache is closed. Rejects when the session ends, unless it belongs to `join`.
+   */
+  changes(
+    options: { readonly signal?: AbortSignal | undefined } = {},
+  ): AsyncIterableIterator<CacheChange> {
+    checkOptions(options, ['signal'], `changes of ${this.#name}`)
+    checkCall(options)
+    const pending = new PendingChanges(() => this.#znodes)
+    const followChanges = async (ended: AbortSignal, wake: () => void): Promise<void> => {
+      const either = follow(ended, this.#closing.signal)
+      const listener: Listener = {
+        onChange: (path) => {
+          pending.note(path)
+          wake()
+        },
+      }
+      this.#listeners.add(listener)
+      try {
+        listener.onChange()
+        if (this.#following === undefined) await this.ready({ signal: either.signal })
+        await untilOver(this.#sessions, either.signal)
+      } finally {
+        this.#listeners.delete(listener)
+        either.release()
+      }
+    }
+    return new Feed({ take: () => pending.take(), follow: followChanges }, options.signal)
+  }
+
+  /** Stops following the subtree: `znodes` stays as it is. Calling it again has no effect. */
+  async close(): Promise<void> {
+    this.#closing.abort(new CoordinationError('SESSION_CLOSED', `${this.#name} is closed`))
+    await this.#following?.stop()
+  }
+
+  /** The same as `close()`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  get #name(): string {
+    return `cache ${this.#path}`
+  }
+
+  async #follow(session: Session, signal: AbortSignal): Promise<void> {
+    if (this.#closing.signal.aborted) return
+    const view = new ZnodeView(session, this.#path, this.#depth)
+    try {
+      // A new session can be on a server that lags: the copy must not go back.
+      await session.sync({ signal })
+      await view.follow(signal, (path) => {
+        this.#znodes = view.znodes
+        this.#watchedIn = session
+        for (const listener of this.#listeners) listener.onChange(path)
+      })
+    } catch (error) {
+      if (!signal.aborted) for (const listener of this.#listeners) listener.onError?.(error)
+      throw error
+    } finally {
+      this.#watchedIn = undefined
+    }
+  }
+
+  async #untilRead(session: Session, signal: AbortSignal): Promise<void> {
+    if (this.#watchedIn === session) return
+    const either = follow(signal, session.alive, this.#closing.signal)
+    const listener: Listener = {
+      onChange: () => undefined,
+      onError: (error) => either.abort(error),
+    }
+    const read = new Promise<void>((resolve) => (listener.onChange = () => resolve()))
+    this.#listeners.add(listener)
+    try {
+      await orAborted(read, either.signal)
+    } finally {
+      this.#listeners.delete(listener)
+      either.release()
+    }
+  }
+}
+
+interface Listener {
+  /** Without a path, any znode can have changed. */
+  onChange: (path?: string) => void
+  readonly onError?: (error: unknown) => void
+}
