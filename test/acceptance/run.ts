@@ -5,6 +5,7 @@
 import { blockedOwner } from './blocked-owner.ts'
 import { cutOffOwners } from './cut-off-owners.ts'
 import { jobRetries } from './job-retries.ts'
+import { largeValue, largeValueOnApache } from './large-value.ts'
 import { partitions } from './partitions.ts'
 import { pm2 } from './pm2.ts'
 import * as programs from './programs.ts'
@@ -36,10 +37,12 @@ const all: Readonly<Record<string, programs.Program>> = {
   'blocked-owner': blockedOwner,
   'cut-off-owners': cutOffOwners,
   partitions,
+  'large-value': largeValue,
+  'large-value-apache': largeValueOnApache,
 }
 const runner = new Runner(all, programs.fullExtent, programs.shortExtent)
-/** Only in full runs: packages/conclave/test/sharing has the same without PM2. */
-const longOnly = ['job-retries', 'pm2']
+/** Only in full runs, because they take minutes. packages/conclave/test/sharing has the same without PM2. */
+const longOnly = ['job-retries', 'large-value', 'large-value-apache', 'pm2']
 const usual = Object.keys(all).filter((name) => !runner.isShort || !longOnly.includes(name))
 await runner.run(runner.named.length > 0 ? runner.named : usual)
 runner.finish()

@@ -11,6 +11,7 @@ import { ownMutants } from './catalogue/own.ts'
 import { reapingMutants } from './catalogue/reaping.ts'
 import { recipeMutants } from './catalogue/recipes.ts'
 import { capacityMutants } from './catalogue/capacity.ts'
+import { sharedDataMutants } from './catalogue/shared-data.ts'
 import { stateMutants } from './catalogue/state.ts'
 import { toldMutants } from './catalogue/told.ts'
 import type { Mutant } from './mutant.ts'
@@ -33,6 +34,7 @@ export const allMutants: readonly Mutant[] = [
   ...recipeMutants,
   ...formationMutants,
   ...jobMutants,
+  ...sharedDataMutants,
   ...checkerMutants,
 ]
 
