@@ -16,6 +16,7 @@ import { schedule } from './schedule.ts'
 import { statefulSet } from './stateful-set.ts'
 import { takeover } from './takeover.ts'
 import { rollback, upgrade } from './upgrade.ts'
+import { zooKeeperImport } from './zookeeper-import.ts'
 
 const all: Readonly<Record<string, programs.Program>> = {
   'leader-kills': programs.leaderKills,
@@ -39,6 +40,7 @@ const all: Readonly<Record<string, programs.Program>> = {
   partitions,
   'large-value': largeValue,
   'large-value-apache': largeValueOnApache,
+  import: zooKeeperImport,
 }
 const runner = new Runner(all, programs.fullExtent, programs.shortExtent)
 /** Only in full runs, because they take minutes. packages/conclave/test/sharing has the same without PM2. */

@@ -1,5 +1,7 @@
 /** The part of Redlock 5 that the comparison uses. Its package does not export its own declarations. */
 declare module 'redlock' {
+  // The package has no other export for it.
+  // oxlint-disable-next-line conclave/no-default-export
   export default class Redlock {
     constructor(clients: readonly object[], settings: object)
     acquire(names: string[], ms: number, settings: object): Promise<{ release(): Promise<unknown> }>

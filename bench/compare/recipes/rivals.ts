@@ -39,7 +39,7 @@ export type StartRivals = (endings: (() => Promise<unknown>)[]) => Promise<{
   readonly rivals: readonly Rival[]
 }>
 
-type Callers = Pick<ServiceProcess<never>, 'pid'> & { ask<T>(request: never): Promise<T> }
+type Callers = { ask<T>(request: never): Promise<T> }
 
 const locks: readonly Call[] = ['lock-new', 'lock-reused', 'lock-contended', 'try-lock']
 

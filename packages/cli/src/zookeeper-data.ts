@@ -16,12 +16,12 @@ export async function checkZooKeeperData({
   for (const folder of zooKeeperDirs.map((one) => join(one, 'version-2'))) {
     const names = await readdir(folder).catch(() => [])
     if (!names.some((name) => /^(log|snapshot)\./.test(name))) continue
-    const fact = `${folder} has data of Apache ZooKeeper, which Conclave does not read`
+    const fact = `${folder} has data of Apache ZooKeeper, which a peer does not read`
     if (existsSync(join(dir, 'conclave.json'))) {
-      return `${fact}; move it away once it is loaded, or pass --ignore-zookeeper-data`
+      return `${fact}; move it away once it is imported, or pass --ignore-zookeeper-data`
     }
     throw new UsageError(
-      `${fact}, so clients would find an empty tree. Save it with conclave dump while ZooKeeper runs, start this peer with --ignore-zookeeper-data, then run conclave load`,
+      `${fact}, so clients would find an empty tree. Stop ZooKeeper, run conclave import, and give its file to conclave restore. To begin without that data, pass --ignore-zookeeper-data`,
     )
   }
   return undefined

@@ -18,7 +18,7 @@ test('a new peer is refused, and one with data gets a warning', async () => {
   const old = { 'data/version-2/snapshot.0': '' }
 
   expect(await checkWith({})).toBe(undefined)
-  await expect(checkWith(old)).rejects.toThrow(/data.version-2 has data .* conclave dump/)
+  await expect(checkWith(old)).rejects.toThrow(/data.version-2 has data .* conclave import/)
   await expect(checkWith({ 'logs/version-2/log.1': '' })).rejects.toThrow(/logs.version-2/)
   expect(await checkWith({ ...old, 'data/conclave/conclave.json': '' })).toContain('move it away')
 })

@@ -98,6 +98,7 @@ const chapters: Record<string, Record<string, string>> = {
   },
   Backups: {
     RestoreOptions: 'For `restore()` of `conclave/backup`.',
+    ImportOptions: 'For `importZooKeeper()` of `conclave/backup`.',
     RecoverOptions: 'For `recover()`. `orderRecovery()` takes `dir`, `minToken` and `force`.',
     DumpOptions: 'For `dump()`.',
     LoadOptions: 'For `load()`.',

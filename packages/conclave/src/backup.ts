@@ -25,4 +25,5 @@ export {
   type Recovered,
   type RecoverOptions,
 } from './admin/backup/recover.ts'
+export { importZooKeeper, type ImportOptions } from './admin/import/import-zookeeper.ts'
 export { restore, type Restored, type RestoreOptions } from './admin/backup/restore.ts'

@@ -1,6 +1,7 @@
 /** Exports for the packages that use this one. */
 export { packBackup, type BackupHeader } from './backup/backup-file.ts'
 export { BackupReader } from './backup/backup-reader.ts'
+export { backupOfZnodes } from './backup/made-backup.ts'
 export {
   epochsSkipped,
   maxRestoreAttempt,

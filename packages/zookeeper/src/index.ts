@@ -232,3 +232,8 @@ export {
 } from './client/server-list.ts'
 export { socketDial } from './client/sockets.ts'
 export type { Dial, Wire, WireListener } from './client/wire.ts'
+export { FuzzyTree } from './data-files/fuzzy-tree.ts'
+export { readLog } from './data-files/log-file.ts'
+export { adler32, RecordInput } from './data-files/record-input.ts'
+export { readSnapshot } from './data-files/snapshot-file.ts'
+export { ZxidTooLarge } from './data-files/stored-fields.ts'

@@ -4,6 +4,7 @@ import { shellOver } from '../shell/shell.ts'
 import { backup } from './backups/backup.ts'
 import { check } from './backups/check.ts'
 import { dump } from './backups/dump.ts'
+import { importCommand } from './backups/import.ts'
 import { inspect } from './backups/inspect.ts'
 import { load } from './backups/load.ts'
 import { recover } from './backups/recover.ts'
@@ -39,7 +40,10 @@ const groups: readonly CommandGroup[] = [
     title: 'The ensemble',
     commands: [status, health, members, sessions, locks, jobs, handover, doctor],
   },
-  { title: 'Backups', commands: [backup, restore, recover, inspect, check, dump, load] },
+  {
+    title: 'Backups',
+    commands: [backup, restore, recover, inspect, check, dump, load, importCommand],
+  },
 ]
 
 const tools = [shellOver(groups), serve]

@@ -38,8 +38,12 @@ export class JuteReader {
     return Buffer.from(this.#bytes.subarray(at, this.#end))
   }
 
+  byte(): number {
+    return this.#bytes[this.#advance(1)] as number
+  }
+
   bool(): boolean {
-    return this.#bytes[this.#advance(1)] !== 0
+    return this.byte() !== 0
   }
 
   int(): number {

@@ -14,7 +14,10 @@ export function backupText(info: BackupInfo): string {
     host === undefined ? String(id) : `${String(id)}=${host}:${String(port)}`,
   )
   return tableOf([
-    ['taken', `${takenAt.toISOString()}, by peer ${String(peerId)}`],
+    [
+      'taken',
+      `${takenAt.toISOString()}, by ${peerId === 0 ? 'an import' : `peer ${String(peerId)}`}`,
+    ],
     ['zxid', zxidText(zxid)],
     ['znodes', `${String(znodeCount)}, of ${String(sessionCount)} sessions`],
     ['members', places.join(' ')],

@@ -1,0 +1,112 @@
+/** `importZooKeeper`: makes a backup from the files of a stopped Apache ZooKeeper. */
+import { CoordinationError, epochOf, maxEpoch, type Zxid } from '@conclave/core/internal'
+import { badOption, checkCall, refuseUnknownKeys, requireBag, systemClock } from '@conclave/runtime'
+import { backupOfZnodes, epochsSkipped } from '@conclave/storage'
+import { ZxidTooLarge } from '@conclave/zookeeper'
+import { refuseAborted } from '../../platform/cancellation.ts'
+import type { Progress } from '../backup/dump.ts'
+import { importedZnodes } from './imported-znodes.ts'
+import { Replay } from './replay.ts'
+import { listFiles, type SourceFile } from './source-files.ts'
+
+/** Options of `importZooKeeper`. */
+export interface ImportOptions {
+  /** `dataDir` of the `zoo.cfg`: the directory with `version-2`. */
+  readonly dataDir: string
+  /** `dataLogDir` of the `zoo.cfg`, if it has one. Default: `dataDir`. */
+  readonly dataLogDir?: string | undefined
+  /** Called often with the znodes so far, and the bytes that were read. Default: none. */
+  readonly onProgress?: ((progress: Progress) => void) | undefined
+  /** Called for each thing that is left out, such as a torn record or the ephemeral znodes. Default: none. */
+  readonly onNote?: ((note: string) => void) | undefined
+  /** Cancels the import when it aborts. Default: none. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** `restore` skips epochs, and the new ensemble needs some for its elections. */
+const lastImportedEpoch = maxEpoch - 2 * epochsSkipped
+
+/**
+ * Yields a backup of the persistent znodes that a stopped Apache ZooKeeper 3.5 to 3.9 would serve after its restart. Give
+ * it to `restore`. Its files are only read.
+ *
+ * - `BAD_BACKUP`: a file is corrupt, unsupported or missing. The message names it.
+ * - `DIR_LOCKED`: the files changed meanwhile, so ZooKeeper still runs.
+ * - `LIMIT_EXCEEDED`: its zxids are too large to be continued.
+ * - `STORAGE_FAILED`: a directory or a file cannot be read.
+ */
+export async function* importZooKeeper(
+  options: ImportOptions,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  checkImport(options)
+  const { onProgress, onNote = () => undefined } = options
+  const [snapshots, logs] = await filesOf(options)
+  let bytes = 0
+  const replay = new Replay({
+    onNote,
+    onRead(count, znodes) {
+      refuseAborted(options, 'importZooKeeper()')
+      onProgress?.({ znodes, bytes: (bytes += count) })
+    },
+  })
+  await replay.run(snapshots, logs).catch((error: unknown) => {
+    throw error instanceof ZxidTooLarge ? tooLate(error.epoch) : error
+  })
+  const stampOf = (files: readonly SourceFile[][]): string =>
+    files
+      .flat()
+      .map((one) => one.stamp)
+      .join()
+  if (stampOf([snapshots, logs]) !== stampOf(await filesOf(options))) {
+    const message = `the files in ${options.dataDir} changed during the import: stop ZooKeeper, then import again`
+    throw new CoordinationError('DIR_LOCKED', message, { path: options.dataDir })
+  }
+  const znodes = importedZnodes(replay.tree, onNote)
+  // A snapshot can have txns that were not in this server's log yet.
+  const zxid = znodes.reduce(
+    (last, one) => Math.max(last, one.mzxid, one.pzxid),
+    Number(replay.zxid),
+  ) as Zxid
+  if (epochOf(zxid) > lastImportedEpoch) throw tooLate(epochOf(zxid))
+  for await (const piece of backupOfZnodes(znodes, zxid, systemClock.wallMs())) {
+    refuseAborted(options, 'importZooKeeper()')
+    yield piece
+  }
+}
+
+function checkImport(options: unknown): void {
+  const bag = requireBag(options, 'the argument of importZooKeeper()')
+  refuseUnknownKeys(bag, ['dataDir', 'dataLogDir', 'onProgress', 'onNote', 'signal'])
+  checkCall(bag)
+  const { dataDir, dataLogDir = dataDir, onProgress, onNote } = bag
+  for (const [name, dir] of Object.entries({ dataDir, dataLogDir })) {
+    if (typeof dir !== 'string' || dir === '') throw badOption(name, dir, 'expected a directory')
+  }
+  for (const [name, callback] of Object.entries({ onProgress, onNote })) {
+    if (callback === undefined || typeof callback === 'function') continue
+    throw badOption(name, callback, 'expected a function, or leave it out')
+  }
+}
+
+/** Without either kind of file, a tree that lacks data would look complete. */
+async function filesOf({
+  dataDir,
+  dataLogDir = dataDir,
+}: ImportOptions): Promise<[SourceFile[], SourceFile[]]> {
+  const [snapshots, logs] = [
+    await listFiles(dataDir, 'snapshot'),
+    await listFiles(dataLogDir, 'log'),
+  ]
+  if (snapshots.length === 0) {
+    const message = `${dataDir} has no snapshot of Apache ZooKeeper: name the dataDir of its zoo.cfg, not the dataLogDir`
+    throw new CoordinationError('BAD_BACKUP', message, { path: dataDir })
+  }
+  if (logs.length > 0) return [snapshots, logs]
+  const message = `${dataLogDir} has no transaction log of Apache ZooKeeper, so the latest writes could be missing: name the dataLogDir of its zoo.cfg. If there are no logs, start ZooKeeper, connect once, and stop it`
+  throw new CoordinationError('BAD_BACKUP', message, { path: dataLogDir })
+}
+
+function tooLate(epoch: number): CoordinationError {
+  const message = `ZooKeeper has reached epoch ${String(epoch)}, but zxids can only continue from epochs up to ${String(lastImportedEpoch)}, because those of Conclave have 53 bits: move the data with dump and load, and reset the fencing tokens in your database`
+  return new CoordinationError('LIMIT_EXCEEDED', message)
+}

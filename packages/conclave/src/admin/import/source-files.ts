@@ -1,0 +1,66 @@
+/** Finds and opens the snapshots and transaction logs of Apache ZooKeeper. It only ever reads them. */
+import { createReadStream } from 'node:fs'
+import { readdir, stat } from 'node:fs/promises'
+import { basename, join, resolve } from 'node:path'
+import { pipeline } from 'node:stream'
+import { createGunzip } from 'node:zlib'
+import { CoordinationError, messageOf } from '@conclave/core/internal'
+
+export interface SourceFile {
+  readonly path: string
+  /** From its name: for a log the first txn, for a snapshot the last one that it has for certain. */
+  readonly zxid: number
+  readonly compression: string | undefined
+  /** Changes when the file is written. */
+  readonly stamp: string
+}
+
+const chunkBytes = 256 * 1024
+
+/** Returns the files of one kind, the oldest first. `dir` is a setting of ZooKeeper, or its `version-2`. */
+export async function listFiles(dir: string, kind: 'snapshot' | 'log'): Promise<SourceFile[]> {
+  const folder = basename(resolve(dir)) === 'version-2' ? dir : join(dir, 'version-2')
+  const pattern = new RegExp(`^${kind}\\.([0-9a-f]{1,16})(?:\\.(gz|snappy))?$`)
+  const files: SourceFile[] = []
+  try {
+    for (const name of await readdir(folder)) {
+      const [, digits, compression] = pattern.exec(name) ?? []
+      if (digits === undefined) continue
+      const path = join(folder, name)
+      const { size, mtimeMs } = await stat(path)
+      const stamp = `${name} ${String(size)} ${String(mtimeMs)}`
+      files.push({ path, zxid: Number.parseInt(digits, 16), compression, stamp })
+    }
+  } catch (error) {
+    const setting = kind === 'log' ? 'dataLogDir, or dataDir without it,' : 'dataDir'
+    const message = `${folder} cannot be read: ${messageOf(error)}. Name the ${setting} of the zoo.cfg, and check the permissions`
+    throw new CoordinationError('STORAGE_FAILED', message, { path: folder, cause: error })
+  }
+  return files.sort((a, b) => a.zxid - b.zxid)
+}
+
+/** Yields the bytes of a file, uncompressed. A compressed file that is cut short just ends. */
+export async function* bytesOfFile({ path, compression }: SourceFile): AsyncGenerator<Uint8Array> {
+  if (compression === 'snappy') {
+    const message = `${path} is compressed with Snappy, which the import does not read. Start ZooKeeper once without snapshot.compression.method, so that it writes another snapshot, and stop it again`
+    throw new CoordinationError('BAD_BACKUP', message, { path })
+  }
+  const file = createReadStream(path, { highWaterMark: chunkBytes })
+  try {
+    yield* (
+      compression === 'gz'
+        ? pipeline(file, createGunzip({ chunkSize: chunkBytes }), () => undefined)
+        : file
+    ) as AsyncIterable<Uint8Array>
+  } catch (error) {
+    const { code = '' } = error as NodeJS.ErrnoException
+    if (code === 'Z_BUF_ERROR') return
+    const message = `${path} cannot be read: ${messageOf(error)}. Check its permissions and the disk, or import another server of the ensemble`
+    const details = { path, cause: error }
+    throw new CoordinationError(
+      code.startsWith('Z_') ? 'BAD_BACKUP' : 'STORAGE_FAILED',
+      message,
+      details,
+    )
+  }
+}

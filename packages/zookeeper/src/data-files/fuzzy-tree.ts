@@ -1,0 +1,154 @@
+/**
+ * The tree of Apache ZooKeeper while its log is replayed over its snapshot.
+ *
+ * A snapshot is fuzzy: it is written while txns are applied, so any znode in it may be newer than the zxid in its name.
+ * As in ZooKeeper, a txn that does not fit is therefore no error. Each one stores its result, and after the last one every
+ * znode is right.
+ */
+import { parentOf, type Acl, type Reap, type ZnodeRecord, type Zxid } from '@conclave/core/internal'
+import type { Long } from '../jute/long.ts'
+import { malformed } from './record-input.ts'
+
+type Mutable<T> = { -readonly [Field in keyof T]: T[Field] }
+
+export interface StoredZnode extends Mutable<Omit<ZnodeRecord, 'acl' | 'ephemeralOwner'>> {
+  /** `undefined` if the snapshot does not have the list. */
+  acl: Acl | undefined
+  /** The session of an ephemeral znode, or 0. */
+  readonly owner: Long
+}
+
+export type LoggedChange =
+  | {
+      readonly type: 'create'
+      readonly path: string
+      readonly data: Uint8Array | null
+      readonly acl: Acl
+      readonly owner: Long
+      readonly reap: Reap
+      readonly parentCreateCount: number
+    }
+  | {
+      readonly type: 'set'
+      readonly path: string
+      readonly data: Uint8Array | null
+      readonly version: number
+    }
+  | {
+      readonly type: 'set-acl'
+      readonly path: string
+      readonly acl: Acl
+      readonly aversion: number
+    }
+  | { readonly type: 'delete'; readonly path: string }
+  | { readonly type: 'end-session'; readonly session: Long }
+
+export interface LoggedTxn {
+  readonly zxid: Zxid
+  readonly timeMs: number
+  readonly changes: readonly LoggedChange[]
+}
+
+export class FuzzyTree {
+  readonly #znodes = new Map<string, StoredZnode>()
+  /** Paths, by the path of their parent, and by their session. */
+  readonly #children = new Map<string, Set<string>>()
+  readonly #ephemerals = new Map<Long, Set<string>>()
+
+  get size(): number {
+    return this.#znodes.size
+  }
+
+  /** Returns all znodes, parents first. */
+  znodes(): IterableIterator<StoredZnode> {
+    return this.#znodes.values()
+  }
+
+  /** Adds a znode of the snapshot. Throws `MalformedError` unless its parent came before it. */
+  load(znode: StoredZnode): void {
+    const { path } = znode
+    if (path !== '/' && !this.#znodes.has(parentOf(path))) throw malformed(`${path} has no parent`)
+    this.#add(znode)
+  }
+
+  apply({ zxid, timeMs, changes }: LoggedTxn): void {
+    for (const change of changes) {
+      if (change.type === 'end-session') {
+        for (const path of this.#ephemerals.get(change.session) ?? []) this.#delete(path, zxid)
+      } else if (change.type === 'create') {
+        this.#create(change, zxid, timeMs)
+      } else if (change.type === 'delete') {
+        this.#delete(change.path, zxid)
+      } else {
+        const changed =
+          change.type === 'set'
+            ? { data: change.data, version: change.version, mzxid: zxid, mtime: timeMs }
+            : { acl: change.acl, aversion: change.aversion }
+        Object.assign(this.#znodes.get(change.path) ?? {}, changed)
+      }
+    }
+  }
+
+  #create(change: LoggedChange & { readonly type: 'create' }, zxid: Zxid, timeMs: number): void {
+    const { path, data, acl, owner, reap, parentCreateCount } = change
+    const parent = path === '/' ? undefined : this.#znodes.get(parentOf(path))
+    if (parent === undefined) return
+    const count = parentCreateCount === -1 ? (parent.createCount + 1) | 0 : parentCreateCount
+    if (count > parent.createCount) {
+      parent.createCount = count
+      parent.pzxid = zxid
+    }
+    const newer = this.#znodes.get(path)
+    if (newer !== undefined) {
+      newer.acl = acl
+      return
+    }
+    this.#add({
+      path,
+      data,
+      acl,
+      czxid: zxid,
+      mzxid: zxid,
+      pzxid: zxid,
+      ctime: timeMs,
+      mtime: timeMs,
+      version: 0,
+      createCount: 0,
+      aversion: 0,
+      owner,
+      reap,
+    })
+  }
+
+  /** A znode with children is a later one at the same path. The txns that follow create all of them again. */
+  #delete(root: string, zxid: Zxid): void {
+    const parent = root === '/' ? undefined : this.#znodes.get(parentOf(root))
+    if (parent === undefined) return
+    if (zxid > parent.pzxid) parent.pzxid = zxid
+    const paths = [root]
+    for (const path of paths) {
+      for (const child of this.#children.get(path) ?? []) paths.push(child)
+      removeFrom(this.#children, parentOf(path), path)
+      removeFrom(this.#ephemerals, this.#znodes.get(path)?.owner ?? 0, path)
+      this.#znodes.delete(path)
+    }
+  }
+
+  #add(znode: StoredZnode): void {
+    const { path, owner } = znode
+    this.#znodes.set(path, znode)
+    if (path !== '/') addTo(this.#children, parentOf(path), path)
+    if (owner !== 0) addTo(this.#ephemerals, owner, path)
+  }
+}
+
+function addTo<Key>(sets: Map<Key, Set<string>>, key: Key, path: string): void {
+  const set = sets.get(key)
+  if (set === undefined) sets.set(key, new Set([path]))
+  else set.add(path)
+}
+
+function removeFrom<Key>(sets: Map<Key, Set<string>>, key: Key, path: string): void {
+  const set = sets.get(key)
+  if (set?.delete(path) === true && set.size === 0) sets.delete(key)
+}

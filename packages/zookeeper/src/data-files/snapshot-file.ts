@@ -1,0 +1,96 @@
+/**
+ * Reads a snapshot of Apache ZooKeeper:
+ *
+ *   header     "ZKSN", format 2
+ *   sessions   count, then id and timeout of each
+ *   ACLs       count, then key and list of each
+ *   znodes     path, data, key of the ACL, stat; parents first, the root as "", and "/" after the last one
+ *   seal       Adler-32 of everything before it, and "/"
+ *
+ * Later versions append a digest and a zxid, which are not needed.
+ */
+import { maxTtlMs, neverReaped, reapedWhenEmptied, type Acl } from '@conclave/core/internal'
+import type { Long } from '../jute/long.ts'
+import type { JuteReader } from '../jute/reader.ts'
+import type { FuzzyTree, StoredZnode } from './fuzzy-tree.ts'
+import { malformed, type RecordInput } from './record-input.ts'
+import { checkedPath, readStoredAcl, readTime, readZxid } from './stored-fields.ts'
+
+/** The owner of a container, and the first three bytes of that of a znode with a TTL. */
+const containerOwner = -(2n ** 63n)
+const ttlPrefix = 0xff_00_00n
+const openAclKey = -1
+
+/** Adds the znodes to the tree. Returns false if the file ends too early, as after a crash. Throws `MalformedError`. */
+export async function readSnapshot(input: RecordInput, tree: FuzzyTree): Promise<boolean> {
+  if (!(await input.begin('ZKSN'))) return false
+  const acls = new Map<Long, Acl>([[openAclKey, null]])
+  const skipSession = (reader: JuteReader): unknown => [reader.long(), reader.int()]
+  const readEntry = (reader: JuteReader): [Long, Acl] => [reader.long(), readStoredAcl(reader)]
+  if (!(await readList(input, skipSession, () => undefined))) return false
+  if (!(await readList(input, readEntry, ([key, acl]) => acls.set(key, acl)))) return false
+  const parse = (reader: JuteReader): StoredZnode | null => readZnode(reader, acls)
+  for (let znode = await input.read(parse); znode !== null; znode = await input.read(parse)) {
+    if (znode === undefined) return false
+    tree.load(znode)
+  }
+  const { checksum } = input
+  const seal = await input.read((reader) => [reader.long(), reader.string()] as const)
+  if (seal === undefined) return false
+  if (seal[0] !== checksum || seal[1] !== '/') throw malformed('it does not match its checksum')
+  if (tree.size === 0) throw malformed('it has no root')
+  return true
+}
+
+async function readList<T>(
+  input: RecordInput,
+  parse: (reader: JuteReader) => T,
+  take: (item: T) => unknown,
+): Promise<boolean> {
+  const count = await input.read((reader) => reader.int())
+  for (let index = 0; index < (count ?? 0); index += 1) {
+    const item = await input.read(parse)
+    if (item === undefined) return false
+    take(item)
+  }
+  return count !== undefined
+}
+
+/** Returns `null` after the last znode. */
+function readZnode(reader: JuteReader, acls: ReadonlyMap<Long, Acl>): StoredZnode | null {
+  const name = reader.string()
+  if (name === '/') return null
+  const path = name === '' ? '/' : checkedPath(name)
+  const data = reader.buffer()
+  // A list that was first used while the snapshot was written is missing. The log has it.
+  const acl = acls.get(reader.long())
+  const [czxid, mzxid] = [readZxid(reader), readZxid(reader)]
+  const [ctime, mtime] = [readTime(reader), readTime(reader)]
+  const [version, createCount, aversion] = [reader.int(), reader.int(), reader.int()]
+  const { owner, reap } = lifeOf(reader.long())
+  const pzxid = readZxid(reader)
+  return {
+    path,
+    data,
+    acl,
+    czxid,
+    mzxid,
+    pzxid,
+    ctime,
+    mtime,
+    version,
+    createCount,
+    aversion,
+    owner,
+    reap,
+  }
+}
+
+/** ZooKeeper keeps the mode of a znode in the place of its owner. */
+function lifeOf(owner: Long): Pick<StoredZnode, 'owner' | 'reap'> {
+  if (owner === containerOwner) return { owner: 0, reap: reapedWhenEmptied }
+  if (typeof owner === 'bigint' && BigInt.asUintN(64, owner) >> 40n === ttlPrefix) {
+    return { owner: 0, reap: Math.max(1, Number(owner & BigInt(maxTtlMs))) }
+  }
+  return { owner, reap: neverReaped }
+}

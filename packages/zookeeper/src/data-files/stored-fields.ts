@@ -1,0 +1,59 @@
+/** The fields that snapshots and transaction logs of Apache ZooKeeper share, as Conclave keeps them. */
+import {
+  allPermissions,
+  epochOf,
+  isZxid,
+  pathFault,
+  type Acl,
+  type Zxid,
+} from '@conclave/core/internal'
+import type { JuteReader } from '../jute/reader.ts'
+import { readAcl } from '../messages/acl.ts'
+import { malformed } from './record-input.ts'
+
+/** A zxid that is valid in ZooKeeper, but too large for Conclave (ADR 0002). */
+export class ZxidTooLarge extends Error {
+  override readonly name = 'ZxidTooLarge'
+  readonly epoch: number
+
+  constructor(zxid: bigint | number) {
+    super(`the zxid 0x${zxid.toString(16)} is too large`)
+    this.epoch = typeof zxid === 'bigint' ? Number(zxid >> 32n) : epochOf(zxid as Zxid)
+  }
+}
+
+/** The system znodes of some versions have -1, which becomes 0. */
+export function readZxid(reader: JuteReader): Zxid {
+  const zxid = reader.long()
+  if (isZxid(zxid)) return zxid
+  if (zxid > 0) throw new ZxidTooLarge(zxid)
+  if (zxid === -1) return 0 as Zxid
+  throw malformed(`a zxid is ${String(zxid)}`)
+}
+
+export function readTime(reader: JuteReader): number {
+  const timeMs = reader.long()
+  if (typeof timeMs === 'number') return timeMs
+  throw malformed(`a time is ${String(timeMs)}`)
+}
+
+export function checkedPath(path: string | null): string {
+  const fault = pathFault(path ?? '')
+  if (path === null || fault !== null) throw malformed(fault ?? 'a path is missing')
+  return path
+}
+
+/** Keeps schemes that Conclave does not know: their entries match nobody. */
+export function readStoredAcl(reader: JuteReader): Acl {
+  const acl = (readAcl(reader) ?? []).map(({ permissions, scheme, id }) => ({
+    permissions: permissions & allPermissions,
+    scheme: scheme ?? '',
+    id: id ?? '',
+  }))
+  const [first] = acl
+  // ZooKeeper lets everybody do everything under an empty list, too.
+  if (first === undefined) return null
+  const isOpen =
+    first.permissions === allPermissions && `${first.scheme}:${first.id}` === 'world:anyone'
+  return isOpen && acl.length === 1 ? null : acl
+}
