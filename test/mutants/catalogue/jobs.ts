@@ -88,7 +88,7 @@ export const jobMutants: readonly Mutant[] = [
         to: '{ ...details, doneMs',
       },
     ],
-    found: simulated,
+    found: failing(runs, 'calls during a run cause one more run after it'),
   },
   {
     id: 'X156',
@@ -102,7 +102,7 @@ export const jobMutants: readonly Mutant[] = [
         to: "if (step.type === 'paused') return clock.sleep(3_600_000, turn.signal)",
       },
     ],
-    found: simulated,
+    found: failing(runs, 'runs in no member, also after a restart'),
   },
   {
     id: 'X157',
@@ -201,5 +201,33 @@ export const jobMutants: readonly Mutant[] = [
       },
     ],
     found: failing(runs, 'begins no run that a member had decided on before'),
+  },
+  {
+    id: 'X164',
+    bug: 'a pause never ends',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/schedule/job-control.ts`,
+        from: '{ ...details, pausedMs: undefined, resumedMs }',
+        to: '{ ...details, resumedMs }',
+      },
+    ],
+    found: simulated,
+  },
+  {
+    id: 'X165',
+    bug: 'a paused job does not serve a request',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/schedule/next-step.ts`,
+        from: 'details.pausedMs !== undefined && requestedMs === undefined',
+        to: 'details.pausedMs !== undefined',
+      },
+    ],
+    found: simulated,
   },
 ]

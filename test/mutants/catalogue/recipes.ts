@@ -109,7 +109,13 @@ export const recipeMutants: readonly Mutant[] = [
         from: 'else txn.set(this.path, textOf(stored), version)',
         to: 'else txn.set(this.path, textOf(stored))',
       },
+      {
+        file: `${sources}/schedule/job-details.ts`,
+        from: 'txn.set(child, text, version)',
+        to: 'txn.set(child, text)',
+      },
     ],
+    mask: 'the same transaction checks the version of the details',
     found: failing(
       `${tests}/schedule.test.ts`,
       'each scheduled time runs in one member, also if all begin at the same moment',

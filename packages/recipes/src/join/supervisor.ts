@@ -9,6 +9,8 @@ import type { Problem } from '../problem.ts'
 
 /** A function is stuck if it still runs this long after its signal aborted. */
 const stuckMs = 60_000
+/** A job can abandon any number of functions that never end. */
+const maxStuck = 1_000
 
 let supervisorCount = 0
 
@@ -17,7 +19,7 @@ export class Supervisor {
   readonly #onError: (error: unknown, work: string) => void
   /** The name of the stack frame that awaits each function. */
   readonly #frameName = `supervised_${String((supervisorCount += 1))}_`
-  /** At most one entry for each function that runs, also if its job has abandoned it. */
+  /** At most one entry for each function that runs, and at most `maxStuck`. */
   readonly #stuck = new Set<Problem>()
   #runningCount = 0
 
@@ -82,7 +84,7 @@ export class Supervisor {
     const message = `${name} is stuck: its function still runs ${String(stuckMs)} ms after its signal aborted, and other processes may wait for it; let the function end when that happens`
     const error = new CoordinationError('TIMEOUT', message, { cause: signal.reason })
     const problem: Problem = { type: 'stuck', error }
-    this.#stuck.add(problem)
+    if (this.#stuck.size < maxStuck) this.#stuck.add(problem)
     onAbort(ended, () => this.#stuck.delete(problem))
     this.#onError(error, name)
   }

@@ -7,7 +7,6 @@
  * scheduled time that comes during a run, or between its attempts, counts as missed.
  */
 import { CoordinationError, type ReadOptions, type Session } from '@conclave/core'
-import { whenAborted } from '../abort-signals.ts'
 import type { Grace } from '../grace.ts'
 import { certainty } from '../ownership.ts'
 import { isTooLarge, RunZnode } from '../runs/run-znode.ts'
@@ -84,7 +83,6 @@ export class JobLoop {
     const changes = new JobChanges(session, path, runner.clock, signal)
     try {
       for (;;) {
-        if (grace?.hasBegun === true) await whenAborted(signal, session.alive)
         signal.throwIfAborted()
         session.alive.throwIfAborted()
         const record = await znode.read()
@@ -95,7 +93,8 @@ export class JobLoop {
         const child = await readDetails(session, path)
         this.monitor.onRecord(record.stored)
         this.monitor.onDetails(child.details)
-        if (record.stored.state === 'running') await changes.next()
+        // A member that is closing still follows the runs of the others, or its monitor would miss them.
+        if (record.stored.state === 'running' || grace?.hasBegun === true) await changes.next()
         else await this.#step({ session, znode, changes, fn, signal }, { record, child })
       }
     } finally {
