@@ -100,7 +100,8 @@ describe('files', () => {
   })
 
   test('no test is skipped, exclusive or repeated', () => {
-    const excuses = /\b(it|test|describe)\.(skip|only|todo|fails)\b|\bretry:/
+    // `retry: { attempts }` is an option of jobs, not of vitest.
+    const excuses = /\b(it|test|describe)\.(skip|only|todo|fails)\b|\bretry:(?! \{ attempts\b)/
     const excused = sources.filter(
       (file) => file.fileName.endsWith('.test.ts') && excuses.test(file.text),
     )

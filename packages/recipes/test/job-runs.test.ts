@@ -310,10 +310,12 @@ describe('close() with graceMs', () => {
   })
 })
 
+const retrying = (retry: unknown): object => ({ retry })
+
 test.each([
-  [{ retry: 3 }, 'option retry is 3: expected an object such as { attempts: 3 }'],
-  [{ retry: null }, 'the options of retry are null'],
-  [{ retry: {} }, 'option retry.attempts is undefined'],
+  [retrying(3), 'option retry is 3: expected an object such as { attempts: 3 }'],
+  [retrying(null), 'the options of retry are null'],
+  [retrying({}), 'option retry.attempts is undefined'],
   [{ retry: { attempts: 0 } }, 'option retry.attempts is 0'],
   [{ retry: { attempts: 2, delay: 1 } }, 'retry has no such option'],
   [{ retry: { attempts: 2, maxBackoffMs: 10 } }, 'option retry.maxBackoffMs is 10'],
