@@ -8,7 +8,7 @@ import type { HostRequest } from './processes.ts'
 const callers = 32
 
 export type PlansRequest =
-  | HostRequest
+  | Extract<HostRequest, { readonly type: 'open' }>
   /** Joins, and measures from then on. */
   | { readonly type: 'join' }
   /** Stores the plans with the numbers from `from` up to before `to`. */
@@ -48,8 +48,6 @@ answerRequests(async (request: PlansRequest): Promise<unknown> => {
     case 'open':
       peer = await open(request.options)
       return peer.ready({ timeoutMs: 30_000 }).then(() => 'ready')
-    case 'role':
-      return peer?.status().role
     case 'join': {
       if (peer === undefined) throw new Error('ask `open` first')
       const app = await join(peer, '/bench', { onError: (error) => errors.push(String(error)) })

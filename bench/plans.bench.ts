@@ -3,9 +3,10 @@
  * with the default options. `BENCH_PLANS` sets their number.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { medianRun, type Bench, type Figures } from './harness.ts'
+import { Ensemble } from '../test/processes/ensemble.ts'
+import { benchDirectory, medianRun, type Bench, type Figures } from './harness.ts'
 import type { PlansRequest, PlansResult } from './plans-peer.ts'
-import { startPeers } from './processes.ts'
+import { benchLaunch } from './processes.ts'
 
 const count = Number(process.env['BENCH_PLANS'] ?? 10_000)
 /** The time until the plans are due. They must be stored by then. */
@@ -13,8 +14,20 @@ const leadMs = 5_000 + count * 3
 /** A plan that has not run after this time is missed. */
 const minuteMs = 60_000
 
+/** Without source maps: both threads would hold that of the whole bundle, which is no memory of the plans. */
+function startServices(): Promise<Ensemble<PlansRequest>> {
+  return Ensemble.start<PlansRequest>({
+    parent: benchDirectory(),
+    async launch() {
+      const { command, ...launch } = await benchLaunch('plans-peer.ts')
+      return { ...launch, command: command.filter((word) => word !== '--enable-source-maps') }
+    },
+    started: (member) => member.ask({ type: 'open', options: member.options }),
+  })
+}
+
 async function measure(): Promise<readonly Figures[]> {
-  const services = await startPeers<PlansRequest>('plans-peer.ts', {})
+  const services = await startServices()
   const { members } = services
   const askAll = <T>(request: (at: number) => PlansRequest): Promise<T[]> =>
     Promise.all(members.map((member, at) => member.ask<T>(request(at))))

@@ -8,6 +8,7 @@ import { memberMutants } from './catalogue/members.ts'
 import { moveMutants, returnMutants } from './catalogue/moves.ts'
 import { namespaceMutants } from './catalogue/namespace.ts'
 import { ownMutants } from './catalogue/own.ts'
+import { planMutants } from './catalogue/plans.ts'
 import { reapingMutants } from './catalogue/reaping.ts'
 import { recipeMutants } from './catalogue/recipes.ts'
 import { capacityMutants } from './catalogue/capacity.ts'
@@ -35,6 +36,7 @@ export const allMutants: readonly Mutant[] = [
   ...formationMutants,
   ...jobMutants,
   ...sharedDataMutants,
+  ...planMutants,
   ...checkerMutants,
 ]
 
