@@ -6,7 +6,7 @@
  * Liveness: after the faults, each partition has a commit again.
  */
 import { join, type App, type PartitionOwner } from 'conclave/recipes'
-import type { Member, Recipe } from '../recipe.ts'
+import type { Member, Recipe, Run } from '../recipe.ts'
 
 const count = 3
 const settleMs = 60_000
@@ -28,13 +28,6 @@ export const recipe: Recipe = (run) => {
     confirmedMs: 0,
   }))
   let busyCount = 0
-
-  const commitLate = async (member: Member, owner: PartitionOwner<number, number>) => {
-    await member.clock.sleep(member.random.integer(100, 3_000))
-    if (streams[owner.partition]?.owner === owner) return
-    await owner.commit(-1)
-    run.require(false, `the commit of a former owner of ${owner.partition} is refused`)
-  }
 
   const work = async (member: Member, owner: PartitionOwner<number, number>): Promise<void> => {
     const { partition, checkpoint = 0, signal, commit } = owner
@@ -62,7 +55,7 @@ export const recipe: Recipe = (run) => {
         await Promise.all([advance(), clock.sleep(random.integer(0, 10)).then(advance)])
       }
     } finally {
-      commitLate(member, owner).catch(() => undefined)
+      commitLate(run, stream, member, owner).catch(() => undefined)
     }
   }
 
@@ -95,4 +88,17 @@ export const recipe: Recipe = (run) => {
       await app.close({ timeoutMs: 60_000 })
     },
   }
+}
+
+/** Commits after the function has ended, if there is another owner by then. */
+async function commitLate(
+  run: Run,
+  stream: Stream,
+  member: Member,
+  owner: PartitionOwner<number, number>,
+): Promise<void> {
+  await member.clock.sleep(member.random.integer(100, 3_000))
+  if (stream.owner === owner) return
+  await owner.commit(-1)
+  run.require(false, `the commit of a former owner of ${owner.partition} is refused`)
 }

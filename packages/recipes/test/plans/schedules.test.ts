@@ -142,7 +142,8 @@ describe('stored plans', { timeout: 30_000 }, () => {
       attempts.push(attempt)
       if (attempt < 3) await group.clock.sleep(60_000, signal)
     }
-    const options = { maxRunMs: 1_000, retry: { attempts: 4, backoffMs: 100 } }
+    const retry = { attempts: 4, backoffMs: 100 }
+    const options = { maxRunMs: 1_000, retry }
     const plans = app.schedules('r', work, options)
     await plans.set('a', new Date(group.clock.now() - 5_000))
     await group.until(() => attempts.length === 2)
