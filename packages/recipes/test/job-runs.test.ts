@@ -310,7 +310,7 @@ describe('close() with graceMs', () => {
   })
 })
 
-const retrying = (retry: unknown): object => ({ retry })
+const retrying = (value: unknown): object => Object.fromEntries([['retry', value]])
 
 test.each([
   [retrying(3), 'option retry is 3: expected an object such as { attempts: 3 }'],
