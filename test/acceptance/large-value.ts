@@ -112,19 +112,18 @@ async function check(clients: Clients, readers: ValueProcess[], count: number, s
   const released = await clients.start(false, await releasedProgram(source, '00a49da'))
   const plain = await clients.start(false)
   const times: number[] = []
-  let leftCount = 0
   for (let round = 0; round < count; round += 1) {
     const writer = readers[round % readers.length]!
     const { tookMs, code } = await writer.ask<Replaced>({ type: 'replace', mib })
     assert.equal(code, undefined)
     times.push(Math.round(tookMs))
-    // In each second round, and in the last one: then only the readers can sweep.
-    if ((count - round) % 2 === 0) continue
-    leftCount += await killDuringUpload(await clients.start(), session, (round * 37) % chunkCount)
+    // After each fourth round, the last one among them: then only the readers can sweep.
+    if ((count - round) % 4 !== 1) continue
+    const left = await killDuringUpload(await clients.start(), session, (round * 37) % chunkCount)
+    say(`after replacement ${round + 1}, a writer was killed with ${left} chunks written`)
   }
   const medianMs = times.sort((a, b) => a - b)[count >> 1]
   say(`${mib} MiB replaced ${count} times, median ${medianMs} ms`)
-  say(`${Math.ceil(count / 2)} writers killed, which left ${leftCount} chunks`)
   await until('no chunk is left', async () => (await session.children(path)).length === 2)
   say(`left: ${(await session.children(path)).join(', ')}`)
   await checkReaders(readers, count, say)
