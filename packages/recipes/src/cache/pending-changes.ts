@@ -14,7 +14,7 @@ export type CacheChange =
       /** Its present data. */
       readonly data: Uint8Array
       /** Its metadata, from the same moment. */
-      readonly stat: Stat
+      readonly stat: ReadResult['stat']
     }
   | {
       /** The znode is gone. */
