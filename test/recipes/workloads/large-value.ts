@@ -56,7 +56,7 @@ export const recipe: Recipe = (run) => {
       for (let number = 0; !member.quiet.aborted; number += 1) {
         // All begin in the same moments, so that their uploads overlap.
         const waitMs = 6_000 - (run.clock.now() % 6_000) + random.integer(0, 20)
-        await clock.sleep(waitMs, member.quiet).catch(() => undefined)
+        await clock.sleep(waitMs)
         await add(member, list, `${member.id}.${number}`)
         const { entries, filling } = list.current
         run.require(filling === listOf(entries).filling, 'a value is no mix')
