@@ -73,8 +73,16 @@ export function createAskingController(ask: () => void): AbortController {
   const controller = createController()
   const { signal } = controller
   const readAborted = (): boolean => inherited?.get?.call(signal) === true
+  let isAsking = false
   const isAborted = (): boolean => {
-    if (!readAborted()) ask()
+    // In Deno, `abort()` reads `aborted` first, and so would ask again.
+    if (isAsking || readAborted()) return readAborted()
+    isAsking = true
+    try {
+      ask()
+    } finally {
+      isAsking = false
+    }
     return readAborted()
   }
   Object.defineProperties(signal, {

@@ -32,7 +32,15 @@ export function sleptMs(clock: Clock, wallAheadMs: number | undefined): number {
 const maxTimerMs = 2 ** 31 - 1
 
 /** `performance.now()` starts at 0 in each thread. With this offset, all threads of a process agree. */
-const threadStartMs = Number(process.hrtime.bigint()) / 1e6 - performance.now()
+let threadStartMs = Number(process.hrtime.bigint()) / 1e6 - performance.now()
+
+/**
+ * Makes this thread's clock agree with that of another one, whose wall clock was just `wallAheadMs` ahead of it. Only Bun
+ * needs that: its `hrtime` starts at 0 in each thread, too.
+ */
+export function alignClock(wallAheadMs: number): void {
+  if ('Bun' in globalThis) threadStartMs = Date.now() - wallAheadMs - performance.now()
+}
 
 /** The clock of the machine. Its timers keep the process running until the peer is closed. */
 export const systemClock: Clock = {

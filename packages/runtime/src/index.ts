@@ -1,7 +1,7 @@
 /** What the packages around the core share. */
 export { createAskingController, createController, onAbort } from './abort-signals.ts'
 export { withCaller } from './caller-stack.ts'
-export { sleptMs, systemClock, type Clock, type CancelTimer } from './clock.ts'
+export { alignClock, sleptMs, systemClock, type Clock, type CancelTimer } from './clock.ts'
 export {
   badOption,
   badSecretOption,

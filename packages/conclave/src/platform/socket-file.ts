@@ -13,12 +13,14 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs'
 import { connect, Socket, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { isError } from '@conclave/core/internal'
+import { systemClock, type CancelTimer } from '@conclave/runtime'
 
 /** The names of the socket files in the data directory of a running peer. */
 export const clientsSocket = 'clients.address'
@@ -27,6 +29,10 @@ export const adminSocket = 'admin.address'
 const hasPipes = process.platform === 'win32'
 const pipes = '\\\\.\\pipe\\'
 const socketName = 'socket'
+/** The limit of macOS; that of Linux is 107. A longer path is cut off, or refused. */
+const maxAddressBytes = 103
+/** Time between two looks at a socket, which a cleaner of temporary folders may have removed. */
+const lookMs = 10_000
 
 /** A server whose address is in a file. */
 export class SocketFile {
@@ -34,6 +40,7 @@ export class SocketFile {
   readonly #path: string
   #address: string | undefined
   #isClosed = false
+  #cancelLook: CancelTimer | undefined
 
   /** The caller must own the folder of `path`: a file that is there is replaced. */
   constructor(server: Server, path: string) {
@@ -53,6 +60,7 @@ export class SocketFile {
       rmSync(file, { force: true })
       writeFileSync(file, `${this.#address}\n`, { mode: 0o600 })
       renameSync(file, this.#path)
+      if (!hasPipes) this.#lookLater()
     } catch (error) {
       this.#server.close()
       throw error
@@ -65,11 +73,35 @@ export class SocketFile {
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
+    this.#cancelLook?.()
     if (this.#address !== undefined && addressIn(this.#path) === this.#address) {
       rmSync(this.#path, { force: true })
     }
     this.#server.close()
     removeSocket(this.#address)
+  }
+
+  #lookLater(): void {
+    if (!this.#isClosed) this.#cancelLook = systemClock.after(lookMs, () => this.#look())
+  }
+
+  /** Keeps the socket young, because cleaners go by age. Listens again if it is gone; open connections stay. */
+  #look(): void {
+    const address = this.#address ?? ''
+    try {
+      const nowSeconds = systemClock.wallMs() / 1_000
+      utimesSync(address, nowSeconds, nowSeconds)
+    } catch (error) {
+      // A file that names another socket belongs to another peer.
+      const isOurs = !this.#server.listening || addressIn(this.#path) === address
+      if (isOurs && (error as NodeJS.ErrnoException).code === 'ENOENT') {
+        this.#server.close()
+        removeSocket(address)
+        this.open().catch(() => this.#lookLater())
+        return
+      }
+    }
+    this.#lookLater()
   }
 }
 
@@ -87,6 +119,9 @@ async function listenSomewhere(server: Server, last: string): Promise<string> {
     try {
       // Only this user may enter the new folder. Until the socket has its own mode, that protects it.
       address = join(mkdtempSync(join(folder, 'conclave-')), socketName)
+      if (Buffer.byteLength(address) > maxAddressBytes) {
+        throw new Error(`the path ${address} is too long for a socket; set TMPDIR to a shorter one`)
+      }
       await listen(server, address)
       chmodSync(address, 0o600)
       return address

@@ -11,18 +11,20 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
+import { once } from 'node:events'
 import { cp, mkdtemp } from 'node:fs/promises'
 import { request } from 'node:http'
 import { createRequire } from 'node:module'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
-import { join, relative } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { connect, type OpenOptions, type Peer, type Session } from 'conclave'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { clientsSocket, connectToFile } from '../../src/platform/socket-file.ts'
+import { clientsSocket, connectToFile, SocketFile } from '../../src/platform/socket-file.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
-const call = { timeoutMs: 10_000 }
+/** Clients also wait for this long while their peer closes and opens again. */
+const call = { timeoutMs: 25_000 }
 
 async function openIn(dir: string, changes: Partial<OpenOptions> = {}): Promise<Peer> {
   const peer = await openPeer({ id: 1, dir, ensemble: 'standalone', ...changes })
@@ -268,4 +270,29 @@ test("a connection to a socket file does not keep Node's loader from following l
   connectToFile(join(dir, 'peer', clientsSocket)).destroy()
 
   expect(resolve('./link.cjs')).toBe(join(dir, 'late.cjs'))
+})
+
+test('a socket avoids a long temporary folder, and returns after a cleaner has removed it', async () => {
+  const folder = join(await temporaryFolder(), 'x'.repeat(90))
+  mkdirSync(folder, { recursive: true })
+  const path = join(folder, clientsSocket)
+  const file = new SocketFile(
+    createServer((socket) => socket.end()),
+    path,
+  )
+  vi.stubEnv('TMPDIR', folder)
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  onTestFinished(() => {
+    file.close()
+    vi.useRealTimers()
+    vi.unstubAllEnvs()
+  })
+  await file.open()
+  const first = readFileSync(path, 'utf8').trim()
+  rmSync(dirname(first), { recursive: true })
+  vi.advanceTimersByTime(10_000)
+  await vi.waitFor(() => expect(readFileSync(path, 'utf8').trim()).not.toBe(first))
+
+  expect(first).not.toContain(folder)
+  await expect(once(connectToFile(path).resume(), 'end')).resolves.toEqual([])
 })

@@ -33,7 +33,7 @@ import {
   type DirectoryLock,
 } from './directory-lock.ts'
 import { hasEnded, isElsewhere } from './former-owner.ts'
-import { isMissing, makeDirectory, replaceFile } from '../files/files.ts'
+import { isMissing, makeDirectory, syncDirectory, replaceFile } from '../files/files.ts'
 import { movedError, type Place } from '../files/place.ts'
 import { identityName, restoringName, switchStores } from './store-switch.ts'
 import { isSystemFile } from './system-files.ts'
@@ -148,6 +148,7 @@ export async function openDirectory(options: DirectoryOptions): Promise<Director
     throw isInTheWay(error) ? fileInTheWay(path, error) : error
   })
   await assertOursOrEmpty(path)
+  await assertSyncable(path)
   const lock = await takeLock(path)
   try {
     const former = await readHolder(path)
@@ -165,6 +166,20 @@ export async function openDirectory(options: DirectoryOptions): Promise<Director
   } catch (error) {
     await unlock(path, lock)
     throw error
+  }
+}
+
+/** LevelDB's error for such a file system would look like corruption, and the store would be quarantined. */
+async function assertSyncable(path: string): Promise<void> {
+  try {
+    await syncDirectory(path)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EINVAL') throw error
+    throw new CoordinationError(
+      'STORAGE_FAILED',
+      `${path} is on a file system that cannot sync a directory, such as an SMB or FUSE share, so a loss of power could undo acknowledged writes: move the directory to a local disk`,
+      { path, cause: error },
+    )
   }
 }
 

@@ -222,7 +222,8 @@ export async function removeDirectory(directory: string): Promise<void> {
 /** Makes all files in a directory durable, with their names. */
 export async function syncFiles(directory: string): Promise<void> {
   for (const name of await pooledFiles.list(directory)) {
-    const file = await fs.promises.open(join(directory, name), 'r')
+    // Windows only syncs a file that is open for writing.
+    const file = await fs.promises.open(join(directory, name), 'r+')
     try {
       await file.sync()
     } finally {

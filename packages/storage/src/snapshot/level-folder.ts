@@ -41,7 +41,10 @@ export class LevelFolder {
 
   /** Follows the folder that has this path now, even if it is moved. */
   static open(directory: string, isNew: boolean): LevelFolder {
-    if (process.platform !== 'linux') return LevelFolder.byName(directory)
+    // Node's permission model judges the path as it is written.
+    const { permission } = process as Partial<NodeJS.Process>
+    const isAllowed = permission?.has('fs.write', '/proc/self/fd/0') ?? true
+    if (process.platform !== 'linux' || !isAllowed) return LevelFolder.byName(directory)
     let folder: LevelFolder | undefined
     try {
       if (isNew) mkdirSync(directory, { recursive: true })

@@ -36,6 +36,7 @@ export async function openInThread(
     options: { ...plainOptions(given), dir: options.dir, timeoutMs: undefined, onWait: undefined },
     hasFunction: options.discovery?.source.type === 'function',
     channels: wantedChannels(),
+    wallAheadMs: systemClock.wallMs() - systemClock.nowMs(),
   }
   worker.postMessage(data, [data.port, data.urgentPort])
   const thread = new WorkerChannel({

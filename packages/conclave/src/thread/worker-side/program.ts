@@ -1,6 +1,7 @@
 /** The program of a peer's thread. Opens the peer, and answers the application's thread until it is closed. */
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads'
 import { isError, type MemberAddress } from '@conclave/core/internal'
+import { alignClock } from '@conclave/runtime'
 import { prepareLogThread, serveReader } from '@conclave/storage'
 import type { ThreadJob } from '../../platform/program-thread.ts'
 import { BackupTable } from '../../peer/backup-table.ts'
@@ -42,6 +43,8 @@ export interface ProgramData {
   readonly hasFunction: boolean
   /** The diagnostics channels to relay. */
   readonly channels: readonly string[]
+  /** The wall clock minus the monotonic one, in the application's thread. */
+  readonly wallAheadMs: number
 }
 
 class PeerService {
@@ -224,6 +227,7 @@ function optionsOf({ options, hasFunction }: ProgramData): PeerOptions {
 
 async function serve(data: ProgramData): Promise<void> {
   const { port, urgentPort, memory, options, channels } = data
+  alignClock(data.wallAheadMs)
   const sharedState = new SharedPeerState(memory)
   const outbox = new Outbox<ToApplication>((messages) => {
     sharedState.noteMail()
