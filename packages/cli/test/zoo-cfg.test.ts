@@ -324,3 +324,33 @@ describe('a zoo.cfg', () => {
     )
   })
 })
+
+test('what a peer does not follow in a zoo.cfg is reported, and the rest works', async () => {
+  const { options, notes } = await read([
+    'dataDir=.',
+    'standaloneEnabled=false',
+    '4lw.commands.whitelist=ruok, lead',
+    'server.1=a:2888:3888;2181;2281',
+  ])
+
+  expect(options.zookeeper).toMatchObject({ port: 2181, fourLetterWords: ['ruok', 'srvr'] })
+  expect(notes.map((note) => /:(\d: .*) is ignored/.exec(note)?.[1])).toEqual([
+    '4: the secure client address 2281',
+    '2: standaloneEnabled',
+    '3: lead',
+  ])
+})
+
+test('two secrets come from two files, by flags or by JSON', async () => {
+  const secrets = ['o'.repeat(32), 'n'.repeat(32)] as const
+  const folder = await folderWith({
+    old: secrets[0],
+    new: secrets[1],
+    'serve.json': '{ "secretFile": ["old", "new"] }',
+  })
+  const flags = ['old', 'new'].map((name) => `--secret-file=${join(folder, name)}`)
+
+  for (const given of [flags, [`--config=${join(folder, 'serve.json')}`]]) {
+    expect((await configurationOf(await readFlags(given))).options.secret).toEqual(secrets)
+  }
+})

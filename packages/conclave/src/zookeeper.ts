@@ -1,6 +1,6 @@
 /**
- * Reads the `server.<id>=…` lines of ZooKeeper's configuration files. For tools.
+ * Reads the `server.<id>=…` lines of ZooKeeper's configuration files, and lists the four-letter words. For tools.
  *
  * @module conclave/zookeeper
  */
-export { parseServer, parseServerLine, type ServerLine } from '@conclave/zookeeper'
+export { fourLetterWords, parseServer, parseServerLine, type ServerLine } from '@conclave/zookeeper'

@@ -1,11 +1,11 @@
 /**
  * Reads the options of `open()` from a JSON file. In the file, `cert`, `key` and `ca` are names of
- * files, and `secretFile` names the file with the `secret`. The names are relative to the JSON file.
+ * files, and `secretFile` names the file with the `secret`, or a list of files. The names are relative to the JSON file.
  */
 import { dirname } from 'node:path'
 import { credentialsIn, pathOf } from './certificate-files.ts'
 import type { Configuration, Renewed } from './configuration.ts'
-import { secretIn } from './serve-flags.ts'
+import { secretsIn } from './serve-flags.ts'
 import type { ServeOptions } from './serve-options.ts'
 import { readText } from './text-file.ts'
 import { reasonOf, UsageError } from './usage-error.ts'
@@ -17,10 +17,9 @@ export async function readJsonFile(file: string): Promise<Configuration> {
   const { secretFile, ...bag } = bagOf(parse(file, await readText(file)), file)
   const folder = dirname(file)
   if (secretFile !== undefined) {
-    bag['secret'] = await secretIn(
-      pathOf(secretFile, folder, `${file}: secretFile`),
-      `${file}: secretFile`,
-    )
+    const key = `${file}: secretFile`
+    const files = [secretFile].flat().map((one) => pathOf(one, folder, key))
+    bag['secret'] = await secretsIn(files, key)
   }
   const { tls, zookeeper } = bag
   const secure = isBag(zookeeper) ? zookeeper['secure'] : undefined

@@ -35,7 +35,8 @@ export const serveFlags = {
   },
   'secret-file': {
     value: 'FILE',
-    about: 'a secret that all peers share; required unless all peers are on this machine',
+    about:
+      'a secret that all peers share; required unless all peers are on this machine; twice while it changes',
   },
   'tls-cert': {
     value: 'FILE',

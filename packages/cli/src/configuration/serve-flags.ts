@@ -57,7 +57,7 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
       id: numberFlag(values.id, '--id'),
       dir: values.dir,
       ensemble: values.ensemble === undefined ? undefined : ensembleIn(values.ensemble),
-      secret: secretFile === undefined ? undefined : await secretIn(secretFile, '--secret-file'),
+      secret: secretFile === undefined ? undefined : await secretsIn(secretFile, '--secret-file'),
       insecure: values.insecure,
       minToken: values['min-token'],
     }),
@@ -84,18 +84,26 @@ function ensembleIn(text: string): ServeOptions['ensemble'] {
 
 const minSecretLength = 16
 
+/** Reads one secret from each file. There are two while the secret of an ensemble changes. */
+export async function secretsIn(
+  files: readonly string[],
+  key: string,
+): Promise<string | readonly string[]> {
+  const secrets = [...new Set((await Promise.all(files.map((file) => secretIn(file, key)))).flat())]
+  return secrets.length === 1 ? (secrets[0] as string) : secrets
+}
+
 /**
  * Reads a secret from a file. Spaces and empty lines around it, and the kind of its line breaks, do not
  * count: nobody sees them in an editor, but the secrets of two peers would differ. Version 0.1 counted them,
  * so a file that has some gives two secrets: that version's first, then the text.
  */
-export async function secretIn(file: string, key: string): Promise<string | readonly string[]> {
+async function secretIn(file: string, key: string): Promise<readonly string[]> {
   const bytes = await readBytes(file, { before: `${key}: ` })
   const exact = bytes.toString('utf8').replace(/\r?\n$/, '')
   const text = decode(bytes).text.replaceAll('\r\n', '\n').trim()
   const secrets = [...new Set([exact, text])].filter(({ length }) => length >= minSecretLength)
-  const [secret] = secrets
-  if (secret !== undefined) return secrets.length === 1 ? secret : secrets
+  if (secrets.length > 0) return secrets
   throw new UsageError(
     `${key}: the secret in ${file} has ${String(text.length)} characters, at least ${String(minSecretLength)} are needed; write 32 random bytes into it, as text`,
   )
@@ -118,7 +126,8 @@ const flagOptions = Object.fromEntries(
 
 function parsed(args: readonly string[]) {
   try {
-    return parseArgs({ args: [...args], options: flagOptions }).values
+    const options = { ...flagOptions, 'secret-file': { type: 'string', multiple: true } } as const
+    return parseArgs({ args: [...args], options }).values
   } catch (error) {
     throw flagFault(error, { command: 'serve', flags: serveFlags })
   }

@@ -6,7 +6,7 @@
  */
 import { dirname, join, resolve } from 'node:path'
 import type { OpenOptions } from 'conclave'
-import { parseServer, type ServerLine } from 'conclave/zookeeper'
+import { fourLetterWords, parseServer, type ServerLine } from 'conclave/zookeeper'
 import type { Configuration, Renewed } from './configuration.ts'
 import { everyAddress, listenHostOf } from './listen-host.ts'
 import { Properties } from './properties.ts'
@@ -33,8 +33,13 @@ export async function readZooCfg(file: string): Promise<Configuration> {
   if (dataDir === undefined) throw new UsageError(`${file}: dataDir is missing: name a directory`)
   refuseDemands(cfg)
   const folder = resolve(dirname(file), dataDir)
-  const servers = await serversIn(cfg)
+  const servers = await serversIn(cfg, notes)
   const isStandalone = servers.length < 2
+  if (isStandalone && cfg.text('standaloneEnabled')?.toLowerCase() === 'false') {
+    const why =
+      'a single server is standalone, and others cannot join it; to grow, restore its backup into an ensemble'
+    notes.push(`${cfg.placeOf('standaloneEnabled')}: standaloneEnabled is ignored: ${why}`)
+  }
   const id = isStandalone ? (servers[0]?.id ?? 1) : await idIn(cfg, folder, servers)
   const self = servers.find((server) => server.id === id)
   const times = timesIn(cfg, notes)
@@ -84,7 +89,7 @@ export async function readZooCfg(file: string): Promise<Configuration> {
 }
 
 /** Returns every `server.N`, from this file or the one that `dynamicConfigFile` names. */
-async function serversIn(cfg: Properties): Promise<readonly ListedServer[]> {
+async function serversIn(cfg: Properties, notes: string[]): Promise<readonly ListedServer[]> {
   const dynamic = cfg.text('dynamicConfigFile')
   const file =
     dynamic === undefined ? cfg : await Properties.read(resolve(dirname(cfg.file), dynamic))
@@ -96,6 +101,11 @@ async function serversIn(cfg: Properties): Promise<readonly ListedServer[]> {
     }
     const server = parseServer(id, file.text(key) ?? '')
     if (typeof server === 'string') throw file.wrong(key, `${server}; fix the line`)
+    const secure = file.text(key)?.split(';')[2]?.trim() ?? ''
+    if (secure !== '') {
+      const why = 'a peer takes its port for TLS clients from secureClientPort'
+      notes.push(`${file.placeOf(key)}: the secure client address ${secure} is ignored: ${why}`)
+    }
     const { weight, group } = counting.get(id) ?? {}
     // Nobody waits for a vote that counts nothing. Such a server is an observer here.
     if (weight === 0) return { ...server, role: 'observer' as const }
@@ -197,11 +207,13 @@ function wordsIn(cfg: Properties, notes: string[]): readonly string[] {
   // Always enabled, as in ZooKeeper: its own scripts and clients use them.
   const always = cfg.flag('readonlymode.enabled') === true ? ['srvr', 'isro'] : ['srvr']
   const list = (cfg.text(key) ?? '').split(',').map((word) => word.trim())
-  for (const word of list.filter((word) => maskWords.includes(word))) {
-    notes.push(`${cfg.placeOf(key)}: ${word} is ignored: there is no trace mask`)
+  const isKnown = (word: string): boolean =>
+    word === '*' || fourLetterWords.some((one) => one === word)
+  for (const word of list.filter((one) => one !== '' && !isKnown(one))) {
+    const why = maskWords.includes(word) ? 'there is no trace mask' : 'there is no such word'
+    notes.push(`${cfg.placeOf(key)}: ${word} is ignored: ${why}`)
   }
-  const words = list.filter((word) => word !== '' && !maskWords.includes(word))
-  return [...new Set([...words, ...always])]
+  return [...new Set([...list.filter(isKnown), ...always])]
 }
 
 /** ZooKeeper settings that force clients to authenticate. A peer does not have them. */

@@ -162,3 +162,13 @@ test('a digest proof without a colon is both the user and the password', async (
   expect(proved.error).toBe(0)
   expect((await get(client, '/mine')).error).toBe(0)
 })
+
+test('SASL is declined with a token of null, which Java needs to report AuthFailed', async () => {
+  const { port } = await served()
+  const { client } = await WireClient.open(port)
+  const { error, body } = await client.ask(opcodes.sasl, (writer) =>
+    writer.buffer(new Uint8Array()),
+  )
+
+  expect([error, body.buffer()]).toEqual([wireErrors.ok, null])
+})

@@ -31,6 +31,7 @@ import {
   type SetWatches2Request,
   type SetWatchesRequest,
 } from '../messages/watches/set-watches.ts'
+import { writeSaslToken } from '../messages/sasl.ts'
 import { readSyncRequest } from '../messages/reads/sync.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { ClientSession } from './client-session.ts'
@@ -67,6 +68,7 @@ export function takeRequest(
   }
   try {
     if (opcode === opcodes.auth) authenticate(session, connection, reader, xid)
+    else if (opcode === opcodes.sasl) declineSasl(session, connection, xid)
     else dispatch(session, connection, reader, xid, opcode)
   } catch (error) {
     if (!(error instanceof MalformedError)) throw error
@@ -85,6 +87,15 @@ function answerPing(
   }
   connection.end()
   connection.noteAnswer(opcodes.ping, xid, null)
+}
+
+/** Answers as a ZooKeeper without SASL does. Java's client reads a token from any reply, and then reports `AuthFailed`. */
+function declineSasl({ host }: ClientSession, connection: ClientConnection, xid: number): void {
+  writeSaslToken(connection.beginReply(xid, host.replica.lastApplied, wireErrors.ok), {
+    token: null,
+  })
+  connection.end()
+  connection.noteAnswer(opcodes.sasl, xid, null)
 }
 
 function dispatch(
