@@ -30,9 +30,14 @@ export const conclave: FastifyPluginAsync<ConclavePluginOptions> = async (fastif
   }
   // Fastify adds options of its own, such as `prefix`.
   const given = Object.fromEntries(hostedAppKeys.map((key) => [key, options[key]]))
-  const hosted = await startApp(given as unknown as HostedAppOptions)
-  fastify.addHook('onClose', () => hosted.close())
-  fastify.decorate(name, hosted.app)
+  const closing = new AbortController()
+  const starting = startApp(given as unknown as HostedAppOptions, closing.signal)
+  // Before the start has ended: Fastify gives up on it after its `pluginTimeout`.
+  fastify.addHook('onClose', async () => {
+    closing.abort()
+    await (await starting.catch(() => undefined))?.close()
+  })
+  fastify.decorate(name, (await starting).app)
 }
 
 // What the package fastify-plugin does: the decorator belongs to the application, not only to this plugin.

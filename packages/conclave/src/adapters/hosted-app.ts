@@ -68,8 +68,14 @@ export class HostedApp {
   }
 }
 
-/** Opens the peer if there are options for one, and joins. Rejects like `open` and `join`; then nothing stays open. */
-export async function startApp(options: HostedAppOptions): Promise<HostedApp> {
+/**
+ * Opens the peer if there are options for one, and joins. Rejects like `open` and `join`; then nothing stays open.
+ * `closing` ends the wait for a session.
+ */
+export async function startApp(
+  options: HostedAppOptions,
+  closing?: AbortSignal,
+): Promise<HostedApp> {
   refuseUnknownKeys(requireBag(options, 'the options'), hostedAppKeys)
   const { path, peer: given, source, join: joining, close = {} } = options
   // Now, because at the shutdown it is too late to correct them.
@@ -81,7 +87,14 @@ export async function startApp(options: HostedAppOptions): Promise<HostedApp> {
   }
   const peer = given === undefined || 'session' in given ? given : await open(given)
   try {
-    const app = await join(openerOf(peer ?? source), path, { waitForSession: false, ...joining })
+    checkCall(joining)
+    const own = joining?.signal
+    const signal = own && closing ? AbortSignal.any([own, closing]) : (own ?? closing)
+    const app = await join(openerOf(peer ?? source), path, {
+      waitForSession: false,
+      ...joining,
+      signal,
+    })
     return new HostedApp(app, peer, close)
   } catch (error) {
     await peer?.close()

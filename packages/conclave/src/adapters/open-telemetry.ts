@@ -1,20 +1,31 @@
 /**
  * The metrics of a peer and of jobs for OpenTelemetry. It has no instrument for a histogram that was counted elsewhere, so
- * durations are two gauges, as for the delay of Node's event loop: median and 99th percentile since the last export.
+ * durations are two gauges, as for the delay of Node's event loop: median and 99th percentile of about the last minute.
  */
 import type { BatchObservableCallback, Meter, MeterProvider, Observable } from '@opentelemetry/api'
 import type { App } from '@conclave/recipes'
-import { refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import { refuseUnknownKeys, requireBag, systemClock } from '@conclave/runtime'
 import { bucketBoundsMs, type HistogramReading } from '../peer/driver/histogram.ts'
 import { inspected, readingsOf, type InspectedPeer } from '../peer/inspection.ts'
 import type { Peer } from '../peer/peer.ts'
-import { metricDefinitions, type MetricDefinition } from '../peer/readings.ts'
+import { metricDefinitions, type MetricDefinition, type Readings } from '../peer/readings.ts'
 import { isApp, jobMetrics, jobValues } from './job-metrics.ts'
 
 /** Options of `instrument`. */
 export interface InstrumentOptions {
   /** Where the metrics go. Default: the global provider of `@opentelemetry/api`. */
   readonly meterProvider?: MeterProvider | undefined
+}
+
+/**
+ * A quantile covers at least this time, the default interval of an export. A callback cannot tell which of several readers
+ * calls it, so the time since the last call could leave out what one of them has not seen.
+ */
+const windowMs = 60_000
+
+interface Reported {
+  readonly atMs: number
+  readonly values: Readings['values']
 }
 
 const quantiles = { p50: 0.5, p99: 0.99 }
@@ -54,7 +65,8 @@ function instrumentJobs(app: App, meter: Meter): void {
 
 function instrumentPeer(peer: Peer & InspectedPeer, meter: Meter): void {
   const instruments = new Map(metricDefinitions.flatMap((metric) => instrumentsOf(meter, metric)))
-  const before = new Map<string, HistogramReading>()
+  /** The oldest first. Only the first one can be older than the window. */
+  const reported: Reported[] = []
 
   const report: BatchObservableCallback = async (result) => {
     const attributes = { 'conclave.peer.id': peer.id }
@@ -62,13 +74,18 @@ function instrumentPeer(peer: Peer & InspectedPeer, meter: Meter): void {
       const instrument = instruments.get(name)
       if (instrument !== undefined) result.observe(instrument, value, attributes)
     }
-    for (const [name, value] of (await readingsOf(peer)).values) {
+    const { values } = await readingsOf(peer)
+    const atMs = systemClock.nowMs()
+    const isOld = (one: Reported | undefined): boolean => atMs - (one?.atMs ?? atMs) >= windowMs
+    while (isOld(reported[1])) reported.shift()
+    const before = isOld(reported[0]) ? reported[0]?.values : undefined
+    if (atMs - (reported.at(-1)?.atMs ?? -Infinity) >= 1_000) reported.push({ atMs, values })
+    for (const [name, value] of values) {
       if (typeof value === 'number') {
         observe(name, value)
         continue
       }
-      const counts = countsSince(before.get(name), value)
-      before.set(name, value)
+      const counts = countsSince(before?.get(name) as HistogramReading | undefined, value)
       if (counts.every((count) => count === 0)) continue
       for (const [suffix, share] of Object.entries(quantiles)) {
         observe(`${name}.${suffix}`, quantileMs(counts, share) / 1_000)

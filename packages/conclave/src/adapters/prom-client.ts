@@ -53,7 +53,7 @@ export function register(source: Peer | App, registry: Registry): void {
 
 function peersOf(registry: Registry): RegisteredPeers {
   let peers = registered.get(registry)
-  if (peers === undefined) {
+  if (peers === undefined || lacks(registry, metricDefinitions)) {
     const added = (peers = new RegisteredPeers())
     for (const metric of metricDefinitions) {
       const values = async (): Promise<object[]> =>
@@ -68,7 +68,7 @@ function peersOf(registry: Registry): RegisteredPeers {
 function appsOf(registry: Registry): Set<App> {
   const apps = registeredApps.get(registry) ?? new Set()
   for (const app of apps) if (app.health().state === 'closed') apps.delete(app)
-  if (registeredApps.has(registry)) return apps
+  if (registeredApps.has(registry) && !lacks(registry, jobMetrics)) return apps
   for (const metric of jobMetrics) {
     const values = (): object[] =>
       jobValues(metric, apps).map(({ value, ...labels }) => ({ value, labels }))
@@ -76,6 +76,11 @@ function appsOf(registry: Registry): Set<App> {
   }
   registeredApps.set(registry, apps)
   return apps
+}
+
+/** Returns true if none of the metrics is there, as after `clear()`. */
+function lacks(registry: Registry, metrics: readonly MetricDefinition[]): boolean {
+  return metrics.every((metric) => registry.getSingleMetric(prometheusName(metric)) === undefined)
 }
 
 function metricOf(
@@ -87,13 +92,19 @@ function metricOf(
   const { kind: type, description: help } = metric
   // Over several processes, sums of states would be wrong.
   const shape = { name, help, type, aggregator: type === 'gauge' ? 'max' : 'sum' }
-  return {
+  const registeredMetric = {
     ...shape,
     labelNames,
-    get: async () => ({ ...shape, values: await values() }),
+    // For OpenMetrics, the registry takes `_total` off the name, and adds it to the samples.
+    get: async (): Promise<object> => ({
+      ...shape,
+      name: registeredMetric.name,
+      values: await values(),
+    }),
     /** Counters are those of the peer or the app: only its restart resets them. */
     reset: () => undefined,
-  } as unknown as Metric
+  }
+  return registeredMetric as unknown as Metric
 }
 
 function valuesOf(metric: MetricDefinition, { id, values }: Readings): object[] {

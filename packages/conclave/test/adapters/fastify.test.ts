@@ -5,7 +5,7 @@ import { ensemble } from 'conclave/testing'
 import { fastify } from 'fastify'
 import { describe, expect, test } from 'vitest'
 import { signal } from './signal.ts'
-import { temporaryFolder, thread, timing } from '../workspace.ts'
+import { freePorts, openPeer, temporaryFolder, thread, timing } from '../workspace.ts'
 
 describe('the plugin for Fastify', { timeout: 30_000 }, () => {
   test('routes use the app, and its peer closes after the last request', async () => {
@@ -74,4 +74,15 @@ describe('the plugin for Fastify', { timeout: 30_000 }, () => {
     })
     await server.close()
   })
+})
+
+test('a start that Fastify has given up ends with its close()', { timeout: 30_000 }, async () => {
+  const members = (await freePorts(3)).map((port, at) => ({ id: at + 1, host: '127.0.0.1', port }))
+  const peer = { id: 1, dir: await temporaryFolder(), ensemble: members, thread, timing } as const
+  const server = fastify({ pluginTimeout: 100 })
+  const registered = server.register(conclave, { path: '/a', peer, join: { waitForSession: true } })
+  await expect(registered).rejects.toThrow(/timed out|did not start in time/)
+  await server.close()
+
+  await expect(openPeer({ ...peer, timeoutMs: 1_000 })).resolves.toBeDefined()
 })

@@ -6,6 +6,7 @@ import {
   AggregationTemporality,
   InMemoryMetricExporter,
   MeterProvider,
+  MetricReader,
   PeriodicExportingMetricReader,
 } from '@opentelemetry/sdk-metrics'
 import { Registry } from 'prom-client'
@@ -84,4 +85,30 @@ test('OpenTelemetry receives each metric, and quantiles of the durations', async
   const median = valueOf('conclave.commit.duration.p50') as number
   expect(median).toBeGreaterThan(0)
   expect(valueOf('conclave.commit.duration.p99')).toBeGreaterThanOrEqual(median)
+})
+
+test('counters have their names in OpenMetrics too, and a cleared registry takes a peer again', async () => {
+  const peer = await written(1)
+  const registry = new Registry()
+  registry.setContentType(Registry.OPENMETRICS_CONTENT_TYPE as never)
+  register(peer, registry)
+  registry.clear()
+  register(peer, registry)
+
+  expect(await registry.metrics()).toContain('\nconclave_elections_total{peer="1"} 1\n')
+})
+
+test('each of two readers of OpenTelemetry receives the durations', async () => {
+  class Reader extends MetricReader {
+    onForceFlush = (): Promise<void> => Promise.resolve()
+    onShutdown = this.onForceFlush
+  }
+  const readers = [new Reader(), new Reader()]
+  await instrument(await written(1), { meterProvider: new MeterProvider({ readers }) })
+
+  for (const reader of readers) {
+    const { metrics = [] } = (await reader.collect()).resourceMetrics.scopeMetrics[0] ?? {}
+    const p99 = metrics.find(({ descriptor }) => descriptor.name === 'conclave.commit.duration.p99')
+    expect(p99?.dataPoints[0]?.value).toBeGreaterThan(0)
+  }
 })
