@@ -1,4 +1,5 @@
 /** Lets a loop sleep until there is something to do. */
+import { follow } from './abort-signals.ts'
 import type { Clock } from './clock.ts'
 
 /** One loop waits, anything wakes it. */
@@ -19,7 +20,7 @@ export class Wakeup {
 
   /** Resolves after the next `wake()`, or at a time of the clock. */
   async wait(untilMs: number): Promise<void> {
-    const timer = new AbortController()
+    const timer = follow()
     if (!this.#isDue) {
       await new Promise<void>((resolve, reject) => {
         this.#wake = resolve
@@ -28,11 +29,11 @@ export class Wakeup {
         this.#clock.sleep(leftMs, timer.signal).then(resolve, (error: unknown) => {
           // The clock of a test ends with its ensemble. Its error is passed on as it is.
           // oxlint-disable-next-line typescript/prefer-promise-reject-errors
-          if (!timer.signal.aborted) reject(error)
+          if (!timer.aborted) reject(error)
         })
       })
     }
-    timer.abort()
+    timer.abort(undefined)
     this.#isDue = false
   }
 }

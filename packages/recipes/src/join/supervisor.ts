@@ -4,6 +4,7 @@
  */
 import { CoordinationError } from '@conclave/core'
 import { onAbort } from '@conclave/runtime'
+import { follow } from '../abort-signals.ts'
 import type { Clock } from '../clock.ts'
 import type { Problem } from '../problem.ts'
 
@@ -35,7 +36,8 @@ export class Supervisor {
 
   /** Calls `fn`, which should end when `signal` aborts, and settles as it does. `name` is for `onError`. */
   async run(name: string, signal: AbortSignal, fn: () => unknown): Promise<void> {
-    const ended = new AbortController()
+    // Its signal is only made if the function is still running at the abort.
+    const ended = follow()
     const report = (): void => void this.#reportIfStuck(name, signal, ended.signal)
     const release = onAbort(signal, report)
     if (signal.aborted) report()
@@ -49,7 +51,7 @@ export class Supervisor {
     } finally {
       this.#runningCount -= 1
       release()
-      ended.abort()
+      ended.abort(undefined)
     }
   }
 

@@ -1,6 +1,7 @@
 /** One call of a job's function: its time limit, and what the record says about it afterwards. */
 import { CoordinationError } from '@conclave/core'
 import { onAbort } from '@conclave/runtime'
+import { follow } from '../abort-signals.ts'
 import type { Clock } from '../clock.ts'
 import { isCausedBy } from '../error-codes.ts'
 import type { Owner } from '../owner.ts'
@@ -42,11 +43,11 @@ export async function attempt(
   { path, rules, clock, stopping, onFailure }: AttemptContext,
 ): Promise<StoredRun> {
   const { signal, token, proof } = ownership
-  const over = new AbortController()
+  const over = follow()
   const after = (ms: number | undefined, then: () => void): void => {
-    if (ms === undefined || over.signal.aborted) return
+    if (ms === undefined || over.aborted) return
     clock.sleep(ms, over.signal).then(
-      () => over.signal.aborted || then(),
+      () => over.aborted || then(),
       () => undefined,
     )
   }
@@ -84,7 +85,7 @@ export async function attempt(
     return last
   } finally {
     release()
-    over.abort()
+    over.abort(undefined)
   }
 }
 

@@ -35,7 +35,7 @@ export function scheduledTimes(
   timeZone: string | undefined,
   nowMs: number,
 ): ScheduledTimes {
-  if (typeof when === 'string') return cronTimes(when, timeZone ?? 'UTC', nowMs)
+  if (typeof when === 'string') return sharedTimes(when, timeZone ?? 'UTC', nowMs)
   const given: unknown = when
   const { everyMs } = (given ?? {}) as { readonly everyMs?: unknown }
   if (everyMs === undefined) {
@@ -47,6 +47,41 @@ export function scheduledTimes(
   return {
     after: (ms) => (Math.floor(ms / intervalMs) + 1) * intervalMs,
     upTo: (ms) => Math.floor(ms / intervalMs) * intervalMs,
+  }
+}
+
+/** A parsed expression takes about 100 kB. */
+const maxParsedCount = 128
+const maxResultCount = 16
+/** By expression and time zone, the least recently used first. */
+const parsed = new Map<string, ScheduledTimes>()
+
+/** Plans with the same cron expression and time zone share its parsing and its recent results. */
+function sharedTimes(expression: string, timeZone: string, nowMs: number): ScheduledTimes {
+  if (expression.includes(':') || typeof timeZone !== 'string')
+    return cronTimes(expression, timeZone, nowMs)
+  const key = JSON.stringify([expression, timeZone])
+  let times = parsed.get(key)
+  if (times === undefined) {
+    const exact = cronTimes(expression, timeZone, nowMs)
+    times = { after: bySecond((ms) => exact.after(ms)), upTo: bySecond((ms) => exact.upTo(ms)) }
+  }
+  parsed.delete(key)
+  parsed.set(key, times)
+  if (parsed.size > maxParsedCount) parsed.delete(parsed.keys().next().value ?? '')
+  return times
+}
+
+/** Remembers recent results. The times of cron are whole seconds, so one result holds for a second. */
+function bySecond(find: ScheduledTimes['after']): ScheduledTimes['after'] {
+  const results = new Map<number, number | undefined>()
+  return (ms) => {
+    const secondMs = ms - (ms % 1_000)
+    if (!results.has(secondMs)) {
+      if (results.size === maxResultCount) results.clear()
+      results.set(secondMs, find(secondMs))
+    }
+    return results.get(secondMs)
   }
 }
 
