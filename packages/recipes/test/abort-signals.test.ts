@@ -29,7 +29,11 @@ class ForeignController {
   }
 }
 
-afterEach(() => vi.unstubAllGlobals())
+afterEach(() => {
+  vi.unstubAllGlobals()
+  // The modules have taken the replaced classes, and later test files would get these modules.
+  vi.resetModules()
+})
 
 test('a signal follows another one where a test environment has replaced their classes', async () => {
   vi.stubGlobal('AbortController', ForeignController)

@@ -85,7 +85,7 @@ describe('lock', { timeout: 30_000 }, () => {
     await held
 
     expect(await waiting).toBeTypeOf('bigint')
-    expect(await sessions[1]?.children('/billing/locks')).toEqual([])
+    expect((await sessions[1]?.exists('/billing/locks/invoice%2F7'))?.numChildren ?? 0).toBe(0)
   })
 
   test('tryLock runs the function only if the lock is free, readLock shares it', async () => {

@@ -50,14 +50,14 @@ describe.each(Object.entries(recipes))('%s', { timeout: 60_000 }, (_, begin) => 
     await group.advance(1_000)
 
     const beganMs = group.nowMs
-    if (how.includes('close')) void first.close()
-    else group.crash(1)
+    const closed = how.includes('close') ? first.close() : group.crash(1)
     if (how.includes('again')) {
       await group.advance(500)
       await group.restart(1)
     }
     await group.until(() => owners.includes(2))
     const tookMs = group.nowMs - beganMs
+    await closed
     expect(tookMs).toBeGreaterThanOrEqual(fromMs)
     expect(tookMs).toBeLessThanOrEqual(upToMs)
   })
