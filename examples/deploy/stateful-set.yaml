@@ -1,5 +1,6 @@
-# Three peers, each on another node. Before you apply this file, create the secret:
-#   kubectl create secret generic conclave --from-literal=conclave="$(openssl rand -hex 32)"
+# Three peers, each on another node. Before you apply this file, create the secret. jaas.conf lists the users of
+# clients (docs/security.md, which also says when they need TLS):
+#   kubectl create secret generic conclave --from-literal=conclave="$(openssl rand -hex 32)" --from-file=jaas.conf
 apiVersion: v1
 kind: Service
 metadata:
@@ -34,6 +35,8 @@ data:
     dataDir=/data
     clientPort=2181
     clientPortAddress=0.0.0.0
+    java.security.auth.login.config=/run/secrets/jaas.conf
+    sessionRequireClientSASLAuth=true
     quorumListenOnAllIPs=true
     # For the probes. Without the address, only the pod itself can connect.
     admin.serverPort=8080
@@ -103,6 +106,7 @@ spec:
             - { name: data, mountPath: /data }
             - { name: configuration, mountPath: /etc/conclave }
             - { name: secret, mountPath: /run/secrets/conclave, subPath: conclave }
+            - { name: secret, mountPath: /run/secrets/jaas.conf, subPath: jaas.conf }
       volumes:
         - name: configuration
           configMap: { name: conclave }

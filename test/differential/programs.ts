@@ -91,7 +91,7 @@ const named = fc.oneof(
     arbitrary: fc.constantFrom<Identity>(
       { scheme: 'world', id: 'me' },
       { scheme: 'super', id: '' },
-      { scheme: 'sasl', id: 'x' },
+      { scheme: 'kerberos', id: 'x' },
       { scheme: 'digest', id: 'x' },
       { scheme: 'digest', id: 'x:y:z' },
       { scheme: 'digest', id: 'x:' },

@@ -30,6 +30,7 @@ export function planOf({ options, http, source }: Configuration): string {
     identity,
     `data in ${dir}`,
     `clients at ${places.join(' and ')}`,
+    ...(zookeeper?.requireAuth ? ['clients must authenticate'] : []),
     ...(http === undefined ? [] : [`HTTP at ${shown(http.host)}:${String(http.port)}`]),
     ...others,
     ...(ensemble === 'standalone' ? [] : [`links between peers: ${protectionOf(options)}`]),

@@ -17,6 +17,7 @@ import { placesOf, planOf } from './serve-plan.ts'
 import { MissingVoters } from './missing-voters.ts'
 import type { Termination } from './signals.ts'
 import { checkZooKeeperData } from './zookeeper-data.ts'
+import { exposureText } from './text/exposure-text.ts'
 import { reasonOf, UsageError } from './configuration/usage-error.ts'
 
 /** Time for the handover to another peer. After it, the process ends anyway. */
@@ -101,7 +102,9 @@ async function ended(peer: Peer, closing: () => Promise<void>): Promise<number> 
   return 0
 }
 
-async function opened({ options, source }: Configuration): Promise<Peer> {
+async function opened({ options: given, source }: Configuration): Promise<Peer> {
+  // `tell` warns of an unprotected port, in the form of the log.
+  const options = { ...given, zookeeper: { requireAuth: false, ...given.zookeeper } }
   try {
     const warn = (text: string): void => log('warning', text)
     // A recovery that was ordered and is refused says so through `onWait`.
@@ -129,6 +132,8 @@ function tell(peer: Peer, { options, source }: Configuration): void {
   const places = placesOf(options, peer.status().zookeeper).join(' and ')
   const name = isListed(options) ? `peer ${String(peer.id)}` : 'this replica'
   log('info', `${name} serves clients at ${places}; data in ${options.dir}; ${source}`)
+  const exposure = exposureText(peer.status().zookeeper)
+  if (exposure !== undefined && options.zookeeper?.requireAuth !== false) log('warning', exposure)
   peer.on('role', (role, epoch) => log('info', `${role}, epoch ${String(epoch)}`))
   peer.on('membership', (membership, version) =>
     log('info', `membership ${membership}, configuration ${String(version)}`),

@@ -116,7 +116,7 @@ test('the session in docs/command-line.md is what a newcomer sees', async () => 
 test('the table in docs/command-line.md has every command', async () => {
   const page = await readFile(new URL('../../../docs/command-line.md', import.meta.url), 'utf8')
   const named = [...page.matchAll(/^\| ([^|]+) \|/gm)].flatMap(([, cell = '']) =>
-    [...cell.matchAll(/`([a-z]+)\b[^`]*`/g)].map((match) => match[1]),
+    [...cell.matchAll(/`([a-z][a-z-]*)\b[^`]*`/g)].map((match) => match[1]),
   )
   const names = commandGroups.flatMap((group) => group.commands.map(({ name }) => name))
 

@@ -94,7 +94,7 @@ describe('create, set and rm', () => {
       [['stat', '/none'], '/none does not exist'],
       [
         ['set', '/closed', 'x'],
-        'this session may not do that to /closed; prove an identity with --auth-file',
+        'this session may not do that to /closed; prove an identity with --auth-file, --jaas-file or --tls-cert',
       ],
     ] as const
 

@@ -300,9 +300,9 @@ describe('a zoo.cfg', () => {
       'zoo.cfg:3: ssl.keyStore.location is a.jks: this is not a PEM file',
     ],
     [
-      'required authentication of clients',
+      'required authentication without its schemes',
       ['dataDir=.', 'clientPort=1', 'enforce.auth.enabled=true'],
-      'zoo.cfg:3: enforce.auth.enabled is true: a peer also serves clients that have not authenticated',
+      'zoo.cfg:3: enforce.auth.enabled is true: add enforce.auth.schemes=sasl, x509 or both',
     ],
     [
       'TLS without a key store',

@@ -13,6 +13,7 @@ export {
   type SharedStatus,
 } from './peer/sharing/share.ts'
 export type { PeerPlace } from './peer/sharing/peer-keeper.ts'
+export { withDefaultAcl } from './session/default-acl.ts'
 export { open } from './open.ts'
 export type { OpenOptions, ReplicaOptions } from './options/options.ts'
 export type { EnsembleDiscovery } from './options/discovery-options.ts'
@@ -23,6 +24,8 @@ export type {
   ZooKeeperOptions,
   ZooKeeperPorts,
 } from './options/zookeeper-options.ts'
+export type { JaasFile } from './options/jaas-file.ts'
+export type { SaslCredentials, SaslUserList } from './options/sasl-options.ts'
 export type { HandOverOptions } from './peer/hand-over.ts'
 export type {
   LostSession,

@@ -51,6 +51,17 @@ export function warningIfAlone(options: OpenOptions | ReplicaOptions): <T>(opene
   }
 }
 
+const exposuresWarnedOf = new Set<string>()
+
+function warnOfExposure(exposure: string | undefined): void {
+  if (exposure === undefined || exposuresWarnedOf.has(exposure)) return
+  exposuresWarnedOf.add(exposure)
+  emitWarning(
+    `${exposure}. Set zookeeper.requireAuth (docs/security.md): to true, or to false on a network that you trust`,
+    { type: 'ConclaveWarning', code: 'CONCLAVE_OPEN_PORT' },
+  )
+}
+
 /** Does the same as `open`, in a thread of `startThread` if one is given. */
 export async function openWith(
   options: OpenOptions | ReplicaOptions,
@@ -58,6 +69,7 @@ export async function openWith(
 ): Promise<Peer> {
   const resolved = resolveOptions(options)
   const { call, dir } = resolved
+  if (options.zookeeper?.requireAuth !== false) warnOfExposure(resolved.zookeeper?.exposure)
   const early = cancelledBefore(call)
   if (early !== undefined) throw openingCancelled(early, dir)
   let thread = readyThread

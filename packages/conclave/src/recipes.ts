@@ -3,29 +3,7 @@
  *
  * @module conclave/recipes
  */
-import {
-  join as joinSource,
-  type App,
-  type JoinOptions,
-  type SessionSource,
-} from '@conclave/recipes'
-import { connect } from './session/remote/connect.ts'
-
-/**
- * Joins the processes that coordinate at `path`, such as `/billing`. Opens a session, and another one whenever it ends.
- *
- * `source` is a peer, the address of servers as for `connect`, or a function that returns a session. Rejects if the
- * first session cannot be opened.
- */
-export function join(
-  source: SessionSource | string,
-  path: string,
-  options?: JoinOptions,
-): Promise<App> {
-  if (typeof source !== 'string') return joinSource(source, path, options)
-  return joinSource((opening) => connect(source, opening), path, options)
-}
-
+export { join, type JoinOptions } from './join/join.ts'
 export {
   App,
   Barrier,
@@ -47,6 +25,7 @@ export {
   troubledFirst,
   Value,
   type AppHealth,
+  type AppOptions,
   type BarrierOptions,
   type CacheChange,
   type CacheOptions,
@@ -73,7 +52,6 @@ export {
   type JobRun,
   type JobState,
   type JobStats,
-  type JoinOptions,
   type Layout,
   type Leader,
   type Leadership,

@@ -37,6 +37,7 @@ const ofModule: Table<typeof conclave> = {
     return share({ id: 1, dir, ensemble: 'standalone', ...call })
   },
   formatZxid: 'none',
+  withDefaultAcl: 'none',
 }
 
 const ofKit: Table<typeof kit> = { ensemble: 'none', checkHistory: 'none' }

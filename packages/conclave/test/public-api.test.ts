@@ -11,6 +11,7 @@ test('conclave exports only these values', () => {
     'formatZxid',
     'open',
     'share',
+    'withDefaultAcl',
   ])
 })
 

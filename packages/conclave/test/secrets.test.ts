@@ -56,7 +56,19 @@ test.each<[string, () => Promise<unknown>]>([
   ['a password in a query', () => connect(`zk://127.0.0.1:1?password=${secret}`)],
   ['the URL of another system', () => connect(`redis://:${secret}@127.0.0.1/0`)],
   ['a secret for join()', joining({ secret })],
-  ['identities for join()', joining({ auth: [{ scheme: 'digest', proof }] })],
+  ['an identity for join() without an array', joining({ auth: { scheme: 'digest', proof } })],
+  ['an ACL with a password', joining({ acl: `auth:${proof}:all` })],
+  ['a SASL user as text', connecting({ sasl: proof })],
+  ['a misspelt SASL password', connecting({ sasl: { username: 'user', pass: secret } })],
+  ['a SASL password as a number', connecting({ sasl: { username: 'user', password: pin } })],
+  ['a JAAS file in the place of its name', connecting({ sasl: { jaasFile: `C { a="${secret}"` } })],
+  ['SASL users as text', opening({ zookeeper: { port: 0, sasl: { users: proof } } })],
+  ['SASL users as a list', opening({ zookeeper: { port: 0, sasl: { users: [proof] } } })],
+  [
+    'a password of a user as a number',
+    opening({ zookeeper: { port: 0, sasl: { users: { pin } } } }),
+  ],
+  ['a super user with its password', opening({ zookeeper: { port: 0, superUsers: [proof] } })],
   ['options in the place of a peer', () => join({ ...options, secret } as never, '/shop')],
 ])('the error of %s does not show it', async (_, call) => {
   const error = await call().catch((thrown: unknown) => thrown)

@@ -179,6 +179,7 @@ export { clientServer, distinguishedName, type ListenPlace } from './endpoint/cl
 export { digestIdentity } from './endpoint/digest-identity.ts'
 export { openEndpoint, type Endpoint, type EndpointOptions } from './endpoint/endpoint.ts'
 export type {
+  ClientAccess,
   ClientEvent,
   DiskUse,
   EndpointHost,
@@ -199,7 +200,7 @@ export { fourLetterWords, type FourLetterWord } from './endpoint/words/four-lett
 export type { Watcher, ZnodeEvent } from './client/armed-watches.ts'
 export type { Credentials, CredentialsReceiver } from './client/authentications.ts'
 export { Chroot } from './client/chroot.ts'
-export { Client } from './client/client.ts'
+export { authenticationRequired, Client } from './client/client.ts'
 export type { ClientListener, SessionEnding } from './client/client-options.ts'
 export { type Answer, ClientCall, type NoAnswer } from './client/client-call.ts'
 export { type ClientLimits, defaultClientLimits } from './client/client-limits.ts'
@@ -232,6 +233,8 @@ export {
 } from './client/server-list.ts'
 export { socketDial } from './client/sockets.ts'
 export type { Dial, Wire, WireListener } from './client/wire.ts'
+export { SaslLogin, SaslUsers } from './sasl/digest-md5.ts'
+export { type JaasModule, JaasSyntaxError, parseJaas } from './sasl/jaas.ts'
 export { FuzzyTree } from './data-files/fuzzy-tree.ts'
 export { readLog } from './data-files/log-file.ts'
 export { adler32, RecordInput } from './data-files/record-input.ts'

@@ -10,7 +10,9 @@ test('every example in the guides is run by a test', () => {
   const files = listFiles()
   const tests = files.filter((path) => /^test\/examples\/.+\.test\.ts$/.test(path))
   const tested = tests.map((path) => flat(readText(path))).join('\n')
-  const pages = files.filter((path) => /^docs\/(recipes\/|sessions|coming-from)/.test(path))
+  const pages = files.filter((path) =>
+    /^docs\/(recipes\/|sessions|security|coming-from)/.test(path),
+  )
   const examples = pages.flatMap((path) =>
     [...readText(path).matchAll(/^```ts\n(.*?)^```/gms)].map(([, code = '']) => ({ path, code })),
   )

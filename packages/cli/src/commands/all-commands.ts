@@ -22,11 +22,13 @@ import { lead } from './owners/lead.ts'
 import { lock } from './owners/lock.ts'
 import { once } from './owners/once.ts'
 import { serve } from './serve.ts'
+import { getAcl, setAcl } from './znodes/acl.ts'
 import { create } from './znodes/create.ts'
 import { du } from './znodes/du.ts'
 import { find } from './znodes/find.ts'
 import { get } from './znodes/get.ts'
 import { ls } from './znodes/ls.ts'
+import { getQuota, setQuota } from './znodes/quota.ts'
 import { rm } from './znodes/rm.ts'
 import { set } from './znodes/set.ts'
 import { stat } from './znodes/stat.ts'
@@ -35,6 +37,7 @@ import { watch } from './znodes/watch.ts'
 
 const groups: readonly CommandGroup[] = [
   { title: 'Znodes', commands: [get, ls, tree, stat, set, create, rm, watch, find, du] },
+  { title: 'ACLs and quotas', commands: [getAcl, setAcl, getQuota, setQuota] },
   { title: 'Programs that only one process may run', commands: [lock, lead, once] },
   {
     title: 'The ensemble',

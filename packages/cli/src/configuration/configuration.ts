@@ -1,6 +1,6 @@
 /** Combines the flags and the configuration file into the options of a peer. */
 import { dirname, resolve } from 'node:path'
-import type { Peer } from 'conclave'
+import type { JaasFile, Peer } from 'conclave'
 import { readJsonFile } from './json-file.ts'
 import type { ServeFlags } from './serve-flags.ts'
 import { discoveryIn, type ServeOptions } from './serve-options.ts'
@@ -37,7 +37,7 @@ const alone: Configuration = {
 /** Reads the configuration file, if the flags name one. Flags override the file. */
 export async function configurationOf(flags: ServeFlags): Promise<Configuration> {
   const { config } = flags
-  const read = config === undefined ? alone : await readFileOf(config)
+  const read = config === undefined ? alone : await readFileOf(config, flags)
   const { options } = read
   if (flags.options.ensemble !== undefined && config !== undefined) {
     throw new UsageError(`--ensemble and ${config} both list the ensemble; remove one of them`)
@@ -69,9 +69,15 @@ export async function configurationOf(flags: ServeFlags): Promise<Configuration>
         flags.options.dir === undefined && config !== undefined ? dirname(config) : '.',
         dir,
       ),
-      zookeeper: { ...plain, ...options.zookeeper, ...flags.zookeeper },
+      zookeeper: { ...plain, ...options.zookeeper, ...flags.zookeeper, ...saslOf(options, flags) },
     } as ServeOptions,
   }
+}
+
+/** Returns the option `sasl` if `--jaas-file` is given. The section is that of the configuration file. */
+function saslOf({ zookeeper }: ServeOptions, { jaasFile }: ServeFlags): object {
+  const { section } = (zookeeper?.sasl ?? {}) as Partial<JaasFile>
+  return jaasFile === undefined ? {} : { sasl: { jaasFile, section } }
 }
 
 /** Returns `id` and `ensemble`. Only a peer without discovery has a default id. */
@@ -91,6 +97,6 @@ function membershipOf(
   )
 }
 
-function readFileOf(file: string): Promise<Configuration> {
-  return file.toLowerCase().endsWith('.json') ? readJsonFile(file) : readZooCfg(file)
+function readFileOf(file: string, { jaasFile }: ServeFlags): Promise<Configuration> {
+  return file.toLowerCase().endsWith('.json') ? readJsonFile(file) : readZooCfg(file, jaasFile)
 }

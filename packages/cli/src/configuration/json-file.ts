@@ -1,5 +1,5 @@
 /**
- * Reads the options of `open()` from a JSON file. In the file, `cert`, `key` and `ca` are names of
+ * Reads the options of `open()` from a JSON file. In the file, `cert`, `key`, `ca` and `jaasFile` are names of
  * files, and `secretFile` names the file with the `secret`, or a list of files. The names are relative to the JSON file.
  */
 import { dirname } from 'node:path'
@@ -22,6 +22,10 @@ export async function readJsonFile(file: string): Promise<Configuration> {
     bag['secret'] = await secretsIn(files, key)
   }
   const { tls, zookeeper } = bag
+  const sasl = isBag(zookeeper) ? zookeeper['sasl'] : undefined
+  if (isBag(sasl) && sasl['jaasFile'] !== undefined) {
+    sasl['jaasFile'] = pathOf(sasl['jaasFile'], folder, `${file}: zookeeper.sasl.jaasFile`)
+  }
   const secure = isBag(zookeeper) ? zookeeper['secure'] : undefined
   const renewal = async (): Promise<Renewed> => ({
     ...(isBag(secure)

@@ -9,6 +9,8 @@ export const serveFlags = {
   dir: { value: 'DIRECTORY', about: 'the peer’s data' },
   port: { value: 'NUMBER', about: 'port for clients; with 0 the system picks one' },
   host: { value: 'ADDRESS', about: 'address for clients; :: means all addresses of this machine' },
+  'jaas-file': { value: 'FILE', about: 'the users of SASL: a JAAS file with a section Server' },
+  'require-auth': { about: 'admit only clients that authenticate, by SASL or with a certificate' },
   id: { value: 'NUMBER', about: 'number of this peer in a list of members; default: 1' },
   ensemble: {
     value: 'WHERE',

@@ -22,6 +22,7 @@ export interface ServeFlags {
   readonly options: Partial<Omit<OpenOptions, 'ensemble'> & Pick<ServeOptions, 'ensemble'>>
   readonly discovery: Partial<EnsembleDiscovery>
   readonly servername: string | undefined
+  readonly jaasFile: string | undefined
   readonly zookeeper: NonNullable<OpenOptions['zookeeper']>
   readonly http: Partial<HttpPlace>
   /** Reads the certificates for links between peers; `undefined` without such flags. */
@@ -41,6 +42,7 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
   return {
     tls: Object.keys(tls).length === 0 ? undefined : () => credentialsIn(tls, '.', '--tls-'),
     servername: values['tls-servername'],
+    jaasFile: values['jaas-file'],
     discovery: without({
       voters: numberFlag(values.voters, '--voters'),
       bootstrap: values['no-bootstrap'] === true ? false : undefined,
@@ -68,6 +70,7 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
     zookeeper: without({
       port: numberFlag(values.port, '--port'),
       host: values.host,
+      requireAuth: values['require-auth'],
       fourLetterWords: values.words?.split(',').map((word) => word.trim()),
     }),
   }

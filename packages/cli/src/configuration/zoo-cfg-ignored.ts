@@ -1,7 +1,4 @@
-/**
- * The settings of ZooKeeper that a peer ignores, and why. Those that force clients to authenticate are
- * refused in `zoo-cfg.ts`.
- */
+/** The settings of ZooKeeper that a peer ignores, and why. */
 import type { Properties } from './properties.ts'
 
 interface Ignored {
@@ -24,10 +21,6 @@ const onePortOneKind = {
 }
 const renewal = { reason: 'SIGHUP reads the certificates again', same: 'false' }
 const tlsOfNode = { reason: 'Node.js chooses the version of TLS and the ciphers' }
-const noSasl = {
-  reason: 'there is no SASL; servers use certificates or a secret, clients certificates or digests',
-  same: 'false',
-}
 
 const ignored: Readonly<Record<string, Ignored>> = {
   dataLogDir: { reason: 'the log is in dataDir' },
@@ -54,9 +47,15 @@ const ignored: Readonly<Record<string, Ignored>> = {
   'client.certReload': renewal,
   serverCnxnFactory: { reason: 'every port of a peer can use TLS' },
   'audit.enable': { reason: 'there is no audit log', same: 'false' },
-  'X509AuthenticationProvider.superUser': {
-    reason: 'the super user has a password; set DigestAuthenticationProvider.superDigest',
+  requireClientAuthScheme: {
+    reason:
+      'ZooKeeper ignores it, too; to keep other clients out, set sessionRequireClientSASLAuth=true',
   },
+  allowSaslFailedClients: { reason: 'a client that fails SASL is disconnected', same: 'false' },
+  'SASLAuthenticationProvider.superPassword': {
+    reason: 'add the user to the JAAS file, and name it in superUser',
+  },
+  jaasLoginRenew: { reason: 'it is for Kerberos, which is not supported' },
   'DigestAuthenticationProvider.digestAlg': { reason: 'digests are SHA-1', same: 'sha1' },
 }
 
@@ -69,8 +68,14 @@ const ignoredGroups: readonly (readonly [start: RegExp, why: Ignored])[] = [
   [/^multiAddress\./, { reason: 'only the first address of a server is used', same: 'false' }],
   [/^(server|group|weight)\./, { reason: 'the servers are in dynamicConfigFile' }],
   [/^jvm\./, { reason: 'a peer does not run in Java' }],
-  [/^(quorum\.auth|kerberos)\./, noSasl],
-  [/^authProvider\b/, { reason: 'clients authenticate with certificates or digests' }],
+  [
+    /^quorum\.auth\./,
+    {
+      reason: 'there is no SASL between servers; they use certificates or a secret',
+      same: 'false',
+    },
+  ],
+  [/^kerberos\./, { reason: 'Kerberos is not supported; SASL has only DIGEST-MD5', same: 'false' }],
 ]
 
 /** Settings that need no warning: a peer always behaves this way, or they do not change its behaviour. */

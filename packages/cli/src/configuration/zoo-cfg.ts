@@ -13,6 +13,7 @@ import { Properties } from './properties.ts'
 import { readText } from './text-file.ts'
 import { UsageError } from './usage-error.ts'
 import { without } from './without.ts'
+import { accessIn } from './zoo-cfg-access.ts'
 import { adminPlaceIn } from './zoo-cfg-admin.ts'
 import { countingIn, type Counting } from './zoo-cfg-groups.ts'
 import { ignoredSettings } from './zoo-cfg-ignored.ts'
@@ -25,13 +26,12 @@ const maxPeerId = 255
 /** A server, and how its vote counts. */
 type ListedServer = ServerLine & Counting
 
-/** Reads `zoo.cfg` and the files that it names. Throws a `UsageError`. */
-export async function readZooCfg(file: string): Promise<Configuration> {
+/** Reads `zoo.cfg` and the files that it names. `jaasFile` is from the flag. Throws a `UsageError`. */
+export async function readZooCfg(file: string, jaasFile?: string): Promise<Configuration> {
   const cfg = await Properties.read(file)
   const notes: string[] = []
   const dataDir = cfg.text('dataDir')
   if (dataDir === undefined) throw new UsageError(`${file}: dataDir is missing: name a directory`)
-  refuseDemands(cfg)
   const folder = resolve(dirname(file), dataDir)
   const servers = await serversIn(cfg, notes)
   const isStandalone = servers.length < 2
@@ -63,7 +63,7 @@ export async function readZooCfg(file: string): Promise<Configuration> {
       ...times.zookeeper,
       maxClientCnxns: cfg.integer('maxClientCnxns', 0) ?? 60,
       fourLetterWords: wordsIn(cfg, notes),
-      superDigest: cfg.text('DigestAuthenticationProvider.superDigest'),
+      ...accessIn(cfg, jaasFile, notes),
       reconfigEnabled: cfg.flag('reconfigEnabled') ?? false,
       readOnlyMode: cfg.flag('readonlymode.enabled') ?? false,
       settings: {
@@ -214,18 +214,4 @@ function wordsIn(cfg: Properties, notes: string[]): readonly string[] {
     notes.push(`${cfg.placeOf(key)}: ${word} is ignored: ${why}`)
   }
   return [...new Set([...list.filter(isKnown), ...always])]
-}
-
-/** ZooKeeper settings that force clients to authenticate. A peer does not have them. */
-const demands = ['enforce.auth.enabled', 'sessionRequireClientSASLAuth']
-
-function refuseDemands(cfg: Properties): void {
-  for (const key of demands) {
-    if (cfg.flag(key) !== true) continue
-    const fix = 'require client certificates with ssl.clientAuth=need, or protect znodes with ACLs'
-    throw cfg.wrong(
-      key,
-      `a peer also serves clients that have not authenticated; remove it, and ${fix}`,
-    )
-  }
 }

@@ -16,6 +16,7 @@ export const commonFlags = {
   },
   json: { about: 'print JSON: one document, or one line for each of several' },
   timeout: { value: 'SECONDS', about: 'abort if nobody answers for so long; default: 10' },
+  'jaas-file': { value: 'FILE', about: 'authenticate by SASL: a JAAS file with a section Client' },
   'auth-file': { value: 'FILE', about: 'a file with user:password, for access control lists' },
   'tls-ca': {
     value: 'FILE',

@@ -93,10 +93,11 @@ export class Connection implements Ensemble {
   async #open(servers: string): Promise<Session> {
     // Otherwise `connect` would wait for the peer.
     await this.directory?.assertRunning()
-    const { 'auth-file': authFile } = this.#flags
+    const { 'auth-file': authFile, 'jaas-file': jaasFile } = this.#flags
     const proof = authFile === undefined ? undefined : await textIn(authFile, '--auth-file')
     const auth = proof === undefined ? [] : [{ scheme: 'digest', proof: proof.trim() }]
-    const options = { ...this.#limits, auth, tls: await this.tls() }
+    const sasl = jaasFile === undefined ? undefined : { jaasFile }
+    const options = { ...this.#limits, auth, sasl, tls: await this.tls() }
     const { connect } = await import('conclave')
     // The command says why it has no answer when `--timeout` is over.
     return connect(servers, { ...options, graceMs, onWait: () => undefined })

@@ -18,7 +18,7 @@ const explanations: Readonly<Record<string, Explain>> = {
   NO_AUTH: (path, command) =>
     command === 'dump'
       ? `the dump is incomplete: this session may not read ${path}, its whole ACL, or some of its children; prove an identity with --auth-file. --skip-unreadable leaves out children that it may not read`
-      : `this session may not do that to ${path}; prove an identity with --auth-file`,
+      : `this session may not do that to ${path}; prove an identity with --auth-file, --jaas-file or --tls-cert`,
   BAD_VERSION: (path) => `${path} has another version; conclave stat shows it`,
 }
 
@@ -26,6 +26,9 @@ const explanations: Readonly<Record<string, Explain>> = {
 export function explanationOf(error: unknown, command: string): string {
   const { code, path } = (error ?? {}) as { readonly code?: unknown; readonly path?: unknown }
   const explain = typeof code === 'string' ? explanations[code] : undefined
+  if (reasonOf(error).includes('admits only authenticated clients')) {
+    return 'the server admits only authenticated clients; pass --jaas-file, or --tls-cert and --tls-key'
+  }
   if (explain !== undefined && typeof path === 'string') return explain(path, command)
   return reasonOf(error)
     .replace(

@@ -1,16 +1,10 @@
 /** An `App` with its peer, which begin and end with a web framework. */
-import {
-  join,
-  type App,
-  type CloseOptions,
-  type JoinOptions,
-  type SessionSource,
-} from '@conclave/recipes'
+import type { App, CloseOptions, SessionSource } from '@conclave/recipes'
 import { CoordinationError } from '@conclave/core'
 import { checkCall, integerOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import type { Peer } from '../peer/peer.ts'
-import { connect } from '../session/remote/connect.ts'
+import { join, type JoinOptions } from '../join/join.ts'
 import { open } from '../open.ts'
 
 /** How an application joins the others. Give either `peer` or `source`. */
@@ -28,7 +22,7 @@ export interface HostedAppOptions {
    */
   readonly source?: SessionSource | string | undefined
   /**
-   * The options of `join`. `waitForSession` is false by default: the application then starts without a
+   * The options of `join`, including credentials and the ACL. `waitForSession` is false by default: the application then starts without a
    * quorum, which may need other processes that start later. Default: `{ waitForSession: false }`.
    */
   readonly join?: JoinOptions | undefined
@@ -90,7 +84,7 @@ export async function startApp(
     checkCall(joining)
     const own = joining?.signal
     const signal = own && closing ? AbortSignal.any([own, closing]) : (own ?? closing)
-    const app = await join(openerOf(peer ?? source), path, {
+    const app = await join(peer ?? (source as SessionSource | string), path, {
       waitForSession: false,
       ...joining,
       signal,
@@ -100,10 +94,4 @@ export async function startApp(
     await peer?.close()
     throw error
   }
-}
-
-function openerOf(source: SessionSource | string | undefined): SessionSource {
-  return typeof source === 'string'
-    ? (opening) => connect(source, opening)
-    : (source as SessionSource)
 }

@@ -145,7 +145,7 @@ function secretBytes(value: unknown): Uint8Array {
 }
 
 /** Returns true if only this machine can reach the address. */
-function isLoopback(host: string): boolean {
+export function isLoopback(host: string): boolean {
   return (
     host.toLowerCase() === 'localhost' ||
     /^(::ffff:)?127\.\d{1,3}\.\d{1,3}\.\d{1,3}$/i.test(host) ||

@@ -1,6 +1,11 @@
 /** Checks the option `zookeeper` of `open`, and fills in the defaults. */
-import { defaultEndpointLimits, fourLetterWords, type ListenPlace } from '@conclave/zookeeper'
-import { CoordinationError, show, type Timing } from '@conclave/core/internal'
+import {
+  defaultEndpointLimits,
+  fourLetterWords,
+  type ClientAccess,
+  type ListenPlace,
+} from '@conclave/zookeeper'
+import { show, type Timing } from '@conclave/core/internal'
 import {
   badOption,
   flagOption,
@@ -12,6 +17,9 @@ import {
   wordOption,
   type Bag,
 } from '@conclave/runtime'
+import { accessKeys, accessOption, exposureOf } from './access-options.ts'
+import type { JaasFile } from './jaas-file.ts'
+import type { SaslUserList } from './sasl-options.ts'
 import { credentialKeys, credentialsOption, type TlsCredentials } from './tls-options.ts'
 import { maxSessionTimeoutMs, minSessionTimeoutMs } from './session-options.ts'
 
@@ -29,6 +37,20 @@ export interface ZooKeeperOptions {
   readonly host?: string | undefined
   /** Opens another port, for clients with TLS. Default: no such port. */
   readonly secure?: SecurePortOptions | undefined
+  /**
+   * Admits only clients that authenticate: as a user of `sasl`, or with a certificate that `secure.ca` has signed. A
+   * list allows only some of these ways. `digest` never counts, because it accepts any password. Processes that use the
+   * peer's socket files need no credentials. `false` also silences the warning about a port that other machines can
+   * reach. Default: every client is admitted.
+   */
+  readonly requireAuth?: boolean | readonly ('sasl' | 'x509')[] | undefined
+  /**
+   * The users of SASL (DIGEST-MD5), or the JAAS file that lists them. A client that authenticates as one of them gets an
+   * identity with the scheme `sasl`. Give every peer the same users. Default: no SASL.
+   */
+  readonly sasl?: SaslUserList | JaasFile | undefined
+  /** Identities that may do everything, such as `sasl:admin` or `x509:CN=admin`. Default: none. */
+  readonly superUsers?: readonly string[] | undefined
   /** Maximum number of connections from one IP address; 0 for no limit. Default: 60. */
   readonly maxClientCnxns?: number | undefined
   /** Maximum number of new connections in a second; 0 for no limit. Default: 0. */
@@ -85,7 +107,9 @@ export interface ZooKeeperPort {
   readonly words: readonly string[]
   readonly minSessionTimeoutMs: number
   readonly maxSessionTimeoutMs: number
-  readonly superDigest: string | null
+  readonly access: ClientAccess
+  /** See `ZooKeeperPorts`. */
+  readonly exposure: string | undefined
   readonly reconfigEnabled: boolean
   readonly readOnlyMode: boolean
   readonly settings: Readonly<Record<string, string | number>>
@@ -102,7 +126,7 @@ const keys = [
   'fourLetterWords',
   'minSessionTimeoutMs',
   'maxSessionTimeoutMs',
-  'superDigest',
+  ...accessKeys,
   'reconfigEnabled',
   'readOnlyMode',
   'settings',
@@ -119,9 +143,15 @@ function checkedPort(given: unknown, timing: Timing): ZooKeeperPort {
   const host = placeOption(bag['host'], 'zookeeper.host', '127.0.0.1')
   const { port, secure } = bag
   const isPlain = port !== undefined || secure === undefined
-  return {
+  const places = {
     plain: isPlain ? { host, port: portOption(port, 'zookeeper.port', 0), tls: null } : null,
     secure: secure === undefined ? null : secureOption(secure, host),
+  }
+  const access = accessOption(bag, places.secure)
+  return {
+    ...places,
+    access,
+    exposure: exposureOf([places.plain, places.secure], access),
     maxClientCnxns: countOption(bag, 'maxClientCnxns', {
       missing: defaultEndpointLimits.maxAddressConnections,
       what: 'the maximum number of connections from one address, 0 for no limit',
@@ -132,7 +162,6 @@ function checkedPort(given: unknown, timing: Timing): ZooKeeperPort {
     }),
     words: wordsOption(bag['fourLetterWords']),
     ...timeoutsOption(bag, timing),
-    superDigest: superDigestOption(bag['superDigest']),
     reconfigEnabled: flagOption(bag['reconfigEnabled'], 'zookeeper.reconfigEnabled'),
     readOnlyMode:
       bag['readOnlyMode'] === undefined ||
@@ -208,16 +237,6 @@ function wordsOption(value: unknown): readonly string[] {
   throw badOption('zookeeper.fourLetterWords', value, hint)
 }
 
-function superDigestOption(value: unknown): string | null {
-  if (value === undefined) return null
-  if (typeof value === 'string' && /^[^:]+:[A-Za-z0-9+/]{27}=$/.test(value)) return value
-  // Do not show the value: it may be a plain password.
-  throw new CoordinationError(
-    'BAD_OPTION',
-    "option zookeeper.superDigest is not a digest: expected 'name:' and the base64 of the SHA-1 of 'name:password', 28 characters, as DigestAuthenticationProvider prints it",
-  )
-}
-
 function settingsOption(value: unknown): Readonly<Record<string, string | number>> {
   if (value === undefined) return {}
   const bag = requireBag(value, 'option zookeeper.settings')
@@ -241,4 +260,6 @@ export interface ZooKeeperPorts {
   readonly port: number | undefined
   /** The port with TLS, if there is one. */
   readonly securePort: number | undefined
+  /** A sentence, if other machines can use a port without authentication: see the option `requireAuth`. */
+  readonly exposure?: string | undefined
 }

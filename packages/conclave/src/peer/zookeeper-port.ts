@@ -58,7 +58,12 @@ export async function openZooKeeperPort(
   clients.view = () => endpoint.view()
   if (options.zookeeper !== null) {
     const { port, securePort } = endpoint
-    clients.ports = { port: port ?? undefined, securePort: securePort ?? undefined }
+    const { exposure } = zookeeper
+    clients.ports = {
+      port: port ?? undefined,
+      securePort: securePort ?? undefined,
+      ...(exposure === undefined ? {} : { exposure }),
+    }
   }
   if (secure !== null) clients.renew = (credentials) => endpoint.renew(credentials)
   clients.whenGone(() => void endpoint.close())
@@ -96,12 +101,12 @@ function hostOf(
   { peer, driver, core }: StartedPeer,
   entropy: Entropy,
   { network, dir }: PeerOptions,
-  { superDigest, reconfigEnabled }: ZooKeeperPort,
+  { access, reconfigEnabled }: ZooKeeperPort,
 ): EndpointHost {
   return {
     limits: driver.limits,
     clock: driver.clock,
-    superDigest,
+    access,
     reconfiguration: reconfigEnabled ? { accepts: (members) => isAllowed(network, members) } : null,
     get replica() {
       return driver.replica
@@ -148,7 +153,14 @@ function ensembleText(status: Status): string {
   const { directoryId, discoveryFailure, changes, otherEnsembles } = status
   const configurationZxid = formatZxid(status.configurationZxid)
   const known = { id, ready, members, configurationZxid, ensembleId, failuresTolerated, waitsFor }
-  return `${JSON.stringify({ ...known, directoryId, discoveryFailure, changes, otherEnsembles })}\n`
+  const more = {
+    directoryId,
+    discoveryFailure,
+    changes,
+    otherEnsembles,
+    zookeeper: status.zookeeper,
+  }
+  return `${JSON.stringify({ ...known, ...more })}\n`
 }
 
 /** Returns false if these members would need a secret, TLS, or the option `insecure`. */

@@ -30,6 +30,7 @@ export interface Served {
 export async function served(
   zookeeper: Partial<OpenOptions['zookeeper']> = {},
   limits: OpenOptions['limits'] = {},
+  changes: Partial<OpenOptions> = {},
 ): Promise<Served> {
   const peer = await openPeer({
     id: 1,
@@ -38,9 +39,15 @@ export async function served(
     timing: { heartbeatMs: 20, silentPeerMs: 100 },
     zookeeper: { port: 0, ...zookeeper },
     limits,
+    ...changes,
   })
   await peer.ready({ timeoutMs: 10_000 })
   return { peer, port: peer.status().zookeeper?.port ?? 0 }
+}
+
+/** The same without a thread, which costs more than most tests. */
+export function servedInline(zookeeper: Partial<OpenOptions['zookeeper']> = {}): Promise<Served> {
+  return served(zookeeper, {}, { thread: 'inline' })
 }
 
 export function create(

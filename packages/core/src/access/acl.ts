@@ -137,6 +137,7 @@ function isKnown(scheme: string, id: string): boolean {
       return id === anyone.id
     case 'digest':
       return digestId.test(id) && id.isWellFormed()
+    case 'sasl':
     case 'x509':
       return id.length > 0 && id.isWellFormed()
     case 'ip':

@@ -106,12 +106,12 @@ export interface AclLine {
    * change the ACL.
    */
   readonly permissions: string
-  /** `world`, `auth`, `digest`, `ip` or `x509`, as in ZooKeeper. */
+  /** `world`, `auth`, `digest`, `ip`, `sasl` or `x509`, as in ZooKeeper. */
   readonly scheme: string
   /**
    * Depends on the scheme. `world`: `anyone`. `auth`: ignored; the line stands for all identities that
    * the writing session has proved. `digest`: `user:hash`. `ip`: an address, or a range such as
-   * `10.0.0.0/8`. `x509`: the subject of a client certificate.
+   * `10.0.0.0/8`. `sasl`: the name of a user. `x509`: the subject of a client certificate.
    */
   readonly id: string
 }

@@ -73,7 +73,7 @@ describe('storing a list', () => {
 
   test.each([
     ['an empty list', []],
-    ['an unknown scheme', [entry(read, { scheme: 'sasl', id: 'x' })]],
+    ['an unknown scheme', [entry(read, { scheme: 'kerberos', id: 'x' })]],
     ['world, but not anyone', [entry(read, { scheme: 'world', id: 'someone' })]],
     ['a digest without a colon', [entry(read, { scheme: 'digest', id: 'ann' })]],
     ['a digest with two colons', [entry(read, { scheme: 'digest', id: 'a:b:c' })]],

@@ -13,8 +13,8 @@ import { ReconnectingSession } from './reconnecting-session.ts'
 import { reportingOpener } from './reporting-opener.ts'
 import { openerOf, type SessionSource } from './session-source.ts'
 
-/** Options of `join`. `signal` and `timeoutMs` limit the wait for the first session. */
-export interface JoinOptions extends Call {
+/** Options of an `App`. `signal` and `timeoutMs` limit the wait for the first session. */
+export interface AppOptions extends Call {
   /**
    * The name of this process, which others see when it holds a lock, leads or is a member. Default: host name, process
    * id and a random part.
@@ -45,7 +45,8 @@ export interface JoinOptions extends Call {
   readonly entropy?: Entropy | undefined
 }
 
-const joinKeys = [
+/** The options that `join` knows. */
+export const joinKeys = [
   ...[
     'id',
     'member',
@@ -67,7 +68,7 @@ const joinKeys = [
 export async function join(
   source: SessionSource,
   path: string,
-  options: JoinOptions = {},
+  options: AppOptions = {},
 ): Promise<App> {
   const opener = openerOf(source)
   validatePath(path)

@@ -37,7 +37,7 @@ export function settle(
   identities: readonly Identity[],
 ): Acl | undefined {
   if (asked === null) return null
-  const proved = identities.filter(({ scheme }) => scheme === 'digest' || scheme === 'x509')
+  const proved = identities.filter(({ scheme }) => ['digest', 'sasl', 'x509'].includes(scheme))
   const settled: AclEntry[] = []
   for (const { permissions, ...who } of asked) {
     const named = who.scheme === 'auth' ? proved : isKnown(who) ? [who] : []
@@ -62,6 +62,7 @@ function isKnown(who: Identity): boolean {
       return isDigest(who.id)
     case 'ip':
       return isAddressPattern(who.id)
+    case 'sasl':
     case 'x509':
       return who.id !== ''
     default:

@@ -1,5 +1,6 @@
 /** What a client needs, and what it reports. */
 import type { Clock } from '@conclave/runtime'
+import type { SaslLogin } from '../sasl/digest-md5.ts'
 import type { Credentials } from './authentications.ts'
 import type { ClientLimits } from './client-limits.ts'
 import type { Server } from './server-list.ts'
@@ -10,6 +11,8 @@ export interface ClientOptions {
   /** The timeout to ask for. The server may grant another one. */
   readonly sessionTimeoutMs: number
   readonly proofs: readonly Credentials[]
+  /** The name and password for SASL, if the client uses it. */
+  readonly sasl?: SaslLogin | undefined
   readonly limits: ClientLimits
 }
 
@@ -22,8 +25,8 @@ export interface ClientDependencies {
 
 /**
  * Why a session ended. `expired`: a server said so. `silent`: no server has answered for so long that the
- * session must have expired. `closed`: the application closed it. `refused`: a server no longer accepts an
- * identity that was proved. `defect`: an error in our own code.
+ * session must have expired. `closed`: the application closed it. `refused`: the servers do not accept the
+ * session's credentials. `defect`: an error in our own code.
  */
 export type SessionEnding =
   | { readonly reason: 'expired' | 'silent' | 'closed' }

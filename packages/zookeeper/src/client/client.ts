@@ -11,12 +11,13 @@
  * Invariants: C1 a failed write is reported as not applied or as unknown; C5 replies come in the order of
  * requests; W4 a watch event is reported before the replies that came after it.
  */
-import { zeroZxid, type Zxid } from '@conclave/core/internal'
+import { CoordinationError, zeroZxid, type Zxid } from '@conclave/core/internal'
 import type { Long } from '../jute/long.ts'
 import { passwordBytes, type ConnectRequest, type ConnectResponse } from '../messages/connect.ts'
 import { wireErrors } from '../messages/error-codes.ts'
 import { opcodes } from '../messages/opcodes.ts'
 import type { WatcherEvent } from '../messages/watches/watcher-event.ts'
+import type { SaslLogin } from '../sasl/digest-md5.ts'
 import { ArmedWatches } from './armed-watches.ts'
 import { Authentications, type Credentials, type CredentialsReceiver } from './authentications.ts'
 import { ClientCall } from './client-call.ts'
@@ -45,6 +46,10 @@ const maxSends = 10
 /** A connection that breaks sooner counts as a failed attempt. */
 const lastingMs = 1_000
 
+/** Why a server replies with the error -124, and what to do. */
+export const authenticationRequired =
+  'the server admits only authenticated clients; pass a SASL user or a client certificate that it knows'
+
 export class Client implements ConnectionListener {
   readonly watches: ArmedWatches
   readonly #options: ClientOptions
@@ -64,6 +69,10 @@ export class Client implements ConnectionListener {
   /** When any server was last heard. */
   #heardMs: number
   #hasLostWrites = false
+  /** Number of times that SASL has failed since it last succeeded. */
+  #saslRefusalCount = 0
+  /** True if the last connection was closed because the client has not authenticated. */
+  #wasTurnedAway = false
   #isOpen = false
   #isOver = false
   /** Number of connections that broke after their server had accepted the session. */
@@ -178,7 +187,11 @@ export class Client implements ConnectionListener {
     for (const call of calls) call.fail('over')
   }
 
-  /** This method and the following ones are for the connection. */
+  /** This member and the following ones are for the connection. */
+  get sasl(): SaslLogin | undefined {
+    return this.#options.sasl
+  }
+
   greeting(): ConnectRequest {
     this.#lease.onGreeting()
     return {
@@ -197,7 +210,8 @@ export class Client implements ConnectionListener {
     const isNew = this.#sessionId === 0
     if (timeoutMs <= 0 || sessionId === 0 || (!isNew && sessionId !== this.#sessionId)) {
       // No session, or another one: ours has expired.
-      if (this.#isOpen) this.end({ reason: 'expired' })
+      if (this.#wasTurnedAway) this.#endRefused(connection, authenticationRequired)
+      else if (this.#isOpen) this.end({ reason: 'expired' })
       else this.#requestNewSession(connection)
       return false
     }
@@ -215,6 +229,8 @@ export class Client implements ConnectionListener {
   /** Sends credentials, watches and the `sync` for lost writes before any other request. */
   onUp(connection: ServerConnection): void {
     this.trouble = undefined
+    this.#saslRefusalCount = 0
+    this.#wasTurnedAway = false
     if (!connection.countsWrites) this.#retry(this.#unsent.takeAll(), false)
     this.#proofs.sendAll(connection)
     this.watches.restore(connection, this.#lastZxid, this.#options.limits.maxRestoredBytes)
@@ -236,6 +252,18 @@ export class Client implements ConnectionListener {
     const refusal = this.#proofs.onAnswer(error, this.#connection)
     if (refusal !== undefined) this.end({ reason: 'refused', cause: refusal })
     else this.#openOnceProved()
+  }
+
+  /** Tries each server before it gives up: they get a new user or password one after the other. */
+  onSaslRefused(connection: ServerConnection, why: string): void {
+    this.#saslRefusalCount += 1
+    if (this.#saslRefusalCount < this.#servers.size) connection.hangUp(why)
+    else
+      this.#endRefused(connection, `${why}; compare the client's SASL settings with the server's`)
+  }
+
+  onTurnedAway(): void {
+    this.#wasTurnedAway = true
   }
 
   onRestored(error: number): void {
@@ -286,6 +314,11 @@ export class Client implements ConnectionListener {
 
   onDefect(error: unknown): void {
     this.end({ reason: 'defect', cause: error })
+  }
+
+  #endRefused({ server }: ServerConnection, why: string): void {
+    const cause = new CoordinationError('AUTH_FAILED', `${nameOf(server)}: ${why}`)
+    this.end({ reason: 'refused', cause })
   }
 
   /** Reports the session as open once its first credentials are accepted. */

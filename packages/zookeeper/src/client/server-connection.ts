@@ -1,5 +1,5 @@
 /**
- * One connection of a client to a server: the handshake, then requests and replies, pings and watch
+ * One connection of a client to a server: the handshake and SASL, then requests and replies, pings and watch
  * events. If the server breaks the protocol, the connection is closed, and another server is tried.
  *
  * Replies come in the order of requests. A reply with an unexpected xid closes the connection, because no
@@ -31,12 +31,17 @@ import { readReplyHeader, writeRequestHeader, xids, type ReplyHeader } from '../
 import { opcodes, type Opcode } from '../messages/opcodes.ts'
 import { xidOfWrite } from '../messages/request-numbers.ts'
 import { readWatcherEvent, type WatcherEvent } from '../messages/watches/watcher-event.ts'
+import { writeSaslToken } from '../messages/sasl.ts'
+import type { SaslLogin } from '../sasl/digest-md5.ts'
 import type { ClientCall, NoAnswer } from './client-call.ts'
+import { SaslExchange } from './sasl-exchange.ts'
 import type { Server } from './server-list.ts'
 import type { Dial, Wire, WireListener } from './wire.ts'
 
 /** Receives what a server sends. */
 export interface ConnectionListener {
+  /** The name and password for SASL, if the client uses it. */
+  readonly sasl: SaslLogin | undefined
   /** Returns the handshake request. */
   greeting(): ConnectRequest
   /** Returns true if the session continues on this server. Then `onUp` follows. */
@@ -46,6 +51,10 @@ export interface ConnectionListener {
   onZxid(zxid: Zxid): void
   onEvent(event: WatcherEvent, zxid: Zxid | undefined): void
   onAuthenticated(error: number): void
+  /** SASL has failed. The listener must close the connection. */
+  onSaslRefused(connection: ServerConnection, why: string): void
+  /** The server serves only authenticated clients, and is about to close the connection. */
+  onTurnedAway(): void
   onRestored(error: number): void
   /** A ping was answered. A Conclave peer says how long the session is certain to live. */
   onPong(leaseMs: number | undefined): void
@@ -74,6 +83,8 @@ export class ServerConnection implements WireListener {
   /** Number of unanswered requests that restore watches. */
   #restoringCount = 0
   #isGreeted = false
+  /** The response to the handshake counts only once SASL has succeeded. */
+  #pending: { readonly response: ConnectResponse; readonly exchange: SaslExchange } | undefined
   /** True once the server has answered a request that servers before 3.6 do not know. */
   #isRecent = false
   #isOver = false
@@ -94,7 +105,7 @@ export class ServerConnection implements WireListener {
     this.#wire = dial(server, this)
   }
 
-  /** True once the server has accepted the session. */
+  /** True once the server has accepted the session, and its SASL user. */
   get isGreeted(): boolean {
     return this.#isGreeted
   }
@@ -207,19 +218,57 @@ export class ServerConnection implements WireListener {
     this.#listener.onBroken(this, why)
   }
 
+  #onResponse(response: ConnectResponse): void {
+    const { sasl } = this.#listener
+    if (sasl === undefined || response.timeoutMs <= 0 || response.sessionId === 0) {
+      this.#onGreeted(response)
+      return
+    }
+    // The frame's bytes are only valid until the next one arrives.
+    const password = response.password && Uint8Array.from(response.password)
+    this.#pending = { response: { ...response, password }, exchange: new SaslExchange(sasl) }
+    this.#sendSasl(new Uint8Array())
+  }
+
+  #sendSasl(token: Uint8Array): void {
+    this.#lastXid += 1
+    const write = (writer: JuteWriter): void => writeSaslToken(writer, { token })
+    this.#wire.write(frameOf(this.#lastXid, opcodes.sasl, write))
+  }
+
+  #onHandshakeFrame(reader: JuteReader): void {
+    if (this.#pending === undefined) {
+      this.#onResponse(readConnectResponse(reader))
+      return
+    }
+    const { xid, error } = readReplyHeader(reader)
+    if (xid !== this.#lastXid) {
+      this.hangUp(`the server answered request ${String(xid)} during SASL`)
+      return
+    }
+    const step = this.#pending.exchange.onReply(error, reader)
+    if (step.type === 'send') this.#sendSasl(step.token)
+    else if (step.type === 'done') this.#onGreeted(this.#pending.response)
+    else this.#listener.onSaslRefused(this, step.why)
+  }
+
+  #onGreeted(response: ConnectResponse): void {
+    this.#isGreeted = this.#listener.onGreeted(this, response)
+    if (!this.#isGreeted) return
+    if (response.lastRequestId !== undefined) {
+      this.#numbers = new WriteNumbers(Number(response.lastRequestId))
+      this.#isRecent = true
+    }
+    this.#listener.onUp(this)
+  }
+
   #onFrame(reader: JuteReader): void {
     if (!this.#isGreeted) {
-      const response = readConnectResponse(reader)
-      this.#isGreeted = this.#listener.onGreeted(this, response)
-      if (!this.#isGreeted) return
-      if (response.lastRequestId !== undefined) {
-        this.#numbers = new WriteNumbers(Number(response.lastRequestId))
-        this.#isRecent = true
-      }
-      this.#listener.onUp(this)
+      this.#onHandshakeFrame(reader)
       return
     }
     const header = readReplyHeader(reader)
+    if (header.error === wireErrors.sessionClosedRequireSaslAuth) this.#listener.onTurnedAway()
     const zxid = zxidOf(header.zxid)
     switch (header.xid) {
       case xids.notification:

@@ -10,6 +10,8 @@ import type { EndpointLimits } from './endpoint-limits.ts'
 
 /** Time until the same limit is reported again. Clients that are refused try again at once. */
 const quietMs = 60_000
+/** Maximum number of reports in that time. */
+const maxReports = 1_000
 
 export class Admission {
   readonly #limits: EndpointLimits
@@ -19,7 +21,7 @@ export class Admission {
   /** How many connections may be accepted now; refilled at `maxConnectionsPerSecond`. */
   #tokens: number
   #filledMs: number
-  /** When each limit was last reported. Has no more keys than addresses that were full in the last minute. */
+  /** When each limit was last reported. Has at most `maxReports` keys. */
   readonly #reportedMs = new Map<string, number>()
 
   constructor(limits: EndpointLimits, host: Pick<EndpointHost, 'clock' | 'onClientRefused'>) {
@@ -55,6 +57,11 @@ export class Admission {
     return true
   }
 
+  /** Reports a client that has failed to authenticate. */
+  reportUnauthenticated(address: string, reason: string): void {
+    this.#report(`${address} ${reason}`, address, `${reason} (from ${address})`)
+  }
+
   destroyAll(): void {
     for (const socket of this.#sockets) socket.destroy()
   }
@@ -76,7 +83,7 @@ export class Admission {
       if (nowMs - reportedMs < quietMs) break
       this.#reportedMs.delete(old)
     }
-    if (this.#reportedMs.has(key)) return
+    if (this.#reportedMs.has(key) || this.#reportedMs.size >= maxReports) return
     this.#reportedMs.set(key, nowMs)
     this.#host.onClientRefused(address, `refused a client: ${reason}`)
   }

@@ -35,6 +35,8 @@ export interface ConnectionListener {
   onMalformed(connection: ClientConnection, error: MalformedError): void
   /** A frame caused an error in our own code. The connection is closed, and the peer must stop. */
   onDefect(error: unknown): void
+  /** The client has failed to authenticate. `reason` is for the operator. */
+  onUnauthenticated(connection: ClientConnection, reason: string): void
   onClosed(connection: ClientConnection): void
 }
 
@@ -61,6 +63,8 @@ export class ClientConnection implements OutputOwner {
   frameBytes = 0
   /** True if the client counts its writes, and sends unanswered ones again on its next connection: see connect.ts. */
   countsWrites = false
+  /** The nonce of the SASL challenge that the client has not answered yet. */
+  saslNonce: string | null = null
   readonly #socket: Socket
   readonly #limits: EndpointLimits
   readonly #clock: Clock
@@ -232,8 +236,9 @@ export class ClientConnection implements OutputOwner {
     this.#all.receivedCount += 1
   }
 
-  noteAuthFailure(): void {
+  noteAuthFailure(reason: string): void {
     this.#all.authFailureCount += 1
+    this.#listener.onUnauthenticated(this, reason)
   }
 
   /** Begins a frame. The caller writes it, then calls `end`. */

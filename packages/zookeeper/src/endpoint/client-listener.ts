@@ -42,8 +42,14 @@ export class ClientListener {
   constructor(place: ListenPlace, handshakeMs: number, owner: ListenerOwner) {
     this.#place = place
     const { tls } = place
-    this.#tlsServer = tls === null ? null : tlsServerOf(tls, handshakeMs, owner)
-    this.#server = clientServer(owner, this.#tlsServer)
+    const remote: ListenerOwner = {
+      admits: (socket) => owner.admits(socket),
+      // A connection that is already reset has no address. It must not count as one of a socket file.
+      onSocket: (socket, identity) =>
+        socket.remoteAddress === undefined ? socket.destroy() : owner.onSocket(socket, identity),
+    }
+    this.#tlsServer = tls === null ? null : tlsServerOf(tls, handshakeMs, remote)
+    this.#server = clientServer(remote, this.#tlsServer)
   }
 
   get port(): number {

@@ -13,6 +13,7 @@ import {
   type WireWatchMode,
 } from '@conclave/core/internal'
 import { eventTypes } from '../messages/watches/watcher-event.ts'
+import { grant } from './authentication.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { EndpointHost, HostedClient } from './words/endpoint-host.ts'
 import { OpenRequests, type PeerRequest } from './open-requests.ts'
@@ -51,6 +52,8 @@ export class ClientSession implements HostedClient, ReadContext {
   #identities: readonly Identity[] = []
   readonly #requests: OpenRequests
   #heardMs = -Infinity
+  #wasAttached = false
+  #hasEnded = false
 
   constructor(
     host: EndpointHost,
@@ -83,6 +86,10 @@ export class ClientSession implements HostedClient, ReadContext {
     return isReadOnlySession(this.sessionId)
   }
 
+  get hasEnded(): boolean {
+    return this.#hasEnded
+  }
+
   get replica(): EndpointHost['replica'] {
     return this.#host.replica
   }
@@ -99,10 +106,6 @@ export class ClientSession implements HostedClient, ReadContext {
     return this.#host
   }
 
-  get maxProofBytes(): number {
-    return this.#host.limits.maxProofBytes
-  }
-
   get maxAnswerBytes(): number {
     return this.#outstanding.limits.maxUnwrittenBytes
   }
@@ -115,13 +118,19 @@ export class ClientSession implements HostedClient, ReadContext {
   attach(connection: ClientConnection): void {
     const former = this.#connection
     this.#connection = connection
+    this.#wasAttached = true
     former?.destroy()
     this.#dropWatches()
     this.#heardMs = -Infinity
     this.heard()
     this.#identities = []
     this.prove({ scheme: 'ip', id: connection.address })
-    if (connection.identity !== null) this.prove(connection.identity)
+    if (connection.identity !== null) grant(this, connection.identity)
+  }
+
+  /** Closes a session whose client has failed to authenticate, unless another connection has had it meanwhile. */
+  abandon(): void {
+    if (!this.#wasAttached && !this.#hasEnded) this.#close()
   }
 
   /** Releases a closed connection. The session lives on until the client reconnects, or it expires. */
@@ -246,6 +255,7 @@ export class ClientSession implements HostedClient, ReadContext {
 
   /** Forgets the session and closes its connection after the replies that are already written. */
   #end(): void {
+    this.#hasEnded = true
     this.#requests.clear()
     const connection = this.#connection
     this.#connection = null

@@ -35,7 +35,13 @@ export interface EndpointLimits {
    * closed. A `multiRead` with a longer answer is refused.
    */
   readonly maxUnwrittenBytes: number
-  /** Time for the handshake. */
+  /** Maximum number of new sessions whose clients must still authenticate. Further such clients wait. */
+  readonly maxStrangerSessions: number
+  /** The same for the clients from one IP address. */
+  readonly maxAddressStrangerSessions: number
+  /** Time for which such a session still counts after its client has failed. */
+  readonly strangerPauseMs: number
+  /** Time for the handshake, including SASL where it is required. */
   readonly handshakeMs: number
   /** Time to write the last bytes when a connection is closed. */
   readonly farewellMs: number
@@ -54,6 +60,9 @@ export const defaultEndpointLimits: EndpointLimits = {
   maxTurnMs: 10,
   highWaterBytes: mib,
   maxUnwrittenBytes: 32 * mib,
+  maxStrangerSessions: 512,
+  maxAddressStrangerSessions: 16,
+  strangerPauseMs: 1_000,
   handshakeMs: 10_000,
   farewellMs: 1_000,
 }

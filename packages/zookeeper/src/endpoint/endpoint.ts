@@ -4,7 +4,7 @@
  * survives a change of leader, and expires if its client is silent.
  *
  * client-session.ts orders the requests, replies and watch events of a session; requests.ts reads the
- * requests.
+ * requests. If clients must authenticate, gate.ts has their connections until they have.
  */
 import { timingSafeEqual } from 'node:crypto'
 import type { Socket } from 'node:net'
@@ -24,7 +24,6 @@ import {
   readConnectRequest,
   writeConnectResponse,
   type ConnectRequest,
-  type ConnectResponse,
 } from '../messages/connect.ts'
 import { Admission } from './admission.ts'
 import { ClientConnection, localAddress, type ConnectionListener } from './client-connection.ts'
@@ -33,6 +32,7 @@ import { ClientSession, type SessionListener, type SharedBySessions } from './cl
 import { dismissLocal } from './dismissal.ts'
 import type { EndpointHost } from './words/endpoint-host.ts'
 import type { EndpointLimits } from './endpoint-limits.ts'
+import { Gate, type Outcomes } from './gate.ts'
 import type { Long } from '../jute/long.ts'
 import type { EndpointSettings, EndpointView } from './words/endpoint-view.ts'
 import { answerWord, fourLetterWordOf } from './words/four-letter-words.ts'
@@ -59,6 +59,13 @@ export interface EndpointOptions {
   readonly settings: EndpointSettings
 }
 
+/** The session that the response to a handshake names. */
+type Offer = Pick<ClientSession, 'wireId' | 'timeoutMs' | 'password'> &
+  Partial<Pick<ClientSession, 'isReadOnly' | 'lastRequestId'>>
+
+/** An id that no ensemble reaches. */
+const noSuchSession = Number.MAX_SAFE_INTEGER as SessionId
+
 /** Opens a peer's port for ZooKeeper clients. Resolves once it listens; rejects with `LISTEN_FAILED`. */
 export async function openEndpoint(
   host: EndpointHost,
@@ -80,12 +87,13 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     statistics: new Statistics(),
   }
   readonly #admission: Admission
+  readonly #gate: Gate
   readonly #sharedBySessions: SharedBySessions
   readonly #startedMs: number
-  /** Every open connection and its session; `null` until the handshake is done. */
+  /** Every open connection and its session; `null` until the handshake is done, and the client is admitted. */
   readonly #connections = new Map<ClientConnection, ClientSession | null>()
   readonly #sessions = new Map<SessionId, ClientSession>()
-  /** Cancels the timer that closes a connection without a handshake. */
+  /** Cancels the timer that closes a connection without a handshake, or of a stranger. */
   readonly #handshakeTimers = new Map<ClientConnection, () => void>()
   #leaderlessSinceMs: number | null = null
   #isReadOnly = false
@@ -96,6 +104,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     this.#host = host
     this.#options = options
     this.#admission = new Admission(options.limits, host)
+    this.#gate = new Gate(host, options.limits)
     const outstanding = new Outstanding(options.limits)
     this.#sharedBySessions = { outstanding, lists: new WrittenLists() }
     this.#startedMs = host.clock.nowMs()
@@ -188,8 +197,10 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
   onFrame(connection: ClientConnection, reader: JuteReader): void {
     const session = this.#connections.get(connection)
     if (session === undefined) return
-    if (session === null) this.#handshake(connection, readConnectRequest(reader))
-    else takeRequest(session, connection, reader)
+    if (session !== null) takeRequest(session, connection, reader)
+    else if (!this.#gate.take(connection, reader)) {
+      this.#handshake(connection, readConnectRequest(reader))
+    }
   }
 
   onWritable(connection: ClientConnection): void {
@@ -209,11 +220,16 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     this.#host.fail(error)
   }
 
+  onUnauthenticated({ address }: ClientConnection, reason: string): void {
+    this.#admission.reportUnauthenticated(address, reason)
+  }
+
   onClosed(connection: ClientConnection): void {
     const session = this.#connections.get(connection)
     if (session === undefined) return
     this.#connections.delete(connection)
     this.#cancelHandshakeTimer(connection)
+    this.#gate.onClosed(connection)
     session?.detach(connection)
   }
 
@@ -232,7 +248,8 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
       connection.finish(text)
       this.#shared.statistics.sentCount += 1
     }
-    const answer = answerWord(word, this.#options.words, this.view())
+    const isStranger = this.#gate.isStranger(connection)
+    const answer = answerWord(word, this.#options.words, this.view(), isStranger)
     if (typeof answer === 'string') finish(answer)
     else answer.then(finish, (error: unknown) => this.onDefect(error))
   }
@@ -243,19 +260,31 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
   }
 
   #handshake(connection: ClientConnection, request: ConnectRequest): void {
-    this.#cancelHandshakeTimer(connection)
+    const isStranger = this.#gate.isStranger(connection)
+    if (!isStranger) this.#cancelHandshakeTimer(connection)
     connection.countsWrites = isCounting(connection, request)
     const { replica, standing } = this.#host
     // A client never goes back to an older state: if it has seen more than this peer, it must try another.
     const { isServing } = standing
     const isServed = isServing || (this.#isReadOnly && request.readOnly === true)
-    if (!isServed || request.lastZxidSeen > replica.lastApplied) {
-      connection.destroy()
-      return
+    if (!isServed || request.lastZxidSeen > replica.lastApplied) connection.destroy()
+    else if (!isServing) this.#beginReadOnly(connection, request)
+    else if (request.sessionId !== 0) this.#resume(connection, request)
+    else if (isStranger && !this.#gate.admitsBySasl) this.#turnAway(connection, request)
+    else {
+      // The client's next requests wait until the session exists.
+      connection.hold('handshake')
+      const begin = (): void => this.#begin(connection, request)
+      if (isStranger) this.#gate.enqueue(connection, begin)
+      else begin()
     }
-    if (!isServing) this.#beginReadOnly(connection, request)
-    else if (request.sessionId === 0) this.#begin(connection, request)
-    else this.#resume(connection, request)
+  }
+
+  /** Responds with a session that does not exist: only a reply to a request can say why the client is refused. */
+  #turnAway(connection: ClientConnection, { timeoutMs, readOnly }: ConnectRequest): void {
+    const password = this.#host.password()
+    const offer = { wireId: noSuchSession, timeoutMs: this.#granted(timeoutMs), password }
+    this.#examine(connection, offer, readOnly, { onAdmitted: () => connection.destroy() })
   }
 
   #granted(timeoutMs: number): number {
@@ -279,7 +308,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
         timeoutMs: record?.timeoutMs ?? this.#granted(request.timeoutMs),
         password: record?.password ?? this.#host.password(),
       })
-      this.#attach(connection, session, request.readOnly)
+      this.#welcome(connection, session, request.readOnly)
       return session
     })
   }
@@ -287,10 +316,12 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
   #begin(connection: ClientConnection, { timeoutMs, readOnly }: ConnectRequest): void {
     const granted = this.#granted(timeoutMs)
     const password = this.#host.password()
-    // The client's next requests wait until the session exists.
-    connection.hold('handshake')
     this.#host.requestSession(granted, password, {
-      onOpened: (id) => this.#adopt({ id, timeoutMs: granted, password }, connection, readOnly),
+      onOpened: (id) => {
+        const session = this.#adopt({ id, timeoutMs: granted, password })
+        this.#welcome(connection, session, readOnly)
+        return session
+      },
       onFailed: () => connection.destroy(),
     })
   }
@@ -306,34 +337,56 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
       else this.#refuse(connection, request.readOnly)
       return
     }
-    const session = this.#sessions.get(record.id)
-    if (session === undefined) this.#move(record, connection, request.readOnly)
-    else if (connection.countsWrites && !session.disconnect()) connection.destroy()
-    else this.#attach(connection, session, request.readOnly)
+    const { readOnly } = request
+    if (!this.#gate.isStranger(connection)) {
+      this.#takeOver(record, connection, {
+        onTaken: (session) => this.#welcome(connection, session, readOnly),
+        onExpired: () => this.#refuse(connection, readOnly),
+      })
+      return
+    }
+    const { timeoutMs, password } = record
+    this.#examine(connection, { wireId: record.id, timeoutMs, password }, readOnly, {
+      onAdmitted: (identities, confirm) => {
+        // The session can have ended or moved meanwhile. The client learns that from its next handshake.
+        const present = replica.sessions.get(record.id)
+        if (present === undefined) return connection.destroy()
+        this.#takeOver(present, connection, {
+          onTaken: (session) => this.#admit(connection, session, identities, confirm),
+          onExpired: () => connection.destroy(),
+        })
+      },
+    })
   }
 
-  /** Moves a session to this peer: another one hosted it, or this one before a restart. */
-  #move(
+  /** Gets a session for a new connection. It moves here if another peer hosts it, or this one before a restart. */
+  #takeOver(
     { id, timeoutMs, password, hostedSince }: SessionRecord,
     connection: ClientConnection,
-    readOnly: boolean | undefined,
+    { onTaken, onExpired }: { onTaken: (session: ClientSession) => void; onExpired: () => void },
   ): void {
+    const hosted = this.#sessions.get(id)
+    if (hosted !== undefined) {
+      if (connection.countsWrites && !hosted.disconnect()) connection.destroy()
+      else onTaken(hosted)
+      return
+    }
     connection.hold('handshake')
     this.#host.moveSession(id, hostedSince, {
-      onOpened: () => this.#adopt({ id, timeoutMs, password }, connection, readOnly),
+      onOpened: () => {
+        const session = this.#adopt({ id, timeoutMs, password })
+        onTaken(session)
+        return session
+      },
       onFailed: () => {
         if (this.#host.replica.sessions.has(id)) connection.destroy()
-        else this.#refuse(connection, readOnly)
+        else onExpired()
       },
     })
   }
 
   /** Hosts the session from now on. If its client has left meanwhile, the session expires. */
-  #adopt(
-    given: { readonly id: SessionId; readonly timeoutMs: number; readonly password: Uint8Array },
-    connection: ClientConnection,
-    readOnly: boolean | undefined,
-  ): ClientSession {
+  #adopt(given: Pick<SessionRecord, 'id' | 'timeoutMs' | 'password'>): ClientSession {
     const { id } = given
     const session = new ClientSession(this.#host, this, this.#sharedBySessions, {
       ...given,
@@ -341,7 +394,6 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     })
     this.#sessions.set(id, session)
     session.heard()
-    this.#attach(connection, session, readOnly)
     return session
   }
 
@@ -357,17 +409,53 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     connection.finish()
   }
 
-  #attach(
+  /** Responds to the handshake. A stranger gets the session only once it has authenticated. */
+  #welcome(
     connection: ClientConnection,
     session: ClientSession,
     readOnly: boolean | undefined,
   ): void {
+    if (this.#gate.isStranger(connection)) {
+      this.#examine(connection, session, readOnly, {
+        onAdmitted: (identities, confirm) => this.#admit(connection, session, identities, confirm),
+        onLeft: () => session.abandon(),
+      })
+      return
+    }
     // The client has left meanwhile. The session expires unless the client reconnects.
     if (connection.isClosed) return
     this.#connections.set(connection, session)
     session.attach(connection)
-    writeConnectResponse(connection.begin(), responseOf(session, connection, readOnly))
-    connection.end()
+    respond(connection, session, readOnly)
+  }
+
+  /** Responds to the handshake of a stranger, and leaves its requests to the gate. */
+  #examine(
+    connection: ClientConnection,
+    offer: Offer,
+    readOnly: boolean | undefined,
+    outcomes: Outcomes,
+  ): void {
+    if (connection.isClosed) return outcomes.onLeft?.()
+    this.#gate.examine(connection, outcomes)
+    respond(connection, offer, readOnly)
+  }
+
+  /** Gives a former stranger its session. */
+  #admit(
+    connection: ClientConnection,
+    session: ClientSession,
+    identities: readonly Identity[],
+    confirm: () => void,
+  ): void {
+    if (connection.isClosed) return
+    // A session can expire while its client authenticates.
+    if (session.hasEnded) return connection.destroy()
+    this.#cancelHandshakeTimer(connection)
+    this.#connections.set(connection, session)
+    session.attach(connection)
+    for (const identity of identities) session.prove(identity)
+    confirm()
     connection.release('handshake')
   }
 
@@ -406,18 +494,17 @@ function isCounting({ address }: ClientConnection, { protocolVersion }: ConnectR
   return protocolVersion === countingVersion && address === localAddress
 }
 
-/** Returns the response to a client that has this session now. `readOnly` is from its request. */
-function responseOf(
-  session: ClientSession,
-  { countsWrites }: ClientConnection,
-  readOnly: boolean | undefined,
-): ConnectResponse {
-  return {
+/** Sends the response to a handshake, and reads the next requests. `readOnly` is from the request. */
+function respond(connection: ClientConnection, offer: Offer, readOnly: boolean | undefined): void {
+  const { countsWrites } = connection
+  writeConnectResponse(connection.begin(), {
     protocolVersion: countsWrites ? countingVersion : 0,
-    timeoutMs: session.timeoutMs,
-    sessionId: session.wireId,
-    password: session.password,
-    readOnly: readOnly === undefined ? undefined : session.isReadOnly,
-    lastRequestId: countsWrites ? session.lastRequestId : undefined,
-  }
+    timeoutMs: offer.timeoutMs,
+    sessionId: offer.wireId,
+    password: offer.password,
+    readOnly: readOnly === undefined ? undefined : offer.isReadOnly === true,
+    lastRequestId: countsWrites ? offer.lastRequestId : undefined,
+  })
+  connection.end()
+  connection.release('handshake')
 }

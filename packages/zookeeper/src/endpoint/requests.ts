@@ -3,10 +3,8 @@
  * parsed gets an error reply in the order of requests. As in ZooKeeper, an unknown opcode gets a reply,
  * then the connection is closed.
  */
-import { timingSafeEqual } from 'node:crypto'
 import type {
   CreateOperation,
-  Identity,
   SessionId,
   WireWatchType,
   WriteRequest,
@@ -14,7 +12,6 @@ import type {
 } from '@conclave/core/internal'
 import { MalformedError } from '../jute/malformed-error.ts'
 import type { JuteReader } from '../jute/reader.ts'
-import { readAuthRequest } from '../messages/auth.ts'
 import { readCreateRequest, readCreateTtlRequest } from '../messages/writes/create.ts'
 import { readDeleteRequest } from '../messages/writes/delete.ts'
 import { wireErrors } from '../messages/error-codes.ts'
@@ -31,11 +28,10 @@ import {
   type SetWatches2Request,
   type SetWatchesRequest,
 } from '../messages/watches/set-watches.ts'
-import { writeSaslToken } from '../messages/sasl.ts'
 import { readSyncRequest } from '../messages/reads/sync.ts'
+import { takeAuth, takeSasl } from './authentication.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { ClientSession } from './client-session.ts'
-import { digestIdentity } from './digest-identity.ts'
 import type { PeerRequest } from './open-requests.ts'
 import { readWireRead } from './read-requests.ts'
 import { reconfigurationOf } from './reconfig-requests.ts'
@@ -51,8 +47,6 @@ import {
 /** The highest zxid there can be. Clients may send a higher number. */
 const lastZxid = Number.MAX_SAFE_INTEGER
 const noParts: readonly MultiPart[] = []
-/** The identity that every ACL allows everything. */
-const superuser: Identity = { scheme: 'super', id: '' }
 
 /** Handles one request. Throws `MalformedError` if its header cannot be read. */
 export function takeRequest(
@@ -67,8 +61,8 @@ export function takeRequest(
     return
   }
   try {
-    if (opcode === opcodes.auth) authenticate(session, connection, reader, xid)
-    else if (opcode === opcodes.sasl) declineSasl(session, connection, xid)
+    if (opcode === opcodes.auth) takeAuth(session, connection, reader, xid)
+    else if (opcode === opcodes.sasl) takeSasl(session, connection, reader, xid)
     else dispatch(session, connection, reader, xid, opcode)
   } catch (error) {
     if (!(error instanceof MalformedError)) throw error
@@ -87,15 +81,6 @@ function answerPing(
   }
   connection.end()
   connection.noteAnswer(opcodes.ping, xid, null)
-}
-
-/** Answers as a ZooKeeper without SASL does. Java's client reads a token from any reply, and then reports `AuthFailed`. */
-function declineSasl({ host }: ClientSession, connection: ClientConnection, xid: number): void {
-  writeSaslToken(connection.beginReply(xid, host.replica.lastApplied, wireErrors.ok), {
-    token: null,
-  })
-  connection.end()
-  connection.noteAnswer(opcodes.sasl, xid, null)
 }
 
 function dispatch(
@@ -263,40 +248,4 @@ function watchesOf(watcherType: number): WireWatchType {
     default:
       throw new MalformedError('RECORD', `no watch has the type ${String(watcherType)}`)
   }
-}
-
-/**
- * Checks credentials and replies at once, not in the order of requests: clients send it right after the
- * handshake and expect its answer outside the order.
- */
-function authenticate(
-  session: ClientSession,
-  connection: ClientConnection,
-  reader: JuteReader,
-  xid: number,
-): void {
-  const { scheme, proof } = readAuthRequest(reader)
-  const isProved = scheme === 'ip' || (scheme === 'digest' && isDigest(session, proof))
-  const { lastApplied } = session.replica
-  if (isProved) {
-    connection.reply(xid, lastApplied, wireErrors.ok)
-    return
-  }
-  connection.noteAuthFailure()
-  connection.reply(xid === xids.auth ? xid : xids.auth, lastApplied, wireErrors.authFailed)
-  connection.finish()
-}
-
-function isDigest(session: ClientSession, proof: Uint8Array | null): boolean {
-  if (proof === null || proof.length > session.maxProofBytes) return false
-  const identity = digestIdentity(proof)
-  const { superDigest } = session.host
-  const isSuper = superDigest !== null && isSameText(identity.id, superDigest)
-  return (!isSuper || session.prove(superuser)) && session.prove(identity)
-}
-
-/** Compares in constant time, so that an attacker learns nothing from the duration. */
-function isSameText(one: string, other: string): boolean {
-  const [a, b] = [Buffer.from(one), Buffer.from(other)]
-  return a.length === b.length && timingSafeEqual(a, b)
 }

@@ -11,6 +11,7 @@ import { tableOf } from '../../text/table.ts'
 import { sourceOf } from '../ensemble/ensemble-source.ts'
 import { PeerSource } from '../ensemble/peer-source.ts'
 import { addressesIn, addressText, type Address } from '../ensemble/words.ts'
+import { accessFindings } from './access.ts'
 import { discoveryFindings } from './discovery.ts'
 import { diskFindings } from './disk.ts'
 import { findingCells, findingJson, type Finding } from './finding.ts'
@@ -24,6 +25,7 @@ export const doctor = defineCommand({
   details: `With --dir, it measures the machine of that peer, which runs or not, and the way to the other members. With --to, it
 measures the way to the servers. If a quorum answers, it also writes to a znode /conclave-doctor-…, and deletes it.
 With discovery, it checks that lookups work, and that there is no second ensemble.
+It fails if other machines can use the port for clients without credentials.
 The exit code is 1 if a line says FAIL. To read all data of a stopped peer, use conclave check.`,
   examples: ['doctor --dir data', 'doctor --to a:2181,b:2181,c:2181', 'doctor --dir data --json'],
   isWriting: true,
@@ -54,8 +56,10 @@ async function findingsOf(invocation: Invocation): Promise<readonly Finding[]> {
     )
   })
   const isRunning = await directory.isRunning()
+  const facts = await sourceOf(ensemble, limits).facts()
   const findings = [
-    ...discoveryFindings(await sourceOf(ensemble, limits).facts()),
+    ...discoveryFindings(facts),
+    ...accessFindings(facts),
     ...(await processFindings(isRunning ? directory : undefined, limits)),
     ...(await diskFindings(directory.dir)),
     ...(await roundTrips(await otherMembers(directory, limits), limits)),
@@ -75,8 +79,10 @@ async function serverFindings(invocation: Invocation): Promise<readonly Finding[
   const others = members.flatMap(({ clients }) =>
     clients === undefined || known.has(addressText(clients)) ? [] : [clients],
   )
+  const facts = await source.facts()
   return [
-    ...discoveryFindings(await source.facts()),
+    ...discoveryFindings(facts),
+    ...accessFindings(facts),
     ...findings,
     ...(await roundTrips(others, limits)),
     ...(await writesOf(invocation)),
@@ -109,7 +115,9 @@ async function writesOf({ ensemble, limits, screen }: Invocation): Promise<reado
   } catch (error) {
     limits.signal.throwIfAborted()
     if (codeOf(error) !== 'NO_AUTH') return [noWrites(explanationOf(error, 'doctor'))]
-    screen.note('writes are not measured: this session may not create a znode; see --auth-file')
+    screen.note(
+      'writes are not measured: this session may not create a znode; see --jaas-file and --auth-file',
+    )
     return []
   }
 }

@@ -17,6 +17,7 @@ export type EnsembleFacts = Pick<Status, 'id' | 'ready' | 'members'> & {
       | 'discoveryFailure'
       | 'changes'
       | 'otherEnsembles'
+      | 'zookeeper'
     >
   >
 
@@ -49,7 +50,7 @@ export function factsJson(facts: EnsembleFacts | undefined): object {
   const { ensembleId, failuresTolerated, waitsFor, discoveryFailure, changes, otherEnsembles } =
     facts ?? {}
   const found = usesDiscovery(facts) ? { changes, otherEnsembles, discoveryFailure } : {}
-  return { ensembleId, failuresTolerated, waitsFor, ...found }
+  return { ensembleId, failuresTolerated, waitsFor, ...found, exposure: facts?.zookeeper?.exposure }
 }
 
 /** Returns the paragraphs below a table of peers, each after an empty line. A standalone peer has none. */

@@ -3,6 +3,7 @@ import type { LostSession } from 'conclave'
 import { defineCommand, type Invocation } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
 import { coloured } from '../../frame/screen.ts'
+import { exposureText } from '../../text/exposure-text.ts'
 import { jsonLine, onOneLine } from '../../text/printable.ts'
 import { tableOf } from '../../text/table.ts'
 import { factsJson, factsText, rivalIn, secondText, usesDiscovery } from './ensemble-facts.ts'
@@ -66,6 +67,8 @@ The exit code is 1 if no peer serves or a second ensemble works, and 3 if none a
       await screen.write(
         table + factsText(facts && { ...facts, waitsFor: serves ? facts.waitsFor : undefined }),
       )
+      const exposure = exposureText(facts?.zookeeper)
+      if (exposure !== undefined) await screen.write(`\nwarning: ${onOneLine(exposure)}\n`)
       if (lost !== undefined && lost.length > 0) {
         await screen.write(
           `\n${tableOf(lost.map(rowOfLost), ['LOST SESSION', 'AT', 'PEER', 'CAUSE'])}`,

@@ -1,14 +1,16 @@
 /** `conclave lead`: runs a program in one process at a time, and in another one when that ends. */
 import type { ElectionOptions } from 'conclave/recipes'
 import { defineCommand } from '../../frame/command.ts'
+import { creatingSession } from '../../frame/creating-session.ts'
 import { whileWaiting } from '../../frame/silence.ts'
+import { aclFlag } from '../../text/acl-text.ts'
 import { idFlag, layoutFlag, ownerDetails, ownId, runAndRelease } from './owned-program.ts'
 
 export const lead = defineCommand({
   name: 'lead',
   about: 'Waits until this process is the leader, and runs a program',
   form: 'PATH',
-  flags: { id: idFlag, layout: layoutFlag },
+  flags: { id: idFlag, layout: layoutFlag, acl: aclFlag },
   program: 'required',
   details: ownerDetails,
   examples: [
@@ -17,7 +19,7 @@ export const lead = defineCommand({
   ],
   async run(invocation) {
     const { values, flags, ensemble } = invocation
-    const session = await ensemble.session()
+    const session = await creatingSession(ensemble, flags.acl)
     const { Election } = await import('conclave/recipes')
     const options = { id: ownId(flags.id), layout: flags.layout as ElectionOptions['layout'] }
     const election = new Election(session, values[0] ?? '', options)

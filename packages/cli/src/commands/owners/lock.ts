@@ -2,8 +2,10 @@
 import type { HeldLock, LockOptions } from 'conclave/recipes'
 import { secondsFlag } from '../../configuration/seconds-flag.ts'
 import { defineCommand } from '../../frame/command.ts'
+import { creatingSession } from '../../frame/creating-session.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
 import { whileAnswered, whileWaiting } from '../../frame/silence.ts'
+import { aclFlag } from '../../text/acl-text.ts'
 import { onOneLine } from '../../text/printable.ts'
 import { idFlag, layoutFlag, ownerDetails, ownId, runAndRelease } from './owned-program.ts'
 
@@ -15,6 +17,7 @@ export const lock = defineCommand({
     wait: { value: 'SECONDS', about: 'abort after so long, with exit code 1; 0 does not wait' },
     id: idFlag,
     layout: layoutFlag,
+    acl: aclFlag,
   },
   program: 'required',
   details: ownerDetails,
@@ -23,7 +26,7 @@ export const lock = defineCommand({
     const { values, flags, ensemble, limits, screen } = invocation
     const [path = ''] = values
     const waitMs = flags.wait === undefined ? undefined : waitOf(flags.wait)
-    const session = await ensemble.session()
+    const session = await creatingSession(ensemble, flags.acl)
     const { Lock } = await import('conclave/recipes')
     const options = { id: ownId(flags.id), layout: flags.layout as LockOptions['layout'] }
     const one = new Lock(session, path, options)

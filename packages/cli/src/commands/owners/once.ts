@@ -2,7 +2,9 @@
 import type { Owner } from 'conclave/recipes'
 import { secondsFlag } from '../../configuration/seconds-flag.ts'
 import { defineCommand } from '../../frame/command.ts'
+import { creatingSession } from '../../frame/creating-session.ts'
 import { whileWaiting } from '../../frame/silence.ts'
+import { aclFlag } from '../../text/acl-text.ts'
 import { onOneLine } from '../../text/printable.ts'
 import { idFlag, ownerDetails, ownId, runOwned } from './owned-program.ts'
 
@@ -18,6 +20,7 @@ export const once = defineCommand({
   flags: {
     keep: { value: 'SECONDS', about: 'forget after so long that it has succeeded; default: never' },
     id: idFlag,
+    acl: aclFlag,
   },
   program: 'required',
   details: `While another process runs it, the command waits. After a failure it runs again.\n${ownerDetails}`,
@@ -26,7 +29,7 @@ export const once = defineCommand({
     const { values, flags, ensemble, screen } = invocation
     const [path = ''] = values
     const keepMs = flags.keep === undefined ? undefined : secondsFlag(flags.keep, '--keep')
-    const session = await ensemble.session()
+    const session = await creatingSession(ensemble, flags.acl)
     const { Once } = await import('conclave/recipes')
     const one = new Once(session, path, { id: ownId(flags.id) })
     let code: number | undefined

@@ -3,7 +3,9 @@ import type { Mode, Session } from 'conclave'
 import { UsageError } from '../../configuration/usage-error.ts'
 import { secondsFlag } from '../../configuration/seconds-flag.ts'
 import { defineCommand } from '../../frame/command.ts'
+import { creatingSession } from '../../frame/creating-session.ts'
 import { whileWaiting } from '../../frame/silence.ts'
+import { aclFlag } from '../../text/acl-text.ts'
 import { fileFlag, valueFrom } from './value-argument.ts'
 import { pathFrom } from './walk-flags.ts'
 import { written } from './written.ts'
@@ -19,6 +21,7 @@ export const create = defineCommand({
     container: { about: 'delete it after its last child' },
     ttl: { value: 'SECONDS', about: 'delete it if it has no children and was not set for so long' },
     file: fileFlag,
+    acl: aclFlag,
   },
   examples: [
     'create /app/settings on --parents',
@@ -31,7 +34,7 @@ export const create = defineCommand({
     const mode = modeOf(flags)
     const data = await valueFrom(argument, flags.file, screen)
     const { parents, sequential } = flags
-    const session = await ensemble.session()
+    const session = await creatingSession(ensemble, flags.acl)
     const options = { ...limits, mode, parents, sequential }
     // After a slash at the end, the whole name of a sequential znode is its number.
     const path = sequential ? given : pathFrom(given)

@@ -11,7 +11,7 @@ import {
 } from '@conclave/core/internal'
 import type { FuzzyTree } from '@conclave/zookeeper'
 
-const knownSchemes = ['world', 'digest', 'ip', 'x509']
+const knownSchemes = ['world', 'digest', 'ip', 'sasl', 'x509']
 const statsPath = /^\/zookeeper\/quota(\/.+)\/zookeeper_stats$/
 
 /** Returns the znodes, parents first. */

@@ -1,7 +1,7 @@
 /** Checks the options of `connect`, and fills in the defaults. */
 import { defaultLimits } from '@conclave/core/internal'
 import type { Bytes } from '@conclave/core'
-import { defaultClientLimits, type Credentials } from '@conclave/zookeeper'
+import { defaultClientLimits, type Credentials, type SaslLogin } from '@conclave/zookeeper'
 import type { ConnectionOptions } from 'node:tls'
 import {
   badOption,
@@ -11,6 +11,8 @@ import {
   refuseUnknownKeys,
   requireBag,
 } from '@conclave/runtime'
+import type { JaasFile } from '../../options/jaas-file.ts'
+import { saslLoginOption, type SaslCredentials } from '../../options/sasl-options.ts'
 import { requireUsable } from '../../options/tls-options.ts'
 import { onWaitOption, type WaitOptions } from '../../options/wait-options.ts'
 import { warnOfWait, type WaitHandler } from '../../platform/wait-reports.ts'
@@ -38,6 +40,11 @@ export interface ConnectOptions extends WaitOptions {
         readonly proof: Bytes
       }[]
     | undefined
+  /**
+   * The user with which each connection authenticates by SASL (DIGEST-MD5), or the JAAS file that names it. Default: no
+   * SASL.
+   */
+  readonly sasl?: SaslCredentials | JaasFile | undefined
   /** Connects with TLS: `true`, or options of `tls.connect` in `node:tls`. Default: no TLS. */
   readonly tls?: true | ConnectionOptions | undefined
   /**
@@ -52,6 +59,7 @@ export interface ResolvedConnect extends Ensemble {
   readonly sessionTimeoutMs: number
   readonly graceMs: number
   readonly proofs: readonly Credentials[]
+  readonly sasl: SaslLogin | undefined
   readonly tls: ConnectionOptions | undefined
   readonly maxFrameBytes: number
   /** Maximum backoff between two attempts to connect. */
@@ -76,6 +84,7 @@ export function resolveConnect(servers: unknown, options: unknown): ResolvedConn
     'sessionTimeoutMs',
     'graceMs',
     'auth',
+    'sasl',
     'tls',
     'maxFrameBytes',
     'signal',
@@ -104,6 +113,7 @@ export function resolveConnect(servers: unknown, options: unknown): ResolvedConn
     graceMs: integerOption(graceMs, 'graceMs', { min: 0, max: maxSessionTimeoutMs, what: 'ms' }),
     onWait: onWaitOption(bag['onWait']) ?? warnOfWait,
     proofs: authOption(bag['auth']),
+    sasl: saslLoginOption(bag['sasl']),
     tls: tlsOption(bag['tls']),
     maxFrameBytes:
       maxFrameBytes === undefined
@@ -116,7 +126,8 @@ export function resolveConnect(servers: unknown, options: unknown): ResolvedConn
   }
 }
 
-function authOption(value: unknown): readonly Credentials[] {
+/** Checks the option `auth`. Throws `BAD_OPTION` and `BAD_ARGUMENT`. */
+export function authOption(value: unknown): readonly Credentials[] {
   if (value === undefined) return []
   if (!Array.isArray(value))
     throw badSecretOption('auth', value, 'expected an array of { scheme, proof }')

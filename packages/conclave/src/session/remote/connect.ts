@@ -22,7 +22,7 @@ import { RemoteSession } from './remote-session.ts'
  * the peer again.
  *
  * Tries the servers until one answers, or until `timeoutMs` or `signal` end the call; the error then says what
- * went wrong last, and so does `onWait` after 5 s. Rejects with `BAD_OPTION`, or with `AUTH_FAILED` if a server rejects `auth`. The process
+ * went wrong last, and so does `onWait` after 5 s. Rejects with `BAD_OPTION`, or with `AUTH_FAILED` if the servers reject `auth` or `sasl`. The process
  * keeps running until the session is closed.
  */
 export async function connect(servers: string, options?: ConnectOptions): Promise<Session> {
@@ -39,7 +39,7 @@ export async function connect(servers: string, options?: ConnectOptions): Promis
   const opening = new Promise<Session>((resolve, reject: (error: Error) => void) => {
     let session: RemoteSession | undefined
     const client = new Client(
-      { servers: resolved.servers, sessionTimeoutMs, proofs, limits },
+      { servers: resolved.servers, sessionTimeoutMs, proofs, sasl: resolved.sasl, limits },
       { clock, random: () => systemEntropy.seed() / seedSpan, dial: socketDial(tls) },
       {
         onOpened: () => {

@@ -5,7 +5,12 @@ import {
   type ErrorCode,
   type WriteRequest,
 } from '@conclave/core/internal'
-import { wireErrorName, wireErrors, type NoAnswer } from '@conclave/zookeeper'
+import {
+  authenticationRequired,
+  wireErrorName,
+  wireErrors,
+  type NoAnswer,
+} from '@conclave/zookeeper'
 import { describeWrite, refusalError } from '../refusals.ts'
 import type { SessionLife } from '../session-life.ts'
 
@@ -38,6 +43,9 @@ export function writeRefusal(
 ): CoordinationError {
   const code = codeOfWire(error)
   if (code === undefined) return unclear(error, `${request.type} ${path}`, path)
+  if (error === wireErrors.sessionClosedRequireSaslAuth) {
+    return readRefusal(error, describeWrite(request), path)
+  }
   if (code === 'BAD_ARGUMENT') {
     const message = `${describeWrite(request)} was refused at ${path}: ${reasonOf(code)}`
     return new CoordinationError(code, message, { path })
@@ -51,7 +59,9 @@ export function readRefusal(error: number, what: string, path?: string): Coordin
   const code = error === wireErrors.operationTimeout ? 'BUSY' : codeOfWire(error)
   const details = path === undefined ? {} : { path }
   if (code === undefined) return unclear(error, what, path)
-  return new CoordinationError(code, `${what} was refused: ${reasonOf(code)}`, details)
+  const isTurnedAway = error === wireErrors.sessionClosedRequireSaslAuth
+  const reason = isTurnedAway ? authenticationRequired : reasonOf(code)
+  return new CoordinationError(code, `${what} was refused: ${reason}`, details)
 }
 
 function reasonOf(code: ErrorCode): string {

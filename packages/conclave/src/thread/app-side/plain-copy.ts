@@ -4,8 +4,8 @@
  */
 import { isBytes } from '@conclave/core/internal'
 
-/** Valid options have fewer levels. Deeper or circular values become text, which the other thread refuses. */
-const maxDepth = 4
+/** Valid options have fewer levels; the deepest are the passwords of a SASL user. Deeper or circular values become text, which the other thread refuses. */
+const maxDepth = 5
 
 /** Copies options, except for `signal`, which stays in this thread. */
 export function plainOptions<Options extends object>(options: Options): Omit<Options, 'signal'> {

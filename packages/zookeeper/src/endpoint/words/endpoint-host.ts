@@ -14,6 +14,7 @@ import type {
   Zxid,
 } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
+import type { SaslUsers } from '../../sasl/digest-md5.ts'
 
 /** The events that an endpoint submits for its sessions. */
 export type ClientEvent = Extract<
@@ -70,13 +71,24 @@ export interface DiskUse {
   readonly logBytes: number
 }
 
+/** Which clients a peer knows. */
+export interface ClientAccess {
+  /** The users of SASL; `null` for no SASL. */
+  readonly users: SaslUsers | null
+  /** A client needs an identity with one of these schemes. Empty if every client is served. */
+  readonly required: readonly ('sasl' | 'x509')[]
+  /** The digest of the superuser, `super:` and a hash; `null` for none. */
+  readonly superDigest: string | null
+  /** Further superusers, as `scheme:id`. */
+  readonly superUsers: readonly string[]
+}
+
 export interface EndpointHost {
   /** Returns the answer to the word `ensm`: what the peer knows of its ensemble, as JSON. */
   ensembleText?(): string
   readonly limits: Limits
   readonly clock: Clock
-  /** The digest of the superuser, `super:` and a hash; `null` for no superuser. */
-  readonly superDigest: string | null
+  readonly access: ClientAccess
   /** Checks new members for `reconfig`; `null` if clients may not reconfigure the ensemble. */
   readonly reconfiguration: { accepts(members: readonly Member[]): boolean } | null
   /** The applied state. It only changes between two turns of the event loop. */
@@ -100,7 +112,7 @@ export interface EndpointHost {
   requestSession(timeoutMs: number, password: Uint8Array, asker: SessionAsker): void
   /** Moves a session to this peer. The move fails unless `replaces` is still the zxid of its last move. */
   moveSession(session: SessionId, replaces: Zxid, asker: SessionAsker): void
-  /** Reports a connection that exceeded a limit. The same limit is reported once a minute. */
+  /** Reports a connection that exceeded a limit or failed to authenticate. The same cause is reported once a minute. */
   onClientRefused(address: string, reason: string): void
   /** Stops the peer after an internal error. */
   fail(cause: unknown): void

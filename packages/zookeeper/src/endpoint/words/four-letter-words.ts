@@ -45,6 +45,9 @@ const maskWords = ['gtmk', 'stmk']
  */
 const ensembleWord = 'ensm'
 
+/** The words that need no authentication. Their answers have figures, but no paths, sessions or addresses. */
+const publicWords = ['isro', 'mntr', 'ruok', 'srvr']
+
 const notServing = 'This ZooKeeper instance is not currently serving requests\n'
 
 /** Returns the word whose four bytes were read as an int; `undefined` if there is no such word. */
@@ -57,12 +60,16 @@ export function fourLetterWordOf(prefix: number): string | undefined {
   return isKnown ? word : undefined
 }
 
-/** Returns the answer to a word; a refusal if the word is not `allowed`. */
+/** Returns the answer to a word; a refusal if the word is not `allowed`, or not for a stranger (gate.ts). */
 export function answerWord(
   word: string,
   allowed: readonly string[],
   view: EndpointView,
+  isStranger: boolean,
 ): string | Promise<string> {
+  if (isStranger && !publicWords.includes(word)) {
+    return `${word} is not executed because the client has not authenticated.\n`
+  }
   if (word === ensembleWord && allowed.includes('srvr')) return view.host.ensembleText?.() ?? ''
   const known = fourLetterWords.find((one) => one === word)
   if (known === undefined || !allowed.includes(known)) {

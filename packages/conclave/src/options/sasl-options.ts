@@ -1,0 +1,103 @@
+/** Checks the options for SASL, of a peer and of a client. No error shows a password. */
+import { CoordinationError } from '@conclave/core/internal'
+import { badSecretOption, refuseUnknownKeys, requireBag, type Bag } from '@conclave/runtime'
+import { SaslLogin, SaslUsers } from '@conclave/zookeeper'
+import { readJaasSection } from './jaas-file.ts'
+
+/** The users that a peer knows. */
+export interface SaslUserList {
+  /** The password of each user. While a password changes, list the old and the new one. */
+  readonly users: Readonly<Record<string, string | readonly string[]>>
+}
+
+/** The user of a client. */
+export interface SaslCredentials {
+  /** The name. ACLs have it with the scheme `sasl`. */
+  readonly username: string
+  /** The password. It is not sent, only a hash of it and of random numbers. */
+  readonly password: string
+}
+
+/** A client's response has the name, and at most 4,096 bytes. */
+const maxNameLength = 256
+const userPrefix = 'user_'
+
+/** Checks the option `zookeeper.sasl`. Throws `BAD_OPTION`. */
+export function saslUsersOption(given: unknown): SaslUsers | null {
+  if (given === undefined) return null
+  const key = 'zookeeper.sasl'
+  const bag = saslBag(given, key, ['users'])
+  const users = bag['jaasFile'] === undefined ? listedUsers(bag['users']) : usersInFile(bag, key)
+  return new SaslUsers(users)
+}
+
+function listedUsers(given: unknown): [string, string[]][] {
+  const key = 'zookeeper.sasl.users'
+  const users = Object.entries(requireBag(given, `option ${key}`))
+  if (users.length === 0)
+    throw badSecretOption(key, given, 'expected a user, as { name: password }')
+  return users.map(([name, value]) => {
+    if (!isName(name)) throw badSecretOption(key, given, `expected names of ${nameLengths}`)
+    const passwords: unknown[] = [value].flat()
+    if (passwords.length > 0 && passwords.every(isPassword)) return [name, passwords]
+    throw badSecretOption(`${key}.${name}`, value, 'expected a password that is not empty')
+  })
+}
+
+function usersInFile({ jaasFile, section = 'Server' }: Bag, key: string): [string, string[]][] {
+  const { options, wrong } = readJaasSection(jaasFile, section, key)
+  const users = [...options].filter(([option]) => option.startsWith(userPrefix))
+  if (users.length === 0) throw wrong('has no user: add one, as user_NAME="password"')
+  return users.map(([option, password]) => {
+    const name = option.slice(userPrefix.length)
+    if (!isName(name)) throw wrong(`needs names of ${nameLengths} after ${userPrefix}`)
+    if (!isPassword(password)) throw wrong(`has an empty password for ${name}: set one`)
+    return [name, [password]]
+  })
+}
+
+/** Checks the option `sasl` of a client. Throws `BAD_OPTION`. */
+export function saslLoginOption(given: unknown): SaslLogin | undefined {
+  if (given === undefined) return undefined
+  const bag = saslBag(given, 'sasl', ['username', 'password'])
+  const { jaasFile, section = 'Client', username, password } = bag
+  if (jaasFile !== undefined) return loginInFile(jaasFile, section)
+  if (!isName(username)) {
+    throw badSecretOption('sasl.username', username, `expected a name of ${nameLengths}`)
+  }
+  if (isPassword(password)) return new SaslLogin(username, password)
+  throw badSecretOption('sasl.password', password, 'expected a password that is not empty')
+}
+
+function loginInFile(file: unknown, section: unknown): SaslLogin {
+  const { options, wrong } = readJaasSection(file, section, 'sasl')
+  const [username, password] = [options.get('username'), options.get('password')]
+  if (isName(username) && isPassword(password)) return new SaslLogin(username, password)
+  throw wrong('needs username="…" and password="…"')
+}
+
+/** Checks the keys: those of a JAAS file, or the `own` ones. */
+function saslBag(given: unknown, key: string, own: readonly string[]): Bag {
+  const bag = requireBag(given, `option ${key}`)
+  const words = [...Object.keys(bag), typeof bag['mechanism'] === 'string' ? bag['mechanism'] : '']
+  if (words.some((word) => /gssapi|kerberos|keytab|principal/i.test(word))) {
+    const message = `option ${key} asks for Kerberos (GSSAPI), which is not supported: pass ${own.join(' and ')} for DIGEST-MD5, or use client certificates`
+    throw new CoordinationError('BAD_OPTION', message)
+  }
+  refuseUnknownKeys(bag, [...own, 'jaasFile', 'section'], `${key}.`)
+  const hasOwn = own.some((one) => bag[one] !== undefined)
+  if (hasOwn && (bag['jaasFile'] ?? bag['section']) !== undefined) {
+    throw badSecretOption(key, given, `pass either ${own.join(' and ')} or jaasFile, not both`)
+  }
+  return bag
+}
+
+const nameLengths = `1 to ${String(maxNameLength)} characters`
+
+function isName(value: unknown): value is string {
+  return isPassword(value) && value.length <= maxNameLength
+}
+
+function isPassword(value: unknown): value is string {
+  return typeof value === 'string' && value !== '' && value.isWellFormed()
+}

@@ -1,0 +1,44 @@
+/** A view of a session that creates znodes with an ACL, unless the call names another one. */
+import { CoordinationError, type AclLine, type Session, type Transaction } from '@conclave/core'
+import { checkAcl, publicAcl } from '../options/call-arguments.ts'
+
+/** Returns a checked copy of an ACL. Throws `BAD_ARGUMENT`. */
+export function defaultAclOf(acl: unknown): readonly AclLine[] {
+  const lines = publicAcl(checkAcl(acl))
+  if (lines.length > 0) return lines
+  throw new CoordinationError('BAD_ARGUMENT', 'acl is empty: pass at least one line')
+}
+
+/**
+ * Returns a view of the session whose `create`, also in a transaction, uses `acl` unless the call names another ACL. Pass
+ * it to a recipe such as `new Lock(…)`; `join` has the option `acl` for this. Throws `BAD_ARGUMENT`.
+ */
+export function withDefaultAcl(session: Session, acl: readonly AclLine[]): Session {
+  const lines = defaultAclOf(acl)
+  const protect = <Options extends { readonly acl?: unknown }>(options: Options | undefined) =>
+    // The session refuses options that are no object.
+    typeof (options ?? {}) === 'object' ? { ...options, acl: options?.acl ?? lines } : options
+  const transaction = (txn: Transaction): Transaction =>
+    overriding(txn, {
+      create: (path, data, options) => txn.create(path, data, protect(options) as typeof options),
+    })
+  return overriding(session, {
+    create: (path, data, options) => session.create(path, data, protect(options) as typeof options),
+    txn: () => transaction(session.txn()),
+  })
+}
+
+/** Returns `target` with other methods. A method that returns `this` returns the proxy, so that a chain stays in it. */
+function overriding<T extends object>(target: T, methods: Partial<T>): T {
+  const proxy: T = new Proxy(target, {
+    get(_, key) {
+      const value: unknown = Reflect.get(Object.hasOwn(methods, key) ? methods : target, key)
+      if (typeof value !== 'function' || key === 'constructor') return value
+      return (...args: unknown[]): unknown => {
+        const result: unknown = Reflect.apply(value, target, args)
+        return result === target ? proxy : result
+      }
+    },
+  })
+  return proxy
+}

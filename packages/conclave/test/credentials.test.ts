@@ -1,0 +1,207 @@
+/** Credentials and ACLs as applications pass them: to `open`, `connect`, `join` and an adapter. */
+import { writeFile } from 'node:fs/promises'
+import { join as joinPath } from 'node:path'
+import { inspect } from 'node:util'
+import { connect, open, type ConnectOptions, type Session } from 'conclave'
+import { join } from 'conclave/recipes'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { startApp } from '../src/adapters/hosted-app.ts'
+import { authority, certificate } from './certificates.ts'
+import { SwitchedProxy } from './remote/switched-proxy.ts'
+import { openPeer, temporaryFolder } from './workspace.ts'
+import { served as servedInThread, servedInline as served } from './zookeeper/wire-requests.ts'
+
+const ann = { username: 'ann', password: 'f00dfeed' }
+const bob = { username: 'bob', password: 'his password' }
+const guarded = {
+  requireAuth: true,
+  sasl: { users: { ann: ['her old password', ann.password], bob: bob.password } },
+}
+const acl = [{ permissions: 'all', scheme: 'auth', id: '' }]
+const at = (...ports: number[]): string =>
+  `zk://${ports.map((port) => `127.0.0.1:${String(port)}`).join()}`
+
+async function connected(servers: string, options?: ConnectOptions): Promise<Session> {
+  const session = await connect(servers, options)
+  onTestFinished(() => session.close({ timeoutMs: 100 }).catch(() => undefined))
+  return session
+}
+
+async function fileWith(content: string | Buffer): Promise<string> {
+  const file = joinPath(await temporaryFolder(), 'jaas.conf')
+  await writeFile(file, content)
+  return file
+}
+
+describe('connect', () => {
+  test('authenticates again on each connection, before its watches and requests', async () => {
+    const { port } = await served(guarded)
+    const proxy = new SwitchedProxy(port)
+    await proxy.listen()
+    onTestFinished(() => proxy.close())
+    const session = await connected(at(proxy.port), { sasl: ann })
+    await session.create('/a', 'x', { acl, mode: 'ephemeral' })
+    const watch = session.watch('/a')[Symbol.asyncIterator]()
+    await session.sync()
+    proxy.cut()
+
+    expect((await session.getAcl('/a')).acl).toEqual([
+      { permissions: 'rwcda', scheme: 'sasl', id: 'ann' },
+    ])
+    await session.set('/a', 'y')
+    expect((await watch.next()).done).toBe(false)
+    const other = await connected(at(port), { sasl: bob })
+    await expect(other.get('/a')).rejects.toMatchObject({ code: 'NO_AUTH' })
+  })
+
+  test('says why it is refused', async () => {
+    const [{ port }, { port: withoutSasl }] = await Promise.all([served(guarded), served()])
+    const stranger = await connected(at(port))
+
+    await expect(connect(at(port), { sasl: { ...ann, password: 'wrong' } })).rejects.toMatchObject({
+      code: 'AUTH_FAILED',
+      message: expect.stringContaining('does not accept this SASL user and password') as string,
+    })
+    await expect(connect(at(withoutSasl), { sasl: ann })).rejects.toThrow('has no SASL users')
+    await expect(stranger.get('/')).rejects.toThrow('admits only authenticated clients')
+    await expect(join(at(port), '/shop')).rejects.toThrow('admits only authenticated clients')
+    await vi.waitFor(
+      () => expect(stranger.alive.reason).toMatchObject({ cause: { code: 'AUTH_FAILED' } }),
+      10_000,
+    )
+    // One server that knows the user is enough.
+    await connected(at(withoutSasl, port), { sasl: ann })
+  })
+
+  test('and a peer read one JAAS file, also as Windows saves it', async () => {
+    const jaasFile = await fileWith(
+      Buffer.from(
+        '\ufeffServer { a.Module required user_root="pässword"; };\r\nClient { a.Module required username=root password="pässword"; };',
+        'utf16le',
+      ),
+    )
+    const { peer, port } = await served({
+      requireAuth: true,
+      sasl: { jaasFile },
+      superUsers: ['sasl:root'],
+    })
+    await (
+      await peer.session()
+    ).create('/a', 'x', { acl: [{ permissions: 'r', scheme: 'sasl', id: 'ann' }] })
+
+    await (await connected(at(port), { sasl: { jaasFile } })).set('/a', 'y')
+    await expect(connect(at(port), { sasl: { jaasFile, section: 'Kafka' } })).rejects.toThrow(
+      'has no section Kafka, only Server, Client',
+    )
+  })
+
+  test.each([
+    [
+      'Kerberos',
+      'Client { com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true; };',
+    ],
+    ['system property', 'Client { a.Module required username=a password="${zk.password}"; };'],
+    ['jaas.conf:2: ', 'Client { a.Module required username=a;\npassword="f00dfeed"; };'],
+    ['needs username', 'Client { a.Module required user_a="f00dfeed"; };'],
+  ])('refuses a JAAS file with the words %s', async (words, content) => {
+    const sasl = { jaasFile: await fileWith(content) }
+    await expect(connect(at(1), { sasl })).rejects.toThrow(words)
+  })
+})
+
+describe('open', () => {
+  test.each([
+    [{ requireAuth: true }, 'no client could authenticate'],
+    [{ ...guarded, requireAuth: ['x509'] }, 'no client could authenticate'],
+    [{ ...guarded, requireAuth: ['digest'] }, "'digest' accepts any password"],
+    [{ sasl: { users: { ann: undefined } } }, 'zookeeper.sasl.users.ann is undefined'],
+    [{ sasl: { keytab: 'a' } }, 'Kerberos'],
+  ])('refuses %j', async (zookeeper, words) => {
+    const options = {
+      id: 1,
+      dir: 'unused',
+      ensemble: 'standalone',
+      zookeeper: { port: 0, ...zookeeper },
+    }
+    await expect(open(options as never)).rejects.toThrow(words)
+  })
+
+  test('warns once of an unprotected port beyond loopback', async () => {
+    const warnings: string[] = []
+    const note = ({ message }: Error): number => warnings.push(message)
+    process.on('warning', note)
+    onTestFinished(() => void process.off('warning', note))
+    const signal = AbortSignal.abort()
+    const secure = { ...certificate('server'), ca: authority, port: 0 }
+    for (const zookeeper of [
+      { port: 0 },
+      { port: 0, host: '10.0.0.1', ...guarded },
+      { port: 0, host: '10.0.0.2', requireAuth: false },
+      { host: '10.0.0.3', secure },
+      { port: 0, host: '10.0.0.4', sasl: guarded.sasl },
+      { port: 0, host: '10.0.0.4' },
+    ]) {
+      // Nothing is opened after an abort.
+      const opening = open({ id: 1, dir: 'unused', ensemble: 'standalone', zookeeper, signal })
+      await expect(opening).rejects.toMatchObject({ code: 'ABORTED' })
+    }
+    await new Promise(setImmediate)
+
+    expect(warnings).toEqual([expect.stringContaining('on 10.0.0.4 admits anybody')])
+  })
+})
+
+describe('join', () => {
+  test('gives the ACL to every znode of every recipe, so that another user cannot delete a held lock', async () => {
+    const secure = { ...certificate('server'), port: 0 }
+    const { peer, port } = await servedInThread({ ...guarded, secure })
+    const address = at(peer.status().zookeeper!.securePort!)
+    const app = await join(address, '/shop', { sasl: ann, tls: { ca: authority }, acl })
+    onTestFinished(() => app.close())
+    const other = await connected(at(port), { sasl: bob })
+    const root = await peer.session({ superuser: true })
+    await app.once('migration', () => undefined)
+    await app.counter('orders').add(1)
+    await app.members()
+
+    await app.lock('invoice', async ({ proof }) => {
+      await expect(other.delete(proof.path)).rejects.toMatchObject({ code: 'NO_AUTH' })
+      const paths = []
+      for await (const { path } of root.scan('/shop', { depth: 'subtree' })) paths.push(path)
+      expect(paths).toContain(proof.path)
+      for (const path of paths)
+        expect([path, (await root.getAcl(path)).acl]).toMatchObject([path, [{ id: 'ann' }]])
+    })
+    const all = [app, await app.session(), peer, peer.status()]
+    expect(
+      inspect(all, { depth: 12, showHidden: true, getters: true, showProxy: true }),
+    ).not.toContain('f00d')
+  })
+
+  test('in an adapter authenticates the sessions of a peer, and chained creates keep the ACL', async () => {
+    const peer = await openPeer({
+      id: 1,
+      dir: await temporaryFolder(),
+      ensemble: 'standalone',
+      thread: 'inline',
+    })
+    const auth = [{ scheme: 'digest', proof: 'shop:secret' }]
+    const hosted = await startApp({ path: '/shop', source: peer, join: { auth, acl } })
+    onTestFinished(() => hosted.close())
+    const session = await hosted.app.session()
+    const anyone = [{ permissions: 'r', scheme: 'world', id: 'anyone' }]
+    await session
+      .txn()
+      .check('/', 0)
+      .create('/a')
+      .create('/b', '', { acl: anyone })
+      .create('/c')
+      .commit()
+    const other = await peer.session()
+
+    await other.get('/b')
+    for (const path of ['/a', '/c'])
+      await expect(other.get(path)).rejects.toMatchObject({ code: 'NO_AUTH' })
+    await expect(join(peer, '/shop', { sasl: ann })).rejects.toThrow('needs the address of servers')
+  })
+})
