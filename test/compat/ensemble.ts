@@ -1,5 +1,5 @@
 /** Three peers in this process, each with a port for clients of ZooKeeper. */
-import { open, type Peer } from 'conclave'
+import { open, type Peer, type ZooKeeperOptions } from 'conclave'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -15,7 +15,7 @@ export interface ServingEnsemble {
 }
 
 /** Starts the peers. Resolves once they are ready. */
-export async function servingEnsemble(): Promise<ServingEnsemble> {
+export async function servingEnsemble(more: ZooKeeperOptions = {}): Promise<ServingEnsemble> {
   const folder = await mkdtemp(join(tmpdir(), 'conclave-compat-'))
   const own = await freePorts(6)
   const ensemble = [1, 2, 3].map((id) => ({ id, host: '127.0.0.1', port: own[id - 1] ?? 0 }))
@@ -27,7 +27,11 @@ export async function servingEnsemble(): Promise<ServingEnsemble> {
         dir: join(folder, String(id)),
         ensemble,
         timing: { silentPeerMs: 1_000 },
-        zookeeper: { port: ports[id - 1] ?? 0, fourLetterWords: ['ruok', 'srvr', 'envi', 'isro'] },
+        zookeeper: {
+          port: ports[id - 1] ?? 0,
+          fourLetterWords: ['ruok', 'srvr', 'envi', 'isro'],
+          ...more,
+        },
       }),
     ),
   )

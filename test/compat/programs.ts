@@ -26,24 +26,24 @@ export function pathOf(program: string): string {
 }
 
 /** Returns the output of a command. */
-async function output(command: string, ...options: string[]): Promise<string> {
+export async function output(command: string, ...options: string[]): Promise<string> {
   const { stdout } = await execute(command, options, { timeout: 180_000, env: environment })
   return stdout
 }
 
 /** Returns the Python interpreter that has kazoo. */
 export async function python(): Promise<string> {
-  const requirement = 'kazoo==2.11.0'
-  const folder = await installed('python', requirement, async (into) => {
+  const requirements = ['kazoo==2.11.0', 'pure-sasl==0.6.2']
+  const folder = await installed('python', requirements.join(), async (into) => {
     await execute('python3', ['-m', 'venv', into])
-    await execute(join(into, 'bin/python'), ['-m', 'pip', 'install', '--quiet', requirement])
+    await execute(join(into, 'bin/python'), ['-m', 'pip', 'install', '--quiet', ...requirements])
   })
   return join(folder, 'bin/python')
 }
 
-/** Returns the class path of the programs in Java. */
-async function classPath(): Promise<string> {
-  const pom = pathOf('java/pom.xml')
+/** Returns the class path that a file in `java` describes. */
+export async function classPath(file = 'pom.xml'): Promise<string> {
+  const pom = pathOf(`java/${file}`)
   const folder = await installed('java', await readFile(pom), (into) => {
     const options = ['--quiet', '--batch-mode', '--file', pom, `-DoutputDirectory=${into}`]
     return execute('mvn', [...options, 'dependency:copy-dependencies'])

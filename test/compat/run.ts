@@ -6,12 +6,15 @@
  * The programs named `-survives` share three peers, whose leader is killed every five seconds,
  * three times or as often as `--kills` says. `--survive` runs only these.
  *
+ * The programs of authentication.ts start their own servers. `kafka` and `sasl-upgrade` run only if they are named.
+ *
  * `--apache` runs everything on a server of Apache ZooKeeper, without kills. This shows that the
  * programs expect the right answers.
  */
 import { parseArgs } from 'node:util'
 import { sleep } from '../processes/waiting.ts'
 import { apacheEnsemble } from './apache-zookeeper.ts'
+import { authenticating, namedOnly } from './authentication.ts'
 import { servingEnsemble } from './ensemble.ts'
 import { killEveryMs, mortalEnsemble } from './mortal-ensemble.ts'
 import { programs, sessionServers, type Program } from './programs.ts'
@@ -26,7 +29,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
 })
 
-const names = [...Object.keys(programs), ...Object.keys(survivors)]
+const names = Object.keys({ ...programs, ...authenticating, ...namedOnly, ...survivors })
 const unknown = positionals.filter((name) => !names.includes(name))
 if (unknown.length > 0)
   throw new Error(`no client ${unknown.join()}; there are ${names.join(', ')}`)
@@ -80,6 +83,8 @@ async function passes(name: string, run: Promise<string> | undefined): Promise<b
 
 const passed: boolean[] = []
 for (const [name, program] of asked(programs)) passed.push(await passes(name, told(name, program)))
+const own = { ...authenticating, ...(positionals.length === 0 ? {} : namedOnly) }
+for (const [name, program] of asked(own)) passed.push(await passes(name, program(values.apache)))
 const surviving = asked(survivors)
 if (surviving.length > 0) passed.push(...(await survive(surviving)))
 // A failed client may still have open connections.

@@ -6,7 +6,7 @@ import { installed } from '../processes/installed.ts'
 
 const execute = promisify(execFile)
 
-/** Without pure_sasl, because a peer has no SASL: kazoo then skips its tests. */
+/** Without pure_sasl, so kazoo skips its tests of SASL, which configure a JVM. `test:compat -- sasl` has ours. */
 const requirements = [
   'kazoo==2.11.0',
   'pytest==9.2.0',

@@ -1,4 +1,5 @@
 /** All mutants in the order of docs/internals/mutants.md. */
+import { accessMutants } from './catalogue/access.ts'
 import { agreementMutants } from './catalogue/agreement.ts'
 import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
 import { checkerMutants } from './catalogue/checkers.ts'
@@ -37,6 +38,7 @@ export const allMutants: readonly Mutant[] = [
   ...jobMutants,
   ...sharedDataMutants,
   ...planMutants,
+  ...accessMutants,
   ...checkerMutants,
 ]
 
