@@ -14,14 +14,10 @@ const leadMs = 5_000 + count * 3
 /** A plan that has not run after this time is missed. */
 const minuteMs = 60_000
 
-/** Without source maps: both threads would hold that of the whole bundle, which is no memory of the plans. */
 function startServices(): Promise<Ensemble<PlansRequest>> {
   return Ensemble.start<PlansRequest>({
     parent: benchDirectory(),
-    async launch() {
-      const { command, ...launch } = await benchLaunch('plans-peer.ts')
-      return { ...launch, command: command.filter((word) => word !== '--enable-source-maps') }
-    },
+    launch: () => benchLaunch('plans-peer.ts'),
     started: (member) => member.ask({ type: 'open', options: member.options }),
   })
 }

@@ -15,7 +15,10 @@ export async function benchLaunch(
   script: string,
   nodeArgs: readonly string[] = [],
 ): Promise<Launch> {
-  const command = nodeCommand(await asOneFile(`bench/${script}`))
+  // Without source maps: both threads would hold that of the whole bundle, which is no memory of Conclave.
+  const command = nodeCommand(await asOneFile(`bench/${script}`)).filter(
+    (word) => word !== '--enable-source-maps',
+  )
   command.splice(-1, 0, ...nodeArgs)
   // With `BENCH_DIR`, its files are deleted with ours.
   return { command, env: { ...process.env, BENCH_DIR: benchDirectory() }, deadlineMs: Infinity }
