@@ -201,3 +201,4 @@ export {
   type Zxid,
 } from './zxid.ts'
 export { show, showType } from './show.ts'
+export { TransientMap, TransientSet } from './transient.ts'

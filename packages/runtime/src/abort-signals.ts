@@ -4,6 +4,7 @@
  * be a memory leak, and Node.js prints a warning if there are more than ten.
  */
 import { setMaxListeners } from 'node:events'
+import { TransientSet } from '@conclave/core/internal'
 
 type Callback = () => void
 
@@ -11,7 +12,7 @@ const waiting = new WeakMap<AbortSignal, SignalCallbacks>()
 
 class SignalCallbacks {
   readonly #signal: AbortSignal
-  readonly #callbacks = new Set<Callback>()
+  readonly #callbacks = new TransientSet<Callback>()
   readonly #onAbort = (): void => {
     waiting.delete(this.#signal)
     for (const callback of this.#callbacks) callback()

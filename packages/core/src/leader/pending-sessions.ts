@@ -11,6 +11,7 @@ import type { PeerId, RequestId, SessionId } from '../ids.ts'
 import { passwordKey, type SessionTable } from '../session/session-table.ts'
 import type { Zxid } from '../zxid.ts'
 import { stepBytes } from '../state/txn-bytes.ts'
+import { TransientMap } from '../transient.ts'
 
 /** One session as it will be when all outstanding txns are applied. */
 export class PendingSession {
@@ -27,7 +28,7 @@ export class PendingSession {
   ephemeralCount = 0
   ephemeralBytes = 0
   /** Ephemerals created by txns that may be outstanding, by increasing zxid. Some may be deleted again. */
-  readonly made = new Map<string, Zxid>()
+  readonly made = new TransientMap<string, Zxid>()
 
   constructor(id: SessionId, host: PeerId, hostedSince: Zxid, lastValidated: RequestId) {
     this.id = id

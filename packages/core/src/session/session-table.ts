@@ -14,6 +14,7 @@ import { Digest, Hasher, hashSession } from '../tree/digest.ts'
 import { DirtySet } from '../tree/dirty-set.ts'
 import type { SessionRecord } from '../tree/snapshot.ts'
 import type { Zxid } from '../zxid.ts'
+import { TransientSet, type ReadonlyTransientSet } from '../transient.ts'
 
 class Session implements SessionRecord {
   readonly id: SessionId
@@ -22,7 +23,7 @@ class Session implements SessionRecord {
   host: PeerId
   hostedSince: Zxid
   lastRequestId: RequestId
-  readonly ephemerals = new Set<string>()
+  readonly ephemerals = new TransientSet<string>()
   /** The hash that the digest contains for this session, unless it is stale. */
   hashLow = 0
   hashHigh = 0
@@ -41,7 +42,7 @@ class Session implements SessionRecord {
   }
 }
 
-const none: ReadonlySet<string> = new Set()
+const none: ReadonlyTransientSet<string> = new TransientSet()
 
 export class SessionTable {
   readonly #sessions = new Map<SessionId, Session>()
@@ -84,7 +85,7 @@ export class SessionTable {
   }
 
   /** Returns the paths of a session's ephemeral znodes; empty for an unknown session. */
-  ephemeralsOf(id: SessionId): ReadonlySet<string> {
+  ephemeralsOf(id: SessionId): ReadonlyTransientSet<string> {
     return this.#sessions.get(id)?.ephemerals ?? none
   }
 

@@ -12,6 +12,7 @@ import { AncestorIndex } from '../tree/ancestor-index.ts'
 import { parentOf } from '../tree/path.ts'
 import type { Stat } from '../tree/znode.ts'
 import type { Zxid } from '../zxid.ts'
+import { TransientMap } from '../transient.ts'
 
 /** The depth of a watch: the znode, the znode with its children, or the whole subtree. */
 export type WatchDepth = 'node' | 'children' | 'subtree'
@@ -43,8 +44,8 @@ const noWatches: readonly Watch[] = []
 
 export class WatchTable {
   /** The watches of each path, by depth, in the order in which they were added. */
-  readonly #byPath = new Map<string, Record<WatchDepth, Set<Watch>>>()
-  readonly #bySession = new Map<SessionId, Map<number, Watch>>()
+  readonly #byPath = new TransientMap<string, Record<WatchDepth, Set<Watch>>>()
+  readonly #bySession = new Map<SessionId, TransientMap<number, Watch>>()
   #size = 0
   /** The paths of the watches with the depth `subtree`. */
   readonly #subtrees = new AncestorIndex()
@@ -67,7 +68,7 @@ export class WatchTable {
   add(session: SessionId, watch: number, path: string, depth: WatchDepth): void {
     let ofSession = this.#bySession.get(session)
     if (ofSession === undefined) {
-      ofSession = new Map<number, Watch>()
+      ofSession = new TransientMap<number, Watch>()
       this.#bySession.set(session, ofSession)
     }
     assert(!ofSession.has(watch), 'a watch number is used once in a session')

@@ -8,6 +8,7 @@
  */
 import type { CreateMode } from './tree-txn.ts'
 import type { Znode } from './znode.ts'
+import { TransientSet } from '../transient.ts'
 
 /** When a znode is deleted automatically: a TTL in ms, or one of the two values below. */
 export type Reap = number
@@ -43,7 +44,7 @@ function dueAt(znode: Znode): number {
 
 export class Reapables {
   /** Emptied containers, in the order in which they became empty. */
-  readonly #emptied = new Set<Znode>()
+  readonly #emptied = new TransientSet<Znode>()
   /**
    * Childless znodes with a TTL, as a binary heap: no znode is due before its parent in the heap.
    */
@@ -99,7 +100,7 @@ export class Reapables {
    */
   due(wallMs: number, max: number, turn: number): Znode[] {
     const due: Znode[] = []
-    const kinds = [this.#emptied.values(), this.#expired(wallMs)]
+    const kinds = [this.#emptied[Symbol.iterator](), this.#expired(wallMs)]
     for (let next = turn; due.length < max && kinds.length > 0; next += 1) {
       const kind = next % kinds.length
       const found = (kinds[kind] as Iterator<Znode, unknown>).next()

@@ -29,9 +29,10 @@ import { TreeDigest } from './tree-digest.ts'
 import type { ZnodeRecord } from './snapshot.ts'
 import { nextCreateCount, nextVersion, recordOf, Znode } from './znode.ts'
 import { staleness, znodeRowLength } from './znode-row.ts'
+import { TransientMap } from '../transient.ts'
 
 export class Tree {
-  readonly #znodes = new Map<string, Znode>()
+  readonly #znodes = new TransientMap<string, Znode>()
   readonly #rows = new Rows(znodeRowLength)
   readonly #digest = new TreeDigest(this.#rows)
   readonly #acls = new AclPool()

@@ -5,6 +5,7 @@
  * this app had the lock, and only if the app still has it a moment later. Other calls pay for one entry in a map.
  */
 import { CoordinationError } from '@conclave/core'
+import { TransientMap } from '@conclave/core/internal'
 import type { Clock } from '../clock.ts'
 import type { HeldLock } from '../lock/held-lock.ts'
 
@@ -33,7 +34,7 @@ interface Held {
 export class OwnWaits {
   readonly #clock: Clock
   readonly #onError: (error: unknown, work: string) => void
-  readonly #held = new Map<string, Held>()
+  readonly #held = new TransientMap<string, Held>()
   /** The locks that have suspects. */
   readonly #contended = new Set<Held>()
   #waitingCount = 0

@@ -3,6 +3,7 @@
  * its recipes on the two functions here, `eachSession` and `inSession`.
  */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
+import { TransientMap } from '@conclave/core/internal'
 import { integerOption, onAbort, withCaller } from '@conclave/runtime'
 import { follow, limitCall, orAborted, type Abortable } from '../abort-signals.ts'
 import { safely } from '../application-callbacks.ts'
@@ -55,7 +56,7 @@ export class ReconnectingSession {
   #present: Session | undefined
   #openingError: unknown
   /** Everything that `close` waits for, with its name. */
-  readonly #running = new Map<Promise<unknown>, string>()
+  readonly #running = new TransientMap<Promise<unknown>, string>()
   readonly #works = new Set<RepeatedWork>()
   #closed: Promise<void> | undefined
 

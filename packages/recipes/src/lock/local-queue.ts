@@ -5,6 +5,7 @@
  * Nothing here decides who is an owner. It only saves requests.
  */
 import type { Session } from '@conclave/core'
+import { TransientMap } from '@conclave/core/internal'
 import { Listing } from './listing.ts'
 import type { ContenderQueue } from './queue.ts'
 
@@ -13,7 +14,7 @@ const maxRemembered = 1_024
 
 /** The queues of one session, by layout and path. */
 interface SessionQueues {
-  readonly used: Map<string, LocalQueue>
+  readonly used: TransientMap<string, LocalQueue>
   /** The least recently used first. */
   readonly remembered: Set<string>
 }
@@ -49,7 +50,7 @@ export class LocalQueue {
   static of({ session, layout, path }: ContenderQueue): LocalQueue {
     let queues = bySession.get(session)
     if (queues === undefined) {
-      queues = { used: new Map(), remembered: new Set() }
+      queues = { used: new TransientMap(), remembered: new Set() }
       bySession.set(session, queues)
     }
     const key = layout === 'native' ? path : `${layout}:${path}`

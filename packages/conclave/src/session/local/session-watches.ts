@@ -6,6 +6,7 @@
  */
 import type { CoordinationError, SessionId, WatchEvent, WatchLimit } from '@conclave/core/internal'
 import type { Watch } from '@conclave/core'
+import { TransientMap } from '@conclave/core/internal'
 import { onAbort } from '@conclave/runtime'
 import type { SessionIdentities } from './session-identities.ts'
 import type { SessionHost } from './session-host.ts'
@@ -18,7 +19,7 @@ export class SessionWatches {
   readonly #host: SessionHost
   readonly #session: SessionId
   readonly #identities: SessionIdentities
-  readonly #byNumber = new Map<
+  readonly #byNumber = new TransientMap<
     number,
     { readonly path: string; readonly watch: SessionWatch<WatchEvent> }
   >()

@@ -3,7 +3,7 @@
  * and matches answers to requests. If the peer's thread ends, the process continues.
  */
 import { receiveMessageOnPort, type MessagePort, type Worker } from 'node:worker_threads'
-import { CoordinationError, zeroZxid, type Zxid } from '@conclave/core/internal'
+import { CoordinationError, zeroZxid, type Zxid, TransientMap } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import { onAbort, type Clock } from '@conclave/runtime'
 import type { SharedPeerState } from '../messages/shared-state.ts'
@@ -61,7 +61,7 @@ export class WorkerChannel {
   readonly #clock: Clock
   readonly #outbox: Outbox<ToPeer>
   readonly #asked = new Map<number, Asked>()
-  readonly #reading = new Map<number, Reading>()
+  readonly #reading = new TransientMap<number, Reading>()
   #onMessage: (message: PeerMessage) => void = () => undefined
   #afterTurn: () => void = () => undefined
   #lastNumber = 0

@@ -2,7 +2,7 @@
  * Runs scans and the first reads of watches in the peer's thread. The application fetches the results in
  * parts, so that a million znodes neither block an event loop nor need the memory for one large message.
  */
-import { mayRead } from '@conclave/core/internal'
+import { mayRead, TransientMap } from '@conclave/core/internal'
 import type { Change } from '@conclave/core'
 import type { ReplicaState, StateScan } from '../../session/local/applied-state.ts'
 import { packError } from '../messages/packed-errors.ts'
@@ -22,7 +22,7 @@ interface Series {
 export class SeriesTable {
   readonly #state: ReplicaState
   readonly #tell: (part: SeriesPart) => void
-  readonly #underway = new Map<number, Series>()
+  readonly #underway = new TransientMap<number, Series>()
 
   constructor(state: ReplicaState, tell: (part: SeriesPart) => void) {
     this.#state = state
