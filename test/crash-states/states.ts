@@ -93,7 +93,7 @@ const nothing: Content = { id: 'nothing', changes: [] }
 function withoutTalk(image: Image): Image {
   return new Map(
     [...image].map(([path, content]) => {
-      const isTalk = /\/(LOG|LOG\.old|holder\.json)$/.test(path)
+      const isTalk = /\/(LOG|LOG\.old|holder)$/.test(path)
       return [path, isTalk && content !== null ? nothing : content]
     }),
   )

@@ -22,11 +22,11 @@ async function peerWithOwners(dir: string): Promise<void> {
   await application.create('/kept')
 }
 
-/** Opens a copy of the directory, as if the process that `holder.json` names had the given start. */
+/** Opens a copy of the directory, as if the process that `lock/holder` names had the given start. */
 async function openCopy(dir: string, start: string | undefined): Promise<Peer> {
   const copy = join(await temporaryFolder(), 'copy')
   await cp(dir, copy, { recursive: true })
-  const file = join(copy, 'holder.json')
+  const file = join(copy, 'lock/holder')
   const holder = JSON.parse(await readFile(file, 'utf8')) as { readonly process: string }
   await writeFile(file, JSON.stringify({ ...holder, process: start ?? holder.process }))
   const peer = await openPeer({ id: 1, dir: copy, ensemble: 'standalone' })

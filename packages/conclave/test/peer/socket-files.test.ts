@@ -135,7 +135,7 @@ describe('the socket files of a peer', () => {
     await session.create('/mine')
     const copy = join(await temporaryFolder(), 'copy')
     await cp(dir, copy, { recursive: true })
-    rmSync(join(copy, 'holder.json'))
+    rmSync(join(copy, 'lock/holder'))
     await openIn(copy)
 
     expect(await (await connectTo(`unix:${dir}`)).children('/')).toEqual(['mine', 'zookeeper'])

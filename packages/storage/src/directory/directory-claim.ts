@@ -77,7 +77,7 @@ export class DirectoryClaim {
     return isSame(statOf(this.#descriptor), statOf(this.#folder))
   }
 
-  /** For `holder.json`. */
+  /** For `lock/holder`. */
   get descriptor(): number | null {
     return this.#descriptor
   }
@@ -100,7 +100,7 @@ export class DirectoryClaim {
   }
 }
 
-/** A process that `holder.json` names, and the number of the descriptor that is its claim. */
+/** A process that `lock/holder` names, and the number of the descriptor that is its claim. */
 export interface Holder {
   readonly pid: number
   /** `null` if the holder's version makes no claims, or its system needs none. */

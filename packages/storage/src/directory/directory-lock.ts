@@ -1,6 +1,9 @@
 /**
- * The lock of a data directory, and `holder.json`, which names its holder. The lock is that of an empty LevelDB in
+ * The lock of a data directory, and `lock/holder`, which names its holder. The lock is that of an empty LevelDB in
  * `lock/`, together with a claim within this process (directory-claim.ts).
+ *
+ * Older versions name the holder in `holder.json`. That file is still read, but never written: nodemon and similar tools
+ * restart a service whenever it writes a JSON file (ADR 0035).
  */
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -11,8 +14,9 @@ import { CorruptionError } from '../snapshot/snapshot.ts'
 import { DirectoryClaim, isHeldBy, type Holder } from './directory-claim.ts'
 import { ownProcess } from './former-owner.ts'
 
-export const holderName = 'holder.json'
 export const lockName = 'lock'
+export const olderHolderName = 'holder.json'
+const holderName = join(lockName, 'holder')
 
 /** The lock of a directory, while it is held. */
 export interface DirectoryLock {
@@ -29,8 +33,8 @@ export async function takeLock(path: string): Promise<DirectoryLock> {
   let database: Database | undefined
   try {
     // Before the database is opened: opening it would stop a peer that has lost its lock.
-    const holder = holderIn(await readHolder(path))
-    if (holder !== null && isHeldBy(holder, folder)) throw await lockedError(path)
+    const holders = (await readHolders(path)).map(holderIn)
+    if (holders.some((one) => one !== null && isHeldBy(one, folder))) throw await lockedError(path)
     database = await openLock(path, folder)
     if (!claim.noteOpened()) throw movedError(path)
     return { claim, database }
@@ -59,16 +63,16 @@ async function openLock(path: string, folder: string): Promise<Database> {
   })
 }
 
-/** Unlocks a directory, and removes `holder.json`. */
+/** Unlocks a directory, and removes the files that name holders. */
 export async function unlock(path: string, lock: DirectoryLock): Promise<void> {
   // Only while it is ours. A file that stays is harmless: it is read only while the lock is held.
   if (lock.claim.isInPlace()) {
-    await rm(join(path, holderName), { force: true }).catch(() => undefined)
+    for (const name of [olderHolderName, holderName]) await removeHolder(path, name)
   }
   await releaseLock(lock)
 }
 
-/** Unlocks a directory, and leaves `holder.json` as it is. */
+/** Unlocks a directory, and leaves those files as they are. */
 export async function releaseLock({ claim, database }: DirectoryLock): Promise<void> {
   // In this order, because a peer with the claim may open the database. If closing fails, no peer may.
   await database.close()
@@ -76,8 +80,8 @@ export async function releaseLock({ claim, database }: DirectoryLock): Promise<v
 }
 
 async function lockedError(path: string, cause?: Error): Promise<CoordinationError> {
-  const holder = await readHolder(path)
-  const who = holder === null ? 'another peer' : describeHolder(holder)
+  const [holder] = await readHolders(path)
+  const who = holder === undefined ? 'another peer' : describeHolder(holder)
   return new CoordinationError(
     'DIR_LOCKED',
     `${path} is in use by ${who}: close that peer first, or use another directory`,
@@ -94,8 +98,8 @@ function noLocksError(path: string, cause: Error): CoordinationError {
 }
 
 async function heldHereError(path: string): Promise<CoordinationError> {
-  const holder = await readHolder(path)
-  const who = holder === null ? '' : ` (${describeHolder(holder)})`
+  const [holder] = await readHolders(path)
+  const who = holder === undefined ? '' : ` (${describeHolder(holder)})`
   return new CoordinationError(
     'DIR_LOCKED',
     `${path} is in use by another peer of this process${who}: wait until its close() has resolved, or use another directory`,
@@ -103,13 +107,22 @@ async function heldHereError(path: string): Promise<CoordinationError> {
   )
 }
 
-/** Returns the content of `holder.json`; `null` if there is none. */
-export function readHolder(path: string): Promise<Record<string, unknown> | null> {
-  return readFile(join(path, holderName), 'utf8').then(parseObject, () => null)
+/**
+ * Returns the holders that have not unlocked the directory, the latest first. There are two if an older version has opened
+ * it after this one, since it leaves our file as it is.
+ */
+export async function readHolders(path: string): Promise<readonly Record<string, unknown>[]> {
+  const found = [olderHolderName, holderName].map((name) =>
+    readFile(join(path, name), 'utf8').then(parseObject, () => null),
+  )
+  return (await Promise.all(found)).filter((holder) => holder !== null)
 }
 
-function holderIn(found: Record<string, unknown> | null): Holder | null {
-  const { pid, claim } = found ?? {}
+function removeHolder(path: string, name: string): Promise<void> {
+  return rm(join(path, name), { force: true }).catch(() => undefined)
+}
+
+function holderIn({ pid, claim }: Record<string, unknown>): Holder | null {
   if (!Number.isSafeInteger(pid)) return null
   return { pid: pid as number, claim: Number.isSafeInteger(claim) ? (claim as number) : null }
 }
@@ -132,6 +145,8 @@ export async function writeHolder(
   }
   // Not durable: after a crash the lock is free, even if the file names a holder.
   await writeFile(join(path, holderName), `${JSON.stringify(holder)}\n`)
+  // Or an older version would take that process for the last holder, and end the sessions of this one.
+  await removeHolder(path, olderHolderName)
 }
 
 /** Returns the object that the text holds as JSON; `null` if it holds none. */

@@ -5,7 +5,7 @@
  *   lock/           an empty LevelDB, open as long as the directory is in use: its lock keeps out other
  *                   processes and is free again after a crash; directory-claim.ts keeps out other peers
  *                   of this process
- *   holder.json     the holder of the lock, for the error message that others receive
+ *   lock/holder     the holder of the lock, for the error message that others receive
  *   log/ snapshot/  the data: see store.ts
  *   damaged-<time>/ a corrupt store that was quarantined
  *   recovered-<time>/ the store from before a recovery
@@ -23,10 +23,10 @@ import {
 } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import {
-  holderName,
   lockName,
+  olderHolderName,
   parseObject,
-  readHolder,
+  readHolders,
   takeLock,
   unlock,
   writeHolder,
@@ -151,10 +151,11 @@ export async function openDirectory(options: DirectoryOptions): Promise<Director
   await assertSyncable(path)
   const lock = await takeLock(path)
   try {
-    const former = await readHolder(path)
+    const former = await readHolders(path)
     const wallMs = options.clock.wallMs()
-    const followsCrash = hasEnded(former, wallMs)
-    await writeHolder(path, lock.claim, { wallMs, formerHasEnded: former === null || followsCrash })
+    const formerHasEnded = former.every((holder) => hasEnded(holder, wallMs))
+    const followsCrash = formerHasEnded && former.length > 0
+    await writeHolder(path, lock.claim, { wallMs, formerHasEnded })
     const keptIn = (await readIdentity(path))?.switchingFrom ?? null
     if (keptIn !== null) await switchStores(path, keptIn)
     const found = await readIdentity(path)
@@ -209,7 +210,7 @@ export function writeIdentity(path: string, identity: DirectoryIdentity): Promis
  * `openDirectory` does.
  */
 export async function isInUse(path: string): Promise<boolean> {
-  return isElsewhere(await readHolder(path))
+  return (await readHolders(path)).some(isElsewhere)
 }
 
 /** Rejects with `DIR_FOREIGN` if the directory belongs to another peer. It may be in use. */
@@ -235,7 +236,7 @@ function fileInTheWay(path: string, cause: unknown): CoordinationError {
 async function assertOursOrEmpty(path: string): Promise<void> {
   const names = await readdir(path)
   if (names.includes(identityName)) return
-  const own = [lockName, holderName, `${identityName}.new`]
+  const own = [lockName, olderHolderName, `${identityName}.new`]
   const stranger = names.find((name) => !own.includes(name) && !isSystemFile(name))
   if (stranger === undefined) return
   if (names.includes(restoringName)) {

@@ -1,7 +1,7 @@
 /**
  * Finds out whether the process that had a directory before has ended without closing it, for example by `kill -9`.
  *
- * A free lock does not prove that: a thread can end, and free the lock, while its process continues. So `holder.json`
+ * A free lock does not prove that: a thread can end, and free the lock, while its process continues. So `lock/holder`
  * also says when its process was started, by the system's own count, and since when the system runs. A process id alone
  * can be used again, and in a container it usually is. A host name alone can be that of two machines with one network
  * share, for example when a pod is replaced whose machine cannot be reached.
@@ -13,7 +13,7 @@ import { isError } from '@conclave/core/internal'
 /** After this time, no application trusts a session any more whose peer has lost the directory. */
 const maxTrustMs = 10 * 60_000
 
-/** Returns what identifies this process in `holder.json`. */
+/** Returns what identifies this process in `lock/holder`. */
 export function ownProcess(): {
   readonly pid: number
   readonly host: string
@@ -24,7 +24,7 @@ export function ownProcess(): {
 }
 
 /**
- * Returns true if `holder.json` is left from a process that has certainly ended, and so had the one before it. A process
+ * Returns true if `lock/holder` is left from a process that has certainly ended, and so had the one before it. A process
  * on another host cannot be seen.
  */
 export function hasEnded(holder: Record<string, unknown> | null, wallMs: number): boolean {

@@ -88,7 +88,7 @@ describe('directory', () => {
       stdio: ['ignore', 'pipe', 'inherit'],
     })
     await once(child.stdout, 'data')
-    const holder = JSON.parse(readFileSync(join(path, 'holder.json'), 'utf8')) as { pid: number }
+    const holder = JSON.parse(readFileSync(join(path, 'lock/holder'), 'utf8')) as { pid: number }
 
     const error = await refusal(openTestStore(path))
     process.kill(holder.pid, 'SIGKILL')
@@ -105,10 +105,10 @@ describe('directory', () => {
   test('followsCrash is true only if the earlier process has certainly ended', async () => {
     const path = temporaryDirectory()
     const first = await open(path)
-    const left = JSON.parse(readFileSync(join(path, 'holder.json'), 'utf8')) as object
+    const left = JSON.parse(readFileSync(join(path, 'lock/holder'), 'utf8')) as object
     await first.close()
     const follows = async (holder: object | null): Promise<boolean> => {
-      if (holder !== null) writeFileSync(join(path, 'holder.json'), JSON.stringify(holder))
+      if (holder !== null) writeFileSync(join(path, 'lock/holder'), JSON.stringify(holder))
       const directory = await open(path)
       await directory.close()
       return directory.followsCrash
@@ -130,9 +130,30 @@ describe('directory', () => {
     expect(await follows({ ...left, pid: 2 ** 22 + 1 }), 'no such process').toBe(true)
   })
 
+  test('the holder.json of an older version counts too, and a start writes no JSON file', async () => {
+    const path = temporaryDirectory()
+    const first = await open(path)
+    const alive = JSON.parse(readFileSync(join(path, 'lock/holder'), 'utf8')) as object
+    await first.close()
+    const ended = { ...alive, pid: 2 ** 22 + 1 }
+    const follows = async (holders: Readonly<Record<string, object>>): Promise<boolean> => {
+      for (const [name, holder] of Object.entries(holders)) {
+        writeFileSync(join(path, name), JSON.stringify(holder))
+      }
+      const directory = await open(path)
+      expect(readdirSync(path).filter((name) => name.endsWith('.json'))).toEqual(['conclave.json'])
+      await directory.close()
+      return directory.followsCrash
+    }
+
+    expect(await follows({ 'holder.json': ended })).toBe(true)
+    expect(await follows({ 'holder.json': ended, 'lock/holder': alive })).toBe(false)
+    expect(await follows({ 'holder.json': alive, 'lock/holder': ended })).toBe(false)
+  })
+
   test('followsCrash is false for a while if the process before the last one may still live', async () => {
     const path = temporaryDirectory()
-    const holder = join(path, 'holder.json')
+    const holder = join(path, 'lock/holder')
     const first = await open(path)
     const left = JSON.parse(readFileSync(holder, 'utf8')) as object
     await first.close()
@@ -220,15 +241,15 @@ describe('directory', () => {
     }
   })
 
-  test('close releases the lock even if it cannot remove holder.json', async () => {
+  test('close releases the lock even if it cannot remove lock/holder', async () => {
     const path = temporaryDirectory()
     const directory = await open(path)
-    rmSync(join(path, 'holder.json'))
-    mkdirSync(join(path, 'holder.json'))
+    rmSync(join(path, 'lock/holder'))
+    mkdirSync(join(path, 'lock/holder'))
 
     await directory.close()
 
-    rmSync(join(path, 'holder.json'), { recursive: true })
+    rmSync(join(path, 'lock/holder'), { recursive: true })
     await (await open(path)).close()
   })
 

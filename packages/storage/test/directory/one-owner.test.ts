@@ -173,7 +173,7 @@ describe('an open directory', () => {
       const path = temporaryDirectory()
       await (await open(path)).close()
       const older = await Database.openLock(join(path, 'lock'))
-      writeFileSync(join(path, 'holder.json'), JSON.stringify({ pid: process.pid }))
+      writeFileSync(join(path, 'lock/holder'), JSON.stringify({ pid: process.pid }))
       loseLock(path)
 
       expect((await inProcess(path)).said).toBe('DIR_LOCKED')
@@ -198,7 +198,7 @@ describe('an open directory', () => {
       await directory.close()
       // As if a thread of the child had opened the directory since, and was terminated.
       const left = { pid: child.pid, claim: 0 }
-      writeFileSync(join(path, 'holder.json'), JSON.stringify(left))
+      writeFileSync(join(path, 'lock/holder'), JSON.stringify(left))
 
       expect(await outcome(path)).toBe('held')
     },
@@ -214,7 +214,7 @@ describe('an open directory', () => {
       const segment = join(path, 'log', segmentName(1))
       loseLock(path)
       // As in another container, where our process id means nothing.
-      rmSync(join(path, 'holder.json'))
+      rmSync(join(path, 'lock/holder'))
       const other = await inProcess(path)
       expect(other.said).toBe('held')
       const before = readFileSync(segment)
@@ -224,7 +224,7 @@ describe('an open directory', () => {
 
       expect(told.lastSynced).toBe(1)
       expect(readFileSync(segment).equals(before)).toBe(true)
-      expect(readFileSync(join(path, 'holder.json'), 'utf8')).toContain(String(other.child.pid))
+      expect(readFileSync(join(path, 'lock/holder'), 'utf8')).toContain(String(other.child.pid))
     },
   )
 })
