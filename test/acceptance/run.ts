@@ -13,6 +13,7 @@ import { reconfiguration } from './reconfiguration.ts'
 import { rollingRestarts } from './rolling-restarts.ts'
 import { Runner } from './runner.ts'
 import { schedule } from './schedule.ts'
+import { sharedMonitoring } from './shared-monitoring.ts'
 import { statefulSet } from './stateful-set.ts'
 import { takeover } from './takeover.ts'
 import { rollback, upgrade } from './upgrade.ts'
@@ -33,6 +34,7 @@ const all: Readonly<Record<string, programs.Program>> = {
   'rolling-restarts': rollingRestarts,
   'stateful-set': statefulSet,
   pm2,
+  'shared-monitoring': sharedMonitoring,
   schedule,
   'job-retries': jobRetries,
   'blocked-owner': blockedOwner,
@@ -44,7 +46,7 @@ const all: Readonly<Record<string, programs.Program>> = {
 }
 const runner = new Runner(all, programs.fullExtent, programs.shortExtent)
 /** Only in full runs, because they take minutes. packages/conclave/test/sharing has the same without PM2. */
-const longOnly = ['job-retries', 'large-value', 'large-value-apache', 'pm2']
+const longOnly = ['job-retries', 'large-value', 'large-value-apache', 'pm2', 'shared-monitoring']
 const usual = Object.keys(all).filter((name) => !runner.isShort || !longOnly.includes(name))
 await runner.run(runner.named.length > 0 ? runner.named : usual)
 runner.finish()

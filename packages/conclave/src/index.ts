@@ -6,13 +6,13 @@
  */
 export { connect } from './session/remote/connect.ts'
 export type { ConnectOptions } from './session/remote/connect-options.ts'
-export {
-  share,
-  type SharedPeer,
-  type SharedSessionOptions,
-  type SharedStatus,
-} from './peer/sharing/share.ts'
-export type { PeerPlace } from './peer/sharing/peer-keeper.ts'
+export { share } from './peer/sharing/share.ts'
+export type {
+  PeerPlace,
+  SharedPeer,
+  SharedSessionOptions,
+  SharedStatus,
+} from './peer/shared-peer.ts'
 export { withDefaultAcl } from './session/default-acl.ts'
 export { open } from './open.ts'
 export type { OpenOptions, ReplicaOptions } from './options/options.ts'

@@ -4,6 +4,7 @@ import { CoordinationError } from '@conclave/core'
 import { checkCall, integerOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import type { Peer } from '../peer/peer.ts'
+import type { SharedPeer } from '../peer/shared-peer.ts'
 import { join, type JoinOptions } from '../join/join.ts'
 import { open } from '../open.ts'
 
@@ -12,10 +13,10 @@ export interface HostedAppOptions {
   /** The path that all processes of the service join, such as `/billing`. */
   readonly path: string
   /**
-   * The options of `open()`, or a peer that is open. It closes with the application. Default: none; `source`
+   * The options of `open()`, or a peer of `open()` or `share()`. It closes with the application. Default: none; `source`
    * is then required.
    */
-  readonly peer?: OpenOptions | ReplicaOptions | Peer | undefined
+  readonly peer?: OpenOptions | ReplicaOptions | Peer | SharedPeer | undefined
   /**
    * What opens sessions, as for `join`: a peer, which stays open; the address of servers; or a function.
    * Default: none; `peer` is then required.
@@ -38,10 +39,10 @@ const graceBounds = { min: 0, max: 2 ** 31 - 1, what: 'a time in ms' }
 /** An `App`, and the peer that closes with it. */
 export class HostedApp {
   readonly app: App
-  readonly #peer: Peer | undefined
+  readonly #peer: Peer | SharedPeer | undefined
   readonly #closing: CloseOptions
 
-  constructor(app: App, peer: Peer | undefined, closing: CloseOptions) {
+  constructor(app: App, peer: Peer | SharedPeer | undefined, closing: CloseOptions) {
     this.#closing = closing
     this.app = app
     this.#peer = peer

@@ -6,8 +6,9 @@ import type { BatchObservableCallback, Meter, MeterProvider, Observable } from '
 import type { App } from '@conclave/recipes'
 import { refuseUnknownKeys, requireBag, systemClock } from '@conclave/runtime'
 import { bucketBoundsMs, type HistogramReading } from '../peer/driver/histogram.ts'
-import { inspected, readingsOf, type InspectedPeer } from '../peer/inspection.ts'
+import { inspected, readingsOf, type MonitoredPeer } from '../peer/inspection.ts'
 import type { Peer } from '../peer/peer.ts'
+import type { SharedPeer } from '../peer/shared-peer.ts'
 import { metricDefinitions, type MetricDefinition, type Readings } from '../peer/readings.ts'
 import { isApp, jobMetrics, jobValues } from './job-metrics.ts'
 
@@ -35,7 +36,7 @@ const quantiles = { p50: 0.5, p99: 0.99 }
  * has started: without a provider, there is nowhere to report to.
  */
 export async function instrument(
-  source: Peer | App,
+  source: Peer | SharedPeer | App,
   options: InstrumentOptions = {},
 ): Promise<void> {
   const bag = requireBag(options, 'the second argument of instrument()')
@@ -63,18 +64,18 @@ function instrumentJobs(app: App, meter: Meter): void {
   meter.addBatchObservableCallback(report, observed)
 }
 
-function instrumentPeer(peer: Peer & InspectedPeer, meter: Meter): void {
+function instrumentPeer(peer: MonitoredPeer, meter: Meter): void {
   const instruments = new Map(metricDefinitions.flatMap((metric) => instrumentsOf(meter, metric)))
   /** The oldest first. Only the first one can be older than the window. */
   const reported: Reported[] = []
 
   const report: BatchObservableCallback = async (result) => {
-    const attributes = { 'conclave.peer.id': peer.id }
+    const { id, values } = await readingsOf(peer)
+    const attributes = { 'conclave.peer.id': id }
     const observe = (name: string, value: number): void => {
       const instrument = instruments.get(name)
       if (instrument !== undefined) result.observe(instrument, value, attributes)
     }
-    const { values } = await readingsOf(peer)
     const atMs = systemClock.nowMs()
     const isOld = (one: Reported | undefined): boolean => atMs - (one?.atMs ?? atMs) >= windowMs
     while (isOld(reported[1])) reported.shift()

@@ -4,20 +4,26 @@
  */
 import type { App } from '@conclave/recipes'
 import type { Metric, Registry } from 'prom-client'
-import { inspected, readingsOf, type InspectedPeer } from '../peer/inspection.ts'
+import { inspected, readingsOf, type MonitoredPeer } from '../peer/inspection.ts'
 import type { Peer } from '../peer/peer.ts'
-import { metricDefinitions, type MetricDefinition, type Readings } from '../peer/readings.ts'
+import { isShared, type SharedPeer } from '../peer/shared-peer.ts'
+import {
+  lockWaits,
+  metricDefinitions,
+  type MetricDefinition,
+  type Readings,
+} from '../peer/readings.ts'
 import { histogramSamples, prometheusName } from '../admin/metrics/prometheus-text.ts'
 import { isApp, jobMetrics, jobValues } from './job-metrics.ts'
 
 /** The peers of a registry. Their ids are a label of each value. */
 class RegisteredPeers {
-  readonly #peers = new Set<Peer & InspectedPeer>()
-  readonly #failed = new WeakSet<Peer>()
+  readonly #peers = new Set<MonitoredPeer>()
+  readonly #failed = new WeakSet<MonitoredPeer>()
   #reading: Promise<readonly Readings[]> | undefined
 
   /** Adds a peer until it is closed. One that has failed stays, and is shown as not ready. */
-  add(peer: Peer): void {
+  add(peer: Peer | SharedPeer): void {
     const added = inspected(peer)
     // One that is opened again replaces the failed one. With discovery, it has no id yet.
     for (const other of this.#peers) {
@@ -28,6 +34,11 @@ class RegisteredPeers {
       if (error === undefined) this.#peers.delete(added)
       else this.#failed.add(added)
     })
+  }
+
+  /** True if other processes report the same peer. */
+  get hasShared(): boolean {
+    return [...this.#peers].some(isShared)
   }
 
   /** Reads all peers. The registry asks all metrics at once, and they share one reading. */
@@ -46,7 +57,7 @@ const registeredApps = new WeakMap<Registry, Set<App>>()
  * Adds the metrics of a peer, or of the jobs of an `App`, to a registry of prom-client, until that is closed. Several can
  * share a registry. Throws if another metric has one of the names.
  */
-export function register(source: Peer | App, registry: Registry): void {
+export function register(source: Peer | SharedPeer | App, registry: Registry): void {
   if (isApp(source)) appsOf(registry).add(source)
   else peersOf(registry).add(source)
 }
@@ -58,7 +69,8 @@ function peersOf(registry: Registry): RegisteredPeers {
     for (const metric of metricDefinitions) {
       const values = async (): Promise<object[]> =>
         (await added.read()).flatMap((readings) => valuesOf(metric, readings))
-      registry.registerMetric(metricOf(metric, ['peer'], values))
+      const isRepeated = (): boolean => added.hasShared && metric !== lockWaits
+      registry.registerMetric(metricOf(metric, ['peer'], values, isRepeated))
     }
     registered.set(registry, peers)
   }
@@ -83,10 +95,12 @@ function lacks(registry: Registry, metrics: readonly MetricDefinition[]): boolea
   return metrics.every((metric) => registry.getSingleMetric(prometheusName(metric)) === undefined)
 }
 
+/** `isRepeated` returns true if all processes have the same values, which must not be added up. */
 function metricOf(
   metric: MetricDefinition,
   labelNames: readonly string[],
   values: () => object[] | Promise<object[]>,
+  isRepeated = (): boolean => false,
 ): Metric {
   const name = prometheusName(metric)
   const { kind: type, description: help } = metric
@@ -99,6 +113,7 @@ function metricOf(
     get: async (): Promise<object> => ({
       ...shape,
       name: registeredMetric.name,
+      aggregator: isRepeated() ? 'max' : shape.aggregator,
       values: await values(),
     }),
     /** Counters are those of the peer or the app: only its restart resets them. */

@@ -7,6 +7,7 @@ import { answerCommand } from '@conclave/zookeeper'
 import type { Driver } from './driver/driver.ts'
 import { publicSessionId } from '../session/local/session-results.ts'
 import type { Peer, Status } from './peer.ts'
+import type { SharedPeer } from './shared-peer.ts'
 import { countLockWaits, readLockWaits } from './lock-waits.ts'
 import { missing } from './ready-waits.ts'
 import { lockWaits, readMetrics, type Readings } from './readings.ts'
@@ -17,6 +18,8 @@ export interface Health {
   readonly isReady: boolean
   /** True if the peer has stopped itself. Only opening it again helps. */
   readonly hasFailed: boolean
+  /** True if discovery has found a second ensemble that works. */
+  readonly hasRival?: boolean
   /** Why it is not ready: a sentence for people. */
   readonly reason: string
 }
@@ -50,21 +53,33 @@ export interface InspectedPeer {
   inspect<I extends Inquiry>(inquiry: I): Promise<Findings[I['about']]>
 }
 
-/** Returns the peer with its method for inquiries. Throws `BAD_ARGUMENT` if `open()` did not return it. */
-export function inspected(peer: Peer): Peer & InspectedPeer {
+/** A peer of `open()` or of `share()`, with its method for inquiries. */
+export type MonitoredPeer = (Peer | SharedPeer) & InspectedPeer
+
+/** Returns the peer with its method for inquiries. Throws `BAD_ARGUMENT` unless `open()` or `share()` has returned it. */
+export function inspected(peer: Peer | SharedPeer): MonitoredPeer {
   const { inspect } = peer as Partial<InspectedPeer>
   countLockWaits()
-  if (typeof inspect === 'function') return peer as Peer & InspectedPeer
-  const message = 'the peer has no method for inquiries: pass the peer that open() returned'
+  if (typeof inspect === 'function') return peer as MonitoredPeer
+  const message =
+    'the peer has no method for inquiries: pass the peer that open() or share() returned'
   throw new CoordinationError('BAD_ARGUMENT', message)
 }
 
-/** Reads the metrics of a peer, in the application's thread. If it is closed or has failed, the only one left says that it is not ready. */
-export async function readingsOf(peer: Peer & InspectedPeer): Promise<Readings> {
+/**
+ * Reads the metrics of a peer, in the application's thread. If it is closed or has failed, the only one left says that it
+ * is not ready. If a process of an older version runs it, there are none, and `failure` says so.
+ */
+export async function readingsOf(
+  peer: MonitoredPeer,
+): Promise<Readings & { readonly failure?: CoordinationError }> {
   try {
     const { id, values } = await peer.inspect({ about: 'metrics' })
     return { id, values: new Map([...values, [lockWaits.name, readLockWaits()]]) }
-  } catch {
+  } catch (failure) {
+    if (failure instanceof CoordinationError && failure.code === 'UNIMPLEMENTED') {
+      return { id: peer.id, values: new Map(), failure }
+    }
     return { id: peer.id, values: new Map([['conclave.peer.ready', 0]]) }
   }
 }
@@ -88,7 +103,7 @@ export async function answerInquiry(
     const rival = status.otherEnsembles.find(({ hasLeader }) => hasLeader)
     if (rival !== undefined) {
       const reason = `a second ensemble works at ${rival.address ?? 'a discovered address'}, so locks and jobs exist twice: stop the replicas of one of the two, and empty their directories`
-      return { isReady: false, hasFailed: false, reason }
+      return { isReady: false, hasFailed: false, hasRival: true, reason }
     }
     const isReady = driver.measured.electionCount > 0
     return { isReady, hasFailed: false, reason: missing(status) }

@@ -143,6 +143,8 @@ test('a change of host under share() is no departure, and the last process leave
   for (const one of [host, heir]) onTestFinished(() => one.close(atOnce))
   await host.ready()
   const { id } = host
+  await heir.ready()
+  expect(heir.id).toBe(id)
   const session = await heir.session()
   await session.create('/mine', '', { mode: 'ephemeral' })
   const version = host.status().peer?.configurationVersion

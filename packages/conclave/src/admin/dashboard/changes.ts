@@ -3,6 +3,7 @@ import { CoordinationError } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { JobControl } from '@conclave/recipes'
 import type { Peer } from '../../peer/peer.ts'
+import type { SharedPeer } from '../../peer/shared-peer.ts'
 import { readJob } from './job-page.ts'
 import { jobHref, znodeHref } from './links.ts'
 import { bytesOf } from './znode-value.ts'
@@ -10,7 +11,7 @@ import { bytesOf } from './znode-value.ts'
 const timeoutMs = 10_000
 
 /** Performs the change and returns the address of the page to show next. Rejects if it is refused. */
-export async function change(peer: Peer, form: URLSearchParams): Promise<string> {
+export async function change(peer: Peer | SharedPeer, form: URLSearchParams): Promise<string> {
   const field = (name: string): string => {
     const value = form.get(name)
     if (value !== null) return value

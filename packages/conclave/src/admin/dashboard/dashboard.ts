@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Overview } from '@conclave/recipes'
-import { messageOf } from '@conclave/core/internal'
+import { CoordinationError, messageOf } from '@conclave/core/internal'
 import {
   flagOption,
   refuseUnknownKeys,
@@ -13,7 +13,9 @@ import {
   type Clock,
 } from '@conclave/runtime'
 import { foreignChange } from '../http/foreign-change.ts'
-import type { Peer } from '../../peer/peer.ts'
+import { inspected } from '../../peer/inspection.ts'
+import type { Peer, Status } from '../../peer/peer.ts'
+import { isShared, type SharedPeer } from '../../peer/shared-peer.ts'
 import { change, changeProblem } from './changes.ts'
 import { askedByFetch, askedByNode, responseOf, send, type Answer, type Asked } from './exchange.ts'
 import { contentSecurityPolicy, mainPart, wholePage } from './frame.ts'
@@ -45,7 +47,7 @@ export interface Dashboard {
  *
  * Create it right after the peer, so that it sees all elections. It needs no closing.
  */
-export function dashboard(peer: Peer, options: DashboardOptions = {}): Dashboard {
+export function dashboard(peer: Peer | SharedPeer, options: DashboardOptions = {}): Dashboard {
   const bag = requireBag(options, 'the second argument of dashboard()')
   refuseUnknownKeys(bag, ['writable'])
   const pages = new Pages(peer, flagOption(bag['writable'], 'writable'), systemClock)
@@ -69,14 +71,14 @@ function plain(status: number, body: string): Answer {
 }
 
 class Pages {
-  readonly #peer: Peer
+  readonly #peer: Peer | SharedPeer
   readonly #isWritable: boolean
   readonly #clock: Clock
   readonly #tree: TreeReader
   readonly #events: RecentEvents
   #isClosed = false
 
-  constructor(peer: Peer, isWritable: boolean, clock: Clock) {
+  constructor(peer: Peer | SharedPeer, isWritable: boolean, clock: Clock) {
     this.#peer = peer
     this.#isWritable = isWritable
     this.#clock = clock
@@ -102,8 +104,22 @@ class Pages {
       if (asked.method !== 'GET' && asked.method !== 'HEAD') return plain(405, 'Use GET or POST.')
       return await this.#page(asked.query)
     } catch (error) {
-      return plain(500, messageOf(error))
+      // A shared peer cannot be reached.
+      return plain(error instanceof CoordinationError ? 503 : 500, messageOf(error))
     }
+  }
+
+  async #status(): Promise<Status> {
+    if (!isShared(this.#peer)) return this.#peer.status()
+    const status = await inspected(this.#peer).inspect({ about: 'status' })
+    this.#events.onStatus(status)
+    return status
+  }
+
+  /** Throws if the reading would only wait: the sessions of a shared peer need a leader. */
+  async #assertReadable(): Promise<void> {
+    if (!isShared(this.#peer) || (await this.#status()).ready) return
+    throw new Error('a shared peer shows it only while it has a leader')
   }
 
   async #page(query: URLSearchParams): Promise<Answer> {
@@ -112,7 +128,7 @@ class Pages {
     const body = await this.#body(path, query, isPart)
     const main = mainPart(
       {
-        status: this.#peer.status(),
+        status: await this.#status(),
         reign: this.#events.reign,
         isClosed: this.#isClosed,
         place: path === null ? 'overview' : 'tree',
@@ -129,7 +145,7 @@ class Pages {
 
   async #body(path: string | null, query: URLSearchParams, isPart: boolean): Promise<Markup> {
     // It knows nothing of the present: neither of other peers nor of locks.
-    if (this.#isClosed) return eventSection(this.#events.with(this.#peer.status().lostSessions))
+    if (this.#isClosed) return eventSection(this.#events.with((await this.#status()).lostSessions))
     if (path !== null) return this.#znode(path, query)
     const [job, plans] = [query.get('job'), query.get('plans')]
     try {
@@ -159,11 +175,12 @@ class Pages {
     let problem: string | undefined
     const last = waits ? undefined : this.#tree.lastIfSlow(firstScreenMs)
     try {
+      await this.#assertReadable()
       overview = last?.overview ?? (await this.#newOverview(waits))
     } catch (error) {
       problem = messageOf(error)
     }
-    const status = this.#peer.status()
+    const status = await this.#status()
     return overviewPage({
       status,
       overview,

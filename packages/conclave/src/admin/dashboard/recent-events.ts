@@ -6,7 +6,9 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { MemberChange } from '@conclave/recipes'
 import type { Clock } from '@conclave/runtime'
 import { electionChannel } from '../../platform/diagnostics.ts'
-import type { LostSession, Peer } from '../../peer/peer.ts'
+import { inspected } from '../../peer/inspection.ts'
+import type { LostSession, Peer, Status } from '../../peer/peer.ts'
+import { isShared, type SharedPeer } from '../../peer/shared-peer.ts'
 import type { Reign } from './sentence.ts'
 import { capitalized, duration } from './words.ts'
 
@@ -20,41 +22,48 @@ export interface RecentEvent {
   readonly cause?: string
 }
 
-interface RoleMessage {
-  readonly id: number
-  readonly role: string
-  readonly phase: string
-  readonly leader: number | undefined
-  readonly epoch: number
-  readonly reason: string
-}
+type RoleMessage = Pick<Status, 'id' | 'role' | 'phase' | 'leader' | 'epoch' | 'reason'>
 
 /** For each type, so that many lost processes do not hide the elections. */
 const maxEvents = 20
 /** A leader that follows the last one within this time has begun when this peer saw it. */
 const electionMs = 10_000
+/** Time between two looks at a shared peer, which publishes its elections only in its own process. */
+const lookMs = 2_000
 /** The number of processes whose names are known after they have left. */
 const maxNames = 10_000
 
 export class RecentEvents {
-  readonly #peer: Peer
   readonly #clock: Clock
   /** The names of processes by their sessions, the latest last. */
   readonly #names = new Map<string, string>()
   #events: readonly RecentEvent[] = []
   #reign: Reign | undefined
   #lostMs = -Infinity
+  #hasBegun = false
 
-  constructor(peer: Peer, clock: Clock) {
-    this.#peer = peer
+  constructor(peer: Peer | SharedPeer, clock: Clock) {
     this.#clock = clock
-    const { ready, leader, epoch } = peer.status()
-    if (ready && leader !== undefined) {
-      this.#reign = { leader, epoch, sinceMs: clock.wallMs(), isExact: false }
+    if (isShared(peer)) {
+      void this.#lookAt(peer)
+      return
     }
-    const listener = (message: unknown): void => this.#onRole(message as RoleMessage)
+    this.onStatus(peer.status())
+    const listener = (message: unknown): void => {
+      if ((message as RoleMessage).id === peer.id) this.#onRole(message as RoleMessage)
+    }
     subscribe(electionChannel.name, listener)
     void peer.closed.then(() => unsubscribe(electionChannel.name, listener))
+  }
+
+  /** Notes who leads. The leader of the first status was elected at an unknown time. */
+  onStatus(status: Status): void {
+    const { ready, leader, epoch } = status
+    if (this.#hasBegun) this.#onRole(status)
+    else if (ready && leader !== undefined) {
+      this.#reign = { leader, epoch, sinceMs: this.#clock.wallMs(), isExact: false }
+    }
+    this.#hasBegun = true
   }
 
   /** Returns the events with these lost sessions, the latest first. */
@@ -81,8 +90,25 @@ export class RecentEvents {
     }
   }
 
-  #onRole({ id, role, phase, leader, epoch, reason }: RoleMessage): void {
-    if (id !== this.#peer.id) return
+  /** Reads the status again and again, until the peer is closed. */
+  async #lookAt(peer: SharedPeer): Promise<void> {
+    let cancel: (() => void) | undefined
+    let isClosed = false
+    const look = async (): Promise<void> => {
+      // The pages say why there is no status.
+      const status = await inspected(peer)
+        .inspect({ about: 'status' })
+        .catch(() => undefined)
+      if (status !== undefined) this.onStatus(status)
+      if (!isClosed) cancel = this.#clock.after(lookMs, () => void look())
+    }
+    void look()
+    await peer.closed
+    isClosed = true
+    cancel?.()
+  }
+
+  #onRole({ role, phase, leader, epoch, reason }: RoleMessage): void {
     const nowMs = this.#clock.wallMs()
     if (phase === 'broadcast' && leader !== undefined && leader !== 0) {
       if (this.#reign?.epoch === epoch) return

@@ -1,11 +1,13 @@
 /**
  * Reads the tree for all who look at the dashboard. They share one read-only session, which also works without a
- * quorum, and one overview, which is read again only after a change.
+ * quorum, and one overview, which is read again only after a change. A shared peer has no such session, and does not tell
+ * of changes.
  */
 import type { Session } from '@conclave/core'
 import { Group, overview, type MemberChange, type Overview } from '@conclave/recipes'
 import type { Clock } from '@conclave/runtime'
 import type { Peer } from '../../peer/peer.ts'
+import { isShared, type SharedPeer } from '../../peer/shared-peer.ts'
 
 const freshMs = 1_000
 const timeoutMs = 5_000
@@ -23,7 +25,7 @@ export interface LastOverview {
 }
 
 export class TreeReader {
-  readonly #peer: Peer
+  readonly #peer: Peer | SharedPeer
   readonly #clock: Clock
   #session: Promise<Session> | undefined
   #reading: Promise<Overview> | undefined
@@ -38,7 +40,7 @@ export class TreeReader {
   readonly #follow: FollowGroup
 
   /** Calls `follow` for each group that an overview finds. */
-  constructor(peer: Peer, clock: Clock, follow: FollowGroup) {
+  constructor(peer: Peer | SharedPeer, clock: Clock, follow: FollowGroup) {
     this.#follow = follow
     this.#peer = peer
     this.#clock = clock
@@ -46,7 +48,10 @@ export class TreeReader {
 
   /** Returns the shared session. Do not close it. */
   async session(): Promise<Session> {
-    const opening = (this.#session ??= this.#peer.session({ readOnly: true, timeoutMs }))
+    const peer = this.#peer
+    const opening = (this.#session ??= isShared(peer)
+      ? peer.session({ timeoutMs })
+      : peer.session({ readOnly: true, timeoutMs }))
     const forget = (): void => {
       if (this.#session === opening) this.#session = undefined
     }
@@ -67,7 +72,7 @@ export class TreeReader {
     if (this.#reading !== undefined && (this.#isBusy || this.#isFresh())) return this.#reading
     this.#isBusy = true
     const beganMs = this.#clock.nowMs()
-    this.#readAt = this.#peer.lastApplied
+    if (!isShared(this.#peer)) this.#readAt = this.#peer.lastApplied
     const reading = this.#read().finally(() => {
       this.#isBusy = false
       this.#readMs = this.#clock.nowMs()
@@ -95,7 +100,8 @@ export class TreeReader {
 
   #isFresh(): boolean {
     const ageMs = this.#clock.nowMs() - this.#readMs
-    return this.#peer.lastApplied === this.#readAt || ageMs < Math.max(freshMs, 9 * this.#tookMs)
+    const isUnchanged = !isShared(this.#peer) && this.#peer.lastApplied === this.#readAt
+    return isUnchanged || ageMs < Math.max(freshMs, 9 * this.#tookMs)
   }
 
   async #read(): Promise<Overview> {

@@ -1,10 +1,9 @@
 /** What the routes get: the peer, and what the handler allows. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { InspectedPeer } from '../../peer/inspection.ts'
-import type { Peer } from '../../peer/peer.ts'
+import type { MonitoredPeer } from '../../peer/inspection.ts'
 
 export interface Asked {
-  readonly peer: Peer & InspectedPeer
+  readonly peer: MonitoredPeer
   readonly isWritable: boolean
   readonly request: IncomingMessage
   /** For a route that sends its answer itself. */

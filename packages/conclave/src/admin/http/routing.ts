@@ -6,6 +6,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { flagOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { inspected, readingsOf } from '../../peer/inspection.ts'
 import type { Peer } from '../../peer/peer.ts'
+import type { SharedPeer } from '../../peer/shared-peer.ts'
 import { errorAnswer, json, send, text, type Answer } from './answers.ts'
 import type { Asked } from './asked.ts'
 import { sendBackup } from './backup-route.ts'
@@ -14,7 +15,7 @@ import { foreignChange } from './foreign-change.ts'
 import { basePathOption, pathOf, routePath } from './paths.ts'
 import { live, ready } from './probes.ts'
 import { prometheusText, prometheusType } from '../metrics/prometheus-text.ts'
-import { changeMembers, handOver, showSessions, showStatus } from './tool-routes.ts'
+import { answerSharer, changeMembers, handOver, showSessions, showStatus } from './tool-routes.ts'
 
 /** Options of `httpHandler`. */
 export interface HttpHandlerOptions {
@@ -51,6 +52,7 @@ const routes: ReadonlyMap<string, Route> = new Map<string, Route>([
   ['/v1/backup', { method: 'GET', isPrivileged: true, answer: sendBackup }],
   ['/v1/handover', { method: 'POST', isPrivileged: true, answer: handOver }],
   ['/v1/members', { method: 'POST', isPrivileged: true, answer: changeMembers }],
+  ['/v1/inquiry', { method: 'POST', isPrivileged: true, answer: answerSharer }],
 ])
 
 /** Returns the handler for the socket file `admin.address`, which only the user of the peer's process can reach. It may change things. */
@@ -62,7 +64,10 @@ export function adminHandler(peer: Peer): HttpHandler {
  * Returns a handler with the probes, metrics and commands of a peer. Mount it in any framework, or pass it to
  * `http.createServer()`. It has no login: let only operators reach it.
  */
-export function httpHandler(peer: Peer, options: HttpHandlerOptions = {}): HttpHandler {
+export function httpHandler(
+  peer: Peer | SharedPeer,
+  options: HttpHandlerOptions = {},
+): HttpHandler {
   const bag = requireBag(options, 'the second argument of httpHandler()')
   refuseUnknownKeys(bag, ['basePath', 'writable'])
   const basePath = basePathOption(bag['basePath'])
@@ -123,6 +128,7 @@ function refusalOf(
 }
 
 async function showMetrics({ peer }: Asked): Promise<Answer> {
-  const body = prometheusText(await readingsOf(peer))
-  return { status: 200, type: prometheusType, body }
+  const readings = await readingsOf(peer)
+  if (readings.failure !== undefined) throw readings.failure
+  return { status: 200, type: prometheusType, body: prometheusText(readings) }
 }

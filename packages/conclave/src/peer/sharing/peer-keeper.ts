@@ -11,13 +11,11 @@ import { isInUse } from '@conclave/storage'
 import type { Clock } from '@conclave/runtime'
 import type { OpenOptions, ReplicaOptions } from '../../options/options.ts'
 import type { Peer } from '../peer.ts'
+import type { PeerPlace } from '../shared-peer.ts'
 import { adminSocket, connectToFile } from '../../platform/socket-file.ts'
 import { openWith } from '../../open.ts'
 import { SpareThread } from './spare-thread.ts'
 import { endTurn, isNextOld, replaceTurn, takeTurn } from './turn.ts'
-
-/** Where the peer runs: in this process, in another one of this machine, or in none that can be reached. */
-export type PeerPlace = 'here' | 'elsewhere' | 'nowhere'
 
 /** Backoff between two looks for the next in line, while another process has the peer. */
 const queueAfterMs = 1_000
@@ -48,6 +46,8 @@ export class PeerKeeper {
   readonly #stop = new AbortController()
   readonly #ended: Promise<void>
   #place: PeerPlace = 'nowhere'
+  /** Since when `#place` is `nowhere`. */
+  #lostMs: number | undefined
   #peer: Peer | undefined
   /** Set while this process is the next in line. */
   #spare: SpareThread | undefined
@@ -71,6 +71,11 @@ export class PeerKeeper {
 
   get place(): PeerPlace {
     return this.#place
+  }
+
+  /** For how long no process has run the peer, in ms. */
+  get nowhereMs(): number {
+    return this.#lostMs === undefined ? 0 : this.#clock.nowMs() - this.#lostMs
   }
 
   /** The peer, if it runs in this process. */
@@ -108,7 +113,7 @@ export class PeerKeeper {
         if (this.#spare === undefined) await this.#pause(lookAfterMs)
         continue
       }
-      this.#place = 'nowhere'
+      this.#onLost()
       const isFree = !(await isInUse(this.#dir)) && (await takeTurn(this.#dir))
       if (isFree || looks >= maxLooks) {
         looks = 0
@@ -189,7 +194,7 @@ export class PeerKeeper {
       }
     }
     this.#peer = undefined
-    this.#place = 'nowhere'
+    this.#onLost()
     await this.#pause(this.#backoffMs)
     this.#backoffMs = Math.min(2 * this.#backoffMs, maxBackoffMs)
   }
@@ -203,8 +208,14 @@ export class PeerKeeper {
     throw new CoordinationError('LISTEN_FAILED', message, { path: this.#dir })
   }
 
+  #onLost(): void {
+    this.#place = 'nowhere'
+    this.#lostMs ??= this.#clock.nowMs()
+  }
+
   #onFound(place: PeerPlace): void {
     this.#place = place
+    this.#lostMs = undefined
     this.#failure = undefined
     this.#backoffMs = lookAfterMs
     if (this.#isFound) return

@@ -1,10 +1,11 @@
 /** `share`: one peer for all processes of a machine, for example those that PM2 starts. */
-import { CoordinationError } from '@conclave/core/internal'
-import type { Bytes, Call, Session } from '@conclave/core'
+import { CoordinationError, messageOf } from '@conclave/core/internal'
+import type { Call, Session } from '@conclave/core'
 import { assertOwner } from '@conclave/storage'
 import { checkCall, onAbort, systemClock } from '@conclave/runtime'
 import { warningIfAlone } from '../../open.ts'
 import {
+  resolveCall,
   resolveOptions,
   type OpenOptions,
   type ReplicaOptions,
@@ -12,59 +13,22 @@ import {
 } from '../../options/options.ts'
 import { clientLimitsOf } from '../../options/raised-limits.ts'
 import { onWaitOption, type WaitOptions } from '../../options/wait-options.ts'
-import type { Status } from '../peer.ts'
+import { assertWanted } from '../backups.ts'
+import { splitHandOver, type HandOverOptions } from '../hand-over.ts'
+import type { Findings, InspectedPeer, Inquiry } from '../inspection.ts'
+import {
+  checkReconfigureOptions,
+  type Reconfigured,
+  type ReconfigureOptions,
+} from '../reconfiguration.ts'
+import type { SharedPeer, SharedSessionOptions, SharedStatus } from '../shared-peer.ts'
 import { waitReasonsOf } from '../wait-reasons.ts'
 import { cancelledBefore, cancellationError, onCancelled } from '../../platform/cancellation.ts'
 import { WaitReports, type WaitHandler, type WaitReason } from '../../platform/wait-reports.ts'
 import { connect } from '../../session/remote/connect.ts'
-import { PeerKeeper, type PeerPlace } from './peer-keeper.ts'
-
-/** Options of a session on a shared peer. */
-export interface SharedSessionOptions extends WaitOptions {
-  /** Time without a heartbeat until the session expires, in ms. Default: 10,000. */
-  readonly sessionTimeoutMs?: number | undefined
-  /** Identities of the session, for ACLs that name them. Default: none. */
-  readonly auth?:
-    | readonly {
-        /** The scheme, such as `digest`. */
-        readonly scheme: string
-        /** The credentials; for `digest`, `user:password`. */
-        readonly proof: Bytes
-      }[]
-    | undefined
-}
-
-/** What one process knows of a shared peer. */
-export interface SharedStatus {
-  /**
-   * Where the peer runs. `here`: in this process. `elsewhere`: in another one of this machine. `nowhere`: in none that
-   * can be reached; one of them is about to open it.
-   */
-  readonly place: PeerPlace
-  /** The status of the peer, if it runs in this process. */
-  readonly peer: Status | undefined
-  /** Why the peer could not be reached or opened the last time; `undefined` if it could. */
-  readonly failure: string | undefined
-}
-
-/** A peer that several processes of this machine share. Open it with `share`. */
-export interface SharedPeer extends AsyncDisposable {
-  /** The id of the peer. With discovery, only the process that runs it knows that; in the others it is 0. */
-  readonly id: number
-  /** Returns where the peer runs. */
-  status(): SharedStatus
-  /** Waits until the peer serves sessions. In the process that runs it, also until it is `ready()`. */
-  ready(call?: WaitOptions): Promise<void>
-  /**
-   * Opens a session. It lives on when another process takes over the peer, and ends with `close()`. It has no `peek()`,
-   * in any process.
-   */
-  session(options?: SharedSessionOptions): Promise<Session>
-  /** Closes the sessions of this process, and the peer if it runs here. Another process opens it then. */
-  close(call?: Call): Promise<void>
-  /** Calls `close()`, at the end of a block with `await using`. */
-  [Symbol.asyncDispose](): PromiseLike<void>
-}
+import { HostRequests } from './host-requests.ts'
+import { PeerKeeper } from './peer-keeper.ts'
+import { SharedInspection } from './shared-inspection.ts'
 
 /**
  * Uses one peer in all processes of this machine that call it with the same `dir`. The first one opens the peer, as
@@ -117,30 +81,35 @@ function reasonsOf({ place, peer, failure }: PeerKeeper, dir: string): readonly 
   return [{ key: text.replace(/\d+/g, ''), text }]
 }
 
-class KeptPeer implements SharedPeer {
-  readonly #listedId: number
-  readonly #dir: string
+class KeptPeer implements SharedPeer, InspectedPeer {
+  readonly closed: Promise<undefined>
+  readonly #options: PeerOptions
   readonly #keeper: PeerKeeper
-  readonly #maxFrameBytes: number
-  readonly #onWait: WaitHandler | null
+  readonly #requests: HostRequests
+  readonly #inspection: SharedInspection
   readonly #waitReports: WaitReports
-  /** Aborts when `close()` is called. Sessions that are being opened then stop waiting. */
+  /** Aborts when `close()` is called, with the error of later calls. Calls that wait then reject. */
   readonly #closed = new AbortController()
   /** Its open sessions. The application decides how many it opens. */
   readonly #sessions = new Set<Session>()
   #closing: Promise<void> | undefined
+  #settleClosed: () => void = () => undefined
 
-  constructor({ id, dir, limits, onWait }: PeerOptions, keeper: PeerKeeper) {
-    this.#listedId = id
-    this.#dir = dir
+  constructor(options: PeerOptions, keeper: PeerKeeper) {
+    const { id, dir } = options
+    const { signal } = this.#closed
+    this.#options = options
     this.#keeper = keeper
-    this.#maxFrameBytes = clientLimitsOf(limits).maxFrameBytes
-    this.#onWait = onWait
+    this.#requests = new HostRequests(dir, systemClock, signal)
+    this.#inspection = new SharedInspection(id, this.#requests, keeper, signal)
+    this.closed = new Promise((resolve) => {
+      this.#settleClosed = () => resolve(undefined)
+    })
     this.#waitReports = new WaitReports(systemClock, () => reasonsOf(keeper, dir))
   }
 
   get id(): number {
-    return this.#keeper.peer?.id ?? this.#listedId
+    return this.#keeper.peer?.id ?? this.#inspection.id
   }
 
   status(): SharedStatus {
@@ -149,9 +118,67 @@ class KeptPeer implements SharedPeer {
   }
 
   async ready(options?: WaitOptions): Promise<void> {
+    const call = { signal: options?.signal, timeoutMs: options?.timeoutMs }
     const session = await this.#open('ready()', options)
-    await session.close({ signal: options?.signal, timeoutMs: options?.timeoutMs })
-    if (this.#listedId === 0) await this.#keeper.peer?.ready(options)
+    await session.close(call)
+    if (this.#options.discovery === null) return
+    await this.#reported('ready()', this.#inspection.ready(call), options?.onWait)
+  }
+
+  inspect<I extends Inquiry>(inquiry: I): Promise<Findings[I['about']]>
+  inspect(inquiry: Inquiry): Promise<unknown> {
+    return this.#inspection.inspect(inquiry)
+  }
+
+  async reconfigure(given: ReconfigureOptions): Promise<Reconfigured> {
+    const { signal, timeoutMs, ...body } = checkReconfigureOptions(given, this.#options)
+    const call = { signal, timeoutMs }
+    return (await this.#change('reconfigure()', '/v1/members', body, call)) as Reconfigured
+  }
+
+  async handOver(options?: HandOverOptions): Promise<void> {
+    const { to, call } = splitHandOver(options)
+    await this.#change('handOver()', '/v1/handover', { to }, resolveCall(call))
+  }
+
+  async *backup(given?: Call): AsyncGenerator<Uint8Array, void, undefined> {
+    const call = resolveCall(given)
+    const what = this.#named('backup()')
+    const opening = this.#requests.open({ what, path: '/v1/backup' }, call)
+    const response = await this.#reported('backup()', opening)
+    const forgets = this.#onEither(call.signal, () => response.destroy())
+    try {
+      yield* response as AsyncIterable<Uint8Array>
+    } catch (cause) {
+      assertWanted(call, what)
+      this.#closed.signal.throwIfAborted()
+      const message = `${what} is incomplete, because the peer has closed or failed (${messageOf(cause)}): call again`
+      throw new CoordinationError('PEER_CLOSED', message, { outcome: 'not-applied', cause })
+    } finally {
+      for (const forget of forgets) forget()
+    }
+  }
+
+  #change(name: string, path: string, change: object, call: Call): Promise<unknown> {
+    // So that the peer gives up, too. JSON has no `Infinity`.
+    const body = { ...change, timeoutMs: call.timeoutMs === Infinity ? undefined : call.timeoutMs }
+    const asked = { what: this.#named(name), path, body, isChange: true }
+    return this.#reported(name, this.#requests.json(asked, call))
+  }
+
+  #reported<T>(name: string, waiting: Promise<T>, onWait?: WaitHandler): Promise<T> {
+    return this.#waitReports.during(this.#named(name), waiting, onWait ?? this.#options.onWait)
+  }
+
+  #named(call: string): string {
+    return `${call} of the shared peer ${String(this.id)}`
+  }
+
+  /** Calls back when `signal` aborts or `close()` is called. Returns the functions that end that. */
+  #onEither(signal: AbortSignal | undefined, stop: (reason: unknown) => void): (() => void)[] {
+    const signals = [this.#closed.signal, signal].filter((one) => one !== undefined)
+    for (const one of signals) if (one.aborted) stop(one.reason)
+    return signals.map((one) => onAbort(one, () => stop(one.reason)))
   }
 
   session(options?: SharedSessionOptions): Promise<Session> {
@@ -159,13 +186,14 @@ class KeptPeer implements SharedPeer {
   }
 
   async #open(name: string, options: SharedSessionOptions | undefined): Promise<Session> {
-    this.#refuseClosed()
-    const onWait = onWaitOption(options?.onWait) ?? this.#onWait
-    const what = `${name} of the shared peer ${String(this.id)}`
-    const session = await this.#waitReports.during(what, this.#connect(options), onWait)
+    this.#closed.signal.throwIfAborted()
+    const onWait = onWaitOption(options?.onWait)
+    const session = await this.#reported(name, this.#connect(options), onWait)
+    // With discovery, a peer serves sessions before it is ready.
+    if (this.#options.discovery === null) this.#inspection.wasReady = true
     if (this.#closing !== undefined) {
       await session.close()
-      this.#refuseClosed()
+      this.#closed.signal.throwIfAborted()
     }
     this.#sessions.add(session)
     session.alive.addEventListener('abort', () => this.#sessions.delete(session))
@@ -175,20 +203,18 @@ class KeptPeer implements SharedPeer {
   async #connect(options: SharedSessionOptions | undefined): Promise<Session> {
     checkCall({ ...options })
     const either = new AbortController()
-    const signals = [this.#closed.signal, options?.signal].filter((one) => one !== undefined)
-    const forgets = signals.map((signal) => onAbort(signal, () => either.abort(signal.reason)))
-    if (options?.signal?.aborted === true) either.abort(options.signal.reason)
+    const forgets = this.#onEither(options?.signal, (reason) => either.abort(reason))
     try {
       // The same in the process of the peer: then its sessions, too, live on when another process takes over.
-      return await connect(`unix:${this.#dir}:/`, {
+      return await connect(`unix:${this.#options.dir}:/`, {
         ...options,
         signal: either.signal,
-        maxFrameBytes: this.#maxFrameBytes,
+        maxFrameBytes: clientLimitsOf(this.#options.limits).maxFrameBytes,
         // The reasons of the peer say more than those of its socket.
         onWait: () => undefined,
       })
     } catch (error) {
-      this.#refuseClosed()
+      this.#closed.signal.throwIfAborted()
       throw error
     } finally {
       for (const forget of forgets) forget()
@@ -196,8 +222,9 @@ class KeptPeer implements SharedPeer {
   }
 
   close(call?: Call): Promise<void> {
-    this.#closing ??= this.#close(call)
-    this.#closed.abort()
+    this.#closing ??= this.#close(call).finally(this.#settleClosed)
+    const message = `the shared peer ${String(this.id)} is closed in this process: call share() again`
+    this.#closed.abort(new CoordinationError('PEER_CLOSED', message))
     return this.#closing
   }
 
@@ -209,11 +236,5 @@ class KeptPeer implements SharedPeer {
     // While the peer is still there. If it is not, they expire.
     await Promise.allSettled([...this.#sessions].map((session) => session.close(call)))
     await this.#keeper.close(call)
-  }
-
-  #refuseClosed(): void {
-    if (this.#closing === undefined) return
-    const message = `the shared peer ${String(this.id)} is closed in this process: call share() again`
-    throw new CoordinationError('PEER_CLOSED', message)
   }
 }

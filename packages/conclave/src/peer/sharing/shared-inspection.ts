@@ -1,0 +1,101 @@
+/**
+ * The inquiries of probes, metrics and the dashboard, in any process that shares a peer. The process that runs the peer
+ * answers them. Only health belongs to this process: a move of the peer must not take all processes out of service.
+ */
+import { emitWarning } from 'node:process'
+import { CoordinationError, messageOf } from '@conclave/core/internal'
+import type { Call } from '@conclave/core'
+import { healthOfEnded, type Health, type Inquiry } from '../inspection.ts'
+import type { Status } from '../peer.ts'
+import type { Readings } from '../readings.ts'
+import type { HostRequests } from './host-requests.ts'
+import type { PeerKeeper } from './peer-keeper.ts'
+
+/** Enough for a usual move, and less than the 10 s that Prometheus waits. */
+const answerMs = 5_000
+/** A process is no longer ready if no process has run the peer for this long. */
+const maxMoveMs = 30_000
+
+export class SharedInspection {
+  /** The id of the peer, as it has said last. */
+  id: number
+  /** True once the peer was ready, in whichever process. */
+  wasReady = false
+  readonly #requests: HostRequests
+  readonly #keeper: Pick<PeerKeeper, 'place' | 'failure' | 'nowhereMs'>
+  readonly #closed: AbortSignal
+  #hasWarned = false
+
+  constructor(
+    id: number,
+    requests: HostRequests,
+    keeper: Pick<PeerKeeper, 'place' | 'failure' | 'nowhereMs'>,
+    closed: AbortSignal,
+  ) {
+    this.id = id
+    this.#requests = requests
+    this.#keeper = keeper
+    this.#closed = closed
+  }
+
+  /** Waits until the peer is `ready()`, also if it moves in the meantime. */
+  async ready(call: Call): Promise<void> {
+    this.id = ((await this.#ask({ about: 'ready' }, call)) as Status).id
+    this.wasReady = true
+  }
+
+  async inspect(inquiry: Inquiry): Promise<unknown> {
+    if (inquiry.about === 'health') return this.#health()
+    const found = await this.#ask(inquiry, { timeoutMs: answerMs }).catch((error: unknown) => {
+      // A registry of metrics has no place for an error.
+      if (inquiry.about === 'metrics' && isFromOlderHost(error)) this.#warnOnce(error)
+      throw error
+    })
+    if (inquiry.about === 'status' || inquiry.about === 'metrics') this.id = (found as Status).id
+    if (inquiry.about !== 'metrics') return found
+    const { values } = found as { readonly values: Readings['values'] }
+    return { id: this.id, values: new Map(values) }
+  }
+
+  #ask(inquiry: Inquiry | { readonly about: 'ready' }, call: Call): Promise<unknown> {
+    const { about } = inquiry
+    const what = about === 'ready' ? 'ready()' : `reading the ${about}`
+    const asked = { path: '/v1/inquiry', body: inquiry, isUrgent: about === 'health' }
+    return this.#requests.json({ ...asked, what: `${what} of the shared peer` }, call)
+  }
+
+  /** Never rejects. */
+  async #health(): Promise<Health> {
+    try {
+      const health = (await this.#ask({ about: 'health' }, { timeoutMs: answerMs })) as Health
+      this.wasReady ||= health.isReady
+      // A peer that has failed or closes is opened again, and then cannot know that it was ready before.
+      const isReady = this.wasReady && health.hasRival !== true
+      return { isReady, hasFailed: false, reason: health.reason }
+    } catch (error) {
+      if (this.#closed.aborted) return healthOfEnded(this.#closed.reason as CoordinationError)
+      const { place, failure, nowhereMs } = this.#keeper
+      const reason = messageOf(error)
+      if (isFromOlderHost(error)) return { isReady: this.wasReady, hasFailed: false, reason }
+      // Its thread hangs. Only the restart of its own process helps.
+      if (error instanceof CoordinationError && error.code === 'TIMEOUT') {
+        return { isReady: false, hasFailed: place === 'here', reason }
+      }
+      return {
+        isReady: this.wasReady && nowhereMs < maxMoveMs,
+        hasFailed: false,
+        reason: `no process runs the peer: ${failure ?? reason}`,
+      }
+    }
+  }
+
+  #warnOnce(error: unknown): void {
+    if (this.#hasWarned) return
+    this.#hasWarned = true
+    emitWarning(messageOf(error), { type: 'ConclaveWarning', code: 'CONCLAVE_OLDER_HOST' })
+  }
+}
+
+function isFromOlderHost(error: unknown): boolean {
+  return error instanceof CoordinationError && error.code === 'UNIMPLEMENTED'
+}
