@@ -42,7 +42,11 @@ export class HostRequests {
 
   /** Returns the JSON of the answer. Rejects like `open`. */
   async json(asked: HostRequest, call: Call): Promise<unknown> {
-    return this.#repeated(asked, call, async (response) => JSON.parse(await textOf(response)))
+    return this.#repeated(
+      asked,
+      call,
+      async (response) => JSON.parse(await textOf(response)) as unknown,
+    )
   }
 
   /**
