@@ -56,10 +56,7 @@ export class SocketFile {
       await removeStale(this.#path)
       this.#address = await listenSomewhere(this.#server, dirname(this.#path))
       if (this.#isClosed) return
-      const file = `${this.#path}.new`
-      rmSync(file, { force: true })
-      writeFileSync(file, `${this.#address}\n`, { mode: 0o600 })
-      renameSync(file, this.#path)
+      writeAddress(this.#path, this.#address)
       if (!hasPipes) this.#lookLater()
     } catch (error) {
       this.#server.close()
@@ -131,6 +128,15 @@ async function listenSomewhere(server: Server, last: string): Promise<string> {
     }
   }
   throw failure
+}
+
+function writeAddress(path: string, address: string): void {
+  // Windows does not replace a file that another process is reading. One that finds it empty tries again.
+  if (hasPipes) return writeFileSync(path, `${address}\n`)
+  const file = `${path}.new`
+  rmSync(file, { force: true })
+  writeFileSync(file, `${address}\n`, { mode: 0o600 })
+  renameSync(file, path)
 }
 
 function listen(server: Server, address: string): Promise<string> {

@@ -15,7 +15,7 @@
  * directory, and the next restore begins again.
  */
 import { createHash } from 'node:crypto'
-import { readdir, rename, rmdir } from 'node:fs/promises'
+import { readdir, rmdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import {
   CoordinationError,
@@ -43,7 +43,13 @@ import { pageCodec } from '../codec/page-codec.ts'
 import { takeLock, unlock } from '../directory/directory-lock.ts'
 import { identityName, restoringName, storeParts as parts } from '../directory/store-switch.ts'
 import { isSystemFile } from '../directory/system-files.ts'
-import { makeDirectory, pooledFiles, removeDirectory, syncDirectory } from '../files/files.ts'
+import {
+  makeDirectory,
+  pooledFiles,
+  removeDirectory,
+  rename,
+  syncDirectory,
+} from '../files/files.ts'
 import type { DatabaseEntry } from '../snapshot/database.ts'
 import { isRecordKey, readEntry, summaryChange } from '../snapshot/keyspace.ts'
 import type { Snapshot } from '../snapshot/snapshot.ts'

@@ -1,8 +1,7 @@
 /** The names in a peer's directory, and how a store that was built in `restoring/` takes the place of the present one. */
-import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Clock } from '@conclave/runtime'
-import { pooledFiles, removeDirectory, syncDirectory } from '../files/files.ts'
+import { pooledFiles, removeDirectory, rename, syncDirectory } from '../files/files.ts'
 
 /** The file that makes a directory one of Conclave. */
 export const identityName = 'conclave.json'

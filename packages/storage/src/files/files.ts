@@ -5,6 +5,7 @@
  */
 import * as fs from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
 import { isError } from '@conclave/core/internal'
 
 /** An open file of the log. */
@@ -213,9 +214,29 @@ function isUnsyncable(error: unknown): boolean {
   )
 }
 
+/**
+ * Windows neither replaces a file nor moves a directory while anybody has it open: another process that shares the peer,
+ * a virus scanner, an indexer. So these calls are repeated there, for up to 10 s.
+ */
+const whileOpen = { maxRetries: process.platform === 'win32' ? 20 : 0, retryDelay: 50 }
+
+/** Renames a file or a directory. Durable after `syncDirectory`. */
+export async function rename(from: string, to: string): Promise<void> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      await fs.promises.rename(from, to)
+      return
+    } catch (error) {
+      const isOpen = /^(EPERM|EACCES|EBUSY)$/.test((error as NodeJS.ErrnoException).code ?? '')
+      if (!isOpen || attempt > whileOpen.maxRetries) throw error
+    }
+    await setTimeout(attempt * whileOpen.retryDelay)
+  }
+}
+
 /** Removes a directory and everything in it, durably. It may be missing already. */
 export async function removeDirectory(directory: string): Promise<void> {
-  await fs.promises.rm(directory, { recursive: true, force: true })
+  await fs.promises.rm(directory, { recursive: true, force: true, ...whileOpen })
   await syncDirectory(dirname(directory))
 }
 
@@ -243,7 +264,7 @@ export async function replaceFile(path: string, content: string): Promise<void> 
   } finally {
     await file.close()
   }
-  await fs.promises.rename(aside, path)
+  await rename(aside, path)
   await syncDirectory(dirname(path))
 }
 

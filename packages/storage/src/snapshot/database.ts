@@ -156,7 +156,8 @@ export class Database {
           if (isError(error)) error.message = this.#folder.inWords(error.message)
           throw error
         })
-        // LevelDB may have created a new log file meanwhile, and does not sync its name.
+        // LevelDB may have created a new log file meanwhile, and does not sync its name. On macOS only this call, which
+        // libuv makes with `F_FULLFSYNC`, also empties the cache of the disk.
         if (isDurable) await syncDirectory(this.#folder.path)
       },
       discard: () => batch.close(),

@@ -10,7 +10,6 @@
  * Invariants: D2 the loaded snapshot is the one that was written, or it is corruption; Z17 a
  * checkpoint and the summary with its page end are one batch.
  */
-import { rename } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import {
@@ -25,6 +24,7 @@ import {
   makeDirectory,
   pooledFiles,
   removeDirectory,
+  rename,
   syncDirectory,
   syncFiles,
 } from '../files/files.ts'

@@ -5,7 +5,7 @@
  * After a crash at any point, `conclave.json` says what was going on, and the next start repeats all of
  * it.
  */
-import { rename, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Clock } from '@conclave/runtime'
 import type { Directory } from '../directory/directory.ts'
@@ -15,6 +15,7 @@ import {
   makeDirectory,
   pooledFiles,
   removeDirectory,
+  rename,
   replaceFile,
   syncDirectory,
 } from '../files/files.ts'

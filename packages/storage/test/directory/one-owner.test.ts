@@ -173,7 +173,7 @@ describe('an open directory', () => {
       const path = temporaryDirectory()
       await (await open(path)).close()
       const older = await Database.openLock(join(path, 'lock'))
-      writeFileSync(join(path, 'lock/holder'), JSON.stringify({ pid: process.pid }))
+      writeFileSync(join(path, 'holder.json'), JSON.stringify({ pid: process.pid }))
       loseLock(path)
 
       expect((await inProcess(path)).said).toBe('DIR_LOCKED')

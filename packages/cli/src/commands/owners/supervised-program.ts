@@ -47,6 +47,8 @@ export async function runSupervised(
   }
   const onLost = (): void => stop(killAfterMs)
   const stopPassing = signals.passTo((signal) => {
+    // Windows cannot send it, and a console that closes tells the program itself.
+    if (signal === 'SIGHUP' && process.platform === 'win32') return
     const isEnding = endingSignals.includes(signal)
     state.isAskedToEnd ||= isEnding
     // A terminal sends its signals to the program, too: it must not get them twice.
