@@ -63,7 +63,10 @@ describe('connect', () => {
       message: expect.stringContaining('does not accept this SASL user and password') as string,
     })
     await expect(connect(at(withoutSasl), { sasl: ann })).rejects.toThrow('has no SASL users')
-    await expect(stranger.get('/')).rejects.toThrow('admits only authenticated clients')
+    const calls = [stranger.get('/'), stranger.create('/a'), stranger.txn().create('/b').commit()]
+    for (const result of await Promise.allSettled(calls)) {
+      expect(result).toMatchObject({ reason: { code: 'NO_AUTH', outcome: 'not-applied' } })
+    }
     await expect(join(at(port), '/shop')).rejects.toThrow('admits only authenticated clients')
     await vi.waitFor(
       () => expect(stranger.alive.reason).toMatchObject({ cause: { code: 'AUTH_FAILED' } }),

@@ -188,6 +188,8 @@ describe('a port that requires authentication', () => {
     })
     await vi.waitFor(() => expect(peers[1]!.status().lastApplied).toBe(zxid), patience)
     const same = { sessionId: response.sessionId, password: response.password!, readOnly: false }
+    const { client: thief } = await WireClient.open(second, same)
+    expect((await get(thief, '/')).error).toBe(turnedAway)
     const { client: moved } = await WireClient.open(second, same)
     expect((await create(owner, '/b')).error).toBe(0)
     expect(await logIn(moved)).toBe(0)

@@ -268,7 +268,10 @@ export class ServerConnection implements WireListener {
       return
     }
     const header = readReplyHeader(reader)
-    if (header.error === wireErrors.sessionClosedRequireSaslAuth) this.#listener.onTurnedAway()
+    if (header.error === wireErrors.sessionClosedRequireSaslAuth) {
+      this.#onTurnedAway(header.error, reader)
+      return
+    }
     const zxid = zxidOf(header.zxid)
     switch (header.xid) {
       case xids.notification:
@@ -300,6 +303,14 @@ export class ServerConnection implements WireListener {
         return
     }
     if (zxid !== undefined) this.#listener.onZxid(zxid)
+  }
+
+  /** The server answers one request and closes the connection. It has taken none of them, so all get this answer. */
+  #onTurnedAway(error: number, body: JuteReader): void {
+    const calls = this.takeUnanswered()
+    this.#listener.onTurnedAway()
+    this.hangUp('the server admits only authenticated clients')
+    for (const call of calls) call.answer({ zxid: 0 as Zxid, error, body })
   }
 
   #onReply({ xid, error }: ReplyHeader, zxid: Zxid | undefined, body: JuteReader): void {

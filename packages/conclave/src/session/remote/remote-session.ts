@@ -7,7 +7,7 @@
  * Invariants: C1 a write that fails says whether it was applied; S8 past its deadline the session is `suspended`; W4 a
  * change is delivered before anything that shows it.
  */
-import { CoordinationError, type Limits } from '@conclave/core/internal'
+import { CoordinationError, messageOf, type Limits } from '@conclave/core/internal'
 import type { Call, Depth, ReadOptions, Scan, SessionId, Watch } from '@conclave/core'
 import { sessionIdText, type Chroot, type Client, type SessionEnding } from '@conclave/zookeeper'
 import type { Clock } from '@conclave/runtime'
@@ -180,8 +180,7 @@ function lifeEnding(ending: SessionEnding, timeoutMs: number): Parameters<Sessio
       return ['expired', { code: 'SESSION_EXPIRED', message }]
     }
     case 'refused': {
-      const message =
-        'the server refuses the credentials of the session; correct them, and open a new one'
+      const message = `the server refuses the credentials of the session; correct them, and open a new one (${messageOf(ending.cause)})`
       return ['closed', { code: 'SESSION_CLOSED', message, cause: ending.cause }]
     }
     case 'defect': {
