@@ -38,6 +38,10 @@ const ignored: Readonly<Record<string, Ignored>> = {
   localSessionsUpgradingEnabled: alwaysReplicated,
   skipACL: { reason: 'ACLs are always checked', same: 'no' },
   enforceQuota: { reason: 'hard quotas are always enforced', same: 'true' },
+  extendedTypesEnabled: { reason: 'znodes with a TTL are always allowed', same: 'true' },
+  electionAlg: { reason: 'there is one way to elect a leader', same: '3' },
+  'jute.maxbuffer': { reason: 'set limits.maxDataBytes in a JSON file with the options of open()' },
+  maxCnxns: { reason: 'set limits.maxHostedSessions in a JSON file with the options of open()' },
   leaderServes: { reason: 'a leader always serves clients', same: 'yes' },
   observerMasterPort: { reason: 'observers connect to the leader' },
   syncEnabled: { reason: 'observers always keep their data on disk', same: 'true' },
@@ -78,16 +82,13 @@ const ignoredGroups: readonly (readonly [start: RegExp, why: Ignored])[] = [
   [/^kerberos\./, { reason: 'Kerberos is not supported; SASL has only DIGEST-MD5', same: 'false' }],
 ]
 
-/** Settings that need no warning: a peer always behaves this way, or they do not change its behaviour. */
-const silent = ['standaloneEnabled', 'extendedTypesEnabled', 'electionAlg', 'peerType']
-
-/** Returns a warning for each setting that was not read. */
+/** Returns a warning for each setting that was not read. `standaloneEnabled` only concerns a single server. */
 export function ignoredSettings(cfg: Properties): readonly string[] {
   return cfg.unknownKeys.flatMap((key) => {
     const group = ignoredGroups.find(([start]) => start.test(key))?.[1]
     const why = (Object.hasOwn(ignored, key) ? ignored[key] : undefined) ?? group
     const isSame = why?.same !== undefined && cfg.text(key)?.toLowerCase() === why.same
-    if (silent.includes(key) || isSame) return []
+    if (key === 'standaloneEnabled' || isSame) return []
     return [
       `${cfg.placeOf(key)}: ${key} is ignored: ${why?.reason ?? 'a peer has no such setting'}`,
     ]

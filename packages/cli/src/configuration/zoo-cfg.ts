@@ -42,6 +42,7 @@ export async function readZooCfg(file: string, jaasFile?: string): Promise<Confi
   }
   const id = isStandalone ? (servers[0]?.id ?? 1) : await idIn(cfg, folder, servers)
   const self = servers.find((server) => server.id === id)
+  checkPeerType(cfg, self, notes)
   const times = timesIn(cfg, notes)
   const secure = await securePortIn(cfg)
   const clientPlace = clientPlaceIn(cfg, self, secure !== undefined)
@@ -112,6 +113,15 @@ async function serversIn(cfg: Properties, notes: string[]): Promise<readonly Lis
     return server.role === 'observer' ? server : { ...server, ...without({ weight, group }) }
   })
   return servers.sort((a, b) => a.id - b.id)
+}
+
+/** Reports a `peerType` that contradicts the line of this server. That line decides, as in ZooKeeper. */
+function checkPeerType(cfg: Properties, self: ServerLine | undefined, notes: string[]): void {
+  const own = self?.role === 'observer' ? 'observer' : 'participant'
+  if ((cfg.text('peerType')?.toLowerCase() ?? own) === own) return
+  notes.push(
+    `${cfg.placeOf('peerType')}: peerType is ignored: the line of this server makes its role ${own}`,
+  )
 }
 
 /** Returns the number in `myid`, which is in the folder `dataDir`. */
