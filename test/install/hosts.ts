@@ -30,6 +30,12 @@ export const oldestHosts = [
   ...['@opentelemetry/sdk-metrics@1.8.0', 'reflect-metadata@0.1.13', 'rxjs@7.8.2'],
 ]
 
+/** The NestJS between those two. */
+export const hostsWithNest11 = [
+  ...newestHosts.filter((name) => !name.startsWith('@nestjs/')),
+  ...['@nestjs/common@11.1.6', '@nestjs/core@11.1.6', '@nestjs/schedule@6.0.1'],
+]
+
 const ofMetrics = `
 import assert from 'node:assert/strict'
 import { metrics } from '@opentelemetry/api'

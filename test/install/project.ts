@@ -18,7 +18,7 @@ interface Start extends Context {
 }
 
 /** Without what npm told us of the repository; and nothing may be compiled. */
-const clean = {
+export const clean = {
   ...Object.fromEntries(
     Object.entries(process.env).filter(([name]) => !/^(npm_|INIT_CWD|NODE_)/i.test(name)),
   ),
@@ -80,6 +80,15 @@ export class Project {
     return spawn('node', [join(this.folder, file), ...args], {
       cwd,
       env: { ...clean, ...this.#with(node), ...env },
+      stdio: ['ignore', 'pipe', 'pipe'],
+    })
+  }
+
+  /** Starts a file of the project with a runtime's command. */
+  startWith([program = '', ...args]: readonly string[], file: string, cwd: string): ChildProcess {
+    const options = { cwd, env: clean }
+    return spawn(program, [...args, join(this.folder, file)], {
+      ...options,
       stdio: ['ignore', 'pipe', 'pipe'],
     })
   }

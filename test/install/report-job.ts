@@ -12,20 +12,26 @@ import { readCode } from '../source-files.ts'
 import type { Project } from './project.ts'
 
 /** What the program prints for each scheduled time. */
-const report = /^process (\d+) writes the report of (.+)$/
+const report = /^process \d+ writes the report of (.+)$/
 /** On a busy machine, the first process can wait so long for the others that it says so. */
 const waitWarning = /\[CONCLAVE_WAITING\]|--trace-warnings/
 
-export async function checkReportJob(project: Project, node: string): Promise<void> {
+/** `runtime` is the command before the name of the file. */
+export async function checkReportJob(project: Project, runtime: readonly string[]): Promise<void> {
   const program = readCode('README.md', 'ts').find((block) => block.includes('app.schedule('))
   assert.ok(program !== undefined, 'README.md has no program with a job')
   project.write('job.mjs', replaced(program, { '*/5': '*' }))
   const cwd = mkdtempSync(join(project.folder, 'job-'))
   const lines: string[] = []
   const errors: string[] = []
+  /** Under Wine, a process prints another id than it has here. */
+  const writers: ChildProcess[] = []
   const start = (): ChildProcess => {
-    const started = project.start(node, 'job.mjs', { cwd })
-    started.stdout?.on('data', (text: Buffer) => lines.push(...text.toString().trim().split('\n')))
+    const started = project.startWith(runtime, 'job.mjs', cwd)
+    started.stdout?.on('data', (text: Buffer) => {
+      lines.push(...text.toString().trim().split('\n'))
+      writers.push(started)
+    })
     started.stderr?.on('data', (text: Buffer) => {
       const all = text.toString().trim().split('\n')
       errors.push(...all.filter((line) => !waitWarning.test(line)))
@@ -38,8 +44,7 @@ export async function checkReportJob(project: Project, node: string): Promise<vo
   try {
     await hasRun('twice', () => lines.length >= 2)
     // The last one may still store that its run has ended. The others would wait for the end of its session.
-    const lastPid = Number(report.exec(lines.at(-1) ?? '')?.[1])
-    const killed = processes.find(({ pid }) => pid !== lastPid) as ChildProcess
+    const killed = processes.find((one) => one !== writers.at(-1)) as ChildProcess
     const exit = once(killed, 'exit')
     killed.kill('SIGKILL')
     await exit
@@ -49,13 +54,12 @@ export async function checkReportJob(project: Project, node: string): Promise<vo
     // The processes race for each time, and the new one may always lose.
     for (const one of processes) one.kill('SIGTERM')
     processes.push(again)
-    const isBack = (): boolean => lines.some((line) => Number(report.exec(line)?.[1]) === again.pid)
-    await hasRun('in the process that was started again', isBack)
+    await hasRun('in the process that was started again', () => writers.includes(again))
   } finally {
     for (const one of processes) one.kill('SIGKILL')
   }
   assert.deepEqual(errors, [], 'the report job has printed errors')
-  const times = lines.map((line) => report.exec(line)?.[2])
+  const times = lines.map((line) => report.exec(line)?.[1])
   assert.ok(!times.includes(undefined), `the report job has printed ${lines.join('\n')}`)
   assert.equal(new Set(times).size, times.length, `a time has run twice:\n${lines.join('\n')}`)
 }

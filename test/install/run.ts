@@ -112,7 +112,10 @@ async function checkTarball(tarball: string, nodes: readonly string[]): Promise<
   for (const name of ['level', 'msgpackr', 'croner']) assert.ok(tree.includes(` ${name}@`), tree)
   say('tarball: installed beside node-cron 3, with level, msgpackr and croner')
   // The job mostly waits for the next second.
-  await Promise.all([checkPrograms(project, nodes), checkReportJob(project, nodes[0] ?? '')])
+  await Promise.all([
+    checkPrograms(project, nodes),
+    checkReportJob(project, [join(nodes[0] ?? '', 'node')]),
+  ])
   say("tarball: works, and runs the README's job in three processes")
   await project.install(newestHosts)
   await Promise.all([checkHosts(project, nodes[0] ?? ''), checkEntries(project, nodes)])

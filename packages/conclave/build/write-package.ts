@@ -102,6 +102,19 @@ const bundleCheck = `try {
 }
 `
 
+/**
+ * Hides Node's modules from the tracer of Next.js. It takes `path.join(dir, name)` or `new Worker(file)` for a use of every
+ * file in `dist`, and then fails at the declarations.
+ */
+const untraced: Plugin = {
+  name: 'untraced',
+  renderChunk: (code) => ({
+    code: code.replace(/^(var \S+ = )(require\('node:[\w/]+'\));$/gm, '$1Object($2);'),
+    // These lines have no source, and no other line moves.
+    map: null,
+  }),
+}
+
 /** The package has the sources as files, so that a mapped stack frame names a file that exists. */
 const withMaps = { sourcemap: true, sourcemapExcludeSources: true }
 
@@ -118,7 +131,7 @@ async function bundleProgram(): Promise<readonly RollupOutput[]> {
       worker: join(root, 'packages/conclave/src/thread/worker-side/program.ts'),
     },
     external,
-    plugins: [sources],
+    plugins: [sources, untraced],
     treeshake: { moduleSideEffects: false },
     // Nothing but a shell may load `main`, which runs a command.
     preserveEntrySignatures: 'strict',
