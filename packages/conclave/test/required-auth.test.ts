@@ -191,7 +191,7 @@ describe('a port that requires authentication', () => {
     const { client: thief } = await WireClient.open(second, same)
     expect((await get(thief, '/')).error).toBe(turnedAway)
     const { client: moved } = await WireClient.open(second, same)
-    expect((await create(owner, '/b')).error).toBe(0)
+    expect(await Promise.race([create(owner, '/b'), owner.closed])).toMatchObject({ error: 0 })
     expect(await logIn(moved)).toBe(0)
     expect((await get(moved, '/a')).error).toBe(0)
     await owner.closed

@@ -25,7 +25,7 @@ export const accessMutants: readonly Mutant[] = [
   ),
   mutant(
     'X211',
-    'the password of a session is enough to resume it',
+    'the password of a session is enough to take it from its peer',
     {
       file: `${endpoint}/endpoint.ts`,
       from: 'if (!this.#gate.isStranger(connection)) {',
