@@ -1,4 +1,5 @@
 /** Probes, metrics, pages, backups and changes in a process that shares a peer but does not run it. */
+import { randomBytes } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { share, type OpenOptions, type SharedPeer } from 'conclave'
 import { inspectBackup } from 'conclave/backup'
@@ -62,6 +63,20 @@ test('a backup has the writes of all processes, and waits for a peer that moves'
   })
   const aborted = Readable.from(other.backup({ signal: AbortSignal.abort() })).toArray()
   await expect(aborted).rejects.toMatchObject({ code: 'ABORTED' })
+})
+
+test('a backup rejects if the peer moves after its first bytes', async () => {
+  const [host, other] = await sharedTwice()
+  const session = await other.session()
+  // More than the sockets hold.
+  for (const name of 'abcd') await session.create(`/${name}`, randomBytes(1_000_000))
+  const pieces = other.backup()[Symbol.asyncIterator]()
+  await pieces.next()
+
+  await host.close()
+
+  const rest = Readable.from({ [Symbol.asyncIterator]: () => pieces }).toArray()
+  await expect(rest).rejects.toThrow(/is incomplete, because the peer has closed/)
 })
 
 test('the dashboard shows the lock of another process', async () => {
