@@ -57,7 +57,13 @@ test('status and doctor show a port that anybody can use', async () => {
   expect((await run([...to, 'status'])).out).toContain(
     'warning: the port for clients on 127.1 admits anybody',
   )
-  expect((await run([...to, 'doctor'])).out).toMatch(/FAIL +peers with an unprotected port/)
+  const { out, code } = await run([...to, 'doctor'])
+  expect(out).toMatch(/WARN +peers with an unprotected port.*\n +the port for clients on 127.1/)
+  // A busy machine can fail the measurements.
+  expect(code).toBe(out.includes('FAIL') ? 1 : 0)
+  expect((await run([...to, 'doctor', '--json'])).out).toMatch(
+    /unprotected port","ok":true,[^}]*"warning":true,"remedy"/,
+  )
 })
 
 describe('an ACL as text', () => {

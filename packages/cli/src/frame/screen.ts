@@ -39,7 +39,7 @@ export const processScreen: Screen = {
   input: process.stdin,
 }
 
-const colours = { red: 31, green: 32, dim: 2 }
+const colours = { red: 31, green: 32, yellow: 33, dim: 2 }
 
 /** Returns text in a colour, if the screen has colours. */
 export function coloured(screen: Screen, colour: keyof typeof colours, text: string): string {

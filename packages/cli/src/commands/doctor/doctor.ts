@@ -5,7 +5,7 @@ import type { PeerDirectory } from '../../directory/peer-directory.ts'
 import { defineCommand, type Invocation, type Limits } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
 import { explanationOf } from '../../frame/explanation.ts'
-import { verdict } from '../../frame/screen.ts'
+import { coloured, verdict } from '../../frame/screen.ts'
 import { jsonLine, onOneLine } from '../../text/printable.ts'
 import { tableOf } from '../../text/table.ts'
 import { sourceOf } from '../ensemble/ensemble-source.ts'
@@ -25,7 +25,7 @@ export const doctor = defineCommand({
   details: `With --dir, it measures the machine of that peer, which runs or not, and the way to the other members. With --to, it
 measures the way to the servers. If a quorum answers, it also writes to a znode /conclave-doctor-…, and deletes it.
 With discovery, it checks that lookups work, and that there is no second ensemble.
-It fails if other machines can use the port for clients without credentials.
+It warns if other machines can use the port for clients without credentials.
 The exit code is 1 if a line says FAIL. To read all data of a stopped peer, use conclave check.`,
   examples: ['doctor --dir data', 'doctor --to a:2181,b:2181,c:2181', 'doctor --dir data --json'],
   isWriting: true,
@@ -38,8 +38,10 @@ The exit code is 1 if a line says FAIL. To read all data of a stopped peer, use 
     } else {
       const lines = tableOf(findings.map(findingCells)).split('\n')
       for (const [index, finding] of findings.entries()) {
-        const remedy = finding.ok ? '' : `      ${onOneLine(finding.remedy)}\n`
-        await screen.write(`${verdict(screen, finding.ok)}  ${lines[index] ?? ''}\n${remedy}`)
+        const { isWarning = false } = finding
+        const word = isWarning ? coloured(screen, 'yellow', 'WARN') : verdict(screen, finding.ok)
+        const remedy = finding.ok && !isWarning ? '' : `      ${onOneLine(finding.remedy)}\n`
+        await screen.write(`${word}  ${lines[index] ?? ''}\n${remedy}`)
       }
     }
     return ok ? exitCodes.done : exitCodes.refused

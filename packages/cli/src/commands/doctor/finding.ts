@@ -15,6 +15,8 @@ export interface Measured {
 /** A measured value and its verdict. It has one of `max` and `min`. */
 export interface Finding extends Measured {
   readonly ok: boolean
+  /** True if the value is beyond its limit, but counts as `ok`. */
+  readonly isWarning?: boolean
   readonly max?: number
   readonly min?: number
 }
@@ -28,11 +30,13 @@ export function atLeast(min: number, measured: Measured): Finding {
 }
 
 /** Returns a finding in JSON: the remedy only if it is needed, and versions as text. */
-export function findingJson({ ok, check, value, unit, max, min, remedy }: Finding): object {
+export function findingJson(finding: Finding): object {
+  const { ok, isWarning, check, value, unit, max, min, remedy } = finding
   const shown = (one: number | null | undefined): number | string | null | undefined =>
     typeof one === 'number' && unit === 'version' ? textOf(one, unit) : one
   const limits = { max: shown(max), min: shown(min) }
-  return { check, ok, value: shown(value), unit, ...limits, ...(ok ? {} : { remedy }) }
+  const advice = isWarning === true ? { warning: true, remedy } : ok ? {} : { remedy }
+  return { check, ok, value: shown(value), unit, ...limits, ...advice }
 }
 
 /** Returns the cells of a finding: what, the value, and the limit. */
