@@ -2,6 +2,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { JaasSyntaxError, parseJaas, SaslLogin, SaslUsers } from '@conclave/zookeeper'
+import { parseDirectives } from '../src/sasl/directives.ts'
 
 const runs = { numRuns: Number(process.env['FUZZ_RUNS'] ?? 300) }
 const character = fc
@@ -155,4 +156,13 @@ lines. */ KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule 
     const value = 'x'.repeat(2 ** 20)
     expect(parseJaas(`S{M required a="${value}";};`).get('S')?.[0]?.options.get('a')).toBe(value)
   })
+})
+
+test('blanks around a value are skipped, and responses full of them do not stall a peer', () => {
+  const spaced = parseDirectives(Buffer.from('a =  "b" , c =  , d = e '))
+  expect(Object.fromEntries(spaced ?? [])).toEqual({ a: 'b', c: '', d: 'e' })
+  // With backtracking, these take minutes.
+  const blanks = Buffer.from(`a=${' '.repeat(4_090)}"`)
+  const parsed = Array.from({ length: 5_000 }, () => parseDirectives(blanks))
+  expect(new Set(parsed)).toEqual(new Set([undefined]))
 })

@@ -3,7 +3,8 @@
 /** The limit of RFC 2831 for a client's response. Challenges are shorter. */
 const maxTokenBytes = 4_096
 
-const directive = /([\w-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s",]*))\s*(?:,[\s,]*|$)/sy
+/** Without `(?!\s)`, blanks would be tried on both sides of an empty value, in quadratic time. */
+const directive = /([\w-]+)\s*=\s*(?!\s)(?:"((?:[^"\\]|\\.)*)"|([^\s",]*))\s*(?:,[\s,]*|$)/sy
 
 /**
  * Returns the values of a message by their names in lower case, with one character for each byte. Returns `undefined` if
