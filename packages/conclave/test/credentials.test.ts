@@ -155,6 +155,14 @@ describe('open', () => {
 })
 
 describe('join', () => {
+  test('reads inherited options, such as those of a class', async () => {
+    const { peer } = await served()
+    const app = await join(peer, '/shop', Object.create({ id: 'till-1' }) as object)
+    onTestFinished(() => app.close())
+
+    expect(app.id).toBe('till-1')
+  })
+
   test('gives the ACL to every znode of every recipe, so that another user cannot delete a held lock', async () => {
     const secure = { ...certificate('server'), port: 0 }
     const { peer, port } = await servedInThread({ ...guarded, secure })

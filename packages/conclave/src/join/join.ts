@@ -52,7 +52,11 @@ export async function join(
   options: JoinOptions = {},
 ): Promise<App> {
   checkOptions(options, [...joinKeys, 'acl', 'auth', 'sasl', 'tls'], 'join()')
-  const { acl, auth, sasl, tls, ...others } = options
+  const { acl, auth, sasl, tls } = options
+  // By name: a rest pattern would drop inherited options, such as the getters of a class.
+  const others: AppOptions = Object.fromEntries(
+    joinKeys.map((key) => [key, options[key as keyof AppOptions]]),
+  )
   const access = { auth, sasl, tls }
   const open = typeof source === 'string' ? connecting(source, access) : opening(source, access)
   if (acl === undefined) return joinSource(open, path, others)
