@@ -19,6 +19,7 @@ import {
 import { connect, Socket, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
+import { setImmediate } from 'node:timers'
 import { isError } from '@conclave/core/internal'
 import { systemClock, type CancelTimer } from '@conclave/runtime'
 
@@ -195,7 +196,9 @@ export function connectToFile(path: string): Socket {
     if (!hasPipes) assertOwn(path, address)
     return socket.connect(address)
   } catch (error) {
-    return socket.destroy(isError(error) ? error : new Error(String(error)))
+    // As late as a connection fails: an HTTP request begins to listen to its socket in the next tick.
+    setImmediate(() => socket.destroy(isError(error) ? error : new Error(String(error))))
+    return Object.assign(socket, { connecting: true })
   }
 }
 

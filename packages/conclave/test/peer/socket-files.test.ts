@@ -117,6 +117,13 @@ describe('the socket files of a peer', () => {
     expect(await Promise.all(answers)).toEqual([200, 200, 404])
   })
 
+  test('an HTTP request fails if no peer runs', async () => {
+    const createConnection = () => connectToFile(join(tmpdir(), 'conclave-none', 'admin.address'))
+    const [error] = await once(request({ createConnection }).end(), 'error')
+
+    expect(error).toMatchObject({ code: 'ENOENT', message: 'no peer is running here' })
+  })
+
   test('files that a killed process has left are replaced', async () => {
     const dir = await temporaryFolder()
     await openIn(dir).then((peer) => peer.close())

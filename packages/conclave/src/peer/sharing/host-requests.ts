@@ -107,7 +107,7 @@ export class HostRequests {
     onSent: () => void,
   ): Promise<IncomingMessage> {
     const socket = connectToFile(join(this.#dir, adminSocket))
-    // First, because a request never ends on a socket that has already failed.
+    // First, because a request that was never sent can be repeated.
     await once(socket, 'connect', { signal }).catch((error: unknown) => {
       socket.destroy()
       throw error
