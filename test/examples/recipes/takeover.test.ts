@@ -50,7 +50,8 @@ describe.each(Object.entries(recipes))('%s', { timeout: 60_000 }, (_, begin) => 
     await group.advance(1_000)
 
     const beganMs = group.nowMs
-    const closed = how.includes('close') ? first.close() : group.crash(1)
+    const closed = how.includes('close') ? first.close() : undefined
+    if (closed === undefined) group.crash(1)
     if (how.includes('again')) {
       await group.advance(500)
       await group.restart(1)

@@ -119,9 +119,9 @@ describe('the socket files of a peer', () => {
 
   test('an HTTP request fails if no peer runs', async () => {
     const createConnection = () => connectToFile(join(tmpdir(), 'conclave-none', 'admin.address'))
-    const [error] = await once(request({ createConnection }).end(), 'error')
+    const answered = once(request({ createConnection }).end(), 'response')
 
-    expect(error).toMatchObject({ code: 'ENOENT', message: 'no peer is running here' })
+    await expect(answered).rejects.toThrow('no peer is running here')
   })
 
   test('files that a killed process has left are replaced', async () => {
