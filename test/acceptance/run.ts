@@ -50,3 +50,5 @@ const longOnly = ['job-retries', 'large-value', 'large-value-apache', 'pm2', 'sh
 const usual = Object.keys(all).filter((name) => !runner.isShort || !longOnly.includes(name))
 await runner.run(runner.named.length > 0 ? runner.named : usual)
 runner.finish()
+// Sessions of a ZooKeeper that was killed would look for it until their timeout of an hour.
+process.exit()
