@@ -7,6 +7,9 @@ import { workerScript, type WorkerScript } from './worker-script.ts'
 /** The `workerData` of the program: it opens a peer at once, or waits for one, or reads a snapshot. */
 export type ThreadJob = 'peer' | 'spare' | 'reader'
 
+/** The young generation of the thread. Under load it grows to its limit, which is 48 MiB by default, or 192 from Node 24 on. */
+const youngMib = 24
+
 /** Starts a thread. The caller handles its events. */
 export async function startProgramThread(job: ThreadJob, id: number): Promise<Worker> {
   const script = withPlugAndPlay(await workerScript())
@@ -14,6 +17,8 @@ export async function startProgramThread(job: ThreadJob, id: number): Promise<Wo
     eval: 'text' in script,
     name: job === 'reader' ? `conclave ${String(id)} reader` : `conclave ${String(id)}`,
     workerData: job,
+    // Deno applies limits differently, and ends the process at them.
+    ...('Deno' in globalThis ? {} : { resourceLimits: { maxYoungGenerationSizeMb: youngMib } }),
     // Options of the application's process, such as loaders, must not affect the thread.
     execArgv: process.execArgv.filter((flag) => flag === '--enable-source-maps'),
     env: { ...environment(), [heapFlagsVariable]: heapFlags() },
