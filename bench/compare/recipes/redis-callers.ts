@@ -10,8 +10,8 @@ export type RedisRequest =
 
 /** As long as the default timeout of a session. */
 const lockMs = 10_000
-/** With Redlock's default of 200 ms, a contended lock would mostly be free. */
-const waiting = { retryCount: -1, retryDelay: 10, retryJitter: 10 }
+/** With a delay far below the default of 200 ms, contenders split the votes of three Redis for ever. */
+const waiting = { retryCount: -1 }
 const value = Buffer.alloc(100)
 let calls: Calls = {}
 
