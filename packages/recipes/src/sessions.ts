@@ -3,10 +3,12 @@
  * after the other.
  */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
+import { messageOf } from '@conclave/core/internal'
 import { follow, limitCall, whenAborted } from './abort-signals.ts'
 import type { Clock } from './clock.ts'
 import type { Entropy } from './entropy.ts'
 import { Backoff } from './backoff.ts'
+import { codeOf, isOutcomeUnknown } from './error-codes.ts'
 import { checkReadOptions } from './option-checks.ts'
 
 /** The backoff after a failure in a session that lives, for example because the peer is too busy. */
@@ -46,8 +48,12 @@ export async function inSession<T>(
   let lost: { readonly error: unknown } | undefined
   for (;;) {
     const session = await sessions.session(signal).catch((error: unknown) => {
+      if (lost === undefined) throw error
       // The error of the task says more: it has the outcome.
-      throw lost === undefined ? error : lost.error
+      if (!signal.aborted) throw lost.error
+      const outcome = isOutcomeUnknown(lost.error) ? 'unknown' : 'not-applied'
+      const details = { outcome, cause: lost.error } as const
+      throw new CoordinationError(codeOf(error) ?? 'ABORTED', messageOf(error), details)
     })
     try {
       return await task(session)

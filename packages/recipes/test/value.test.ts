@@ -1,7 +1,7 @@
-import type { CoordinationError } from 'conclave'
+import { CoordinationError } from 'conclave'
 import { Counter, Value } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 
 const path = '/billing/values/rate'
 
@@ -19,6 +19,26 @@ describe('Value', { timeout: 30_000 }, () => {
     expect(await a.update((rate) => rate + 1)).toBe(11)
     expect(a.current).toBe(11)
     await group.until(() => b.current === 11)
+  })
+
+  test('the outcome is unknown if the session ends after a write whose result was lost', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const session = await group.peer(1).session()
+    const value = new Value(session, '/rate', { initial: 0, clock: group.clock })
+    const txn = session.txn()
+    vi.spyOn(session, 'txn').mockReturnValueOnce(txn)
+    vi.spyOn(txn, 'commit').mockImplementationOnce(() => {
+      vi.spyOn(session, 'find').mockImplementation(async (path) => {
+        await session.close()
+        return session.get(path)
+      })
+      return Promise.reject(new CoordinationError('RESULT_LOST', 'lost', { outcome: 'unknown' }))
+    })
+
+    await expect(value.update(() => 1)).rejects.toMatchObject({
+      code: 'SESSION_CLOSED',
+      outcome: 'unknown',
+    })
   })
 
   test('concurrent updates are all applied', async () => {

@@ -91,7 +91,7 @@ export interface PeerReport {
   readonly behind: number | undefined
   /**
    * For how long an event loop of its process was blocked at most, within about the last minute, in ms; `undefined` if it
-   * is not known. Sessions whose process is blocked for longer than their timeout are lost.
+   * is not known. An idle peer can miss up to a second of it. Sessions whose process is blocked for longer than their timeout are lost.
    */
   readonly loopDelayMs: number | undefined
 }

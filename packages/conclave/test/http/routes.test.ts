@@ -84,6 +84,6 @@ describe('routes', () => {
 
     expect(() => httpHandler(peer, { basePath: 'conclave' })).toThrow(/basePath is "conclave"/)
     expect(() => httpHandler(peer, { writeable: true } as never)).toThrow(/did you mean writable/)
-    expect(() => httpHandler({} as Peer)).toThrow(/pass the peer that open\(\) returned/)
+    expect(() => httpHandler({} as Peer)).toThrow(/pass the peer that open\(\) or share\(\)/)
   })
 })

@@ -27,13 +27,14 @@ describe('the reports of peers', { timeout: 30_000 }, () => {
     await using group = await ensemble()
     const [id = 0] = group.peers.filter((peer) => peer !== group.leader).map((peer) => peer.id)
     group.pause(id)
-    await group.advance(700)
+    await group.advance(1_700)
     group.resume(id)
     await group.advance(2_000)
 
     for (const report of reportsOf(group, id)) {
+      // The timer of an idle peer is up to a second away.
       expect(report?.loopDelayMs).toBeGreaterThan(600)
-      expect(report?.loopDelayMs).toBeLessThan(800)
+      expect(report?.loopDelayMs).toBeLessThan(1_800)
     }
     await group.advance(60_000)
     for (const report of reportsOf(group, id)) expect(report?.loopDelayMs).toBeLessThan(100)

@@ -121,7 +121,10 @@ export class ExactWriter {
         await backoff.wait(signal)
       }
     } catch (error) {
-      throw signal.aborted ? this.#cancelled(signal, change) : error
+      if (signal.aborted) throw this.#failed('was cancelled', signal.reason, change)
+      // A read has failed, but the write before it may have taken effect.
+      const hidesWrite = change.open !== undefined && session.alive.aborted
+      throw hidesWrite && !isOutcomeUnknown(error) ? this.#failed('failed', error, change) : error
     }
   }
 
@@ -173,11 +176,10 @@ export class ExactWriter {
     return undefined
   }
 
-  /** Returns the error of a change whose caller no longer waits. */
-  #cancelled(signal: AbortSignal, change: TextChange): CoordinationError {
-    const reason: unknown = signal.reason
+  /** Returns the error of a change that ends for this reason, with its outcome. */
+  #failed(how: string, reason: unknown, change: TextChange): CoordinationError {
     const outcome = change.open === undefined ? 'not-applied' : 'unknown'
-    const message = `the change of ${this.#path} was cancelled: ${messageOf(reason)}`
+    const message = `the change of ${this.#path} ${how}: ${messageOf(reason)}`
     return new CoordinationError(codeOf(reason) ?? 'ABORTED', message, {
       outcome,
       path: this.#path,

@@ -29,6 +29,8 @@ export class Alarm {
 
   /** Sets it to `restsUntilMs`, but at least a tick from now. Returns false if the running timer is close enough. */
   set(nowMs: number, restsUntilMs: number): boolean {
+    // A timer that is overdue still rings, and so tells how late it is.
+    if (this.#cancel !== undefined && this.#dueMs <= nowMs) return false
     const latestMs = this.#rungMs + maxSilenceMs
     const dueMs = Math.max(Math.min(restsUntilMs, latestMs), nowMs + this.#tickMs)
     const isSet = this.#cancel !== undefined && dueMs >= this.#dueMs
