@@ -1,7 +1,7 @@
 import type { Peer, Session } from 'conclave'
 import { join, type App } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 
 /** Joins on a peer, and notes the sessions that are opened. */
 async function joinOn(peer: Peer): Promise<{ app: App; sessions: Session[] }> {
@@ -11,7 +11,9 @@ async function joinOn(peer: Peer): Promise<{ app: App; sessions: Session[] }> {
     sessions.push(session)
     return session
   }
-  return { app: await join(open, '/billing'), sessions }
+  const app = await join(open, '/billing')
+  onTestFinished(() => app.close())
+  return { app, sessions }
 }
 
 /** Resolves when the signal aborts. */

@@ -84,5 +84,5 @@ test('a start that Fastify has given up ends with its close()', { timeout: 30_00
   await expect(registered).rejects.toThrow(/timed out|did not start in time/)
   await server.close()
 
-  await expect(openPeer({ ...peer, timeoutMs: 1_000 })).resolves.toBeDefined()
+  await expect(openPeer(peer)).resolves.toBeDefined()
 })

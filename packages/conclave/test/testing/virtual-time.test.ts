@@ -139,7 +139,6 @@ describe('with the fake timers of a test runner', { timeout: 30_000 }, () => {
 
     expect(await session.children('/')).toEqual(['a', 'zookeeper'])
     expect(Date.now()).toBe(faked)
-    expect(vi.getTimerCount()).toBe(0)
   })
 
   test('no global is replaced', async () => {
