@@ -34,8 +34,12 @@ class SilentHost {
     const host: Partial<EndpointHost> = {
       limits: defaultLimits,
       clock: systemClock,
+      access: { users: null, required: [], superDigest: null, superUsers: [] },
       replica: Replica.empty(),
       standing: { isServing: true, mode: 'standalone', id: 1, epoch: 1, phase: 'broadcast' },
+      fail: (error) => {
+        throw error
+      },
       nextCall: () => this.#next(),
       password: () => new Uint8Array(16),
       submit: (event) => {

@@ -81,10 +81,13 @@ async function figuresOf(directory: PeerDirectory, limits: Limits): Promise<Proc
   const monitor = (await directory.ask({ path: '/commands/monitor', ...limits })) as {
     readonly max_file_descriptor_count?: number
   }
+  const peerDelay = async (): Promise<number | undefined> =>
+    delayIn(await directory.text({ path: '/metrics', ...limits }))
   return {
     version: environment['node.version'],
     maxFiles: monitor.max_file_descriptor_count,
-    delayMs: delayIn(await directory.text({ path: '/metrics', ...limits })),
+    // An idle peer runs one timer a second, so one that has just opened has no sample yet.
+    delayMs: (await peerDelay()) ?? (await setTimeout(2 * samplingMs).then(peerDelay)),
   }
 }
 
