@@ -17,6 +17,7 @@ describe('Lock', { timeout: 30_000 }, () => {
         tokens.push(held.token)
         await group.clock.sleep(200)
         expect(held.signal.aborted).toBe(false)
+        expect(order.at(-1), 'nobody has entered meanwhile').toBe(id)
       })
     }
     const running: Promise<void>[] = []
