@@ -4,6 +4,7 @@ import { join as joinPath } from 'node:path'
 import { inspect } from 'node:util'
 import { connect, open, type ConnectOptions, type Session } from 'conclave'
 import { join } from 'conclave/recipes'
+import { ensemble } from 'conclave/testing'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { startApp } from '../src/adapters/hosted-app.ts'
 import { authority, certificate } from './certificates.ts'
@@ -161,6 +162,17 @@ describe('join', () => {
     onTestFinished(() => app.close())
 
     expect(app.id).toBe('till-1')
+  })
+
+  test('replaces a session that expires before it has authenticated', async () => {
+    await using group = await ensemble()
+    const sessions = [await group.peer(1).session(), await group.peer(1).session()]
+    await group.expireSession(sessions[0]!)
+    const auth = [{ scheme: 'digest', proof: 'shop:secret' }]
+    const options = { auth, acl, clock: group.clock }
+    await using app = await join(async () => sessions.shift()!, '/shop', options)
+
+    expect(await app.lock('invoice', () => 'locked')).toBe('locked')
   })
 
   test('gives the ACL to every znode of every recipe, so that another user cannot delete a held lock', async () => {

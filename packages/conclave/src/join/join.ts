@@ -94,7 +94,7 @@ function opening(source: SessionSource, access: Access): Opener {
   }
 }
 
-/** Returns the session after a first step, and closes it if that fails. */
+/** Returns the session after a first step, and closes it if that fails. The app replaces one that has expired. */
 async function prepared(
   session: Session,
   { signal, timeoutMs }: Call,
@@ -104,6 +104,7 @@ async function prepared(
     await step({ signal, timeoutMs })
     return session
   } catch (error) {
+    if (session.state === 'expired') return session
     session.close().catch(() => undefined)
     throw error
   }
