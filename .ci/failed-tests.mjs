@@ -8,6 +8,7 @@ for (const file of JSON.parse(readFileSync(process.argv[2], 'utf8')).testResults
   const path = relative('.', file.name)
   if (file.message) console.log(`${path}\n  ${firstLines(file.message)}`)
   for (const { status, fullName, failureMessages } of file.assertionResults) {
-    if (status === 'failed') console.log(`${path}: ${fullName}\n  ${firstLines(failureMessages[0])}`)
+    if (status === 'failed')
+      console.log(`${path}: ${fullName}\n  ${firstLines(failureMessages[0])}`)
   }
 }
