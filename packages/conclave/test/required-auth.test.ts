@@ -124,8 +124,9 @@ describe('a port that requires authentication', () => {
     await first.ping()
     await first.closed
 
-    expect((await create(second, '/lock', { flags: 1 })).error).toBe(0)
-    expect((await second.ping()).error).toBe(0)
+    const created = create(second, '/lock', { flags: 1 })
+    expect(await Promise.race([created, second.closed])).toMatchObject({ error: 0 })
+    expect(await Promise.race([second.ping(), second.closed])).toMatchObject({ error: 0 })
   })
 
   test('gives the strangers of one address only so many sessions at a time', async () => {

@@ -251,23 +251,27 @@ describe('layouts', () => {
 
 test("a lock keeps its order where ZooKeeper's counter stops at its maximum", async () => {
   await using group = await ensemble({ peers: 1 })
-  const session = await group.peer(1).session()
-  await session.create('/a')
-  const numbers = [2 ** 31 - 2, 2 ** 31 - 1, -(2 ** 31), 2 ** 31 - 1, 2 ** 31 - 1]
-  const create = session.create.bind(session)
-  session.create = (path, data) =>
-    create(path + String(numbers.shift()), data, { mode: 'ephemeral' })
-  const steps: string[] = []
   const ids = ['a', 'b', 'c', 'd', 'e']
-  await Promise.all(
-    ids.map((id) =>
+  const numbers = [2 ** 31 - 2, 2 ** 31 - 1, -(2 ** 31), 2 ** 31 - 1, 2 ** 31 - 1]
+  await (await group.peer(1).session()).create('/a')
+  const steps: string[] = []
+  const running: Promise<void>[] = []
+  for (const id of ids) {
+    // A session of its own: the waiters of one session line up by zxid anyway.
+    const session = await group.peer(1).session()
+    const create = session.create.bind(session)
+    const number = String(numbers.shift())
+    session.create = (path, data) => create(path + number, data, { mode: 'ephemeral' })
+    running.push(
       new Lock(session, '/a', { clock: group.clock }).run(async () => {
         steps.push(id)
-        await group.clock.sleep(100)
+        await group.clock.sleep(1_000)
         steps.push(id)
       }),
-    ),
-  )
+    )
+    await group.advance(50)
+  }
+  await Promise.all(running)
 
   expect(steps).toEqual(ids.flatMap((id) => [id, id]))
 })
