@@ -34,8 +34,8 @@ export type CallersRequest =
   /** Answers with the percentiles of the time from `announce` until it was seen here, since the last such request. */
   | { readonly type: 'seen' }
 
-/** Makes one call with this name. */
-export type Calls = Partial<Record<Call, (name: string) => Promise<unknown>>>
+/** Makes one call with this name. It may give up after `endMs` of `performance.now()`, when nothing counts any more. */
+export type Calls = Partial<Record<Call, (name: string, endMs: number) => Promise<unknown>>>
 
 let nameCount = 0
 let delays = new Latencies()
@@ -76,7 +76,7 @@ async function run(
   const repeat = async (_: unknown, caller: number): Promise<void> => {
     for (let nowMs = performance.now(); nowMs < endMs; answers += 1) {
       const begunMs = nowMs
-      await call(nameFor(operation, caller))
+      await call(nameFor(operation, caller), endMs)
       nowMs = performance.now()
       if (nowMs >= warmMs && nowMs < endMs) latencies.add(nowMs - begunMs)
     }

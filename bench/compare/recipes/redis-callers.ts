@@ -10,24 +10,30 @@ export type RedisRequest =
 
 /** As long as the default timeout of a session. */
 const lockMs = 10_000
-/** With a delay far below the default of 200 ms, contenders split the votes of three Redis for ever. */
-const waiting = { retryCount: -1 }
 const value = Buffer.alloc(100)
 let calls: Calls = {}
 
 answerRequests(async (request: RedisRequest): Promise<unknown> => {
   if (request.type !== 'connect') return answerCallers(request, calls)
   const servers = request.ports.map((port) => new Redis(port, '127.0.0.1'))
-  const redlock = new Redlock(servers, waiting)
+  const redlock = new Redlock(servers)
   const lock = async (name: string, settings = {}): Promise<unknown> =>
     (await redlock.acquire([`locks/${name}`], lockMs, settings)).release()
+  // Redlock frees the servers that it has won only after its last retry. With endless retries, split votes never end.
+  const contend = async (name: string, endMs: number): Promise<unknown> => {
+    while (performance.now() < endMs) {
+      const held = await redlock.acquire([`locks/${name}`], lockMs).catch(() => undefined)
+      if (held !== undefined) return held.release()
+    }
+    return undefined
+  }
   const [redis] = servers as [Redis]
   const subscriber = redis.duplicate().on('message', (_, text) => onSeen(Number(text)))
   await subscriber.subscribe('announced')
   calls = {
-    'lock-new': lock,
-    'lock-reused': lock,
-    'lock-contended': lock,
+    'lock-new': (name) => lock(name),
+    'lock-reused': (name) => lock(name),
+    'lock-contended': contend,
     'lock-signal': (name) =>
       redlock.using([`locks/${name}`], lockMs, (signal: AbortSignal) =>
         Promise.resolve(signal.aborted),

@@ -3,8 +3,12 @@ declare module 'redlock' {
   // The package has no other export for it.
   // oxlint-disable-next-line conclave/no-default-export
   export default class Redlock {
-    constructor(clients: readonly object[], settings: object)
-    acquire(names: string[], ms: number, settings: object): Promise<{ release(): Promise<unknown> }>
+    constructor(clients: readonly object[])
+    acquire(
+      names: string[],
+      ms: number,
+      settings?: object,
+    ): Promise<{ release(): Promise<unknown> }>
     using<T>(names: string[], ms: number, fn: (signal: AbortSignal) => Promise<T>): Promise<T>
   }
 }
