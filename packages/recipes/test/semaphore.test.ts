@@ -1,6 +1,6 @@
 import { Semaphore, type HeldLock } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { sessionsOf } from './sessions-of.ts'
 
 describe('Semaphore', { timeout: 30_000 }, () => {
@@ -25,6 +25,23 @@ describe('Semaphore', { timeout: 30_000 }, () => {
     }
 
     expect(owners.map(([index]) => index)).toEqual([0, 1, 2, 3, 4, 5])
+  })
+
+  test('waiters of a session share one list, also if later reads overtake earlier ones', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { clock } = group
+    const session = await group.peer(1).session()
+    const get = session.get.bind(session)
+    let delayMs = 1_000
+    session.get = async (path) => {
+      await clock.sleep((delayMs -= 10))
+      return get(path)
+    }
+    const lists = vi.spyOn(session, 'children')
+    const semaphore = new Semaphore(session, '/a', 2, { clock })
+    await Promise.all(Array.from({ length: 60 }, () => semaphore.run(() => clock.sleep(100))))
+
+    expect(lists.mock.calls.length).toBeLessThan(30)
   })
 
   test('refuses a member with another size', async () => {

@@ -184,10 +184,7 @@ async function contend(
       if (onEntering !== undefined) await orAborted(onEntering(), limits)
       const node = new LockNode(queue, kind)
       try {
-        if (onEntered !== undefined && !(await node.entered(limits)).isFirst) {
-          await orAborted(onEntered(), limits)
-        }
-        const ownership = await node.own(turn, limits)
+        const ownership = await node.own(turn, limits, onEntered)
         if (typeof ownership !== 'string') {
           publishAcquired(queue.path, sinceMs, queue.clock.now())
           return new Holding(turn, node, ownership)

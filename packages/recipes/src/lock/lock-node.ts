@@ -59,17 +59,17 @@ export class LockNode {
     this.#entered = enter(queue, this.#local, kind)
   }
 
-  /** Waits until the znode exists. */
-  entered(signal: Abortable): Promise<Entered> {
-    return orAborted(this.#entered, signal)
-  }
-
   /**
    * Waits for the turn of this contender, then begins its ownership. Returns `gone` if its znode no longer exists,
    * because somebody deleted it: then enter the queue again. Rejects with the reason of the signal if that aborts.
+   * `onEntered` runs before the wait, unless this contender has created the queue.
    */
-  async own(turn: Turn, signal: Abortable): Promise<Ownership | 'busy' | 'gone'> {
-    const entered = await this.entered(signal)
+  async own(
+    turn: Turn,
+    signal: Abortable,
+    onEntered?: () => Promise<void>,
+  ): Promise<Ownership | 'busy' | 'gone'> {
+    const entered = await orAborted(this.#entered, signal)
     const certain = this.#certainSinceEntry
     this.#certainSinceEntry = undefined
     if (entered.isFirst && certain?.aborted === false) {
@@ -77,14 +77,16 @@ export class LockNode {
       void ownership.endWhenDeleted(this.#queue.session, this.#queue.path)
       return ownership
     }
-    if (!turn.waits) return this.#await(entered, turn, signal, () => undefined)
-    const place = this.#local.lineUp(entered.stat.czxid)
+    // Before `onEntered`, whose reads can overtake each other: a contender that lines up late lists the queue by itself.
+    const place = turn.waits ? this.#local.lineUp(entered.stat.czxid) : undefined
     try {
+      if (onEntered !== undefined && !entered.isFirst) await orAborted(onEntered(), signal)
+      if (place === undefined) return await this.#await(entered, turn, signal, () => undefined)
       await orAborted(place.reached, signal)
       while (this.#local.listed !== undefined) await orAborted(this.#local.listed, signal)
       return await this.#await(entered, turn, signal, place.pass)
     } finally {
-      place.pass()
+      place?.pass()
     }
   }
 
