@@ -100,8 +100,8 @@ export function constantReply(frame: Buffer): Buffer {
 }
 
 /** Returns the opcode of a request, which also identifies its constant reply. */
-export function opcodeOf(frame: Buffer): number {
-  return frame.readInt32BE(8)
+export function opcodeOf(frames: Buffer, at = 0): number {
+  return frames.readInt32BE(at + 8)
 }
 
 /** Returns whether the request at the begin of `frame` is a `getData` that sets a watch. */

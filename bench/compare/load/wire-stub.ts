@@ -36,6 +36,17 @@ function answersTo(frames: Buffer, begins: readonly number[]): Buffer {
   return answers
 }
 
+/** Returns the offsets of the first complete requests that have one opcode, and their end. A ping can lie between others. */
+function equalRequests(frames: Buffer): number[] {
+  const begins = [0]
+  for (let at = 0; begins.length <= inOnePiece && frames.length - at >= 4; begins.push(at)) {
+    const end = at + 4 + frames.readInt32BE(at)
+    if (end > frames.length || opcodeOf(frames, at) !== opcodeOf(frames)) break
+    at = end
+  }
+  return begins
+}
+
 /** Remembers a watch, or reports a change to all of them. */
 function serveWatches(socket: Socket, frame: Buffer): void {
   if (setsWatch(frame)) watching.add(socket)
@@ -51,22 +62,16 @@ const server = createServer((socket) => {
   socket.setNoDelay(true)
   socket.on('error', () => undefined)
   socket.on('data', (bytes) => {
-    const all = rest.length === 0 ? bytes : Buffer.concat([rest, bytes])
-    const begins: number[] = []
-    let at = 0
-    while (begins.length < inOnePiece && all.length - at >= 4) {
-      const length = all.readInt32BE(at)
-      if (all.length - at < 4 + length) break
-      begins.push(at)
-      at += 4 + length
+    rest = rest.length === 0 ? bytes : Buffer.concat([rest, bytes])
+    for (let begins = equalRequests(rest); begins.length > 1; begins = equalRequests(rest)) {
+      const end = begins.pop()
+      if (isConnected) {
+        serveWatches(socket, rest)
+        socket.write(answersTo(rest, begins))
+      } else socket.write(connectResponse())
+      isConnected = true
+      rest = rest.subarray(end)
     }
-    rest = all.subarray(at)
-    if (begins.length === 0) return
-    if (isConnected) {
-      serveWatches(socket, all)
-      socket.write(answersTo(all, begins))
-    } else socket.write(connectResponse())
-    isConnected = true
   })
 })
 
