@@ -1,4 +1,5 @@
 /** A service for cut-off-owners.ts: it may host a peer, and holds locks through that or through another process. */
+import { inspect } from 'node:util'
 import { open, share, type OpenOptions } from 'conclave'
 import { join, type App, type HeldLock } from 'conclave/recipes'
 import { answerRequests } from '../processes/ipc.ts'
@@ -25,7 +26,7 @@ const locks = new Map<string, HeldLock>()
 const abortedMs = new Map<string, number>()
 
 // The first stack trace parses the source map. That would pause the process at the first cut, for seconds on a busy machine.
-void new Error('warm-up').stack
+inspect(new Error('warm-up'))
 
 const beatMs = 20
 let lastBeatMs = nowMs()
