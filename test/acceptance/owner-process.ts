@@ -13,7 +13,7 @@ export interface OwnerOptions {
 
 /**
  * `acquire` returns when it has the lock, through the address `via` or else the service's own peer. `aborted` returns when
- * the signal of the lock aborted, or `null`. If the process was paused until then, it returns when the pause began.
+ * the abort event of the lock came, or `null`.
  */
 export type OwnerRequest =
   | { readonly type: 'acquire'; readonly lock: string; readonly via: string | undefined }
@@ -28,39 +28,18 @@ const abortedMs = new Map<string, number>()
 // The first stack trace parses the source map. That would pause the process at the first cut, for seconds on a busy machine.
 inspect(new Error('warm-up'))
 
-const beatMs = 20
-let lastBeatMs = nowMs()
-let lastPause = { fromMs: 0, untilMs: 0 }
-setInterval(noteBeat, beatMs)
-
 answerRequests(async (request: OwnerRequest) => {
   const { lock } = request
-  // After a pause, this request can come before the timers. Reading `aborted` checks the clock.
-  if (request.type === 'aborted')
-    return locks.get(lock)?.signal.aborted === true ? abortedMs.get(lock) : null
+  if (request.type === 'aborted') return abortedMs.get(lock) ?? null
   if (request.type !== 'acquire') return locks.get(lock)?.release()
   const app = apps.get(request.via) ?? joined(request.via)
   apps.set(request.via, app)
   const held = await (await app).acquire(lock)
   const atMs = nowMs()
   locks.set(lock, held)
-  const noteAbort = (): void => void abortedMs.set(lock, lastRanMs())
-  if (held.signal.aborted) noteAbort()
-  else held.signal.addEventListener('abort', noteAbort)
+  held.signal.addEventListener('abort', () => abortedMs.set(lock, nowMs()))
   return atMs
 })
-
-function noteBeat(): void {
-  const atMs = nowMs()
-  if (atMs - lastBeatMs > 10 * beatMs) lastPause = { fromMs: lastBeatMs, untilMs: atMs }
-  lastBeatMs = atMs
-}
-
-/** Returns the present time, or the start of a pause that has just ended: an owner that does not run does no harm. */
-function lastRanMs(): number {
-  noteBeat()
-  return lastBeatMs - lastPause.untilMs < beatMs ? lastPause.fromMs : lastBeatMs
-}
 
 async function joined(via: string | undefined): Promise<App> {
   const app = await join(via ?? (await own)!, '/owners', { sessionTimeoutMs })
