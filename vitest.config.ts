@@ -39,10 +39,10 @@ const long = [
   'packages/sim/test/{runner,scenarios}/*',
   'packages/storage/test/suite',
   'packages/storage/test/{directory,snapshot,store}/*',
-  'test/{log-thread,readme,text}',
-  'test/{compat,differential,examples,processes,released,simulation}/*',
-  'test/formation/{commands,scenarios}',
-  'test/recipes/seeds',
+  'test/{compat,compat/released,package,package/examples,support/processes,system}/*',
+  'test/simulated/{differential,simulation}/*',
+  'test/simulated/formation/{commands,scenarios}',
+  'test/simulated/recipes/seeds',
 ].map((pattern) => `${pattern}.test.ts`)
 
 const all =

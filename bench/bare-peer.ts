@@ -19,7 +19,7 @@ import { pageCodec, type Log } from '@conclave/storage'
 import { createHistogram } from 'node:perf_hooks'
 import { openBenchStore } from './bench-store.ts'
 import type { LoadResult } from './load.ts'
-import { answerRequests } from '../test/processes/ipc.ts'
+import { answerRequests } from '../test/support/processes/ipc.ts'
 
 const leaderId = 3
 const followerIds = [1, 2]

@@ -3,7 +3,7 @@
  * processes, with nothing else on top.
  */
 import { mkdirSync } from 'node:fs'
-import { Ensemble } from '../test/processes/ensemble.ts'
+import { Ensemble } from '../test/support/processes/ensemble.ts'
 import type { BareRequest } from './bare-peer.ts'
 import { benchDirectory, medianRun, type Bench, type Figures } from './harness.ts'
 import { callerCounts, warmUpSeconds, writeFigures, type LoadResult } from './load.ts'

@@ -1,7 +1,7 @@
 /** One process of the benches `ensemble` and `replicas`: a service with an embedded peer, and callers in the same process. */
 import { open, type Peer, type Session } from 'conclave'
 import { runLoad, type LoadResult } from './load.ts'
-import { answerRequests } from '../test/processes/ipc.ts'
+import { answerRequests } from '../test/support/processes/ipc.ts'
 import type { HostRequest } from './processes.ts'
 import { watchTurns, type LongestTurns } from './loop-watch.ts'
 

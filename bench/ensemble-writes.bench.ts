@@ -5,7 +5,7 @@
  * One ensemble has its peers in threads of their own, another one has them inline. They are measured by turns,
  * because on a shared machine only results from the same moment can be compared.
  */
-import type { Ensemble, Member } from '../test/processes/ensemble.ts'
+import type { Ensemble, Member } from '../test/support/processes/ensemble.ts'
 import type { PeerRequest, SteadyResult } from './ensemble-peer.ts'
 import { median, medianRun, type Bench, type Figures } from './harness.ts'
 import { callerCounts, warmUpSeconds, writeFigures, type LoadResult } from './load.ts'

@@ -1,7 +1,7 @@
 /** A service with a peer and an app, which reports what they cost it. It also runs on released versions. */
 import { open, type Peer } from 'conclave'
 import { join, type App } from 'conclave/recipes'
-import { answerRequests } from '../test/processes/ipc.ts'
+import { answerRequests } from '../test/support/processes/ipc.ts'
 import type { HostRequest } from './processes.ts'
 
 export type GuestRequest =

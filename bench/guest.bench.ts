@@ -1,8 +1,8 @@
 /** What a peer costs the service that embeds it: while idle, under a million locks, and with many waiters. */
-import { releasedProgram } from '../test/acceptance/released-program.ts'
-import { Ensemble } from '../test/processes/ensemble.ts'
-import { nodeCommand } from '../test/processes/service-process.ts'
-import { sleep } from '../test/processes/waiting.ts'
+import { releasedProgram } from '../test/system/acceptance/released-program.ts'
+import { Ensemble } from '../test/support/processes/ensemble.ts'
+import { nodeCommand } from '../test/support/processes/service-process.ts'
+import { sleep } from '../test/support/processes/waiting.ts'
 import type { GuestRequest, Usage } from './guest-peer.ts'
 import { benchDirectory, medianRun, type Bench, type Figures } from './harness.ts'
 import { startPeers } from './processes.ts'

@@ -4,7 +4,7 @@
  * during 5,000 writes per second.
  */
 import { rmSync } from 'node:fs'
-import { Ensemble } from '../test/processes/ensemble.ts'
+import { Ensemble } from '../test/support/processes/ensemble.ts'
 import { benchDirectory, medianRun, type Bench, type Figures } from './harness.ts'
 import { benchLaunch } from './processes.ts'
 import type { CheckpointFigures, LoadFigures, MemoryFigures, TreeRequest } from './tree-peer.ts'

@@ -3,7 +3,7 @@ import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { open, type Session, type Watch } from 'conclave'
 import { Lock } from 'conclave/recipes'
-import { freePorts } from '../test/processes/free-ports.ts'
+import { freePorts } from '../test/support/processes/free-ports.ts'
 import { benchDirectory, medianRun, type Bench, type Figures } from './harness.ts'
 import { Latencies } from './latencies.ts'
 

@@ -2,7 +2,7 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { open, type Peer } from 'conclave'
 import { join, type Schedules } from 'conclave/recipes'
-import { answerRequests } from '../test/processes/ipc.ts'
+import { answerRequests } from '../test/support/processes/ipc.ts'
 import type { HostRequest } from './processes.ts'
 
 const callers = 32

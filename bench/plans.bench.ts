@@ -3,7 +3,7 @@
  * with the default options. `BENCH_PLANS` sets their number.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Ensemble } from '../test/processes/ensemble.ts'
+import { Ensemble } from '../test/support/processes/ensemble.ts'
 import { benchDirectory, medianRun, type Bench, type Figures } from './harness.ts'
 import type { PlansRequest, PlansResult } from './plans-peer.ts'
 import { benchLaunch } from './processes.ts'

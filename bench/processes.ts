@@ -1,8 +1,12 @@
 /** The processes of a bench: scripts of this folder, each compiled into one file like a deployed application. */
 import type { OpenOptions, ReplicaOptions } from 'conclave'
-import { Ensemble } from '../test/processes/ensemble.ts'
-import { asOneFile } from '../test/processes/one-file.ts'
-import { nodeCommand, ServiceProcess, type Launch } from '../test/processes/service-process.ts'
+import { Ensemble } from '../test/support/processes/ensemble.ts'
+import { asOneFile } from '../test/support/processes/one-file.ts'
+import {
+  nodeCommand,
+  ServiceProcess,
+  type Launch,
+} from '../test/support/processes/service-process.ts'
 import { benchDirectory } from './harness.ts'
 
 /** The requests that `startPeers` needs from a script. */

@@ -1,6 +1,6 @@
 /** What each further replica costs the leader: one ensemble with discovery, which grows by observers. */
-import { Ensemble, type Member } from '../test/processes/ensemble.ts'
-import { sleep } from '../test/processes/waiting.ts'
+import { Ensemble, type Member } from '../test/support/processes/ensemble.ts'
+import { sleep } from '../test/support/processes/waiting.ts'
 import type { PeerRequest } from './ensemble-peer.ts'
 import { benchDirectory, medianRun, type Bench, type Figures } from './harness.ts'
 import { writeFigures, type LoadResult } from './load.ts'

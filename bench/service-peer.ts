@@ -4,7 +4,7 @@
  */
 import { pbkdf2 } from 'node:crypto'
 import { open, type Peer, type Session } from 'conclave'
-import { answerRequests } from '../test/processes/ipc.ts'
+import { answerRequests } from '../test/support/processes/ipc.ts'
 import type { HostRequest } from './processes.ts'
 import { Latencies } from './latencies.ts'
 

@@ -1,6 +1,6 @@
 /** Three services on this machine, each with an embedded peer: see service-peer.ts. */
 import type { OpenOptions } from 'conclave'
-import type { Ensemble } from '../test/processes/ensemble.ts'
+import type { Ensemble } from '../test/support/processes/ensemble.ts'
 import { startPeers } from './processes.ts'
 import type { Nuisance, ServiceRequest, ServiceStanding, WriteResult } from './service-peer.ts'
 

@@ -1,6 +1,6 @@
 /** One process of the `many-sessions` bench: a service with thousands of sessions on its peer. */
 import { open, type Peer, type Session, type Watch } from 'conclave'
-import { answerRequests } from '../test/processes/ipc.ts'
+import { answerRequests } from '../test/support/processes/ipc.ts'
 import type { HostRequest } from './processes.ts'
 
 export type SessionsRequest =

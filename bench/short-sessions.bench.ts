@@ -3,7 +3,7 @@
  * No session may be lost, and no leader.
  */
 import { availableParallelism } from 'node:os'
-import type { ServiceProcess } from '../test/processes/service-process.ts'
+import type { ServiceProcess } from '../test/support/processes/service-process.ts'
 import type { Bench, Figures } from './harness.ts'
 import { startScript } from './processes.ts'
 import type { ServiceRequest } from './service-peer.ts'

@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises'
 import { open, type Peer, type Session } from 'conclave'
 import { createSyncedFile } from '../packages/cli/src/commands/backups/synced-file.ts'
 import { watchTurns, type LongestTurns } from './loop-watch.ts'
-import { answerRequests } from '../test/processes/ipc.ts'
+import { answerRequests } from '../test/support/processes/ipc.ts'
 import { benchDirectory } from './harness.ts'
 
 const childrenPerParent = 1_000

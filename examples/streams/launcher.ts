@@ -1,7 +1,7 @@
 /** Starts, stalls, kills and ends the processes of the workers. */
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { asOneFile } from '../../test/processes/one-file.ts'
+import { asOneFile } from '../../test/support/processes/one-file.ts'
 import type { WorkerOptions } from './worker.ts'
 
 /** With tsx, each start would take seconds on a busy machine. */

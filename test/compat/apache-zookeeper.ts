@@ -2,8 +2,8 @@
 import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { startApacheZooKeeper, type ApacheVersion } from '../processes/apache-zookeeper.ts'
-import { freePorts } from '../processes/free-ports.ts'
+import { startApacheZooKeeper, type ApacheVersion } from '../support/processes/apache-zookeeper.ts'
+import { freePorts } from '../support/processes/free-ports.ts'
 
 /** Starts the server. `servers` lists it three times, because some programs connect to three. */
 export async function apacheEnsemble(

@@ -3,7 +3,7 @@ import { open, type Peer, type ZooKeeperOptions } from 'conclave'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { freePorts } from '../processes/free-ports.ts'
+import { freePorts } from '../support/processes/free-ports.ts'
 
 export interface ServingEnsemble {
   readonly peers: readonly Peer[]

@@ -1,6 +1,6 @@
 /** Three peers as separate processes, whose leader can be killed again and again. */
-import { EnsembleOfServices } from '../acceptance/ensemble-of-services.ts'
-import { sleep } from '../processes/waiting.ts'
+import { EnsembleOfServices } from '../system/acceptance/ensemble-of-services.ts'
+import { sleep } from '../support/processes/waiting.ts'
 
 export interface MortalEnsemble {
   /** The connection string for clients: `host:port,host:port,…`. */

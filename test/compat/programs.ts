@@ -5,9 +5,9 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { playTranscript, type ConsoleCommand } from './console.ts'
-import { olderZooKeeperVersion, type ApacheVersion } from '../processes/apache-zookeeper.ts'
-import { goProgram } from '../processes/go-program.ts'
-import { installed } from '../processes/installed.ts'
+import { olderZooKeeperVersion, type ApacheVersion } from '../support/processes/apache-zookeeper.ts'
+import { goProgram } from '../support/processes/go-program.ts'
+import { installed } from '../support/processes/installed.ts'
 import { competeWith } from './shared-owners.ts'
 
 const execute = promisify(execFile)

@@ -12,7 +12,7 @@
  * programs expect the right answers.
  */
 import { parseArgs } from 'node:util'
-import { sleep } from '../processes/waiting.ts'
+import { sleep } from '../support/processes/waiting.ts'
 import { apacheEnsemble } from './apache-zookeeper.ts'
 import { authenticating, namedOnly } from './authentication.ts'
 import { servingEnsemble } from './ensemble.ts'

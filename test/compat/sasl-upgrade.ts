@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect, open, type OpenOptions, type Session } from 'conclave'
 import { askWord } from '../../packages/cli/src/commands/ensemble/words.ts'
-import { releasedProgram } from '../acceptance/released-program.ts'
-import { modeOf, untilServing } from '../processes/apache-zookeeper.ts'
-import { freePorts } from '../processes/free-ports.ts'
-import { ServiceProcess } from '../processes/service-process.ts'
-import { until } from '../processes/waiting.ts'
+import { releasedProgram } from '../system/acceptance/released-program.ts'
+import { modeOf, untilServing } from '../support/processes/apache-zookeeper.ts'
+import { freePorts } from '../support/processes/free-ports.ts'
+import { ServiceProcess } from '../support/processes/service-process.ts'
+import { until } from '../support/processes/waiting.ts'
 
 const named = [{ permissions: 'all', scheme: 'sasl', id: 'ann' }]
 const own = [{ permissions: 'all', scheme: 'auth', id: '' }]

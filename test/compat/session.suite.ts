@@ -1,7 +1,7 @@
 /** Runs the suite of sessions on the server that `npm run test:compat` has started. */
 import { connect } from 'conclave'
 import { sessionSuite } from '../../packages/conclave/test/conformance/session-suite.ts'
-import { olderZooKeeperVersion } from '../processes/apache-zookeeper.ts'
+import { olderZooKeeperVersion } from '../support/processes/apache-zookeeper.ts'
 
 const servers = process.env['CONCLAVE_ZOOKEEPER'] ?? ''
 const version = process.env['CONCLAVE_ZOOKEEPER_VERSION'] ?? ''

@@ -1,7 +1,7 @@
 /** Tests node-zookeeper-client on three peers whose leader is killed again and again. */
 import { promisify } from 'node:util'
 import zookeeper, { type Client } from 'node-zookeeper-client'
-import { sleep, until } from '../processes/waiting.ts'
+import { sleep, until } from '../support/processes/waiting.ts'
 import { connectedClient, create, exists, isUnknown } from './node-client.ts'
 import type { Survivor } from './survivors.ts'
 

@@ -1,5 +1,5 @@
 /** Tests zkCli on three peers whose leader is killed again and again. */
-import { sleep, until } from '../processes/waiting.ts'
+import { sleep, until } from '../support/processes/waiting.ts'
 import { Console, type ConsoleCommand } from './console.ts'
 import { connectedClient, exists } from './node-client.ts'
 import type { Survivor } from './survivors.ts'

@@ -5,7 +5,7 @@
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { until } from '../processes/waiting.ts'
+import { until } from '../support/processes/waiting.ts'
 import * as clients from './programs.ts'
 import { survivingNodeClient } from './surviving-node-client.ts'
 import { survivingZkCli } from './surviving-zkcli.ts'

@@ -1,6 +1,6 @@
 /** The running systems that one group of lines compares. */
-import type { Ensemble } from '../../../test/processes/ensemble.ts'
-import type { ServiceProcess } from '../../../test/processes/service-process.ts'
+import type { Ensemble } from '../../../test/support/processes/ensemble.ts'
+import type { ServiceProcess } from '../../../test/support/processes/service-process.ts'
 import { benchDirectory } from '../../harness.ts'
 import type { LoadRequest } from '../load/requests.ts'
 import type { System } from '../systems/system.ts'

@@ -2,7 +2,7 @@
  * The load for ZooKeeper's protocol, in a process of its own. It serves Conclave, Apache ZooKeeper and the
  * stub.
  */
-import { answerRequests } from '../../../test/processes/ipc.ts'
+import { answerRequests } from '../../../test/support/processes/ipc.ts'
 import { Latencies } from '../../latencies.ts'
 import {
   childrenPerParent,

@@ -3,7 +3,7 @@
  * can produce.
  */
 import { createServer, type Socket } from 'node:net'
-import { answerRequests } from '../../../test/processes/ipc.ts'
+import { answerRequests } from '../../../test/support/processes/ipc.ts'
 import {
   connectResponse,
   constantReply,

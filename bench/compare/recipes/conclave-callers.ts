@@ -1,7 +1,7 @@
 /** A service that calls the recipes of Conclave: on its own peer, on the peer of another process, or over `zk://`. */
 import { connect, open, share, type OpenOptions } from 'conclave'
 import { join, type SessionSource } from 'conclave/recipes'
-import { answerRequests } from '../../../test/processes/ipc.ts'
+import { answerRequests } from '../../../test/support/processes/ipc.ts'
 import { answerCallers, machineMs, onSeen, type CallersRequest, type Calls } from './callers.ts'
 
 export type ConclaveRequest =

@@ -1,7 +1,7 @@
 /** A service that locks with Redlock, on one Redis or on several. It has the other calls only on one. */
 import { Redis } from 'ioredis'
 import Redlock from 'redlock'
-import { answerRequests } from '../../../test/processes/ipc.ts'
+import { answerRequests } from '../../../test/support/processes/ipc.ts'
 import { answerCallers, machineMs, onSeen, type CallersRequest, type Calls } from './callers.ts'
 
 export type RedisRequest =

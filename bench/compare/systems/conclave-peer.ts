@@ -1,6 +1,6 @@
 /** One member of Conclave: a service with an embedded peer and a port for ZooKeeper clients. */
 import { open } from 'conclave'
-import { answerRequests } from '../../../test/processes/ipc.ts'
+import { answerRequests } from '../../../test/support/processes/ipc.ts'
 
 answerRequests(async (options: Parameters<typeof open>[0]): Promise<unknown> => {
   const peer = await open(options)

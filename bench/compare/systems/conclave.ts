@@ -1,6 +1,6 @@
 /** Conclave as a system of the comparison: three services with embedded peers, asked over ZooKeeper's protocol. */
-import { modeOf } from '../../../test/processes/apache-zookeeper.ts'
-import { Ensemble } from '../../../test/processes/ensemble.ts'
+import { modeOf } from '../../../test/support/processes/apache-zookeeper.ts'
+import { Ensemble } from '../../../test/support/processes/ensemble.ts'
 import { benchLaunch, startScript } from '../../processes.ts'
 import type { System } from './system.ts'
 

@@ -2,10 +2,10 @@
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { Ensemble, type Member } from '../../../test/processes/ensemble.ts'
-import { goProgram } from '../../../test/processes/go-program.ts'
-import { ServiceProcess } from '../../../test/processes/service-process.ts'
-import { until } from '../../../test/processes/waiting.ts'
+import { Ensemble, type Member } from '../../../test/support/processes/ensemble.ts'
+import { goProgram } from '../../../test/support/processes/go-program.ts'
+import { ServiceProcess } from '../../../test/support/processes/service-process.ts'
+import { until } from '../../../test/support/processes/waiting.ts'
 import { requireProgram, type System } from './system.ts'
 
 /** The module with the load, whose go.mod also names the version of the members. */

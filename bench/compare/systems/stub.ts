@@ -1,5 +1,5 @@
 /** The stub as a system: its figures are the limit of the load for ZooKeeper's protocol. */
-import { Ensemble } from '../../../test/processes/ensemble.ts'
+import { Ensemble } from '../../../test/support/processes/ensemble.ts'
 import { benchLaunch, startScript } from '../../processes.ts'
 import { stubName } from '../report/rows.ts'
 import type { System } from './system.ts'

@@ -1,8 +1,8 @@
 /** What the comparison needs from each system: an ensemble, and a process that loads it. */
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import type { Ensemble } from '../../../test/processes/ensemble.ts'
-import type { ServiceProcess } from '../../../test/processes/service-process.ts'
+import type { Ensemble } from '../../../test/support/processes/ensemble.ts'
+import type { ServiceProcess } from '../../../test/support/processes/service-process.ts'
 import type { LoadRequest } from '../load/requests.ts'
 
 export interface System {

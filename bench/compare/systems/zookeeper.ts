@@ -7,9 +7,9 @@ import {
   modeOf,
   untilServing,
   zooKeeperVersions,
-} from '../../../test/processes/apache-zookeeper.ts'
-import { Ensemble } from '../../../test/processes/ensemble.ts'
-import { freePorts } from '../../../test/processes/free-ports.ts'
+} from '../../../test/support/processes/apache-zookeeper.ts'
+import { Ensemble } from '../../../test/support/processes/ensemble.ts'
+import { freePorts } from '../../../test/support/processes/free-ports.ts'
 import { startScript } from '../../processes.ts'
 import { sessionTimeoutMs } from '../load/wire-frames.ts'
 import { requireProgram, type System } from './system.ts'

@@ -1,7 +1,7 @@
 /** Runs `conclave` as a process, with stdout and stderr apart. */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { onTestFinished } from 'vitest'
-import { bundled } from '../../../test/processes/one-file.ts'
+import { bundled } from '../../../test/support/processes/one-file.ts'
 
 const main = await bundled('packages/cli/src/main.ts')
 

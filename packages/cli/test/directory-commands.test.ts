@@ -6,7 +6,7 @@ import { inspectBackup } from 'conclave/backup'
 import { open, type Peer } from 'conclave'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { run, type Output } from './captured-screen.ts'
-import { freePorts } from '../../../test/processes/free-ports.ts'
+import { freePorts } from '../../../test/support/processes/free-ports.ts'
 
 const host = '127.0.0.1'
 const timing = { heartbeatMs: 50, silentPeerMs: 1_000, electionSettleMs: 50 }

@@ -5,7 +5,7 @@ import { open } from 'conclave'
 import { expect, onTestFinished, test } from 'vitest'
 import { atLeast, atMost, findingCells, findingJson } from '../src/commands/doctor/finding.ts'
 import { run, type Output } from './captured-screen.ts'
-import { freePorts } from '../../../test/processes/free-ports.ts'
+import { freePorts } from '../../../test/support/processes/free-ports.ts'
 import { folderWith } from './temporary-folder.ts'
 
 interface Check {

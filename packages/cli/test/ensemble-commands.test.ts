@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { open } from 'conclave'
 import { expect, onTestFinished, test } from 'vitest'
 import { run, type Output } from './captured-screen.ts'
-import { freePorts } from '../../../test/processes/free-ports.ts'
+import { freePorts } from '../../../test/support/processes/free-ports.ts'
 import { sharedPeer } from './shared-peer.ts'
 
 const shared = sharedPeer()

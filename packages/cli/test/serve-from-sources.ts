@@ -1,7 +1,7 @@
 /** Starts the command `conclave` from the sources, and kills it at the end of the test. */
 import { onTestFinished } from 'vitest'
-import { bundled } from '../../../test/processes/one-file.ts'
-import { ServiceProcess } from '../../../test/processes/service-process.ts'
+import { bundled } from '../../../test/support/processes/one-file.ts'
+import { ServiceProcess } from '../../../test/support/processes/service-process.ts'
 
 const main = await bundled('packages/cli/src/main.ts')
 

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { conclave } from './serve-from-sources.ts'
-import { freePorts } from '../../../test/processes/free-ports.ts'
+import { freePorts } from '../../../test/support/processes/free-ports.ts'
 import { portOf, roleOf, word } from './serve-output.ts'
 import { folderWith } from './temporary-folder.ts'
 

@@ -1,6 +1,6 @@
 /** Reads what a process of `conclave serve` reports: in its log, and for four-letter words. */
 import { connect } from 'node:net'
-import type { ServiceProcess } from '../../../test/processes/service-process.ts'
+import type { ServiceProcess } from '../../../test/support/processes/service-process.ts'
 
 /** Returns the port for clients, from the log. */
 export function portOf({ text }: ServiceProcess): number {

@@ -8,8 +8,8 @@ import { expect, test, vi } from 'vitest'
 import { configurationOf } from '../src/configuration/configuration.ts'
 import { readFlags } from '../src/configuration/serve-flags.ts'
 import { conclave } from './serve-from-sources.ts'
-import { freePorts } from '../../../test/processes/free-ports.ts'
-import type { ServiceProcess } from '../../../test/processes/service-process.ts'
+import { freePorts } from '../../../test/support/processes/free-ports.ts'
+import type { ServiceProcess } from '../../../test/support/processes/service-process.ts'
 import { portOf, roleOf, word } from './serve-output.ts'
 import { folderWith } from './temporary-folder.ts'
 
@@ -17,7 +17,7 @@ const patience = { timeout: 60_000, interval: 100 }
 
 /** Reads a certificate or key for tests. */
 function pem(name: string): string {
-  const file = new URL(`../../../test/certificates/${name}.pem`, import.meta.url)
+  const file = new URL(`../../../test/support/certificates/${name}.pem`, import.meta.url)
   return readFileSync(fileURLToPath(file), 'utf8')
 }
 

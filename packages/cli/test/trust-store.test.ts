@@ -8,7 +8,7 @@ import { readZooCfg } from '../src/configuration/zoo-cfg.ts'
 import { folderWith } from './temporary-folder.ts'
 
 function pem(name: string): string {
-  const file = new URL(`../../../test/certificates/${name}.pem`, import.meta.url)
+  const file = new URL(`../../../test/support/certificates/${name}.pem`, import.meta.url)
   return readFileSync(fileURLToPath(file), 'utf8')
 }
 

@@ -1,10 +1,10 @@
-/** Reads the certificates in test/certificates. The script make.sh in that folder creates them. */
+/** Reads the certificates in test/support/certificates. The script make.sh in that folder creates them. */
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
 function pem(name: string): string {
   return readFileSync(
-    fileURLToPath(new URL(`../../../test/certificates/${name}.pem`, import.meta.url)),
+    fileURLToPath(new URL(`../../../test/support/certificates/${name}.pem`, import.meta.url)),
     'utf8',
   )
 }

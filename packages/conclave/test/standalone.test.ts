@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { open, type CoordinationError, type OpenOptions } from 'conclave'
 import { describe, expect, test, vi } from 'vitest'
-import { bundled } from '../../../test/processes/one-file.ts'
+import { bundled } from '../../../test/support/processes/one-file.ts'
 import { rejectionOf } from './local/scripted-host.ts'
 import { freePorts, openPeer, temporaryFolder } from './workspace.ts'
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { open, type OpenOptions, type Peer } from 'conclave'
 import { onTestFinished } from 'vitest'
-import { freePorts } from '../../../test/processes/free-ports.ts'
+import { freePorts } from '../../../test/support/processes/free-ports.ts'
 
 export { freePorts }
 

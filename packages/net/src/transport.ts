@@ -1,7 +1,7 @@
 /**
  * The Transport port: links to the other peers of the ensemble. A link has two lanes, each of them FIFO.
  * It breaks instead of losing, repeating or reordering messages. `tcp-transport.ts` uses sockets,
- * `memory-transport.ts` works within one process; `suite.ts` tests both.
+ * `memory-transport.ts` works within one process; `test/suite.ts` tests both.
  */
 import type {
   Announcement,

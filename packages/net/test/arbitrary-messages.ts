@@ -10,7 +10,7 @@ import type {
   Zxid,
 } from '@conclave/core/internal'
 import fc, { type Arbitrary } from 'fast-check'
-import { samplePage } from '../src/suite.ts'
+import { samplePage } from './suite.ts'
 
 type Of<T extends Message['type']> = Extract<Message, { type: T }>
 

@@ -1,11 +1,11 @@
-/** TLS for peers in tests, with the certificates of test/certificates. */
+/** TLS for peers in tests, with the certificates of test/support/certificates. */
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { SecureContextOptions } from 'node:tls'
 import { PeerTls, type PeerTlsOptions } from '../src/tcp/peer-tls.ts'
 
 function pem(name: string): string {
-  const file = new URL(`../../../test/certificates/${name}.pem`, import.meta.url)
+  const file = new URL(`../../../test/support/certificates/${name}.pem`, import.meta.url)
   return readFileSync(fileURLToPath(file), 'utf8')
 }
 

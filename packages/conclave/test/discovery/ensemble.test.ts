@@ -1,4 +1,4 @@
-/** Identical replicas on real disks and sockets. test/formation has the faults, in virtual time. */
+/** Identical replicas on real disks and sockets. test/simulated/formation has the faults, in virtual time. */
 import { cp, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { share, type Peer } from 'conclave'

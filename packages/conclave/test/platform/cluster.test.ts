@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { bundled } from '../../../../test/processes/one-file.ts'
+import { bundled } from '../../../../test/support/processes/one-file.ts'
 import { freePorts, temporaryFolder } from '../workspace.ts'
 
 const program = await bundled('packages/conclave/test/platform/cluster-program.ts')

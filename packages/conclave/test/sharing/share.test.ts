@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { share, type SharedPeer } from 'conclave'
 import { join as joinApp } from 'conclave/recipes'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { bundled } from '../../../../test/processes/one-file.ts'
+import { bundled } from '../../../../test/support/processes/one-file.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 import type { Report } from './sharing-program.ts'
 

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import type { Worker } from 'node:worker_threads'
 import { open, type CoordinationError, type OpenOptions } from 'conclave'
 import { describe, expect, test } from 'vitest'
-import { bundled } from '../../../../test/processes/one-file.ts'
+import { bundled } from '../../../../test/support/processes/one-file.ts'
 import { rejectionOf } from '../local/scripted-host.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 

@@ -7,7 +7,7 @@ import { Codec } from '../../src/codec/codec.ts'
 import { encodeFrame, FrameSplitter, type Frame } from '../../src/frame.ts'
 import { defaultTransportLimits } from '../../src/limits.ts'
 import { ProtocolError } from '../../src/protocol-error.ts'
-import { parseSamplePage, sampleMessages, samplePage } from '../../src/suite.ts'
+import { parseSamplePage, sampleMessages, samplePage } from '../suite.ts'
 import { anyMessage } from '../arbitrary-messages.ts'
 
 const limits = defaultTransportLimits

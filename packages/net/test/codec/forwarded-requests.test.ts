@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { Codec } from '../../src/codec/codec.ts'
 import { FrameSplitter } from '../../src/frame.ts'
 import { defaultTransportLimits } from '../../src/limits.ts'
-import { parseSamplePage } from '../../src/suite.ts'
+import { parseSamplePage } from '../suite.ts'
 
 function carryData(messages: readonly Message[]): Message[] {
   const codec = new Codec({ limits: defaultTransportLimits, parsePage: parseSamplePage })

@@ -3,7 +3,7 @@ import { defaultTransportLimits as limits } from '../../src/limits.ts'
 import { expect, test } from 'vitest'
 import { Codec } from '../../src/codec/codec.ts'
 import { FrameSplitter, type Frame } from '../../src/frame.ts'
-import { parseSamplePage } from '../../src/suite.ts'
+import { parseSamplePage } from '../suite.ts'
 
 const codec = new Codec({ limits, parsePage: parseSamplePage })
 

@@ -2,8 +2,8 @@ import { makeZxid, type Message } from '@conclave/core/internal'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { MemoryNetwork } from '../../src/memory/memory-network.ts'
 import type { Schedule } from '../../src/tcp/notices.ts'
-import type { HarnessOptions, TransportHarness } from '../../src/suite/harness.ts'
-import { parseSamplePage, Recorder, transportSuite } from '../../src/suite.ts'
+import type { HarnessOptions, TransportHarness } from '../suite/harness.ts'
+import { parseSamplePage, Recorder, transportSuite } from '../suite.ts'
 import type { Transport, TransportListener } from '../../src/transport.ts'
 
 function harnessOf(network: MemoryNetwork): TransportHarness {

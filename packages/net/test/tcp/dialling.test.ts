@@ -1,6 +1,6 @@
 /** How a peer tries to reach others. */
 import { expect, onTestFinished, test } from 'vitest'
-import { Recorder } from '../../src/suite.ts'
+import { Recorder } from '../suite.ts'
 import { TcpHarness } from './tcp-harness.ts'
 
 test('a peer is dialled at each of its addresses, with each secret', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { Notices } from '../../src/tcp/notices.ts'
-import { Recorder } from '../../src/suite.ts'
+import { Recorder } from '../suite.ts'
 import { FakeClock } from '../fake-clock.ts'
 
 /** Returns a schedule whose tasks the test runs. */

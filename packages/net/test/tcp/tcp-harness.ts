@@ -1,8 +1,8 @@
 /** Transports on loopback. They reach each other through proxies that a test can disturb. */
 import type { PeerId } from '@conclave/core/internal'
-import type { HarnessOptions, TransportHarness } from '../../src/suite/harness.ts'
+import type { HarnessOptions, TransportHarness } from '../suite/harness.ts'
 import type { PeerTls } from '../../src/tcp/peer-tls.ts'
-import { parseSamplePage } from '../../src/suite.ts'
+import { parseSamplePage } from '../suite.ts'
 import { openTcpTransport, type TcpTransportOptions } from '../../src/tcp/tcp-transport.ts'
 import type { Transport, TransportListener } from '../../src/transport.ts'
 import { TcpProxy } from './tcp-proxy.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { transportSuite } from '../../src/suite.ts'
+import { transportSuite } from '../suite.ts'
 import { tlsOf } from '../peer-certificates.ts'
 import { TcpHarness } from './tcp-harness.ts'
 

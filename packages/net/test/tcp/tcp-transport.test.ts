@@ -3,7 +3,7 @@ import { CoordinationError, makeZxid, type Message } from '@conclave/core/intern
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { systemClock, type Clock } from '@conclave/runtime'
 import { encodeFrame } from '../../src/frame.ts'
-import { parseSamplePage, Recorder, samplePage } from '../../src/suite.ts'
+import { parseSamplePage, Recorder, samplePage } from '../suite.ts'
 import { openTcpTransport, type TcpTransportOptions } from '../../src/tcp/tcp-transport.ts'
 import type { Transport } from '../../src/transport.ts'
 import { FakeClock } from '../fake-clock.ts'

@@ -1,6 +1,6 @@
 /**
  * The Snapshot port: the replicated state at one page end, updated by checkpoints. `level-snapshot.ts`
- * keeps it in LevelDB, `memory-snapshot.ts` in memory; `suite.ts` tests both.
+ * keeps it in LevelDB, `memory-snapshot.ts` in memory; `test/suite.ts` tests both.
  */
 import type { Checkpoint, SnapshotRecord, SnapshotSummary, Znode } from '@conclave/core/internal'
 

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { packBackup } from '../../src/backup/backup-file.ts'
 import { BackupReader } from '../../src/backup/backup-reader.ts'
 import { MemorySnapshot } from '../../src/memory/memory-snapshot.ts'
-import { MapReplica, MapSink, session, znode } from '../../src/suite/replica.ts'
+import { MapReplica, MapSink, session, znode } from '../suite/replica.ts'
 
 const origin = { ensembleId: 4711, peerId: 2, takenMs: 1_700_000_000_000 }
 

@@ -11,7 +11,7 @@ import {
 import { expect, test } from 'vitest'
 import { pageCodec } from '../../src/index.ts'
 import { StoppedStore } from '../../src/backup/stopped-store.ts'
-import { MapReplica, znode } from '../../src/suite/replica.ts'
+import { MapReplica, znode } from '../suite/replica.ts'
 import { founding, openTestStore } from '../open-store.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 

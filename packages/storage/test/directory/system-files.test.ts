@@ -2,7 +2,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { History } from '../../src/suite/history.ts'
+import { History } from '../suite/history.ts'
 import { openTestStore } from '../open-store.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 

@@ -2,8 +2,8 @@ import { noPage, type Page } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
 import { MemoryLog } from '../../src/memory/memory-log.ts'
 import { MemoryStore } from '../../src/memory/memory-store.ts'
-import { History, Told } from '../../src/suite/history.ts'
-import { MapReplica, MapSink, znode } from '../../src/suite/replica.ts'
+import { History, Told } from '../suite/history.ts'
+import { MapReplica, MapSink, znode } from '../suite/replica.ts'
 
 function newStore(damaged?: string): MemoryStore<MapReplica> {
   return new MemoryStore({

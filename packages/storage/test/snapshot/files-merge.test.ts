@@ -10,7 +10,7 @@ import { FilesReader } from '../../src/snapshot/files-reader.ts'
 import { formatChange, recordChange, summaryChange } from '../../src/snapshot/keyspace.ts'
 import { putChange } from '../../src/snapshot/level-installer.ts'
 import { LevelReader } from '../../src/snapshot/level-reader.ts'
-import { session, znode } from '../../src/suite/replica.ts'
+import { session, znode } from '../suite/replica.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 import { recordsInFiles, recordsOf } from './written-snapshot.ts'
 

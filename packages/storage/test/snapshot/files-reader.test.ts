@@ -10,7 +10,7 @@ import { versionOf } from '../../src/snapshot/level-manifest.ts'
 import { LevelSnapshot } from '../../src/snapshot/level-snapshot.ts'
 import { CorruptionError } from '../../src/snapshot/snapshot.ts'
 import type { ReaderThreads } from '../../src/snapshot/thread-reader.ts'
-import { session, znode } from '../../src/suite/replica.ts'
+import { session, znode } from '../suite/replica.ts'
 import { testedThreads } from './reader-threads.ts'
 import { createSink, fileIn, open, recordsInFiles, recordsOf, written } from './written-snapshot.ts'
 

@@ -20,7 +20,7 @@ import {
   anySession,
   anyZxid,
 } from '../arbitraries.ts'
-import { session, znode } from '../../src/suite/replica.ts'
+import { session, znode } from '../suite/replica.ts'
 
 const plain = { noNullPrototype: true }
 

@@ -4,7 +4,7 @@ import { InvariantError, makeZxid } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
 import { createLevelSnapshot } from '../../src/snapshot/level-snapshot.ts'
 import { CorruptionError } from '../../src/snapshot/snapshot.ts'
-import { MapReplica, znode } from '../../src/suite/replica.ts'
+import { MapReplica, znode } from '../suite/replica.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 import { fileIn, open, written } from './written-snapshot.ts'
 

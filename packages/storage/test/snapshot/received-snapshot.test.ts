@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { InvariantError, makeZxid } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
 import { TransferError } from '../../src/snapshot/snapshot-transfer.ts'
-import type { MapReplica } from '../../src/suite/replica.ts'
+import type { MapReplica } from '../suite/replica.ts'
 import { open, written } from './written-snapshot.ts'
 
 describe('a received snapshot', () => {

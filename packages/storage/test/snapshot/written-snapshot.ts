@@ -13,7 +13,7 @@ import { createLevelSnapshot, LevelSnapshot } from '../../src/snapshot/level-sna
 import { znodesIn } from '../../src/snapshot/snapshot-part.ts'
 import { ChunkUnpacker } from '../../src/snapshot/snapshot-transfer.ts'
 import type { SnapshotReader } from '../../src/snapshot/snapshot.ts'
-import { digestOf, MapReplica, MapSink, session, znode } from '../../src/suite/replica.ts'
+import { digestOf, MapReplica, MapSink, session, znode } from '../suite/replica.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 
 export const createSink = () => new MapSink()

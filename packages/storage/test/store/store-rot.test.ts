@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { CoordinationError } from '@conclave/core/internal'
 import { expect, test } from 'vitest'
 import type { RecoveredState } from '@conclave/core/internal'
-import type { MapReplica } from '../../src/suite/replica.ts'
+import type { MapReplica } from '../suite/replica.ts'
 import { liveABit, openTestStore } from '../open-store.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
 

@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib'
 import type { Page } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
 import { CorruptionError } from '../../src/snapshot/snapshot.ts'
-import { History } from '../../src/suite/history.ts'
+import { History } from '../suite/history.ts'
 import { emptyLogState, type LogState } from '../../src/wal/log-state.ts'
 import {
   chainStart,

@@ -8,7 +8,7 @@ import {
 import { describe, expect, test } from 'vitest'
 import { CorruptionError } from '../../src/snapshot/snapshot.ts'
 import type { RecoveredWriteAheadLog } from '../../src/wal/recovered-log.ts'
-import { History } from '../../src/suite/history.ts'
+import { History } from '../suite/history.ts'
 import { MemoryFiles } from '../memory-files.ts'
 import { directory, openLog, readAll } from './open-log.ts'
 

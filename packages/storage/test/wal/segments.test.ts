@@ -1,7 +1,7 @@
 import { makeZxid, noPage, type LogRecord, type Page } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
 import { CorruptionError } from '../../src/snapshot/snapshot.ts'
-import { History } from '../../src/suite/history.ts'
+import { History } from '../suite/history.ts'
 import { MemoryFiles } from '../memory-files.ts'
 import { openLog, readAll } from './open-log.ts'
 

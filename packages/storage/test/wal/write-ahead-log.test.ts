@@ -6,7 +6,7 @@ import {
   type Page,
 } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
-import { History } from '../../src/suite/history.ts'
+import { History } from '../suite/history.ts'
 import { settled } from '../manual-clock.ts'
 import { MemoryFiles } from '../memory-files.ts'
 import { openLog, readAll } from './open-log.ts'

@@ -1,0 +1,94 @@
+/** Tools that watch a project, or bundle it: nodemon, and Next.js with examples/next. */
+import assert from 'node:assert/strict'
+import { appendFileSync, cpSync, renameSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { freePorts } from '../../support/processes/free-ports.ts'
+import { ServiceProcess } from '../../support/processes/service-process.ts'
+import { until } from '../../support/processes/waiting.ts'
+import { readText, root } from '../../support/source-files.ts'
+import { clean, run, type Project } from './project.ts'
+
+const quiet = { NEXT_TELEMETRY_DISABLED: '1' }
+
+/** Runs a command with all its processes while `use` runs. An error has what it has printed. */
+async function during(
+  { command, cwd, env }: { command: readonly string[]; cwd: string; env?: NodeJS.ProcessEnv },
+  use: (service: ServiceProcess) => Promise<void>,
+): Promise<void> {
+  const service = new ServiceProcess({
+    command,
+    cwd,
+    env: { ...clean, ...env },
+    channel: 'text',
+    isGroup: true,
+  })
+  try {
+    await use(service)
+  } catch (error) {
+    throw new Error(`${command.join(' ')} has printed:\n${service.text}`, { cause: error })
+  } finally {
+    await service.kill()
+  }
+}
+
+function countOf({ text }: ServiceProcess, part: string): number {
+  return text.split(part).length - 1
+}
+
+function untilReports(service: ServiceProcess, more: number): Promise<void> {
+  const wanted = countOf(service, 'writes the report') + more
+  return until('the job has run', () => countOf(service, 'writes the report') >= wanted)
+}
+
+/** The README's job, with a data directory that nodemon sees. It restarts once for a change, and then stays. */
+export async function checkNodemon(project: Project): Promise<void> {
+  await project.install(['nodemon@3.1.10'])
+  project.write(
+    'job.mjs',
+    readText('examples/report-job.ts').replace('*/5', '*').replace("'.conclave'", "'data'"),
+  )
+  const command = ['node', 'node_modules/nodemon/bin/nodemon.js', 'job.mjs']
+  await during({ command, cwd: project.folder }, async (service) => {
+    await untilReports(service, 3)
+    const before = countOf(service, 'starting `node')
+    appendFileSync(join(project.folder, 'job.mjs'), '\n')
+    await until('nodemon has restarted', () => countOf(service, 'starting `node') > before)
+    await untilReports(service, 3)
+    assert.equal(countOf(service, 'starting `node'), before + 1)
+  })
+}
+
+export async function checkNext(project: Project): Promise<void> {
+  await project.install(['next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1'])
+  const cwd = project.folder
+  cpSync(join(root, 'examples/next'), cwd, { recursive: true })
+  const [port = 0] = await freePorts(1)
+  const next = 'node_modules/next/dist/bin/next'
+  const command = ['node', next, 'dev', '--hostname', '127.0.0.1', '--port', String(port)]
+  await during({ command, cwd, env: quiet }, async (service) => {
+    await checkServer(service, port)
+    appendFileSync(join(cwd, 'conclave.js'), '\nconsole.log("loaded again")\n')
+    await until('the module is loaded again', async () => {
+      await fetch(`http://127.0.0.1:${port}/api/invoice`, { method: 'POST' })
+      return service.text.includes('loaded again')
+    })
+    await checkServer(service, port)
+  })
+  await run('node', [next, 'build'], { cwd, env: quiet })
+  // As in an image, which has nothing else.
+  const alone = `${cwd}-standalone`
+  renameSync(join(cwd, '.next/standalone'), alone)
+  rmSync(cwd, { recursive: true })
+  const env = { ...quiet, HOSTNAME: '127.0.0.1', PORT: String(port) }
+  await during({ command: ['node', 'server.js'], cwd: alone, env }, (service) =>
+    checkServer(service, port),
+  )
+}
+
+async function checkServer(service: ServiceProcess, port: number): Promise<void> {
+  await untilReports(service, 1)
+  const invoice = await fetch(`http://127.0.0.1:${port}/api/invoice`, { method: 'POST' })
+  assert.match(await invoice.text(), /^\{"token":"\d+"\}$/)
+  const page = await fetch(`http://127.0.0.1:${port}/conclave?part=main`)
+  assert.match(await page.text(), /report/)
+}

@@ -1,0 +1,152 @@
+/**
+ * The examples of docs/adapters.md with the installed package: two processes of each service, and the third peer here.
+ * Checks that no fire runs twice, and that the processes leave in order. And the adapters for metrics.
+ */
+import assert from 'node:assert/strict'
+import type { ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync } from 'node:fs'
+import { join } from 'node:path'
+import { open, type Session } from 'conclave'
+import { transform } from 'esbuild'
+import { freePorts } from '../../support/processes/free-ports.ts'
+import { until } from '../../support/processes/waiting.ts'
+import { readManifest, readText } from '../../support/source-files.ts'
+import type { Project } from './project.ts'
+
+const examples = ['node-cron', 'nest', 'fastify']
+const { devDependencies = {} } = readManifest('package.json')
+const { peerDependencies = {} } = readManifest('packages/conclave/package.json')
+const hosts = Object.keys(peerDependencies)
+
+/** The versions of the other tests. */
+export const newestHosts = [...hosts, '@opentelemetry/sdk-metrics', 'reflect-metadata', 'rxjs'].map(
+  (name) => `${name}@${devDependencies[name] ?? ''}`,
+)
+
+/** The first version of each range, and what those need. This NestJS is CommonJS. */
+export const oldestHosts = [
+  ...hosts.map((name) => `${name}@${/[\d.]+/.exec(peerDependencies[name] ?? '')?.[0] ?? ''}`),
+  ...['@opentelemetry/sdk-metrics@1.8.0', 'reflect-metadata@0.1.13', 'rxjs@7.8.2'],
+]
+
+/** The NestJS between those two. */
+export const hostsWithNest11 = [
+  ...newestHosts.filter((name) => !name.startsWith('@nestjs/')),
+  ...['@nestjs/common@11.1.6', '@nestjs/core@11.1.6', '@nestjs/schedule@6.0.1'],
+]
+
+const ofMetrics = `
+import assert from 'node:assert/strict'
+import { metrics } from '@opentelemetry/api'
+import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics'
+import { open } from 'conclave'
+import { instrument, register } from 'conclave/metrics'
+import { Registry } from 'prom-client'
+
+const peer = await open({ id: 1, dir: 'data', ensemble: 'standalone' })
+await peer.ready()
+await peer.session()
+
+const registry = new Registry()
+register(peer, registry)
+assert.match(await registry.metrics(), /^conclave_\\w+_bucket\\{le="\\+Inf",peer="1"\\} [1-9]/m)
+
+const reader = new MetricReader()
+const provider = new MeterProvider({ readers: [reader] })
+// The first versions have this method instead of the option.
+provider.addMetricReader?.(reader)
+metrics.setGlobalMeterProvider(provider)
+await instrument(peer)
+const { resourceMetrics, errors } = await reader.collect()
+assert.deepEqual(errors, [])
+assert.ok(resourceMetrics.scopeMetrics[0].metrics.some((metric) => metric.dataPoints.length > 0))
+await peer.close()
+`
+
+/** A process of a service, with everything that it prints. */
+interface Service {
+  readonly process: ChildProcess
+  readonly lines: string[]
+  errors: string
+}
+
+/** The project must have the hosts. */
+export async function checkHosts(project: Project, node: string): Promise<void> {
+  for (const name of ['peer', ...examples]) await writeExample(project, name)
+  project.write('metrics.mjs', ofMetrics)
+  await Promise.all([
+    ...examples.map((name) => checkHost(project, node, name)),
+    project.runFresh(node, 'metrics.mjs'),
+  ])
+}
+
+/** Writes an example as JavaScript. Its job runs every second. */
+async function writeExample(project: Project, name: string): Promise<void> {
+  const source = readText(`examples/adapters/${name}.ts`)
+    .replace("'./peer.ts'", "'./peer.mjs'")
+    .replace("'0 3 * * *'", "'* * * * * *'")
+    // node-cron has `shutdown` since 4.6.
+    .replace(
+      'cron.shutdown(5_000)',
+      '(cron.shutdown?.(5_000) ?? cron.getTasks().forEach((task) => task.stop()))',
+    )
+    // The first fires could come before the peers have found each other.
+    .replace(', peer })]', ', peer, join: { waitForSession: true } })]')
+  const tsconfigRaw = { compilerOptions: { experimentalDecorators: true } }
+  const { code } = await transform(source, { loader: 'ts', target: 'node20.19', tsconfigRaw })
+  project.write(`${name}.mjs`, code)
+}
+
+async function checkHost(project: Project, node: string, name: string): Promise<void> {
+  const cwd = mkdtempSync(join(project.folder, `${name}-`))
+  const ports = await freePorts(3)
+  const env = { PORTS: ports.join(), PORT: '0' }
+  const services = ['1', '2'].map((id) =>
+    collect(project.start(node, `${name}.mjs`, { cwd, env: { ...env, PEER: id } })),
+  )
+  const ensemble = ports.map((port, index) => ({ id: index + 1, host: '127.0.0.1', port }))
+  const peer = await open({ id: 3, dir: join(cwd, 'peer-3'), ensemble })
+  try {
+    const session = await peer.session({ timeoutMs: 60_000 })
+    const linesOf = (): string[] => services.flatMap((service) => service.lines)
+    const hasFailed = (): boolean => services.some((service) => service.process.exitCode !== null)
+    await until(`${name} has run three times`, () => linesOf().length >= 3 || hasFailed())
+    const exits = services.map((service) => once(service.process, 'exit'))
+    for (const service of services) service.process.kill('SIGTERM')
+    const ends = await Promise.all(exits)
+    const errors = services.map((service) => service.errors).join('')
+    // On a busy machine, the hosts also warn that a fire is late.
+    assert.doesNotMatch(errors, /error/i, `${name} has printed ${errors}`)
+    // NestJS ends its process by the same signal.
+    for (const end of ends) assert.deepEqual(end, name === 'nest' ? [null, 'SIGTERM'] : [0, null])
+    // Without an orderly end, they would stay until their sessions expire.
+    assert.deepEqual(await childrenOf(session, '/billing/members'), [], `${name}: members`)
+    checkRuns(name, linesOf(), await childrenOf(session, '/billing/fires'))
+  } finally {
+    for (const service of services) service.process.kill('SIGKILL')
+    await peer.close()
+  }
+}
+
+/** A fire whose process was asked to end can stay without a run. */
+function checkRuns(name: string, lines: readonly string[], fires: readonly string[]): void {
+  const fireCount = name === 'fastify' ? new Set(lines).size : fires.length
+  const missingCount = fireCount - lines.length
+  assert.ok([0, 1].includes(missingCount), `${name}: ${lines.length} runs of ${fireCount} fires`)
+}
+
+function collect(process: ChildProcess): Service {
+  const service: Service = { process, lines: [], errors: '' }
+  process.stdout?.on('data', (text: Buffer) => {
+    // NestJS also prints a log.
+    service.lines.push(...(text.toString().match(/^report.*$/gm) ?? []))
+  })
+  process.stderr?.on('data', (text: Buffer) => (service.errors += text.toString()))
+  return service
+}
+
+/** Reads what the peer here knows: without the others it has no quorum. */
+async function childrenOf(session: Session, path: string): Promise<readonly string[]> {
+  return (await session.exists(path)) === undefined ? [] : session.children(path)
+}

@@ -1,0 +1,241 @@
+/**
+ * Checks imports: between packages, between folders, and in the packages without I/O. Each test
+ * lists all errors at once.
+ */
+import { posix } from 'node:path'
+import ts from 'typescript'
+import { describe, expect, test } from 'vitest'
+import {
+  importsOf,
+  listFiles,
+  nodesOf,
+  ownPackage,
+  parseSource,
+  placeOf,
+  readManifest,
+} from '../support/source-files.ts'
+
+const siblings = ['storage', 'net', 'recipes', 'zookeeper', 'sim']
+/** The packages that a package may import, by folder names. */
+const mayImport: Readonly<Record<string, readonly string[]>> = {
+  core: [],
+  runtime: ['core'],
+  ...Object.fromEntries(siblings.map((name) => [name, ['core', 'runtime']])),
+  sim: ['core'],
+  conclave: ['core', 'runtime', ...siblings],
+  cli: ['conclave'],
+}
+/** The external packages that a package may import. Another one needs a decision record. */
+const mayDependOn: Readonly<Record<string, readonly string[]>> = {
+  storage: ['level', 'msgpackr'],
+  net: ['msgpackr'],
+  recipes: ['croner'],
+  conclave: [
+    '@nestjs/common',
+    '@nestjs/core',
+    '@nestjs/schedule',
+    '@opentelemetry/api',
+    'fastify',
+    'node-cron',
+    'prom-client',
+  ],
+}
+/** Packages without clock, randomness, disk, socket, promises and Node API. */
+const pure = ['core', 'sim']
+const files = listFiles()
+const sources = files.filter((path) => path.endsWith('.ts')).map(parseSource)
+const inPackages = sources.filter((file) => /^packages\/[^/]+\/src\//.test(file.fileName))
+
+const packageTests = sources
+  .filter((file) => /^packages\/[^/]+\/test\//.test(file.fileName))
+  .map((file) => ({ fileName: file.fileName, imports: importsOf(file) }))
+
+function packageOf(path: string): string {
+  return path.split('/')[1] ?? ''
+}
+
+/** External packages that every test may import. */
+const testTools = [
+  'vitest',
+  'fast-check',
+  'esbuild',
+  '@nestjs/terminus',
+  '@opentelemetry/sdk-metrics',
+]
+
+/** Returns whether a file of the package `name` may import `target`. */
+function isAllowed(name: string, file: string, target: string): boolean {
+  if (target.startsWith('.')) {
+    const resolved = posix.join(posix.dirname(file), target)
+    return resolved.startsWith(`packages/${name}/src/`) && target.endsWith('.ts')
+  }
+  if (target.startsWith('node:')) return !pure.includes(name)
+  const own = ownPackage(target)
+  if (own !== undefined) return mayImport[name]?.includes(own) ?? false
+  return mayDependOn[name]?.some((one) => target === one || target.startsWith(`${one}/`)) ?? false
+}
+
+describe('packages', () => {
+  test('a package imports only what lies below it, and what it declares', () => {
+    const strays: string[] = []
+    for (const file of inPackages) {
+      const name = packageOf(file.fileName)
+      const { dependencies, peerDependencies } = readManifest(`packages/${name}/package.json`)
+      const declared = { ...dependencies, ...peerDependencies }
+      for (const target of importsOf(file)) {
+        if (!isAllowed(name, file.fileName, target)) {
+          strays.push(`${file.fileName} imports ${target}`)
+        } else if (!/^(\.|node:)/.test(target)) {
+          const [dependency] = /^(?:@[^/]+\/)?[^/]+/.exec(target) ?? ['']
+          if (!(dependency in declared)) strays.push(`${name} does not declare ${dependency}`)
+        }
+      }
+    }
+
+    expect(strays, 'forbidden imports').toEqual([])
+  })
+
+  test('the tests of a package import only that package, its dependencies and the test tools', () => {
+    const strays: string[] = []
+    for (const { fileName, imports } of packageTests) {
+      const name = packageOf(fileName)
+      const strange = imports.filter((target) => {
+        if (target.startsWith('.')) {
+          const resolved = posix.join(posix.dirname(fileName), target)
+          return ![`packages/${name}/`, 'test/support/processes/'].some((one) =>
+            resolved.startsWith(one),
+          )
+        }
+        if (target.startsWith('node:') || testTools.includes(target)) return false
+        // Recipes need an ensemble, and are tested as applications use them.
+        if (name === 'recipes' && ownPackage(target) === 'conclave') return false
+        return ownPackage(target) !== name && !isAllowed(name, fileName, target)
+      })
+      strays.push(...strange.map((target) => `${fileName} imports ${target}`))
+    }
+
+    expect(strays).toEqual([])
+  })
+
+  test('only the adapters import the packages that applications may lack', () => {
+    const hosts = mayDependOn['conclave'] ?? []
+    const strays = inPackages
+      .filter((file) => !file.fileName.startsWith('packages/conclave/src/adapters/'))
+      .filter((file) => importsOf(file).some((target) => hosts.includes(target)))
+
+    expect(strays.map((file) => file.fileName)).toEqual([])
+  })
+
+  test('the models of the simulator and of the differential import only types from the core', () => {
+    const oracles =
+      /^(packages\/sim\/src\/(model|histories)|test\/simulated\/differential\/model)\//
+    const shared = sources
+      .filter((file) => oracles.test(file.fileName))
+      .flatMap((file) =>
+        file.statements.filter(
+          (statement) =>
+            ts.isImportDeclaration(statement) &&
+            statement.moduleSpecifier.getText(file).includes('@conclave/core') &&
+            statement.importClause?.phaseModifier !== ts.SyntaxKind.TypeKeyword,
+        ),
+      )
+
+    expect(shared.map((one) => one.getText())).toEqual([])
+  })
+
+  test('only conclave/testing imports the simulator, and no other source imports conclave/testing', () => {
+    const isOfKit = (path: string): boolean => /^packages\/conclave\/src\/testing[./]/.test(path)
+    const loaders = inPackages
+      .filter((file) => packageOf(file.fileName) === 'conclave' && !isOfKit(file.fileName))
+      .filter((file) =>
+        importsOf(file).some((target) => /^(@conclave\/sim|\.\/testing)\b/.test(target)),
+      )
+
+    expect(loaders.map((file) => file.fileName)).toEqual([])
+  })
+})
+
+/** Names that could make a replay differ from the original run. */
+const impureNames = new Set(['Date', 'WeakRef', 'FinalizationRegistry', 'Intl', 'localeCompare'])
+
+function isImpure(node: ts.Node): boolean {
+  if (node.kind === ts.SyntaxKind.AsyncKeyword || ts.isAwaitExpression(node)) return true
+  if (ts.isIdentifier(node)) return impureNames.has(node.text)
+  return (
+    ts.isPropertyAccessExpression(node) &&
+    node.name.text === 'random' &&
+    ts.isIdentifier(node.expression) &&
+    node.expression.text === 'Math'
+  )
+}
+
+/** Returns the entry files of a package. They only export, so they may import every folder. */
+function entriesOf(name: string): readonly string[] {
+  const { exports = {} } = readManifest(`packages/${name}/package.json`)
+  return Object.values(exports)
+    .flatMap((target) => (typeof target === 'object' ? (target['@conclave/source'] ?? []) : []))
+    .map((target) => posix.join(`packages/${name}`, target))
+}
+
+/** Returns the folders of an import cycle, or an empty list. */
+function findCycle(imports: ReadonlyMap<string, ReadonlySet<string>>): readonly string[] {
+  const finished = new Set<string>()
+  const visit = (folder: string, way: readonly string[]): readonly string[] => {
+    if (way.includes(folder)) return [...way.slice(way.indexOf(folder)), folder]
+    if (finished.has(folder)) return []
+    for (const next of imports.get(folder) ?? []) {
+      const cycle = visit(next, [...way, folder])
+      if (cycle.length > 0) return cycle
+    }
+    finished.add(folder)
+    return []
+  }
+  for (const folder of imports.keys()) {
+    const cycle = visit(folder, [])
+    if (cycle.length > 0) return cycle
+  }
+  return []
+}
+
+describe('folders', () => {
+  const names = [...new Set(inPackages.map((file) => packageOf(file.fileName)))]
+
+  test.each(names)('no two folders of %s import each other, directly or through others', (name) => {
+    const entries = entriesOf(name)
+    const imports = new Map<string, Set<string>>()
+    for (const file of inPackages.filter(({ fileName }) => packageOf(fileName) === name)) {
+      if (entries.includes(file.fileName)) continue
+      const folder = posix.dirname(file.fileName)
+      const others = imports.get(folder) ?? new Set()
+      imports.set(folder, others)
+      for (const target of importsOf(file).filter((one) => one.startsWith('.'))) {
+        const other = posix.dirname(posix.join(folder, target))
+        if (other !== folder) others.add(other)
+      }
+    }
+
+    expect(findCycle(imports)).toEqual([])
+  })
+})
+
+describe('purity', () => {
+  test('core and sim use no clock, randomness or promises', () => {
+    const impure = inPackages
+      .filter((file) => pure.includes(packageOf(file.fileName)))
+      .flatMap((file) =>
+        nodesOf(file)
+          .filter(isImpure)
+          .map((node) => `${placeOf(file, node)} ${node.getText(file).slice(0, 40)}`),
+      )
+
+    expect(impure).toEqual([])
+  })
+
+  test('core imports no other package and no Node API', () => {
+    const strays = inPackages
+      .filter((file) => packageOf(file.fileName) === 'core')
+      .flatMap((file) => importsOf(file).filter((target) => !target.startsWith('.')))
+
+    expect(strays).toEqual([])
+  })
+})

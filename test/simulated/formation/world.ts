@@ -1,0 +1,249 @@
+/**
+ * Replicas with discovery in virtual time: real peers on the network and disks of conclave/testing, and a DNS that a
+ * scenario can make partial, stale, slow or failing. Each running replica writes; `oracle.ts` watches.
+ */
+import type { MemberAddress } from '@conclave/core/internal'
+import { MemoryNetwork } from '@conclave/net'
+import { Random } from '@conclave/sim'
+import type { EnsembleDiscovery, Status } from 'conclave'
+import {
+  memoryHost,
+  replicaOptions,
+} from '../../../packages/conclave/src/testing/ensemble-options.ts'
+import { Recorder } from '../../../packages/conclave/src/testing/recorder.ts'
+import { TestMember } from '../../../packages/conclave/src/testing/test-member.ts'
+import { VirtualTime } from '../../../packages/conclave/src/testing/virtual-time.ts'
+import { Oracle } from './oracle.ts'
+
+/** One disk, and the peers that run on it one after the other. */
+export type Replica = TestMember
+
+export type Policy = Omit<EnsembleDiscovery, 'discover'>
+
+/** Fewer heartbeats than by default, which makes a run faster. */
+const timing = { heartbeatMs: 300, silentPeerMs: 1_000 }
+export const replaceAfterMs = 3_000
+const lookMs = 50
+const writeMs = 400
+
+export class World {
+  readonly random: Random
+  readonly oracle = new Oracle(this)
+  readonly trace: string[] = []
+  /** The replicas whose disks exist. */
+  replicas: readonly Replica[] = []
+  /** Returns the ports that discovery returns to a replica. */
+  dns: (asker: Replica) => readonly number[] | Promise<readonly number[]> = () => this.ports
+  readonly #seed: number
+  readonly #maxId: number
+  readonly #time = new VirtualTime(() => undefined)
+  readonly #network: MemoryNetwork
+  readonly #recorder = new Recorder(this.#time)
+  readonly #names = new Map<Replica, string>()
+  readonly #silenced: [number, number][] = []
+  #isWriting = true
+
+  /** `maxId` is the highest number that leaders give out. */
+  constructor(seed: number, maxId = 255) {
+    this.#seed = seed
+    this.#maxId = maxId
+    this.random = new Random(seed, 'faults')
+    const delays = new Random(seed, 'delay-data')
+    this.#network = new MemoryNetwork((task) =>
+      this.#time.after(delays.integer(50, 3_000) / 1_000, task),
+    )
+  }
+
+  get nowMs(): number {
+    return this.#time.nowMs
+  }
+
+  get running(): readonly Replica[] {
+    return this.replicas.filter((one) => one.isRunning)
+  }
+
+  get ports(): readonly number[] {
+    return this.running.map(({ place }) => place)
+  }
+
+  get leader(): Replica | undefined {
+    const leaders = this.running.filter((one) => one.leadsIn !== undefined)
+    return leaders.sort((a, b) => (b.leadsIn ?? 0) - (a.leadsIn ?? 0))[0]
+  }
+
+  /** The running replicas that vote, as the leader knows it. */
+  get voters(): readonly Replica[] {
+    const members = this.leader?.peer.status().members ?? []
+    const voting = members.filter(({ role }) => role === 'voter').map((one) => one.directoryId)
+    return this.running.filter((one) => voting.includes(one.peer.status().directoryId))
+  }
+
+  get statuses(): readonly Status[] {
+    return this.running.map(({ peer }) => peer.status())
+  }
+
+  nameOf(replica: Replica): string {
+    return `${this.#names.get(replica) ?? '?'} (port ${replica.place}, id ${replica.id})`
+  }
+
+  note(text: string): void {
+    this.trace.push(`${this.nowMs.toFixed(0).padStart(6)} ${text}`)
+  }
+
+  /** Starts a replica with an empty disk, by default at a port that none has had. */
+  async add(policy: Policy = {}, port = this.#names.size + 1): Promise<Replica> {
+    const options = replicaOptions({ replaceAfterMs, ...policy }, { timing })
+    const discovery = options.discovery && { ...options.discovery, maxId: this.#maxId }
+    const parts = {
+      seed: this.#seed,
+      time: this.#time,
+      network: this.#network,
+      recorder: this.#recorder,
+    }
+    const discover = async (asker: Replica): Promise<readonly MemberAddress[]> => {
+      const ports = await this.dns(asker)
+      this.oracle.onDiscovered(asker, ports)
+      return ports.map((one) => ({ host: memoryHost, port: one }))
+    }
+    const replica = new TestMember(
+      this.#names.size + 1,
+      { ...options, discovery },
+      { ...parts, discover },
+    )
+    this.#names.set(replica, `r${this.#names.size + 1}`)
+    await this.start(replica, port)
+    this.replicas = [...this.replicas, replica]
+    return replica
+  }
+
+  async addMany(count: number, policy?: Policy): Promise<Replica[]> {
+    const added: Replica[] = []
+    while (added.length < count) added.push(await this.add(policy))
+    return added
+  }
+
+  /** Starts a peer on the disk of a replica. */
+  async start(replica: Replica, port = replica.place): Promise<void> {
+    replica.place = port
+    await this.#time.whileAwaited(null, replica.start())
+    this.note(`${this.nameOf(replica)} starts`)
+    void this.#write(replica)
+  }
+
+  crash(replica: Replica): void {
+    this.note(`${this.nameOf(replica)} crashes`)
+    replica.crash()
+  }
+
+  async close(replica: Replica): Promise<void> {
+    this.note(`${this.nameOf(replica)} closes`)
+    await replica.peer.close()
+    await replica.peer.closed
+    this.note(`${this.nameOf(replica)} is closed`)
+  }
+
+  /** Deletes the disk of a replica. One that runs crashes first. */
+  lose(replica: Replica): void {
+    if (replica.isRunning) this.crash(replica)
+    this.note(`${this.nameOf(replica)} loses its disk`)
+    this.replicas = this.replicas.filter((one) => one !== replica)
+  }
+
+  /** Holds back all data between these replicas and the others. */
+  cutOff(
+    some: readonly Replica[],
+    others = this.replicas.filter((one) => !some.includes(one)),
+  ): void {
+    this.note(`cut off: ${some.map((one) => this.nameOf(one)).join(', ')}`)
+    for (const { place: a } of some) {
+      for (const { place: b } of others.filter(({ place }) => place !== a)) {
+        this.#network.silence(a, b)
+        this.#silenced.push([a, b])
+      }
+    }
+  }
+
+  heal(): void {
+    this.note('healed')
+    for (const [a, b] of this.#silenced.splice(0)) this.#network.heal(a, b)
+  }
+
+  /** Lets time pass, without a look at the replicas. */
+  sleep(ms: number): Promise<void> {
+    return this.#time.sleep(ms)
+  }
+
+  /** Lets time pass, and checks the invariants meanwhile. Throws if one is broken. */
+  async advance(ms: number): Promise<void> {
+    await this.reaches(() => false, ms)
+  }
+
+  /** Does the same until the condition holds. Returns false if it does not within this time. */
+  async reaches(condition: () => boolean, withinMs: number): Promise<boolean> {
+    const endMs = this.nowMs + withinMs
+    for (;;) {
+      this.oracle.look()
+      if (condition()) return true
+      if (this.nowMs >= endMs) return false
+      await this.sleep(Math.min(lookMs, endMs - this.nowMs + 0.001))
+    }
+  }
+
+  async until(what: string, condition: () => boolean, withinMs = 40_000): Promise<void> {
+    if (await this.reaches(condition, withinMs)) return
+    const states = this.running.map((one) => `${this.nameOf(one)}: ${one.peer.status().reason}`)
+    throw new Error(`not within ${withinMs} ms: ${what}\n${states.join('\n')}`)
+  }
+
+  /** True if all running replicas are ready, are the only members, and tolerate what their voters can. */
+  isSettled(voterCount = 3): boolean {
+    const { statuses } = this
+    const tolerated = Math.floor((Math.min(voterCount, statuses.length) - 1) / 2)
+    return statuses.every(
+      ({ ready, members, failuresTolerated, ensembleId }) =>
+        ready &&
+        members.length === statuses.length &&
+        failuresTolerated === tolerated &&
+        ensembleId === statuses[0]?.ensembleId,
+    )
+  }
+
+  /** Waits until the replicas have settled, and checks that each of them has every acknowledged write. */
+  async settle(voterCount = 3): Promise<void> {
+    await this.until('one ensemble of all replicas', () => this.isSettled(voterCount))
+    const count = this.oracle.writeCount
+    await this.until('a write', () => this.oracle.writeCount > count)
+    this.#isWriting = false
+    await this.until(
+      'equal states',
+      () => new Set(this.statuses.map((one) => one.lastApplied)).size === 1,
+    )
+    this.oracle.checkWrites()
+    this.#isWriting = true
+  }
+
+  end(): void {
+    for (const replica of this.running) replica.crash()
+    this.#time.end(new Error('the run is over') as never)
+  }
+
+  /** Writes as long as this peer runs, with a new session after each failure. */
+  async #write(replica: Replica): Promise<void> {
+    const { peer } = replica.inside.started
+    try {
+      while (replica.isRunning && replica.inside.started.peer === peer) {
+        try {
+          const session = await peer.session({ sessionTimeoutMs: 3_000 })
+          for (;;) {
+            if (this.#isWriting) await this.oracle.record(replica, (path) => session.create(path))
+            await this.sleep(writeMs)
+          }
+        } catch {
+          await this.sleep(writeMs)
+        }
+      }
+    } catch {
+      // The run is over.
+    }
+  }
+}

@@ -1,0 +1,226 @@
+/** Mutants of stored plans and of the checkpoints of partitions. */
+import { failing, type InTests, type Mutant } from '../mutant.ts'
+
+const sources = 'packages/recipes/src'
+const checkpoints = failing(
+  'test/simulated/recipes/seeds.test.ts',
+  'checkpoints keeps its invariant',
+)
+const plans = failing('test/simulated/recipes/seeds.test.ts', 'plans keeps its invariant')
+
+function unit(test: string): InTests {
+  return failing('packages/recipes/test/plans/schedules.test.ts', test)
+}
+
+export const planMutants: readonly Mutant[] = [
+  {
+    id: 'X170',
+    bug: 'a commit of a checkpoint is not fenced',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/partitions/checkpoint.ts`,
+        from: 'session.txn().guard(this.#owner).set(',
+        to: 'session.txn().set(',
+      },
+    ],
+    found: checkpoints,
+  },
+  {
+    id: 'X171',
+    bug: 'a commit resolves before its checkpoint is stored',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/partitions/checkpoint.ts`,
+        from: '    await this.#waiting\n',
+        to: '',
+      },
+    ],
+    found: checkpoints,
+  },
+  {
+    id: 'X172',
+    bug: 'a commit whose result was lost counts as stored',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/partitions/checkpoint.ts`,
+        from: 'wasLost ||= isOutcomeUnknown(error)',
+        to: 'if (isOutcomeUnknown(error)) return',
+      },
+    ],
+    found: checkpoints,
+  },
+  {
+    id: 'X173',
+    bug: 'a run begins with a plan that was changed after it was read',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/plans/plan-runs.ts`,
+        from: 'txn.check(path, reading.stat.version)',
+        to: 'txn.check(path, -1)',
+      },
+    ],
+    found: unit('do not run as they were before a change'),
+  },
+  {
+    id: 'X174',
+    bug: 'a scheduled time of a stored plan counts as run only if it has succeeded',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/plans/plan-times.ts`,
+        from: 'Math.max(record.plannedMs ?? -Infinity,',
+        to: "Math.max((record.plannedMs ?? -Infinity) - (record.state === 'done' ? 0 : 1),",
+      },
+    ],
+    found: plans,
+  },
+  {
+    id: 'X175',
+    bug: 'the new owner of a bucket does not wait for a run of the former one',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/plans/plan-step.ts`,
+        from: "if (record.state === 'running') return",
+        to: "if (record.state === 'running' && nowMs < 0) return",
+      },
+    ],
+    found: unit('let a run go on while its plan moves'),
+  },
+  {
+    id: 'X176',
+    bug: 'runs that last do not count for the concurrency',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/plans/plan-member.ts`,
+        from: 'concurrency - this.#running.size)',
+        to: 'concurrency)',
+      },
+    ],
+    found: plans,
+  },
+  {
+    id: 'X177',
+    bug: 'a stored plan is forgotten after its run',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/plans/plan-member.ts`,
+        from: 'if (this.#has(path)) this.#stale.add(path)\n      else this.#forget(path)',
+        to: 'this.#forget(path)',
+      },
+    ],
+    found: plans,
+  },
+  {
+    id: 'X178',
+    bug: 'the new owner of a bucket misses the plans that are there',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/plans/plan-member.ts`,
+        from: '      await list()\n      for await',
+        to: '      for await',
+      },
+    ],
+    found: plans,
+  },
+  {
+    id: 'X179',
+    bug: 'an interrupted attempt of a stored plan is not repeated',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/plans/plan-step.ts`,
+        from: 'attempt < rules.attempts ? retryMsOf',
+        to: "record.state === 'failed' ? retryMsOf",
+      },
+    ],
+    found: plans,
+  },
+  {
+    id: 'X180',
+    bug: 'a plan that is set later is not noticed',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/plans/plan-member.ts`,
+        from: '        else onChanged(change.path)\n',
+        to: '',
+      },
+    ],
+    found: unit('report skipped times together'),
+  },
+  {
+    id: 'X181',
+    bug: 'setting the same times again drops those that were missed',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/plans/plan-writes.ts`,
+        from: '{ id: plan.id, sinceMs, ...given }',
+        to: '{ id: plan.id, ...given }',
+      },
+    ],
+    found: unit('keep a missed time if the same times are set again'),
+  },
+  {
+    id: 'X182',
+    bug: 'changing a plan forgets its last run',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/plans/plan-writes.ts`,
+        from: '{ id: plan.id, sinceMs,',
+        to: '{ id: entropy.id(), sinceMs,',
+      },
+    ],
+    found: plans,
+  },
+  {
+    id: 'X183',
+    bug: 'a member whose clock is behind keeps its buckets',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/plans/plan-member.ts`,
+        from: 'Math.max(beforeMs - leaderMs, leaderMs - runner.clock.now())',
+        to: 'beforeMs - leaderMs',
+      },
+    ],
+    found: unit('are left to the others by a member whose clock is wrong'),
+  },
+  {
+    id: 'X184',
+    bug: 'a page of plans begins with the last one of the page before',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/plans/plan-list.ts`,
+        from: 'name > from.name',
+        to: 'name >= from.name',
+      },
+    ],
+    found: unit('are listed in pages'),
+  },
+]

@@ -1,0 +1,222 @@
+/**
+ * Sessions of `connect()` on a test ensemble: the real client and the real endpoints, joined by sockets in memory that
+ * run in virtual time.
+ */
+import { EventEmitter } from 'node:events'
+import { Socket } from 'node:net'
+import { defaultLimits } from '@conclave/core/internal'
+import { Random } from '@conclave/sim'
+import {
+  Chroot,
+  Client,
+  defaultClientLimits,
+  xids,
+  type Dial,
+  type Endpoint,
+  type Server,
+  type WireListener,
+} from '@conclave/zookeeper'
+import type { Session } from 'conclave'
+import type { TestEnsemble } from 'conclave/testing'
+import type { Clock } from '@conclave/runtime'
+import type { StartedPeer } from '../../../packages/conclave/src/peer/start-peer.ts'
+import { openZooKeeperPort } from '../../../packages/conclave/src/peer/zookeeper-port.ts'
+import { RemoteSession } from '../../../packages/conclave/src/session/remote/remote-session.ts'
+import { ApplicationSession } from '../../../packages/conclave/src/session/application-session.ts'
+import { PeerClock } from '../../../packages/conclave/src/testing/peer-clock.ts'
+
+/**
+ * `port` is `zk://` with all peers. `socket` is `unix:` and `share()`: the member's own peer, which counts its writes.
+ * An older peer tells no lease, like Apache ZooKeeper.
+ */
+export const wireKinds = ['port', 'socket', 'older-port', 'older-socket'] as const
+export type WireKind = (typeof wireKinds)[number]
+
+const latencyMs = 0.2
+/** A peer without a quorum serves its clients for longer than the shorter one. */
+const sessionTimeoutsMs = [3_000, 10_000]
+
+export class WireSessions {
+  readonly #group: TestEnsemble
+  readonly #kind: WireKind
+  readonly #random: Random
+  readonly #endpoints = new WeakMap<StartedPeer['driver'], Promise<Endpoint>>()
+  readonly #members = new Map<number, MemberClocks>()
+
+  constructor(group: TestEnsemble, kind: WireKind) {
+    this.#group = group
+    this.#kind = kind
+    this.#random = new Random(group.seed, 'connect', 0)
+    for (const { id } of group.peers) {
+      const clock = (): PeerClock => new PeerClock(group.inside(id).time, this.#random)
+      this.#members.set(id, { process: clock(), network: clock() })
+    }
+  }
+
+  /** Returns the clocks of a member. Pause `process` to block its event loop, and `network` to cut it off. */
+  clocksOf(member: number): MemberClocks {
+    return this.#members.get(member)!
+  }
+
+  /** Opens a session for this member, as soon as a server grants one. */
+  connect(
+    member: number,
+    sessionTimeoutMs = this.#random.pick(sessionTimeoutsMs),
+  ): Promise<Session> {
+    const clock = this.clocksOf(member).process
+    const servers: Server[] = this.#kind.endsWith('socket')
+      ? [{ name: String(member), connect: () => new Socket() }]
+      : this.#group.peers.map(({ id }) => ({ host: 'peer', port: id }))
+    const { maxFrameBytes } = defaultClientLimits
+    return new Promise((resolve) => {
+      let session: RemoteSession | undefined
+      const client = new Client(
+        { servers, sessionTimeoutMs, proofs: [], limits: defaultClientLimits },
+        { clock, random: () => this.#random.unit(), dial: this.#dialOf(member) },
+        {
+          onOpened: () => {
+            const options = { clock, limits: defaultLimits, maxFrameBytes, chroot: new Chroot('/') }
+            session = new RemoteSession(client, options)
+            resolve(new ApplicationSession(session))
+          },
+          onTime: () => session?.onTime(),
+          onEnded: (ending) => session?.onEnding(ending),
+        },
+      )
+      client.start()
+    })
+  }
+
+  #dialOf(member: number): Dial {
+    return (server, listener) => {
+      const id = 'name' in server ? member : server.port
+      const { started, isRunning } = this.#group.inside(id)
+      const address = 'name' in server ? undefined : '127.0.0.1'
+      const socket = new MemorySocket(
+        address,
+        started.driver.clock,
+        this.clocksOf(member),
+        listener,
+      )
+      if (!isRunning) socket.destroy()
+      else void this.#endpointOf(id).then((endpoint) => socket.open(endpoint))
+      return {
+        write: (frame) =>
+          socket.fromClient(this.#kind.startsWith('older') ? withoutLease(frame) : frame),
+        close: () => socket.closeByClient(),
+      }
+    }
+  }
+
+  #endpointOf(id: number): Promise<Endpoint> {
+    const { started, options } = this.#group.inside(id)
+    const entropy = {
+      seed: () => this.#random.bits(),
+      password: () => Uint8Array.from({ length: 16 }, () => this.#random.integer(0, 255)),
+    }
+    const endpoint =
+      this.#endpoints.get(started.driver) ?? openZooKeeperPort(started, entropy, options)
+    this.#endpoints.set(started.driver, endpoint)
+    return endpoint
+  }
+}
+
+/** Turns a ping that asks for the lease into an ordinary one. */
+function withoutLease(frame: Buffer): Buffer {
+  if (frame.length === 12 && frame.readInt32BE(4) === xids.leasePing)
+    frame.writeInt32BE(xids.ping, 4)
+  return frame
+}
+
+interface MemberClocks {
+  readonly process: PeerClock
+  readonly network: PeerClock
+}
+
+/** One connection. To the endpoint it is a socket, with the members that it uses. */
+class MemorySocket extends EventEmitter {
+  readonly remoteAddress: string | undefined
+  readonly writableLength = 0
+  destroyed = false
+  readonly #peer: Clock
+  readonly #member: MemberClocks
+  #listener: WireListener | undefined
+  /** What has arrived at the peer; `null` is the end. */
+  readonly #unread: (Buffer | null)[] = []
+  #isPaused = true
+
+  constructor(
+    address: string | undefined,
+    peer: Clock,
+    member: MemberClocks,
+    listener: WireListener,
+  ) {
+    super()
+    this.remoteAddress = address
+    this.#peer = peer
+    this.#member = member
+    this.#listener = listener
+  }
+
+  open(endpoint: Endpoint): void {
+    this.#peer.after(0, () => endpoint.onSocket(this as unknown as Socket, null))
+    this.#toClient((listener) => listener.onOpen())
+  }
+
+  fromClient(frame: Buffer | null): void {
+    const bytes = frame && Buffer.from(frame)
+    this.#member.network.after(latencyMs, () => {
+      this.#unread.push(bytes)
+      this.#readSoon()
+    })
+  }
+
+  closeByClient(): void {
+    this.#listener = undefined
+    this.fromClient(null)
+  }
+
+  setNoDelay(): void {
+    // Nothing is delayed.
+  }
+
+  pause(): void {
+    this.#isPaused = true
+  }
+
+  resume(): void {
+    this.#isPaused = false
+    this.#readSoon()
+  }
+
+  write(chunk: Buffer): void {
+    const bytes = Buffer.from(chunk)
+    if (!this.destroyed) this.#toClient((listener) => listener.onData(bytes))
+  }
+
+  end(): void {
+    this.destroy()
+  }
+
+  destroy(): void {
+    if (this.destroyed) return
+    this.destroyed = true
+    this.#toClient((listener) => listener.onClosed('closed'))
+    this.#peer.after(0, () => this.emit('close'))
+  }
+
+  #readSoon(): void {
+    this.#peer.after(0, () => {
+      while (!this.#isPaused && !this.destroyed && this.#unread.length > 0) {
+        const bytes = this.#unread.shift()
+        if (bytes === null) this.destroy()
+        else this.emit('data', bytes)
+      }
+    })
+  }
+
+  #toClient(tell: (listener: WireListener) => void): void {
+    const { network, process } = this.#member
+    network.after(latencyMs, () => process.after(0, () => this.#listener && tell(this.#listener)))
+  }
+}

@@ -1,0 +1,5 @@
+/** `npm run sim`: bundles run.ts into one file, so that its processes start faster, and runs it. */
+import { asOneFile } from '../../support/processes/one-file.ts'
+
+const { href } = await asOneFile('test/simulated/simulation/run.ts')
+await import(href)

@@ -1,5 +1,0 @@
-/** `npm run sim`: bundles run.ts into one file, so that its processes start faster, and runs it. */
-import { asOneFile } from '../processes/one-file.ts'
-
-const { href } = await asOneFile('test/simulation/run.ts')
-await import(href)
