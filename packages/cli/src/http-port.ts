@@ -7,7 +7,7 @@ import { isIP, type AddressInfo } from 'node:net'
 import type { Peer } from 'conclave'
 import { dashboard } from 'conclave/dashboard'
 import { httpHandler, type HttpHandler } from 'conclave/http'
-import type { HttpPlace } from './configuration/zoo-cfg-admin.ts'
+import type { HttpPlace } from './configuration/serve-options.ts'
 import { log } from './log.ts'
 
 export class HttpPort {

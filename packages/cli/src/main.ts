@@ -4,7 +4,7 @@ import { surviveClosedOutput } from './log.ts'
 import { exitCodes } from './frame/exit-codes.ts'
 import { nodeFault } from './frame/node-version.ts'
 import { listenForTermination } from './signals.ts'
-import { UsageError } from './configuration/usage-error.ts'
+import { UsageError } from './configuration/usage.ts'
 
 async function run(args: readonly string[]): Promise<number> {
   const fault = nodeFault(process.version)

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Configuration } from './configuration/configuration.ts'
-import { UsageError } from './configuration/usage-error.ts'
+import { UsageError } from './configuration/usage.ts'
 
 /**
  * Throws a `UsageError` if the folders of a `zoo.cfg` have data of ZooKeeper, and the peer has none yet. Returns a

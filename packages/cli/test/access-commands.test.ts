@@ -4,7 +4,7 @@ import { open, type ZooKeeperOptions } from 'conclave'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { configurationOf } from '../src/configuration/configuration.ts'
 import { readFlags } from '../src/configuration/serve-flags.ts'
-import { aclIn } from '../src/text/acl-text.ts'
+import { aclIn } from '../src/text/znode-text.ts'
 import { run } from './captured-screen.ts'
 import { folderWith } from './temporary-folder.ts'
 

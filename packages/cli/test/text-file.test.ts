@@ -1,8 +1,7 @@
 /** Configuration, secrets, certificates and `myid`, as editors save them. */
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { configurationOf } from '../src/configuration/configuration.ts'
-import { readJsonFile } from '../src/configuration/json-file.ts'
+import { configurationOf, readJsonFile } from '../src/configuration/configuration.ts'
 import { readFlags } from '../src/configuration/serve-flags.ts'
 import { readZooCfg } from '../src/configuration/zoo-cfg.ts'
 import { folderWith } from './temporary-folder.ts'

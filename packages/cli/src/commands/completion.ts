@@ -1,5 +1,5 @@
 /** `conclave completion`: scripts with which bash and zsh complete commands and flags. */
-import { UsageError } from '../configuration/usage-error.ts'
+import { UsageError } from '../configuration/usage.ts'
 import { commonFlags } from '../frame/arguments.ts'
 import { defineCommand, type Command } from '../frame/command.ts'
 import type { CommandGroup } from '../frame/help.ts'

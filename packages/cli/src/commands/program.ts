@@ -1,5 +1,5 @@
 /** The command `conclave` without its process: finds the command that the arguments name, and runs it. */
-import { UsageError } from '../configuration/usage-error.ts'
+import { UsageError } from '../configuration/usage.ts'
 import { splitCommand } from '../frame/arguments.ts'
 import { exitCodes } from '../frame/exit-codes.ts'
 import { findCommand } from '../frame/find-command.ts'

@@ -1,6 +1,6 @@
 /** The description of `conclave serve`. main.ts runs it: a server needs nothing of the other commands. */
-import { serveFlags, usage } from '../configuration/serve-description.ts'
-import { UsageError } from '../configuration/usage-error.ts'
+import { serveFlags, usage } from '../configuration/serve-options.ts'
+import { UsageError } from '../configuration/usage.ts'
 import { defineCommand } from '../frame/command.ts'
 
 export const serve = defineCommand({

@@ -1,16 +1,10 @@
-/** The flags of `conclave serve`. They override the configuration file. */
+/** Parses the flags of `conclave serve`. They override the configuration file. */
 import { parseArgs } from 'node:util'
 import type { EnsembleDiscovery, OpenOptions } from 'conclave'
-import { secondsFlag } from './seconds-flag.ts'
-import { credentialsIn } from './certificate-files.ts'
-import { flagFault } from './flag-fault.ts'
-import { membersIn } from './members-text.ts'
-import { serveFlags } from './serve-description.ts'
-import type { ServeOptions } from './serve-options.ts'
-import { decode, readBytes } from './text-file.ts'
-import { UsageError } from './usage-error.ts'
-import { without } from './without.ts'
-import type { HttpPlace } from './zoo-cfg-admin.ts'
+import { parseServer } from 'conclave/zookeeper'
+import { serveFlags, without, type HttpPlace, type ServeOptions } from './serve-options.ts'
+import { credentialsIn, secretsIn } from './text-file.ts'
+import { flagFault, secondsFlag, UsageError } from './usage.ts'
 
 /** The values of the flags. Flags that were not given are missing. */
 export interface ServeFlags {
@@ -85,33 +79,6 @@ function ensembleIn(text: string): ServeOptions['ensemble'] {
   )
 }
 
-const minSecretLength = 16
-
-/** Reads one secret from each file. There are two while the secret of an ensemble changes. */
-export async function secretsIn(
-  files: readonly string[],
-  key: string,
-): Promise<string | readonly string[]> {
-  const secrets = [...new Set((await Promise.all(files.map((file) => secretIn(file, key)))).flat())]
-  return secrets.length === 1 ? (secrets[0] as string) : secrets
-}
-
-/**
- * Reads a secret from a file. Spaces and empty lines around it, and the kind of its line breaks, do not
- * count: nobody sees them in an editor, but the secrets of two peers would differ. Version 0.1 counted them,
- * so a file that has some gives two secrets: that version's first, then the text.
- */
-async function secretIn(file: string, key: string): Promise<readonly string[]> {
-  const bytes = await readBytes(file, { before: `${key}: ` })
-  const exact = bytes.toString('utf8').replace(/\r?\n$/, '')
-  const text = decode(bytes).text.replaceAll('\r\n', '\n').trim()
-  const secrets = [...new Set([exact, text])].filter(({ length }) => length >= minSecretLength)
-  if (secrets.length > 0) return secrets
-  throw new UsageError(
-    `${key}: the secret in ${file} has ${String(text.length)} characters, at least ${String(minSecretLength)} are needed; write 32 random bytes into it, as text`,
-  )
-}
-
 type FlagOptions = {
   readonly [Name in keyof typeof serveFlags]: {
     readonly type: (typeof serveFlags)[Name] extends { readonly value: string }
@@ -140,4 +107,24 @@ function numberFlag(value: string | undefined, flag: string): number | undefined
   if (value === undefined) return undefined
   if (/^\d+$/.test(value)) return Number(value)
   throw new UsageError(`${flag} is ${value}: expected a number`)
+}
+
+type Members = Exclude<OpenOptions['ensemble'], 'standalone'>
+
+/** Returns the members in `1=host:port,2=host:port:observer;clientPort`. Throws a `UsageError` that names the argument. */
+export function membersIn(list: string, argument: string): Members {
+  return list.split(',').map((part) => {
+    const [, id, place, port, rest = ''] =
+      /^(\d+)=(.+?):(\d+)((?::\w+)?(?:;.+)?)$/.exec(part.trim()) ?? []
+    // The line of a zoo.cfg has two ports. Only the first one is used.
+    const line = parseServer(Number(id), `${place ?? ''}:${port ?? ''}:${port ?? ''}${rest}`)
+    if (typeof line !== 'string') {
+      const { id: listed, host, port: listens, role, client } = line
+      const clientAddress = client ?? undefined
+      return { id: listed, host, port: listens, role, ...without({ clientAddress }) }
+    }
+    throw new UsageError(
+      `${argument}: ${part.trim()} is not a peer; write 1=host:port, or 1=host:port:observer;clientPort in quotes`,
+    )
+  })
 }

@@ -1,11 +1,13 @@
 /**
- * Reads the text files of the command, as editors save them: in UTF-8 or UTF-16, with or without a
- * byte order mark. The mark is not part of the text.
+ * Reads the files that flags and settings name: text, certificates and secrets. They are read as editors save them: in
+ * UTF-8 or UTF-16, with or without a byte order mark. The mark is not part of the text.
  */
 import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
-import { readBounded } from './bounded-read.ts'
-import { reasonOf, UsageError } from './usage-error.ts'
+import { resolve } from 'node:path'
+import type { Readable } from 'node:stream'
+import type { OpenOptions } from 'conclave'
+import { reasonOf, UsageError } from './usage.ts'
 
 export interface TextFile {
   readonly text: string
@@ -58,4 +60,85 @@ export function decode(bytes: Buffer): TextFile {
 function notText(file: string, { before = '', fix }: Messages): UsageError {
   const hint = fix === undefined ? '' : `, or ${fix}`
   return new UsageError(`${before}${file} is not text in UTF-8: save it with this encoding${hint}`)
+}
+
+/** More than any znode or configuration has. A wrong file, such as a disk image, must not fill the memory. */
+const maxBytes = 2 ** 26
+
+/** Reads a whole stream. Throws a `UsageError`, which names it, as soon as it is too long. */
+export async function readBounded(stream: Readable, name: string): Promise<Buffer> {
+  const chunks: Buffer[] = []
+  let size = 0
+  for await (const chunk of stream) {
+    chunks.push(Buffer.from(chunk as Buffer))
+    size += (chunk as Buffer).length
+    if (size > maxBytes) {
+      throw new UsageError(
+        `${name} has more than ${String(maxBytes)} bytes, which is the limit; use a smaller input`,
+      )
+    }
+  }
+  return Buffer.concat(chunks)
+}
+
+type Credentials = NonNullable<OpenOptions['tls']>
+
+/**
+ * Reads the files that `cert`, `key` and `ca` name, relative to `folder`. Missing names are left to
+ * `open()`. Throws a `UsageError` that names the key, with `before` in front.
+ */
+export async function credentialsIn(
+  names: Readonly<Record<string, unknown>>,
+  folder: string,
+  before: string,
+): Promise<Credentials> {
+  const credentials: Record<string, unknown> = {}
+  for (const key of ['cert', 'key', 'ca']) {
+    if (names[key] === undefined) continue
+    const what = `${before}${key}`
+    const path = pathOf(names[key], folder, what)
+    credentials[key] = await pemIn(path, `${what}: `)
+  }
+  const { passphrase } = names
+  return { ...credentials, ...(passphrase === undefined ? {} : { passphrase }) } as Credentials
+}
+
+/** Reads a PEM file. Throws a `UsageError` that begins with `before`. */
+export async function pemIn(file: string, before = ''): Promise<string> {
+  // Only the comments in a PEM file can have other characters than ASCII, in any encoding.
+  const { text } = await readAnyText(file, { before, fix: 'specify a readable PEM file' })
+  return text
+}
+
+/** Resolves a file name from the configuration. Throws a `UsageError` if it is not a name. */
+export function pathOf(value: unknown, folder: string, what: string): string {
+  if (typeof value === 'string' && value !== '') return resolve(folder, value)
+  throw new UsageError(`${what} must be the name of a file`)
+}
+
+const minSecretLength = 16
+
+/** Reads one secret from each file. There are two while the secret of an ensemble changes. */
+export async function secretsIn(
+  files: readonly string[],
+  key: string,
+): Promise<string | readonly string[]> {
+  const secrets = [...new Set((await Promise.all(files.map((file) => secretIn(file, key)))).flat())]
+  return secrets.length === 1 ? (secrets[0] as string) : secrets
+}
+
+/**
+ * Reads a secret from a file. Spaces and empty lines around it, and the kind of its line breaks, do not
+ * count: nobody sees them in an editor, but the secrets of two peers would differ. Version 0.1 counted them,
+ * so a file that has some gives two secrets: that version's first, then the text.
+ */
+async function secretIn(file: string, key: string): Promise<readonly string[]> {
+  const bytes = await readBytes(file, { before: `${key}: ` })
+  const exact = bytes.toString('utf8').replace(/\r?\n$/, '')
+  const text = decode(bytes).text.replaceAll('\r\n', '\n').trim()
+  const secrets = [...new Set([exact, text])].filter(({ length }) => length >= minSecretLength)
+  if (secrets.length > 0) return secrets
+  throw new UsageError(
+    `${key}: the secret in ${file} has ${String(text.length)} characters, at least ${String(minSecretLength)} are needed; write 32 random bytes into it, as text`,
+  )
 }

@@ -8,16 +8,18 @@ import { dirname, join, resolve } from 'node:path'
 import type { OpenOptions } from 'conclave'
 import { fourLetterWords, parseServer, type ServerLine } from 'conclave/zookeeper'
 import type { Configuration, Renewed } from './configuration.ts'
-import { everyAddress, listenHostOf } from './listen-host.ts'
 import { Properties } from './properties.ts'
+import {
+  defaultHttpPlace,
+  everyAddress,
+  listenHostOf,
+  without,
+  type HttpPlace,
+} from './serve-options.ts'
 import { readText } from './text-file.ts'
-import { UsageError } from './usage-error.ts'
-import { without } from './without.ts'
-import { accessIn } from './zoo-cfg-access.ts'
-import { adminPlaceIn } from './zoo-cfg-admin.ts'
-import { countingIn, type Counting } from './zoo-cfg-groups.ts'
+import { reasonOf, UsageError } from './usage.ts'
 import { ignoredSettings } from './zoo-cfg-ignored.ts'
-import { linkTlsIn, securePortIn } from './zoo-cfg-tls.ts'
+import { accessIn, linkTlsIn, securePortIn } from './zoo-cfg-security.ts'
 
 const defaultTickMs = 3_000
 const longestSessionMs = 60_000
@@ -224,4 +226,68 @@ function wordsIn(cfg: Properties, notes: string[]): readonly string[] {
     notes.push(`${cfg.placeOf(key)}: ${word} is ignored: ${why}`)
   }
   return [...new Set([...list.filter(isKnown), ...always])]
+}
+
+const maxGroup = 255
+const maxWeight = 65_535
+
+/** How the vote of a server counts. */
+export interface Counting {
+  readonly weight?: number
+  readonly group?: number
+}
+
+/** Returns how the vote of each listed server counts, from `group.N` and `weight.N`. Throws a `UsageError`. */
+function countingIn(file: Properties): ReadonlyMap<number, Counting> {
+  const counting = new Map<number, Counting>()
+  for (const key of file.keysFrom('group.')) {
+    const group = numberIn(file, key, maxGroup, 'groups')
+    for (const server of (file.text(key) ?? '').split(':')) {
+      const id = Number(server)
+      if (!/^\d+$/.test(server.trim())) {
+        throw file.wrong(key, 'list the numbers of its servers, as 1:2:3')
+      }
+      if (counting.get(id)?.group !== undefined) {
+        throw file.wrong(key, `server ${String(id)} is in another group too; remove it from one`)
+      }
+      counting.set(id, { group })
+    }
+  }
+  for (const key of file.keysFrom('weight.')) {
+    const id = numberIn(file, key, maxGroup, 'servers')
+    const weight = file.integer(key, 0, maxWeight)
+    if (weight !== undefined) counting.set(id, { ...counting.get(id), weight })
+  }
+  return counting
+}
+
+/** Returns the number after the dot in a key. */
+function numberIn(file: Properties, key: string, max: number, what: string): number {
+  const [, digits = ''] = /\.(\d+)$/.exec(key) ?? []
+  const number = Number(digits)
+  if (number >= 1 && number <= max) return number
+  throw file.wrong(key, `number the ${what} from 1 to ${String(max)}`)
+}
+
+/**
+ * Returns the place of ZooKeeper's AdminServer. A peer opens that port only if the file asks for it, and on this machine
+ * only: earlier versions opened none, and ZooKeeper's own defaults show it to everybody. For the same reason a wrong
+ * value is a warning: it does not stop a peer that started before.
+ */
+function adminPlaceIn(cfg: Properties, notes: string[]): HttpPlace | undefined {
+  try {
+    const isEnabled = cfg.flag('admin.enableServer')
+    const port = cfg.integer('admin.serverPort', 0, 65_535)
+    const host = cfg.text('admin.serverAddress')
+    const commandPath = cfg.text('admin.commandURL') ?? defaultHttpPlace.commandPath
+    if (!(isEnabled ?? port !== undefined)) return undefined
+    return {
+      host: host === undefined ? defaultHttpPlace.host : listenHostOf(host),
+      port: port ?? defaultHttpPlace.port,
+      commandPath: `/${commandPath.replace(/^\/+|\/+$/g, '')}`,
+    }
+  } catch (error) {
+    notes.push(`${reasonOf(error)}; until then there is no port for HTTP`)
+    return undefined
+  }
 }

@@ -1,7 +1,7 @@
 /** The data of a stopped peer, read from its directory into memory. ACLs do not protect it here. */
 import type { ReadResult, ScannedZnode, ScanOptions, Stat, ZnodeSource } from 'conclave'
 import type { StoppedPeer, StoredZnode } from 'conclave/backup'
-import { UsageError } from '../configuration/usage-error.ts'
+import { UsageError } from '../configuration/usage.ts'
 
 /** How commands read znodes. A `Session` is one, too. */
 export interface ZnodeReader extends ZnodeSource {

@@ -1,7 +1,6 @@
 /** Parses the arguments of a command by its description. Every error says what is known. */
 import { parseArgs } from 'node:util'
-import { flagFault } from '../configuration/flag-fault.ts'
-import { UsageError } from '../configuration/usage-error.ts'
+import { flagFault, UsageError } from '../configuration/usage.ts'
 import type { Command, Flag, Flags, FlagValues } from './command.ts'
 
 /** The flags of every command that talks to an ensemble. They can also stand before the command. */

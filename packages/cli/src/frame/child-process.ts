@@ -2,7 +2,7 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { constants } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
-import { UsageError } from '../configuration/usage-error.ts'
+import { UsageError } from '../configuration/usage.ts'
 
 export interface ChildOptions {
   readonly program: readonly string[]

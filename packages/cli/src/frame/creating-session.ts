@@ -1,6 +1,6 @@
 /** The session of a command that creates znodes, and has the flag `--acl`. */
 import type { Session } from 'conclave'
-import { aclIn } from '../text/acl-text.ts'
+import { aclIn } from '../text/znode-text.ts'
 import type { Ensemble } from './command.ts'
 
 /** Returns the session, which gives new znodes the ACL of the flag. Throws a `UsageError` before it connects. */

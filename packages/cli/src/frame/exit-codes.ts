@@ -1,5 +1,5 @@
 /** The exit codes of all commands, and the one that an error leads to. */
-import { UsageError } from '../configuration/usage-error.ts'
+import { UsageError } from '../configuration/usage.ts'
 
 export const exitCodes = {
   done: 0,

@@ -1,5 +1,5 @@
 /** Errors of a session in the words of the command line: they name flags and commands, not options of functions. */
-import { reasonOf } from '../configuration/usage-error.ts'
+import { reasonOf } from '../configuration/usage.ts'
 
 type Explain = (path: string, command: string) => string
 

@@ -1,6 +1,5 @@
 /** Finds a command by its name. */
-import { suggestion } from '../configuration/suggestion.ts'
-import { UsageError } from '../configuration/usage-error.ts'
+import { suggestion, UsageError } from '../configuration/usage.ts'
 import { onOneLine } from '../text/printable.ts'
 import type { Command } from './command.ts'
 

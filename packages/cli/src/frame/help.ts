@@ -1,5 +1,5 @@
 /** The help, made from the descriptions of the commands. */
-import { flagLines } from '../configuration/flag-lines.ts'
+import { flagLines } from '../configuration/usage.ts'
 import { commonFlags, usageOf } from './arguments.ts'
 import type { Command } from './command.ts'
 

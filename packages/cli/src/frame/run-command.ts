@@ -1,7 +1,6 @@
 /** Runs one command: parses its arguments, opens and closes the session, and turns errors into exit codes. */
-import { UsageError } from '../configuration/usage-error.ts'
+import { secondsFlag, UsageError } from '../configuration/usage.ts'
 import { onLines } from '../text/printable.ts'
-import { secondsFlag } from '../configuration/seconds-flag.ts'
 import { parseArguments } from './arguments.ts'
 import type { Command, Ensemble } from './command.ts'
 import { Connection } from './connection.ts'

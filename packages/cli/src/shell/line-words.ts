@@ -1,5 +1,5 @@
 /** Splits a line into words, as shells do: with quotes and backslashes, but without variables and patterns. */
-import { UsageError } from '../configuration/usage-error.ts'
+import { UsageError } from '../configuration/usage.ts'
 
 const part = /(\s+)|'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)/suy
 

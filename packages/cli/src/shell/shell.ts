@@ -1,7 +1,7 @@
 /** `conclave shell`: many commands in one session, from a terminal or a pipe. */
 import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
-import { reasonOf, UsageError } from '../configuration/usage-error.ts'
+import { reasonOf, UsageError } from '../configuration/usage.ts'
 import { defineCommand, type Command, type Invocation } from '../frame/command.ts'
 import { exitCodes } from '../frame/exit-codes.ts'
 import { findCommand } from '../frame/find-command.ts'

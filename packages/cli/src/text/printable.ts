@@ -1,4 +1,7 @@
-/** Text from znodes as people may see it: control characters could change a terminal, or hide what is there. */
+/**
+ * What commands print: lines, JSON and tables. Text from znodes is escaped, because control characters could change a
+ * terminal, or hide what is there.
+ */
 
 /** Control characters, line separators, and marks that change the direction of text. */
 const unsafe = /[\p{Cc}\u2028\u2029\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu
@@ -28,4 +31,29 @@ function escapeOf(one: string): string {
 
 function hex(one: string, digits: number): string {
   return one.charCodeAt(0).toString(16).padStart(digits, '0')
+}
+
+/** Returns the rows as aligned lines. Columns of numbers are aligned to the right; ids have more digits. */
+export function tableOf(rows: readonly (readonly string[])[], heading?: readonly string[]): string {
+  const shown = rows.map((row) => row.map(onOneLine))
+  const all = heading === undefined ? shown : [heading, ...shown]
+  const columnCount = Math.max(0, ...all.map((row) => row.length))
+  const columns = Array.from({ length: columnCount }, (_, index) => ({
+    width: all.reduce((most, row) => Math.max(most, row[index]?.length ?? 0), 0),
+    isNumeric: shown.length > 0 && shown.every((row) => /^\d{1,12}$/.test(row[index] ?? '')),
+  }))
+  const lineOf = (row: readonly string[]): string =>
+    columns
+      .map(({ width, isNumeric }, index) => {
+        const cell = row[index] ?? ''
+        return isNumeric ? cell.padStart(width) : cell.padEnd(width)
+      })
+      .join('  ')
+      .trimEnd()
+  return all.map((row) => `${lineOf(row)}\n`).join('')
+}
+
+/** Returns a time in UTC, to the second; `-` if there is none. */
+export function timeText(ms: number | undefined): string {
+  return ms === undefined ? '-' : new Date(ms).toISOString().slice(0, 19) + 'Z'
 }

@@ -1,8 +1,11 @@
-/** Znodes in JSON, and their values as text. */
+/**
+ * The parts of a znode as text and in JSON: value, stat, zxids and ACL. A zxid is `3:17`, the epoch and the counter, in
+ * JSON too: `jq` would round a number. An ACL has the notation of ZooKeeper's `zkCli`: `sasl:billing:cdrwa,world:anyone:r`.
+ */
 import { isUtf8 } from 'node:buffer'
-import type { Stat } from 'conclave'
+import type { AclLine, Stat, Zxid } from 'conclave'
+import { UsageError } from '../configuration/usage.ts'
 import { onOneLine } from './printable.ts'
-import { zxidText } from './zxid-text.ts'
 
 /** A value in JSON: its text, or base64 if it is not UTF-8. */
 export type ValueJson = { readonly text: string } | { readonly base64: string }
@@ -13,7 +16,7 @@ export function valueJson(data: Uint8Array): ValueJson {
 }
 
 /** A stat in JSON, with its zxids as text. */
-export function statJson(stat: Stat): object {
+function statJson(stat: Stat): object {
   const { czxid, mzxid, pzxid } = stat
   return { ...stat, czxid: zxidText(czxid), mzxid: zxidText(mzxid), pzxid: zxidText(pzxid) }
 }
@@ -32,4 +35,62 @@ export function shortValue(data: Uint8Array): string {
   if ('base64' in value) return `(${String(data.length)} binary bytes)`
   const text = onOneLine(value.text.slice(0, shortLength + 1))
   return text.length <= shortLength ? text : `${text.slice(0, shortLength)}…`
+}
+
+const counterSpan = 2 ** 32
+
+/** Formats a zxid as `formatZxid` of the package does, which would load all of it. */
+export function zxidText(zxid: Zxid): string {
+  return `${String(Math.floor(zxid / counterSpan))}:${String(zxid % counterSpan)}`
+}
+
+/** Parses `3:17`, or ZooKeeper's `0x300000011`. Throws a `UsageError`. */
+export function parseZxid(text: string, flag: string): Zxid {
+  const [, epoch, counter, whole] = /^(?:(\d+):(\d+)|(0x[\da-f]+))$/i.exec(text) ?? []
+  const zxid = whole === undefined ? Number(epoch) * counterSpan + Number(counter) : Number(whole)
+  if (!Number.isSafeInteger(zxid) || Number(counter ?? 0) >= counterSpan) {
+    throw new UsageError(`${flag} is ${text}: expected a zxid, like 3:17 or 0x300000011`)
+  }
+  return zxid as Zxid
+}
+
+/** The flag of commands that create znodes. */
+export const aclFlag = {
+  value: 'ACL',
+  about: 'the ACL of the znodes that it creates, as for set-acl; default: world:anyone:all',
+} as const
+
+/** The id may have colons and commas: addresses of IPv6 and subjects of certificates do. */
+const entry = /\s*(world|auth|digest|ip|sasl|x509):(?:(.*?):)??([cdrwa]+|all)\s*(?:,(?=\s*\w+:)|$)/y
+const digestId = /^[^:]*:[A-Za-z0-9+/]{27}=$/
+
+/** Parses an ACL. Throws a `UsageError`, which does not show the text: people put passwords into it. */
+export function aclIn(text: string): AclLine[] {
+  const lines: AclLine[] = []
+  entry.lastIndex = 0
+  do {
+    const [, scheme, id = '', permissions] = entry.exec(text) ?? []
+    const place = `entry ${String(lines.length + 1)} of the ACL`
+    if (
+      scheme === undefined ||
+      permissions === undefined ||
+      /,\s*(world|auth|digest|ip|sasl|x509):/.test(id)
+    ) {
+      throw new UsageError(
+        `${place} is not SCHEME:ID:PERMISSIONS, such as sasl:billing:all or world:anyone:r; the schemes are world, auth, sasl, x509, digest and ip, and permissions are all or letters of cdrwa`,
+      )
+    }
+    if (scheme === 'digest' && !digestId.test(id)) {
+      throw new UsageError(
+        `${place} needs user:hash, not a password; or use auth::all with --auth-file`,
+      )
+    }
+    // `auth` ignores its id, where users of zkCli write `user:password`.
+    lines.push({ scheme, id: scheme === 'auth' ? '' : id, permissions })
+  } while (entry.lastIndex < text.length)
+  return lines
+}
+
+export function aclLineText({ scheme, id, permissions }: AclLine): string {
+  return `${scheme}:${id}:${permissions}`
 }

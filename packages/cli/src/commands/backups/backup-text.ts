@@ -1,8 +1,7 @@
 /** What a backup contains, for people and as JSON. */
 import type { BackupInfo } from 'conclave/backup'
-import { jsonLine } from '../../text/printable.ts'
-import { tableOf } from '../../text/table.ts'
-import { zxidText } from '../../text/zxid-text.ts'
+import { jsonLine, tableOf } from '../../text/printable.ts'
+import { zxidText } from '../../text/znode-text.ts'
 
 export function backupJson(info: BackupInfo): string {
   return jsonLine({ ...info, zxid: zxidText(info.zxid) })

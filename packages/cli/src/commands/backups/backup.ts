@@ -1,6 +1,6 @@
 /** `conclave backup`: saves all data of a peer, which runs or not, as one file. */
 import type { PeerDirectory } from '../../directory/peer-directory.ts'
-import { UsageError } from '../../configuration/usage-error.ts'
+import { UsageError } from '../../configuration/usage.ts'
 import { defineCommand, type Limits } from '../../frame/command.ts'
 import { Unanswered } from '../../frame/silence.ts'
 import { saveBackup } from './save-backup.ts'

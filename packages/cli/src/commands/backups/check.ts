@@ -1,6 +1,6 @@
 /** `conclave check`: whether the log and the snapshot of a stopped peer are as they were written. */
-import { serveFlags } from '../../configuration/serve-description.ts'
-import { UsageError } from '../../configuration/usage-error.ts'
+import { serveFlags } from '../../configuration/serve-options.ts'
+import { UsageError } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
 import { verdict } from '../../frame/screen.ts'

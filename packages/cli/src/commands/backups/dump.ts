@@ -1,6 +1,6 @@
 /** `conclave dump`: znodes as lines of JSON, which people can edit and `conclave load` reads. */
 import type { Unreadable } from 'conclave/backup'
-import { reasonOf } from '../../configuration/usage-error.ts'
+import { reasonOf } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { whileAnswered } from '../../frame/silence.ts'
 import { jsonLine, onOneLine } from '../../text/printable.ts'

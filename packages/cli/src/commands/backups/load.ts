@@ -1,5 +1,5 @@
 /** `conclave load`: creates the znodes of a dump, also in Apache ZooKeeper. */
-import { UsageError } from '../../configuration/usage-error.ts'
+import { UsageError } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { jsonLine } from '../../text/printable.ts'
 import { progressOn } from './progress.ts'

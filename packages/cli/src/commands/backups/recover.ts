@@ -1,12 +1,10 @@
 /** `conclave recover`: makes a survivor the seed of a new ensemble, when a quorum is gone for good. */
 import type { Recovered, RecoverOptions } from 'conclave/backup'
-import { serveFlags } from '../../configuration/serve-description.ts'
-import { isListed, type ServeOptions } from '../../configuration/serve-options.ts'
-import { reasonOf, UsageError } from '../../configuration/usage-error.ts'
+import { isListed, serveFlags, type ServeOptions } from '../../configuration/serve-options.ts'
+import { reasonOf, UsageError } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
-import { jsonLine, onLines } from '../../text/printable.ts'
-import { tableOf } from '../../text/table.ts'
-import { zxidText } from '../../text/zxid-text.ts'
+import { jsonLine, onLines, tableOf } from '../../text/printable.ts'
+import { zxidText } from '../../text/znode-text.ts'
 import { addressText } from '../ensemble/words.ts'
 import { serveOptionsFrom } from './serve-options-from.ts'
 

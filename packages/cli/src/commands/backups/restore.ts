@@ -1,12 +1,11 @@
 /** `conclave restore`: makes the directory of one peer from a backup. */
 import type { RestoreOptions } from 'conclave/backup'
-import { serveFlags } from '../../configuration/serve-description.ts'
-import { isListed } from '../../configuration/serve-options.ts'
-import { UsageError } from '../../configuration/usage-error.ts'
+import { isListed, serveFlags } from '../../configuration/serve-options.ts'
+import { UsageError } from '../../configuration/usage.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand, type FlagValues } from '../../frame/command.ts'
 import { jsonLine } from '../../text/printable.ts'
-import { zxidText } from '../../text/zxid-text.ts'
+import { zxidText } from '../../text/znode-text.ts'
 import { serveOptionsFrom } from './serve-options-from.ts'
 import { sourceFrom } from './source-file.ts'
 

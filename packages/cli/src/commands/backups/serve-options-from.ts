@@ -1,6 +1,5 @@
 /** Reads flags as `conclave serve` does, so that a command and the server mean the same peer. */
-import { serveFlags } from '../../configuration/serve-description.ts'
-import type { ServeOptions } from '../../configuration/serve-options.ts'
+import { serveFlags, type ServeOptions } from '../../configuration/serve-options.ts'
 import type { Flags } from '../../frame/command.ts'
 
 /** Returns the options of a server with those of the command's `own` flags that `serve` has too. */

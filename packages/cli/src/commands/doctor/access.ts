@@ -1,5 +1,5 @@
 /** What `conclave doctor` checks of a running peer's ports for clients. */
-import { exposureText } from '../../text/exposure-text.ts'
+import { exposureText } from '../../configuration/serve-options.ts'
 import type { EnsembleFacts } from '../ensemble/ensemble-facts.ts'
 import type { Finding } from './finding.ts'
 

@@ -1,7 +1,7 @@
 /** What a peer of Conclave says of its whole ensemble, and how commands show it. Older peers say less, and ZooKeeper nothing. */
 import type { Status } from 'conclave'
 import { otherEnsembleText } from '../../text/discovery-text.ts'
-import { tableOf } from '../../text/table.ts'
+import { tableOf } from '../../text/printable.ts'
 
 /** A part of the status of a peer. Only a peer with discovery has a `directoryId`. */
 export type EnsembleFacts = Pick<Status, 'id' | 'ready' | 'members'> & {

@@ -3,7 +3,7 @@
  * than a peer in `--dir` does, and only what its list of four-letter words allows.
  */
 import type { LostSession } from 'conclave'
-import { without } from '../../configuration/without.ts'
+import { without } from '../../configuration/serve-options.ts'
 import type { Ensemble, Limits } from '../../frame/command.ts'
 import { usesDiscovery, type EnsembleFacts } from './ensemble-facts.ts'
 import { membersOf, PeerSource } from './peer-source.ts'

@@ -1,5 +1,5 @@
 /** `conclave handover`: lets another peer lead, for example before a restart. */
-import { UsageError } from '../../configuration/usage-error.ts'
+import { UsageError } from '../../configuration/usage.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'

@@ -6,8 +6,7 @@ import type {
   SchedulesState,
   StoredPlan,
 } from 'conclave/recipes'
-import { tableOf } from '../../text/table.ts'
-import { timeText } from '../../text/time-text.ts'
+import { tableOf, timeText } from '../../text/printable.ts'
 
 /** A table has the beginning of a message, JSON has all of it. */
 const maxErrorLength = 100

@@ -1,7 +1,6 @@
 /** `conclave jobs`: lists the jobs of `schedule`, starts and pauses one, and shows its history; lists stored plans. */
 import type { JobState, Overview, Place } from 'conclave/recipes'
-import { suggestion } from '../../configuration/suggestion.ts'
-import { UsageError } from '../../configuration/usage-error.ts'
+import { suggestion, UsageError } from '../../configuration/usage.ts'
 import { wallMs } from '../../frame/clock.ts'
 import { defineCommand, type Invocation } from '../../frame/command.ts'
 import { whileAnswered } from '../../frame/silence.ts'

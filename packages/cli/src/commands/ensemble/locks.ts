@@ -2,10 +2,8 @@
 import type { JobState, LockState, Overview, PartitionsState } from 'conclave/recipes'
 import { defineCommand } from '../../frame/command.ts'
 import { whileAnswered } from '../../frame/silence.ts'
-import { jsonLine } from '../../text/printable.ts'
-import { tableOf } from '../../text/table.ts'
-import { timeText } from '../../text/time-text.ts'
-import { zxidText } from '../../text/zxid-text.ts'
+import { jsonLine, tableOf, timeText } from '../../text/printable.ts'
+import { zxidText } from '../../text/znode-text.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
 
 export const locks = defineCommand({

@@ -1,10 +1,9 @@
 /** `conclave members`: the configuration of the ensemble. */
 import type { MemberChange } from 'conclave'
-import { UsageError } from '../../configuration/usage-error.ts'
+import { UsageError } from '../../configuration/usage.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand, type Invocation } from '../../frame/command.ts'
-import { jsonLine, onOneLine } from '../../text/printable.ts'
-import { tableOf } from '../../text/table.ts'
+import { jsonLine, onOneLine, tableOf } from '../../text/printable.ts'
 import { factsJson, factsText, rivalIn, usesDiscovery } from './ensemble-facts.ts'
 import { sourceOf, type ListedMember } from './ensemble-source.ts'
 import { addressText } from './words.ts'
@@ -94,7 +93,7 @@ async function namedMembers(
   verb: 'add' | 'change',
   given: readonly string[],
 ): Promise<readonly MemberChange[]> {
-  const { membersIn } = await import('../../configuration/members-text.ts')
+  const { membersIn } = await import('../../configuration/serve-flags.ts')
   const texts = given.join(',').split(',')
   return membersIn(texts.join(','), `members ${verb}`).map((member, index) => {
     const namesRole = /:\d+:[a-z]+\s*(;|$)/i.test(texts[index] ?? '')

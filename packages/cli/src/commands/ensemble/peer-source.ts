@@ -3,12 +3,12 @@
  * Of a stopped one, the members are known.
  */
 import type { LostSession, Member, Status } from 'conclave'
-import { reasonOf } from '../../configuration/usage-error.ts'
+import { reasonOf } from '../../configuration/usage.ts'
 import type { PeerDirectory } from '../../directory/peer-directory.ts'
 import type { Limits } from '../../frame/command.ts'
 import type { EnsembleFacts } from './ensemble-facts.ts'
 import type { EnsembleSource, KnownMembers, ListedMember, PeerReport } from './ensemble-source.ts'
-import { parseZxid } from '../../text/zxid-text.ts'
+import { parseZxid } from '../../text/znode-text.ts'
 import { addressText, clientsOf } from './words.ts'
 
 /** The answer of `/v1/status`: zxids are strings. */

@@ -2,7 +2,7 @@
  * The sessions of an ensemble, from the four-letter words `dump`, `cons` and `wchc`. Servers often allow none of them.
  * Then the owners of ephemeral znodes are what everybody can see.
  */
-import { reasonOf } from '../../configuration/usage-error.ts'
+import { reasonOf } from '../../configuration/usage.ts'
 import type { PeerDirectory } from '../../directory/peer-directory.ts'
 import type { ZnodeReader } from '../../directory/stopped-tree.ts'
 import type { Invocation, Limits } from '../../frame/command.ts'

@@ -1,7 +1,6 @@
 /** `conclave sessions`: who is connected, and what they hold. */
 import { defineCommand } from '../../frame/command.ts'
-import { jsonLine } from '../../text/printable.ts'
-import { tableOf } from '../../text/table.ts'
+import { jsonLine, tableOf } from '../../text/printable.ts'
 import { sessionReports } from './session-reports.ts'
 
 export const sessions = defineCommand({

@@ -3,9 +3,8 @@ import type { LostSession } from 'conclave'
 import { defineCommand, type Invocation } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
 import { coloured } from '../../frame/screen.ts'
-import { exposureText } from '../../text/exposure-text.ts'
-import { jsonLine, onOneLine } from '../../text/printable.ts'
-import { tableOf } from '../../text/table.ts'
+import { exposureText } from '../../configuration/serve-options.ts'
+import { jsonLine, onOneLine, tableOf } from '../../text/printable.ts'
 import { factsJson, factsText, rivalIn, secondText, usesDiscovery } from './ensemble-facts.ts'
 import {
   sourceOf,

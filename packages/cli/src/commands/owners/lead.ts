@@ -3,7 +3,7 @@ import type { ElectionOptions } from 'conclave/recipes'
 import { defineCommand } from '../../frame/command.ts'
 import { creatingSession } from '../../frame/creating-session.ts'
 import { whileWaiting } from '../../frame/silence.ts'
-import { aclFlag } from '../../text/acl-text.ts'
+import { aclFlag } from '../../text/znode-text.ts'
 import { idFlag, layoutFlag, ownerDetails, ownId, runAndRelease } from './owned-program.ts'
 
 export const lead = defineCommand({

@@ -1,11 +1,11 @@
 /** `conclave lock`: runs a program that only one process may run at a time. */
 import type { HeldLock, LockOptions } from 'conclave/recipes'
-import { secondsFlag } from '../../configuration/seconds-flag.ts'
+import { secondsFlag } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { creatingSession } from '../../frame/creating-session.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
 import { whileAnswered, whileWaiting } from '../../frame/silence.ts'
-import { aclFlag } from '../../text/acl-text.ts'
+import { aclFlag } from '../../text/znode-text.ts'
 import { onOneLine } from '../../text/printable.ts'
 import { idFlag, layoutFlag, ownerDetails, ownId, runAndRelease } from './owned-program.ts'
 

@@ -1,10 +1,10 @@
 /** `conclave once`: runs a program that must succeed only once, such as a migration. */
 import type { Owner } from 'conclave/recipes'
-import { secondsFlag } from '../../configuration/seconds-flag.ts'
+import { secondsFlag } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { creatingSession } from '../../frame/creating-session.ts'
 import { whileWaiting } from '../../frame/silence.ts'
-import { aclFlag } from '../../text/acl-text.ts'
+import { aclFlag } from '../../text/znode-text.ts'
 import { onOneLine } from '../../text/printable.ts'
 import { idFlag, ownerDetails, ownId, runOwned } from './owned-program.ts'
 

@@ -1,9 +1,9 @@
 /** `conclave get-acl` and `conclave set-acl`: who may do what with a znode. */
-import { UsageError } from '../../configuration/usage-error.ts'
+import { UsageError } from '../../configuration/usage.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
-import { aclIn, aclLineText } from '../../text/acl-text.ts'
+import { aclIn, aclLineText } from '../../text/znode-text.ts'
 import { jsonLine, onOneLine } from '../../text/printable.ts'
 import { pathFrom } from './walk-flags.ts'
 import { walk } from './walk.ts'

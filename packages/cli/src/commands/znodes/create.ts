@@ -1,11 +1,10 @@
 /** `conclave create`: a new znode. */
 import type { Mode, Session } from 'conclave'
-import { UsageError } from '../../configuration/usage-error.ts'
-import { secondsFlag } from '../../configuration/seconds-flag.ts'
+import { secondsFlag, UsageError } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { creatingSession } from '../../frame/creating-session.ts'
 import { whileWaiting } from '../../frame/silence.ts'
-import { aclFlag } from '../../text/acl-text.ts'
+import { aclFlag } from '../../text/znode-text.ts'
 import { fileFlag, valueFrom } from './value-argument.ts'
 import { pathFrom } from './walk-flags.ts'
 import { written } from './written.ts'

@@ -1,8 +1,7 @@
 /** `conclave du`: which subtrees have the most data. */
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand } from '../../frame/command.ts'
-import { jsonLine } from '../../text/printable.ts'
-import { tableOf } from '../../text/table.ts'
+import { jsonLine, tableOf } from '../../text/printable.ts'
 import { znodesBelow } from './walk-flags.ts'
 
 interface Sum {

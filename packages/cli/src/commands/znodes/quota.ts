@@ -1,10 +1,9 @@
 /** `conclave get-quota` and `conclave set-quota`: the limits of a subtree. */
-import { UsageError } from '../../configuration/usage-error.ts'
+import { UsageError } from '../../configuration/usage.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
-import { jsonLine, onOneLine } from '../../text/printable.ts'
-import { tableOf } from '../../text/table.ts'
+import { jsonLine, onOneLine, tableOf } from '../../text/printable.ts'
 import { pathFrom } from './walk-flags.ts'
 
 export const getQuota = defineCommand({

@@ -1,5 +1,5 @@
 /** `conclave rm`: deletes a znode, or a subtree. */
-import { UsageError } from '../../configuration/usage-error.ts'
+import { UsageError } from '../../configuration/usage.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { jsonLine, onOneLine } from '../../text/printable.ts'

@@ -1,5 +1,5 @@
 /** `conclave set`: replaces the value of a znode. */
-import { UsageError } from '../../configuration/usage-error.ts'
+import { UsageError } from '../../configuration/usage.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { versionFlag, written } from './written.ts'

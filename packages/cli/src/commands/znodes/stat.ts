@@ -1,10 +1,8 @@
 /** `conclave stat`: the metadata of a znode. */
 import type { Stat } from 'conclave'
 import { defineCommand } from '../../frame/command.ts'
-import { jsonLine } from '../../text/printable.ts'
-import { tableOf } from '../../text/table.ts'
-import { znodeJson } from '../../text/znode-text.ts'
-import { zxidText } from '../../text/zxid-text.ts'
+import { jsonLine, tableOf } from '../../text/printable.ts'
+import { znodeJson, zxidText } from '../../text/znode-text.ts'
 import { pathFrom } from './walk-flags.ts'
 
 export const stat = defineCommand({

@@ -1,7 +1,7 @@
 /** The value that `set` and `create` write: an argument, stdin or a file. */
 import { createReadStream } from 'node:fs'
-import { readBounded } from '../../configuration/bounded-read.ts'
-import { reasonOf, UsageError } from '../../configuration/usage-error.ts'
+import { readBounded } from '../../configuration/text-file.ts'
+import { reasonOf, UsageError } from '../../configuration/usage.ts'
 import type { Screen } from '../../frame/screen.ts'
 
 export const fileFlag = { value: 'FILE', about: 'write the bytes of this file' } as const

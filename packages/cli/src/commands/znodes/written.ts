@@ -1,7 +1,7 @@
 /** What the commands that write have in common: a flag, and what they print. */
 import type { Zxid } from 'conclave'
 import { jsonLine, onOneLine } from '../../text/printable.ts'
-import { zxidText } from '../../text/zxid-text.ts'
+import { zxidText } from '../../text/znode-text.ts'
 
 export const versionFlag = {
   value: 'N',
