@@ -2,15 +2,13 @@
  * Bundles service.ts, or another program, with the sources of the release, for ensembles of old and new peers. Every
  * later version must understand the files and messages of the release.
  */
-import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Plugin } from 'esbuild'
-import { buildProgram, root } from '../../simulated/mutants/plant.ts'
-
-/** The commits that count as released. The first has store format 1 and links of version 1. */
-type Release = '58022bf' | '00a49da'
+import { withWorkerScript, writeWorker } from '../../../packages/conclave/build/bundle-worker.ts'
+import { buildProgram } from '../../simulated/mutants/plant.ts'
+import { releaseFolder, type Release } from '../../support/releases.ts'
 
 interface Manifest {
   readonly name: string
@@ -46,20 +44,31 @@ const releasedThread = (directory: string): Plugin => ({
   },
 })
 
+/** Later releases keep that program in a file. */
+const releasedWorker = (directory: string): Plugin =>
+  withWorkerScript(async () => {
+    const file = join(directory, 'worker.cjs')
+    const entry: Plugin = {
+      name: 'released-entry',
+      setup(bundling) {
+        const path = join(directory, 'packages/conclave/src/thread/worker-side/program.ts')
+        bundling.onResolve({ filter: /worker-side\/program\.ts$/ }, () => ({ path }))
+      },
+    }
+    await writeWorker(file, [entry, releasedPackages(directory)])
+    return `{ file: ${JSON.stringify(file)} }`
+  })
+
 export async function releasedProgram(
   program = 'test/system/acceptance/service.ts',
   release: Release = '58022bf',
 ): Promise<URL> {
-  const directory = `${root}node_modules/.cache/release-${release}`
-  if (!existsSync(directory)) {
-    const archive = execFileSync('git', ['archive', release, 'packages'], {
-      cwd: root,
-      maxBuffer: 2 ** 28,
-    })
-    mkdirSync(directory, { recursive: true })
-    execFileSync('tar', ['-x', '-C', directory], { input: archive })
-  }
+  const directory = releaseFolder(release)
   const outfile = join(directory, basename(program).replace('.ts', '.mjs'))
-  await buildProgram([], outfile, program, [releasedPackages(directory), releasedThread(directory)])
+  await buildProgram([], outfile, program, [
+    releasedPackages(directory),
+    releasedThread(directory),
+    releasedWorker(directory),
+  ])
   return pathToFileURL(outfile)
 }
