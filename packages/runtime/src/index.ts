@@ -3,6 +3,14 @@ export { createAskingController, createController, onAbort } from './abort-signa
 export { withCaller } from './caller-stack.ts'
 export { alignClock, sleptMs, systemClock, type Clock, type CancelTimer } from './clock.ts'
 export {
+  readAddress,
+  readConfiguration,
+  readConfigurationOrNull,
+  readMembers,
+  writeConfiguration,
+  writeMembers,
+} from './configuration-tuple.ts'
+export {
   badOption,
   badSecretOption,
   checkCall,
@@ -17,3 +25,4 @@ export {
 } from './option-checks.ts'
 export { MessagePackReader, type Dialect } from './message-pack-reader.ts'
 export { shortAscii } from './short-ascii.ts'
+export { Tuple, type TupleFormat } from './tuple.ts'

@@ -1,10 +1,9 @@
 /** Reads and writes announcements. A later version may add fields at the end: this one ignores them. */
 import { addressFields, maxZoneLength, type Announcement } from '@conclave/core/internal'
+import { readAddress, readConfigurationOrNull, writeConfiguration } from '@conclave/runtime'
 import { Packr } from 'msgpackr/index-no-eval'
 import { maxFrameElements } from '../limits.ts'
-import { readAddress, readConfigurationOrNull, writeConfiguration } from './configuration-codec.ts'
-import { readTokens } from './token-reader.ts'
-import { Tuple } from './tuple.ts'
+import { readTokens, wire, wireTuple } from './token-reader.ts'
 
 const packr = new Packr({ useRecords: false, structuredClone: false, moreTypes: false })
 
@@ -16,7 +15,7 @@ export function encodeAnnouncement(one: Announcement): Uint8Array {
     ...addressFields(one.address),
     one.zone ?? null,
   ]
-  const configuration = one.configuration && writeConfiguration(one.configuration)
+  const configuration = one.configuration && writeConfiguration(one.configuration, wire)
   const store = [one.ensembleId, configuration, one.isDurable, one.hasData, one.epoch, one.last]
   const wishes = [one.leader, one.isStable, one.joins, one.isLeaving, one.mayBind]
   const bootstrap = [one.hasSeenData, one.founderCount, one.view]
@@ -25,7 +24,7 @@ export function encodeAnnouncement(one: Announcement): Uint8Array {
 
 /** Throws `ProtocolError`. */
 export function decodeAnnouncement(body: Uint8Array): Announcement {
-  const tuple = new Tuple(readTokens(body, maxFrameElements), 'an announcement')
+  const tuple = wireTuple(readTokens(body, maxFrameElements), 'an announcement')
   return {
     directoryId: tuple.directoryId('directoryId'),
     boot: tuple.count('boot'),

@@ -17,7 +17,8 @@ import {
   readConfiguration,
   readConfigurationOrNull,
   writeConfiguration,
-} from './configuration-codec.ts'
+  type Tuple,
+} from '@conclave/runtime'
 import { maxListLength } from '../limits.ts'
 import { ProtocolError } from '../protocol-error.ts'
 import {
@@ -28,7 +29,7 @@ import {
   writeSessionMove,
   writeSessionRequest,
 } from './request-codec.ts'
-import { Tuple } from './tuple.ts'
+import { wire, wireTuple } from './token-reader.ts'
 
 /** The messages that are sent as tuples. */
 export type TupleMessage = Exclude<Message, { type: 'proposal' | 'snap-chunk' }>
@@ -58,7 +59,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
         m.empty,
         m.votes,
         m.asks,
-        m.configuration === null ? null : writeConfiguration(m.configuration),
+        m.configuration === null ? null : writeConfiguration(m.configuration, wire),
       ],
       read: (tuple) => ({
         type: 'notification',
@@ -149,7 +150,7 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
     },
     'leader-info': {
       number: 17,
-      write: (m) => [m.epoch, writeConfiguration(m.configuration)],
+      write: (m) => [m.epoch, writeConfiguration(m.configuration, wire)],
       read: (tuple) => ({
         type: 'leader-info',
         epoch: tuple.epoch('epoch'),
@@ -288,7 +289,7 @@ export function readMessage(value: unknown): TupleMessage {
         'run the same version on all peers',
     )
   }
-  const tuple = new Tuple(value, type)
+  const tuple = wireTuple(value, type)
   tuple.count('type')
   const message = shapes[type].read(tuple)
   tuple.end()
@@ -314,7 +315,7 @@ function readSessionHeartbeats(tuple: Tuple | null) {
 }
 
 function readPageEnds(list: readonly unknown[]): PageEnd[] {
-  const flat = new Tuple(list, 'epochEnds')
+  const flat = wireTuple(list, 'epochEnds')
   const ends: PageEnd[] = []
   while (flat.more) ends.push(flat.pageEnd('end'))
   return ends

@@ -20,9 +20,9 @@ import {
   type SetOperation,
   type WriteRequest,
 } from '@conclave/core/internal'
-import { readMembers, writeMembers } from './configuration-codec.ts'
+import { readMembers, writeMembers, type Tuple } from '@conclave/runtime'
 import { ProtocolError } from '../protocol-error.ts'
-import { Tuple } from './tuple.ts'
+import { wire, wireTuple } from './token-reader.ts'
 
 /** The first field of every request and operation. Numbers are never reused. */
 const kinds = {
@@ -124,7 +124,7 @@ function readForwardedRequest(
   value: unknown,
   lists: readonly (readonly Identity[])[],
 ): ForwardedRequest {
-  const tuple = new Tuple(value, 'a request')
+  const tuple = wireTuple(value, 'a request')
   const forwarded = {
     session: tuple.count('session') as SessionId,
     requestId: tuple.count('request id'),
@@ -141,7 +141,7 @@ export function writeSessionMove(move: SessionMove): unknown[] {
 }
 
 export function readSessionMove(value: unknown): SessionMove {
-  const tuple = new Tuple(value, 'a session move')
+  const tuple = wireTuple(value, 'a session move')
   const move = { session: tuple.count('session') as SessionId, replaces: tuple.zxid('replaces') }
   tuple.end()
   return move
@@ -152,7 +152,7 @@ export function writeSessionRequest(request: SessionRequest): unknown[] {
 }
 
 export function readSessionRequest(value: unknown): SessionRequest {
-  const tuple = new Tuple(value, 'a session request')
+  const tuple = wireTuple(value, 'a session request')
   const request = { timeoutMs: tuple.durationMs('timeout'), password: tuple.bytes('password') }
   tuple.end()
   if (request.password.length !== passwordBytes) {
@@ -184,7 +184,7 @@ function writeRequest(request: WriteRequest): unknown[] {
     case 'close-session':
       return [kinds['close-session']]
     case 'reconfigure':
-      return [kinds.reconfigure, writeMembers(request.members), request.version]
+      return [kinds.reconfigure, writeMembers(request.members, wire), request.version]
     default:
       return unreachable(request)
   }
@@ -298,7 +298,7 @@ function readRequestOf(kind: Kind, tuple: Tuple): WriteRequest {
 }
 
 function readOperation(value: unknown): Operation {
-  const tuple = new Tuple(value, 'an operation')
+  const tuple = wireTuple(value, 'an operation')
   const operation = readOperationOf(readKind(tuple), tuple)
   tuple.end()
   return operation
@@ -364,14 +364,14 @@ function readSetAcl(tuple: Tuple): SetAclOperation {
 }
 
 function readEntry(value: unknown): AclEntry {
-  const tuple = new Tuple(value, 'an entry of an ACL')
+  const tuple = wireTuple(value, 'an entry of an ACL')
   // Invalid permissions are accepted here. The leader refuses them.
   const permissions = readVersion(tuple, 'permissions')
   return { permissions, ...readIdentityOf(tuple) }
 }
 
 function readIdentities(value: unknown): readonly Identity[] {
-  const tuple = new Tuple(value, 'identities')
+  const tuple = wireTuple(value, 'identities')
   const identities: Identity[] = []
   while (tuple.more) identities.push(readIdentityOf(tuple.tuple('identity')))
   return identities

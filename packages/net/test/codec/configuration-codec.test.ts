@@ -1,8 +1,8 @@
 /** Members on the wire: new fields are only ever added after the others. */
 import type { Member } from '@conclave/core/internal'
+import { readMembers, writeMembers } from '@conclave/runtime'
 import { expect, test } from 'vitest'
-import { readMembers, writeMembers } from '../../src/codec/configuration-codec.ts'
-import { Tuple } from '../../src/codec/tuple.ts'
+import { wire, wireTuple } from '../../src/codec/token-reader.ts'
 
 const address = { host: 'db1', port: 7_001 }
 
@@ -17,8 +17,8 @@ test.each<[what: string, member: Member, tuple: readonly unknown[]]>([
     [5, 1, 'db1', 7_001, 0, 0, '::1', 2_181],
   ],
 ])('%s is written and read back', (_, member, tuple) => {
-  const written = writeMembers([member])
+  const written = writeMembers([member], wire)
 
   expect(written).toEqual([tuple])
-  expect(readMembers(new Tuple([written], 'a configuration'))).toStrictEqual([member])
+  expect(readMembers(wireTuple([written], 'a configuration'))).toStrictEqual([member])
 })

@@ -2,33 +2,32 @@
  * Packs small records as tuples: arrays with a fixed order of fields, in msgpackr's format. No maps and
  * no shared structures, so the same bytes always mean the same.
  *
- * Unpacked values are not trusted: every reader checks the place, type and range of each field with the
- * functions below, which throw `TupleError`.
+ * Unpacked values are not trusted: `Tuple` checks the place, type and range of each field, and throws `TupleError`.
  */
 import {
   allPermissions,
-  discoveryFields,
-  isZxid,
-  maxPeerId,
-  maxTtlMs,
-  maxWeight,
-  memberTuple,
-  neverReaped,
-  reapedWhenEmptied,
-  isBytes,
+  copyOfData,
   lendData,
+  maxTtlMs,
+  reapedWhenEmptied,
   type Acl,
-  type AclEntry,
   type Configuration,
-  type Member,
-  type MemberAddress,
   type Reap,
-  type Zxid,
 } from '@conclave/core/internal'
+import { MessagePackReader, Tuple, writeConfiguration, type TupleFormat } from '@conclave/runtime'
 import { Packr } from 'msgpackr/index-no-eval'
-import { TupleError, tupleReader } from './tuple-reader.ts'
 
-export { TupleError } from './tuple-reader.ts'
+/** The bytes are no tuple, or a field has the wrong type or range. */
+export class TupleError extends Error {
+  override readonly name = 'TupleError'
+}
+
+const stored: TupleFormat = {
+  isStored: true,
+  maxListLength: Infinity,
+  roles: ['observer', 'voter'],
+  errorOf: (what) => new TupleError(`invalid tuple: ${what}`),
+}
 
 /** msgpackr without its native addon, used only to pack. */
 const packr = new Packr({ useRecords: false, structuredClone: false })
@@ -48,140 +47,55 @@ export function packTuple(tuple: readonly unknown[], before = 0, after = 0): Uin
   return new Uint8Array(room.buffer, room.byteOffset, room.length)
 }
 
+/** Returns a reader that throws `TupleError`. By default, the bytes of fields share no memory with the tuple. */
+export function tupleReader(takeData = copyOfData): MessagePackReader {
+  return new MessagePackReader({
+    isStored: true,
+    takeData,
+    errorOf: (what) => stored.errorOf(what),
+  })
+}
+
 const reader = tupleReader()
 const lendingReader = tupleReader(lendData)
 
-/**
- * Unpacks the tuple between two offsets. Its values are unchecked, and share no memory with `bytes`.
- * Throws `TupleError`.
- */
-export function unpackTuple(bytes: Uint8Array, start = 0, end = bytes.length): readonly unknown[] {
-  return readTuple(reader.whole(bytes, start, end))
+/** Returns the reader of an unpacked value's fields. `what` is its name in errors. */
+export function storedTuple(value: unknown, what: string): Tuple {
+  return new Tuple(value, what, stored)
 }
 
-/** Does the same, but lends long bytes: they are views of `bytes`. */
+/** Unpacks the tuple between two offsets. Its values share no memory with `bytes`. Throws `TupleError`. */
+export function unpackTuple(what: string, bytes: Uint8Array, start = 0, end = bytes.length): Tuple {
+  return storedTuple(reader.whole(bytes, start, end), what)
+}
+
+/** Unpacks a list, whose elements are unchecked. Long bytes are lent: they are views of `bytes`. */
 export function unpackLent(bytes: Uint8Array, start: number, end: number): readonly unknown[] {
-  return readTuple(lendingReader.whole(bytes, start, end))
+  return storedTuple([lendingReader.whole(bytes, start, end)], 'a page').list('txns')
 }
 
-export function readTuple(value: unknown, length?: number): readonly unknown[] {
-  if (!Array.isArray(value)) throw new TupleError('expected a tuple')
-  if (length !== undefined && value.length !== length) {
-    throw new TupleError(`expected a tuple of ${length} fields, not of ${value.length}`)
-  }
-  return value
+/** Checks when a znode is removed automatically: never, as an empty container, or after a TTL. */
+export function reapOf(value: number): Reap {
+  if (value === reapedWhenEmptied || (value >= 0 && value <= maxTtlMs)) return value
+  throw stored.errorOf(`a znode has the TTL ${value}`)
 }
 
-/** Reads an integer from 0 to `max`. */
-export function readCount(value: unknown, max = Number.MAX_SAFE_INTEGER): number {
-  if (!Number.isSafeInteger(value) || (value as number) < 0 || (value as number) > max) {
-    throw new TupleError(`expected an integer from 0 to ${max}`)
-  }
-  return value as number
-}
-
-export function readInteger(value: unknown): number {
-  if (!Number.isSafeInteger(value)) throw new TupleError('expected an integer')
-  return value as number
-}
-
-/** Reads when a znode is removed automatically: never, as an empty container, or after a TTL. */
-export function readReap(value: unknown): Reap {
-  if (value === neverReaped || value === reapedWhenEmptied) return value
-  return readCount(value, maxTtlMs)
-}
-
-export function readZxid(value: unknown): Zxid {
-  if (!isZxid(value)) throw new TupleError('expected a zxid')
-  return value
-}
-
-export function readString(value: unknown): string {
-  if (typeof value !== 'string') throw new TupleError('expected a string')
-  return value
-}
-
-export function readBytes(value: unknown): Uint8Array {
-  if (!isBytes(value)) throw new TupleError('expected bytes')
-  return value
-}
-
-/** Reads a znode's data. `null` means no data, which is not the same as zero bytes. */
-export function readData(value: unknown): Uint8Array | null {
-  return value === null ? null : readBytes(value)
-}
-
-const maxPort = 65_535
 /** Returns the tuple of an ACL; `null` is the open ACL. */
 export function aclTuple(acl: Acl): readonly unknown[] | null {
   return acl === null ? null : acl.map(({ permissions, scheme, id }) => [permissions, scheme, id])
 }
 
-export function readAcl(value: unknown): Acl {
-  return value === null ? null : readTuple(value).map(readAclEntry)
-}
-
-function readAclEntry(value: unknown): AclEntry {
-  const [permissions, scheme, id] = readTuple(value, 3)
-  return {
-    permissions: readCount(permissions, allPermissions),
-    scheme: readString(scheme),
-    id: readString(id),
+export function readAcl(entries: Tuple | null): Acl {
+  if (entries === null) return null
+  const acl = []
+  while (entries.more) {
+    const entry = entries.tuple('an entry')
+    const permissions = entry.integer('permissions', 0, allPermissions)
+    acl.push(entry.endWith({ permissions, scheme: entry.string('scheme'), id: entry.string('id') }))
   }
+  return acl
 }
 
-/** Returns the tuple of a configuration. The role of a member is 1 for a voter, 0 for an observer. */
 export function configurationTuple(configuration: Configuration): readonly unknown[] {
-  const { ensembleId, version, members } = configuration
-  const tuples = members.map((member) => memberTuple(member, member.role === 'voter' ? 1 : 0))
-  return [ensembleId, version, tuples, ...discoveryFields(configuration)]
-}
-
-export function readConfiguration(value: unknown): Configuration {
-  const hasCause = readTuple(value).length === 5
-  const [ensembleId, version, members, cause, supersedes] = readTuple(value, hasCause ? 5 : 3)
-  const configuration = {
-    ensembleId: readCount(ensembleId),
-    version: readCount(version),
-    members: readTuple(members).map(readMember),
-  }
-  if (!hasCause) return configuration
-  const ids = readTuple(supersedes).map((id) => readCount(id))
-  return { ...configuration, cause: readString(cause), supersedes: ids }
-}
-
-function readMember(value: unknown): Member {
-  const tuple = readTuple(value)
-  if (![2, 4, 6, 8, 11].includes(tuple.length)) throw new TupleError('a member of another length')
-  const [id, votes, host, port, weight, group, clientHost, clientPort] = tuple
-  const member: Member = {
-    id: readCount(id),
-    role: readCount(votes, 1) === 1 ? 'voter' : 'observer',
-  }
-  if (tuple.length === 2) return member
-  const address = readAddress(host, port)
-  const placed = address === null ? member : { ...member, address }
-  if (tuple.length === 4 && address !== null) return placed
-  const clientAddress = tuple.length >= 8 ? readAddress(clientHost, clientPort) : null
-  return {
-    ...placed,
-    ...(tuple.length === 11 ? readBinding(tuple.slice(8)) : {}),
-    ...(clientAddress === null ? {} : { clientAddress }),
-    ...(readCount(weight, maxWeight) === 0 ? {} : { weight: readCount(weight) }),
-    ...(readCount(group, maxPeerId) === 0 ? {} : { group: readCount(group) }),
-  }
-}
-
-function readBinding([directoryId, zone, hasLeft]: readonly unknown[]): Partial<Member> {
-  return {
-    directoryId: readString(directoryId),
-    ...(zone === null ? {} : { zone: readString(zone) }),
-    ...(readCount(hasLeft, 1) === 1 ? { hasLeft: true } : {}),
-  }
-}
-
-function readAddress(host: unknown, port: unknown): MemberAddress | null {
-  if (host !== null) return { host: readString(host), port: readCount(port, maxPort) }
-  readCount(port, 0)
-  return null
+  return writeConfiguration(configuration, stored)
 }

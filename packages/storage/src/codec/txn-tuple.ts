@@ -8,27 +8,14 @@ import {
   assert,
   defaultLimits,
   errorCodes,
-  type ErrorCode,
   type Limits,
   type RequestId,
   type SessionId,
   type TreeTxn,
   type Txn,
 } from '@conclave/core/internal'
-import {
-  aclTuple,
-  configurationTuple,
-  readAcl,
-  readBytes,
-  readConfiguration,
-  readCount,
-  readData,
-  readInteger,
-  readReap,
-  readString,
-  readTuple,
-  TupleError,
-} from './tuple.ts'
+import { readConfiguration, type Tuple } from '@conclave/runtime'
+import { aclTuple, configurationTuple, readAcl, reapOf, storedTuple, TupleError } from './tuple.ts'
 
 /** The first field of a txn's tuple. A number is never reused for another type. */
 export const txnCodes = {
@@ -137,170 +124,153 @@ function treeTxnTuple(txn: TreeTxn): readonly unknown[] {
   }
 }
 
-const headerFields = 4
-
 /** Reads the txn in an unpacked tuple. Throws `TupleError`. */
 export function readTxn(value: unknown): Txn {
-  const tuple = readTuple(value)
-  const timeMs = readInteger(tuple[1])
-  const session = readSession(tuple[2])
-  const requestId: RequestId = readCount(tuple[3])
-  const at = headerFields
-  switch (tuple[0]) {
+  const tuple = storedTuple(value, 'a txn')
+  const code = tuple.count('type')
+  const timeMs = tuple.integer('timeMs')
+  const session = readSession(tuple, 'session')
+  return tuple.endWith(readFields(tuple, code, timeMs, session, tuple.count('requestId')))
+}
+
+/** Nearly all txns have one of these types. Each is one literal, because spreading the header is slow. */
+function readFields(
+  tuple: Tuple,
+  code: number,
+  timeMs: number,
+  session: SessionId,
+  requestId: RequestId,
+): Txn {
+  switch (code) {
     case txnCodes.create:
-      readTuple(tuple, at + 6)
       return {
         type: 'create',
         timeMs,
         session,
         requestId,
-        path: readString(tuple[at]),
-        data: readData(tuple[at + 1]),
-        ephemeralOwner: readSession(tuple[at + 2]),
-        reap: readReap(tuple[at + 3]),
-        parentCreateCount: readInteger(tuple[at + 4]),
-        acl: readAcl(tuple[at + 5]),
+        path: tuple.string('path'),
+        data: tuple.bytesOrNull('data'),
+        ephemeralOwner: readSession(tuple, 'ephemeralOwner'),
+        reap: reapOf(tuple.integer('reap')),
+        parentCreateCount: tuple.integer('parentCreateCount'),
+        acl: readAcl(tuple.tupleOrNull('acl')),
       }
     case txnCodes.set:
-      readTuple(tuple, at + 3)
       return {
         type: 'set',
         timeMs,
         session,
         requestId,
-        path: readString(tuple[at]),
-        data: readData(tuple[at + 1]),
-        version: readInteger(tuple[at + 2]),
+        path: tuple.string('path'),
+        data: tuple.bytesOrNull('data'),
+        version: tuple.integer('version'),
       }
     case txnCodes.delete:
-      readTuple(tuple, at + 1)
-      return { type: 'delete', timeMs, session, requestId, path: readString(tuple[at]) }
+      return { type: 'delete', timeMs, session, requestId, path: tuple.string('path') }
     case txnCodes.check:
-      readTuple(tuple, at + 1)
-      return { type: 'check', timeMs, session, requestId, path: readString(tuple[at]) }
-    case txnCodes.transaction: {
-      const txns = readTreeTxns(readTuple(tuple, at + 1)[at])
-      return { type: 'transaction', timeMs, session, requestId, txns }
-    }
+      return { type: 'check', timeMs, session, requestId, path: tuple.string('path') }
+    case txnCodes.transaction:
+      return { type: 'transaction', timeMs, session, requestId, txns: readTreeTxns(tuple) }
     default:
-      return readRareTxn(tuple, timeMs, session, requestId)
+      return readRareFields(tuple, code, { timeMs, session, requestId })
   }
 }
 
-/** Reads the other types. Nearly all txns have one of the five types above. */
-function readRareTxn(
-  tuple: readonly unknown[],
-  timeMs: number,
-  session: SessionId,
-  requestId: RequestId,
+function readRareFields(
+  tuple: Tuple,
+  code: number,
+  header: Pick<Txn, 'timeMs' | 'session' | 'requestId'>,
 ): Txn {
-  const header = { timeMs, session, requestId }
-  const at = headerFields
-  switch (tuple[0]) {
-    case txnCodes['set-acl']: {
-      readTuple(tuple, at + 3)
-      const path = readString(tuple[at])
-      const acl = readAcl(tuple[at + 1])
-      return { type: 'set-acl', ...header, path, acl, aversion: readInteger(tuple[at + 2]) }
-    }
-    case txnCodes['create-with-parents']: {
-      const txns = readTreeTxns(readTuple(tuple, at + 1)[at])
-      return { type: 'create-with-parents', ...header, txns }
-    }
+  switch (code) {
+    case txnCodes['set-acl']:
+      return { ...header, ...readChange(tuple, code) }
+    case txnCodes['create-with-parents']:
+      return { type: 'create-with-parents', ...header, txns: readTreeTxns(tuple) }
     case txnCodes['delete-subtree']:
-      return { type: 'delete-subtree', ...header, txns: readTreeTxns(readTuple(tuple, at + 1)[at]) }
+      return { type: 'delete-subtree', ...header, txns: readTreeTxns(tuple) }
     case txnCodes['create-session']: {
-      readTuple(tuple, at + 3)
-      const timeoutMs = readCount(tuple[at])
-      const password = readBytes(tuple[at + 1])
-      return {
-        type: 'create-session',
-        ...header,
-        timeoutMs,
-        password,
-        host: readCount(tuple[at + 2]),
-      }
+      const timeoutMs = tuple.count('timeoutMs')
+      const password = tuple.bytes('password')
+      return { type: 'create-session', ...header, timeoutMs, password, host: tuple.count('host') }
     }
     case txnCodes['move-session']: {
-      readTuple(tuple, at + 2)
-      const moved = readSession(tuple[at])
-      return { type: 'move-session', ...header, moved, host: readCount(tuple[at + 1]) }
+      const moved = readSession(tuple, 'moved')
+      return { type: 'move-session', ...header, moved, host: tuple.count('host') }
     }
     case txnCodes['close-session']: {
-      readTuple(tuple, at + 3)
-      const closed = readSession(tuple[at])
-      const reason = readCount(tuple[at + 1], 1) === 1 ? 'expired' : 'closed'
-      const paths = readTuple(tuple[at + 2]).map(readString)
+      const closed = readSession(tuple, 'closed')
+      const reason = tuple.choice('reason', ['closed', 'expired'] as const)
+      const paths = tuple.each('paths', (list) => list.string('a path'))
       return { type: 'close-session', ...header, closed, reason, paths }
     }
     case txnCodes.configure: {
-      const configuration = readConfiguration(readTuple(tuple, at + 1)[at])
+      const configuration = readConfiguration(tuple.tuple('configuration'))
       return { type: 'configure', ...header, configuration }
     }
-    case txnCodes.refuse: {
-      readTuple(tuple, at + 4)
-      const code = readErrorCode(tuple[at])
-      const path = readString(tuple[at + 1])
-      const operation = readCount(tuple[at + 2])
-      return { type: 'refuse', ...header, code, path, operation, limit: readLimit(tuple[at + 3]) }
-    }
+    case txnCodes.refuse:
+      return {
+        type: 'refuse',
+        ...header,
+        code: keyOf(errorCodes, tuple.string('code'), 'error code'),
+        path: tuple.string('path'),
+        operation: tuple.count('operation'),
+        limit: readLimit(tuple),
+      }
     default:
       throw new TupleError('a txn has an unknown type')
   }
 }
 
-function readTreeTxns(value: unknown): readonly TreeTxn[] {
-  return readTuple(value).map(readTreeTxn)
+function readTreeTxns(tuple: Tuple): readonly TreeTxn[] {
+  return tuple.list('txns').map((value) => {
+    const change = storedTuple(value, 'a change of a znode')
+    return change.endWith(readChange(change, change.count('type')))
+  })
 }
 
-function readTreeTxn(value: unknown): TreeTxn {
-  const tuple = readTuple(value)
-  const path = readString(tuple[1])
-  switch (tuple[0]) {
+function readChange(tuple: Tuple, code: number): TreeTxn {
+  const path = tuple.string('path')
+  switch (code) {
     case txnCodes.create:
-      readTuple(tuple, 7)
       return {
         type: 'create',
         path,
-        data: readData(tuple[2]),
-        ephemeralOwner: readSession(tuple[3]),
-        reap: readReap(tuple[4]),
-        parentCreateCount: readInteger(tuple[5]),
-        acl: readAcl(tuple[6]),
+        data: tuple.bytesOrNull('data'),
+        ephemeralOwner: readSession(tuple, 'ephemeralOwner'),
+        reap: reapOf(tuple.integer('reap')),
+        parentCreateCount: tuple.integer('parentCreateCount'),
+        acl: readAcl(tuple.tupleOrNull('acl')),
       }
     case txnCodes.set:
-      readTuple(tuple, 4)
-      return { type: 'set', path, data: readData(tuple[2]), version: readInteger(tuple[3]) }
+      return {
+        type: 'set',
+        path,
+        data: tuple.bytesOrNull('data'),
+        version: tuple.integer('version'),
+      }
     case txnCodes.delete:
-      readTuple(tuple, 2)
       return { type: 'delete', path }
     case txnCodes.check:
-      readTuple(tuple, 2)
       return { type: 'check', path }
     case txnCodes['set-acl']: {
-      readTuple(tuple, 4)
-      return { type: 'set-acl', path, acl: readAcl(tuple[2]), aversion: readInteger(tuple[3]) }
+      const acl = readAcl(tuple.tupleOrNull('acl'))
+      return { type: 'set-acl', path, acl, aversion: tuple.integer('aversion') }
     }
     default:
       throw new TupleError('a change of a znode has an unknown type')
   }
 }
 
-function readSession(value: unknown): SessionId {
-  return readCount(value) as SessionId
+function readSession(tuple: Tuple, field: string): SessionId {
+  return tuple.count(field) as SessionId
 }
 
-function readErrorCode(value: unknown): ErrorCode {
-  const code = readString(value)
-  if (!Object.hasOwn(errorCodes, code))
-    throw new TupleError(`a refused write has the unknown error code ${code}`)
-  return code as ErrorCode
+function readLimit(tuple: Tuple): keyof Limits | null {
+  const limit = tuple.stringOrNull('limit')
+  return limit === null ? null : keyOf(defaultLimits, limit, 'limit')
 }
 
-function readLimit(value: unknown): keyof Limits | null {
-  if (value === null) return null
-  const limit = readString(value)
-  if (!Object.hasOwn(defaultLimits, limit))
-    throw new TupleError(`a refused write names the unknown limit ${limit}`)
-  return limit as keyof Limits
+function keyOf<Table extends object>(table: Table, key: string, what: string): keyof Table {
+  if (Object.hasOwn(table, key)) return key as keyof Table
+  throw new TupleError(`a refused write has the unknown ${what} ${key}`)
 }

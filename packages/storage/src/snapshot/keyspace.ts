@@ -16,6 +16,7 @@ import { TextDecoder } from 'node:util'
 import {
   assert,
   copyOfData,
+  isZxid,
   neverReaped,
   noSession,
   zeroZxid,
@@ -23,25 +24,20 @@ import {
   type SnapshotRecord,
   type SnapshotSummary,
   type ZnodeRecord,
+  type Zxid,
 } from '@conclave/core/internal'
 import { shortCrc32 } from '../codec/crc.ts'
-import { shortAscii } from '@conclave/runtime'
+import { readConfigurationOrNull, shortAscii, type Tuple } from '@conclave/runtime'
 import {
   aclTuple,
   configurationTuple,
   packTuple,
   readAcl,
-  readBytes,
-  readConfiguration,
-  readCount,
-  readReap,
-  readString,
-  readTuple,
-  readZxid,
+  reapOf,
   TupleError,
+  tupleReader,
   unpackTuple,
 } from '../codec/tuple.ts'
-import { tupleReader } from '../codec/tuple-reader.ts'
 
 /** Format version of the snapshot's keys and values. */
 export const snapshotFormatVersion = 1
@@ -148,10 +144,10 @@ export function readCheckedEntry(key: Uint8Array, value: Uint8Array): KeyspaceEn
     return { type: 'record', record: { type: 'znode', znode } }
   }
   assertVersion(value[0])
-  const tuple = unpackTuple(value, 1, value.length - trailerBytes)
+  const tuple = unpackTuple('a value', value, 1, value.length - trailerBytes)
   switch (key[0]) {
     case prefix.format:
-      return { type: 'format', version: readCount(readTuple(tuple, 1)[0]) }
+      return { type: 'format', version: tuple.endWith(tuple.count('format')) }
     case prefix.summary:
       return { type: 'summary', summary: readSummary(tuple) }
     case prefix.session:
@@ -226,33 +222,39 @@ function sessionKey(id: SessionId): Uint8Array {
 function sessionOf(key: Uint8Array): SessionId {
   if (key.length !== 9) throw new TupleError('the key of a session must have 9 bytes')
   const view = new DataView(key.buffer, key.byteOffset, key.length)
-  return readCount(view.getUint32(1) * 2 ** 32 + view.getUint32(5)) as SessionId
+  return sessionIdOf(view.getUint32(1) * 2 ** 32 + view.getUint32(5))
 }
 
-function readSummary(tuple: readonly unknown[]): SnapshotSummary {
-  const [last, crc, digest, znodeCount, sessionCount, packed] = readTuple(tuple, 6)
-  return {
-    end: { last: readZxid(last), crc: readCount(crc) },
-    digest: readString(digest),
-    znodeCount: readCount(znodeCount),
-    sessionCount: readCount(sessionCount),
-    configuration: packed === null ? null : readConfiguration(packed),
-  }
+function sessionIdOf(value: number): SessionId {
+  if (Number.isSafeInteger(value) && value >= 0) return value as SessionId
+  throw new TupleError(`${value} is not the id of a session`)
 }
 
-function readSession(key: Uint8Array, tuple: readonly unknown[]): SnapshotRecord {
-  const [timeoutMs, password, host, hostedSince, lastRequestId] = readTuple(tuple, 5)
-  return {
-    type: 'session',
-    session: {
-      id: sessionOf(key),
-      timeoutMs: readCount(timeoutMs),
-      password: readBytes(password),
-      host: readCount(host),
-      hostedSince: readZxid(hostedSince),
-      lastRequestId: readCount(lastRequestId),
-    },
+function zxidIn(value: number): Zxid {
+  if (isZxid(value)) return value
+  throw new TupleError(`${value} is not a zxid`)
+}
+
+function readSummary(tuple: Tuple): SnapshotSummary {
+  return tuple.endWith({
+    end: tuple.pageEnd('end'),
+    digest: tuple.string('digest'),
+    znodeCount: tuple.count('znodeCount'),
+    sessionCount: tuple.count('sessionCount'),
+    configuration: readConfigurationOrNull(tuple.tupleOrNull('configuration')),
+  })
+}
+
+function readSession(key: Uint8Array, tuple: Tuple): SnapshotRecord {
+  const session = {
+    id: sessionOf(key),
+    timeoutMs: tuple.count('timeoutMs'),
+    password: tuple.bytes('password'),
+    host: tuple.count('host'),
+    hostedSince: tuple.zxid('hostedSince'),
+    lastRequestId: tuple.count('lastRequestId'),
   }
+  return tuple.endWith({ type: 'session', session })
 }
 
 function assertVersion(version = 0): void {
@@ -295,17 +297,17 @@ export function readLentZnode(
   const end = valueEnd - trailerBytes
   reader.begin(bytes, start + 1, end, 12)
   znode.data = reader.data()
-  znode.czxid = readZxid(reader.integer())
-  znode.mzxid = readZxid(reader.integer())
-  znode.pzxid = readZxid(reader.integer())
+  znode.czxid = zxidIn(reader.integer())
+  znode.mzxid = zxidIn(reader.integer())
+  znode.pzxid = zxidIn(reader.integer())
   znode.ctime = reader.integer()
   znode.mtime = reader.integer()
   znode.version = reader.integer()
   znode.createCount = reader.integer()
   znode.aversion = reader.integer()
-  znode.ephemeralOwner = readCount(reader.integer()) as SessionId
-  znode.reap = readReap(reader.integer())
-  znode.acl = reader.endsWithNull ? null : readAcl(unpackTuple(bytes, reader.at, end))
+  znode.ephemeralOwner = sessionIdOf(reader.integer())
+  znode.reap = reapOf(reader.integer())
+  znode.acl = reader.endsWithNull ? null : readAcl(unpackTuple('an ACL', bytes, reader.at, end))
 }
 
 const reader = tupleReader(

@@ -16,17 +16,8 @@
 import { hash } from 'node:crypto'
 import { crc32 } from 'node:zlib'
 import type { PageCodec } from '@conclave/core/internal'
-import {
-  configurationTuple,
-  packTuple,
-  readConfiguration,
-  readCount,
-  readString,
-  readTuple,
-  readZxid,
-  TupleError,
-  unpackTuple,
-} from '../codec/tuple.ts'
+import { readConfiguration, readConfigurationOrNull, type Tuple } from '@conclave/runtime'
+import { configurationTuple, packTuple, TupleError, unpackTuple } from '../codec/tuple.ts'
 import { crcOfPage } from '../codec/page-codec.ts'
 import type { AppendedRecord } from './log-state.ts'
 import { packHeader, readHeader, type SegmentHeader } from './segment.ts'
@@ -179,32 +170,38 @@ export function readBody(
       return { type, header: readHeader(body) }
     case 'page':
       return { type, page: codec.parse(body) }
-    case 'accepted-epoch': {
-      const [epoch, leader] = readTuple(unpackTuple(body), 2)
-      return { type, epoch: readCount(epoch), leader: readCount(leader) }
-    }
-    case 'current-epoch':
-      return { type, epoch: readCount(readTuple(unpackTuple(body), 1)[0]) }
-    case 'configuration':
-      return { type, configuration: readConfiguration(readTuple(unpackTuple(body), 1)[0]) }
-    case 'truncate': {
-      const [last, crc] = readTuple(unpackTuple(body), 2)
-      return { type, to: { last: readZxid(last), crc: readCount(crc) } }
-    }
-    case 'snapshot-installed': {
-      const [last, crc, directory, packed] = readTuple(unpackTuple(body), 4)
-      return {
-        type,
-        at: { last: readZxid(last), crc: readCount(crc) },
-        directory: directory === null ? null : readString(directory),
-        configuration: packed === null ? null : readConfiguration(packed),
-      }
-    }
-    case 'damage-found':
-      return { type, reason: readString(readTuple(unpackTuple(body), 1)[0]) }
     case 'damage-healed':
     case 'mark':
       if (body.length > 0) throw new TupleError(`a "${type}" with a body`)
       return { type }
+    default: {
+      const tuple = unpackTuple(type, body)
+      return tuple.endWith(readFields(type, tuple))
+    }
+  }
+}
+
+function readFields(
+  type: Exclude<AppendedRecord['type'], 'page' | 'damage-healed'>,
+  tuple: Tuple,
+): AppendedRecord {
+  switch (type) {
+    case 'accepted-epoch':
+      return { type, epoch: tuple.count('epoch'), leader: tuple.count('leader') }
+    case 'current-epoch':
+      return { type, epoch: tuple.count('epoch') }
+    case 'configuration':
+      return { type, configuration: readConfiguration(tuple.tuple('configuration')) }
+    case 'truncate':
+      return { type, to: tuple.pageEnd('to') }
+    case 'snapshot-installed':
+      return {
+        type,
+        at: tuple.pageEnd('at'),
+        directory: tuple.stringOrNull('directory'),
+        configuration: readConfigurationOrNull(tuple.tupleOrNull('configuration')),
+      }
+    case 'damage-found':
+      return { type, reason: tuple.string('reason') }
   }
 }

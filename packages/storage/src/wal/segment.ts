@@ -2,17 +2,9 @@
  * A segment: one append-only file of the log, with a running number. Its first record restates the state
  * after all earlier segments, so that whole segments can be deleted.
  */
-import type { EnsembleId, PageEnd, PeerId } from '@conclave/core/internal'
-import {
-  configurationTuple,
-  packTuple,
-  readConfiguration,
-  readCount,
-  readString,
-  readTuple,
-  readZxid,
-  unpackTuple,
-} from '../codec/tuple.ts'
+import type { EnsembleId, PeerId } from '@conclave/core/internal'
+import { readConfiguration, type Tuple } from '@conclave/runtime'
+import { configurationTuple, packTuple, unpackTuple } from '../codec/tuple.ts'
 import { emptyLogState, type LogState } from './log-state.ts'
 
 /** Format version of segments and everything in them except pages, which have a version of their own. */
@@ -71,32 +63,31 @@ export function packHeader(header: SegmentHeader): Uint8Array {
 
 /** Reads the header in a body. If its format version is unknown, the state is left empty. */
 export function readHeader(body: Uint8Array): SegmentHeader {
-  const tuple = unpackTuple(body)
-  const formatVersion = readCount(tuple[0])
-  const peerId = readCount(tuple[1])
-  const ensembleId = readCount(tuple[2])
+  const tuple = unpackTuple('the header of a segment', body)
+  const formatVersion = tuple.count('formatVersion')
+  const peerId = tuple.count('peerId')
+  const ensembleId = tuple.count('ensembleId')
   const isKnown = formatVersion === logFormatVersion
   return { formatVersion, peerId, ensembleId, state: isKnown ? readState(tuple) : emptyLogState }
 }
 
-function readState(tuple: readonly unknown[]): LogState {
-  readTuple(tuple, 12)
-  return {
-    acceptedEpoch: readCount(tuple[3]),
-    acceptedLeader: readCount(tuple[4]),
-    currentEpoch: readCount(tuple[5]),
-    configurations: readTuple(tuple[6]).map((value) => {
-      const [configuration, after] = readTuple(value, 2)
-      return { configuration: readConfiguration(configuration), after: readZxid(after) }
+function readState(tuple: Tuple): LogState {
+  return tuple.endWith({
+    acceptedEpoch: tuple.count('acceptedEpoch'),
+    acceptedLeader: tuple.count('acceptedLeader'),
+    currentEpoch: tuple.count('currentEpoch'),
+    configurations: tuple.each('configurations', (list) => {
+      const entry = list.tuple('an entry')
+      const configuration = readConfiguration(entry.tuple('configuration'))
+      return entry.endWith({ configuration, after: entry.zxid('after') })
     }),
-    tail: readEnd([tuple[7], tuple[8]]),
-    installed: tuple[9] === null ? null : readEnd(tuple[9]),
-    snapshotDirectory: tuple[10] === null ? null : readString(tuple[10]),
-    damaged: tuple[11] === null ? null : readString(tuple[11]),
-  }
+    tail: tuple.pageEnd('tail'),
+    installed: readInstalled(tuple.tupleOrNull('installed')),
+    snapshotDirectory: tuple.stringOrNull('snapshotDirectory'),
+    damaged: tuple.stringOrNull('damaged'),
+  })
 }
 
-function readEnd(value: unknown): PageEnd {
-  const [last, crc] = readTuple(value, 2)
-  return { last: readZxid(last), crc: readCount(crc) }
+function readInstalled(tuple: Tuple | null): LogState['installed'] {
+  return tuple === null ? null : tuple.endWith(tuple.pageEnd('end'))
 }

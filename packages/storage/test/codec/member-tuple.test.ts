@@ -1,10 +1,11 @@
 /** Members on disk: new fields are only ever added after the others. */
 import type { Configuration, Member } from '@conclave/core/internal'
+import { readConfiguration } from '@conclave/runtime'
 import { describe, expect, test } from 'vitest'
 import {
   configurationTuple,
   packTuple,
-  readConfiguration,
+  storedTuple,
   TupleError,
   unpackTuple,
 } from '../../src/codec/tuple.ts'
@@ -31,9 +32,16 @@ describe('a member on disk', () => {
     const written = configurationTuple(configurationOf(member))
 
     expect(written).toEqual([7, 2, [tuple]])
-    expect(readConfiguration(unpackTuple(packTuple(written)))).toStrictEqual(
+    expect(readConfiguration(unpackTuple('a configuration', packTuple(written)))).toStrictEqual(
       configurationOf(member),
     )
+  })
+
+  test('the limits of messages do not apply', () => {
+    const member: Member = { id: 1, role: 'voter', address: { host: 'h'.repeat(300), port: 1 } }
+    const written = packTuple(configurationTuple(configurationOf(member)))
+
+    expect(readConfiguration(unpackTuple('a configuration', written)).members).toEqual([member])
   })
 
   test.each<[what: string, tuple: readonly unknown[]]>([
@@ -46,6 +54,8 @@ describe('a member on disk', () => {
     ['a weight beyond the largest', [1, 1, null, 0, 65_536, 0]],
     ['a group beyond the largest', [1, 1, null, 0, 1, 256]],
   ])('%s is refused', (_, tuple) => {
-    expect(() => readConfiguration([7, 2, [tuple]])).toThrow(TupleError)
+    expect(() => readConfiguration(storedTuple([7, 2, [tuple]], 'a configuration'))).toThrow(
+      TupleError,
+    )
   })
 })

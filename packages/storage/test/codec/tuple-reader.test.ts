@@ -1,8 +1,7 @@
 import type { MessagePackReader } from '@conclave/runtime'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { tupleReader } from '../../src/codec/tuple-reader.ts'
-import { packTuple, TupleError } from '../../src/codec/tuple.ts'
+import { packTuple, TupleError, tupleReader } from '../../src/codec/tuple.ts'
 
 const anyInteger = fc.oneof(
   fc.maxSafeInteger(),

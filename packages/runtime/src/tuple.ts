@@ -1,5 +1,5 @@
 /**
- * Reads the fields of a tuple and checks each one. Messages are sent as tuples, never as maps, so a peer
+ * Reads the fields of a tuple and checks each one. Messages and stored records are tuples, never maps, so their bytes
  * cannot choose the name of a property.
  */
 import {
@@ -7,28 +7,40 @@ import {
   maxEpoch,
   isBytes,
   type DirectoryId,
+  type MemberRole,
   type PageEnd,
   type PeerId,
   type Zxid,
 } from '@conclave/core/internal'
-import { maxListLength } from '../limits.ts'
-import { ProtocolError } from '../protocol-error.ts'
+
+/** What differs between stored tuples and messages. */
+export interface TupleFormat {
+  /** What an earlier version has stored must stay readable, so the limits of messages do not apply to it. */
+  readonly isStored: boolean
+  /** The limit of a list whose field has none of its own. */
+  readonly maxListLength: number
+  /** The role of a member is written as its index in this list. */
+  readonly roles: readonly MemberRole[]
+  errorOf(what: string): Error
+}
 
 export class Tuple {
+  readonly format: TupleFormat
   readonly #values: readonly unknown[]
   /** The name of the tuple in errors, such as `ping`. */
   readonly #what: string
   #next = 0
 
   /** Throws if the value is no array. */
-  constructor(value: unknown, what: string) {
-    if (!Array.isArray(value)) throw malformed(`${what} is ${show(value)}, not a tuple`)
+  constructor(value: unknown, what: string, format: TupleFormat) {
+    if (!Array.isArray(value)) throw format.errorOf(`${what} is ${show(value)}, not a tuple`)
+    this.format = format
     this.#values = value
     this.#what = what
   }
 
-  /** Reads an integer from `min` to `max`. */
-  integer(field: string, min: number, max: number): number {
+  /** Reads a safe integer from `min` to `max`. */
+  integer(field: string, min = Number.MIN_SAFE_INTEGER, max = Number.MAX_SAFE_INTEGER): number {
     const value = this.#take()
     if (!Number.isSafeInteger(value) || (value as number) < min || (value as number) > max) {
       return this.#refuse(field, value)
@@ -38,14 +50,12 @@ export class Tuple {
 
   /** Reads a safe integer that is not negative. */
   count(field: string): number {
-    return this.integer(field, 0, Number.MAX_SAFE_INTEGER)
+    return this.integer(field, 0)
   }
 
   /** Reads a count or `null`. */
   countOrNull(field: string): number | null {
-    if (this.#values[this.#next] !== null) return this.count(field)
-    this.#next += 1
-    return null
+    return this.#skipsNull() ? null : this.count(field)
   }
 
   /** Reads a finite duration that is not negative. It may have a fraction. */
@@ -81,26 +91,26 @@ export class Tuple {
     return typeof value === 'boolean' ? value : this.#refuse(field, value)
   }
 
-  string(field: string, maxLength: number): string {
+  string(field: string, maxLength = Infinity): string {
     const value = this.#take()
-    if (typeof value !== 'string' || value.length > maxLength) return this.#refuse(field, value)
+    if (typeof value !== 'string' || this.#exceeds(value, maxLength))
+      return this.#refuse(field, value)
     return value
   }
 
   directoryId(field: string): DirectoryId {
     const value = this.#take()
-    const isValid = typeof value === 'string' && /^[0-9a-f]{32}$/.test(value)
+    const isValid =
+      typeof value === 'string' && (this.format.isStored || /^[0-9a-f]{32}$/.test(value))
     return isValid ? value : this.#refuse(field, value)
   }
 
   /** Reads a string or `null`. */
-  stringOrNull(field: string, maxLength: number): string | null {
-    if (this.#values[this.#next] !== null) return this.string(field, maxLength)
-    this.#next += 1
-    return null
+  stringOrNull(field: string, maxLength = Infinity): string | null {
+    return this.#skipsNull() ? null : this.string(field, maxLength)
   }
 
-  /** Reads bytes. Long ones are a view of the frame. */
+  /** Reads bytes. Long ones can be a view of the frame or page. */
   bytes(field: string): Uint8Array {
     const value = this.#take()
     return isBytes(value) ? value : this.#refuse(field, value)
@@ -117,29 +127,32 @@ export class Tuple {
     return choices[this.integer(field, 0, choices.length - 1)] as T
   }
 
-  list(field: string, maxLength = maxListLength): readonly unknown[] {
+  list(field: string, maxLength = this.format.maxListLength): readonly unknown[] {
     const value = this.#take()
-    if (!Array.isArray(value) || value.length > maxLength) return this.#refuse(field, value)
+    if (!Array.isArray(value) || this.#exceeds(value, maxLength)) return this.#refuse(field, value)
     return value
   }
 
   /** Reads a list or `null`. */
-  listOrNull(field: string, maxLength = maxListLength): readonly unknown[] | null {
-    if (this.#values[this.#next] !== null) return this.list(field, maxLength)
-    this.#next += 1
-    return null
+  listOrNull(field: string, maxLength = this.format.maxListLength): readonly unknown[] | null {
+    return this.#skipsNull() ? null : this.list(field, maxLength)
+  }
+
+  /** Reads a list, with one call of `read` for each element. */
+  each<T>(field: string, read: (list: Tuple) => T, maxLength?: number): T[] {
+    const values = this.list(field, maxLength)
+    const list = new Tuple(values, field, this.format)
+    return values.map(() => read(list))
   }
 
   /** Reads a tuple within this one. */
   tuple(field: string): Tuple {
-    return new Tuple(this.#take(), `${field} of ${this.#what}`)
+    return new Tuple(this.#take(), `${field} of ${this.#what}`, this.format)
   }
 
   /** Reads a tuple within this one, or `null`. */
   tupleOrNull(field: string): Tuple | null {
-    if (this.#values[this.#next] !== null) return this.tuple(field)
-    this.#next += 1
-    return null
+    return this.#skipsNull() ? null : this.tuple(field)
   }
 
   /** True if more fields follow. */
@@ -150,13 +163,29 @@ export class Tuple {
   /** Throws if more fields follow. */
   end(): void {
     if (this.more) {
-      throw malformed(`${this.#what} has ${String(this.#values.length)} fields, too many`)
+      throw this.format.errorOf(`${this.#what} has ${String(this.#values.length)} fields, too many`)
     }
+  }
+
+  /** Returns what was read from the tuple. Throws if more fields follow. */
+  endWith<T>(read: T): T {
+    this.end()
+    return read
+  }
+
+  #skipsNull(): boolean {
+    if (this.#values[this.#next] !== null) return false
+    this.#next += 1
+    return true
+  }
+
+  #exceeds({ length }: { readonly length: number }, maxLength: number): boolean {
+    return length > maxLength && !this.format.isStored
   }
 
   #take(): unknown {
     if (!this.more) {
-      throw malformed(`${this.#what} has ${String(this.#values.length)} fields, too few`)
+      throw this.format.errorOf(`${this.#what} has ${String(this.#values.length)} fields, too few`)
     }
     const value = this.#values[this.#next]
     this.#next += 1
@@ -164,12 +193,8 @@ export class Tuple {
   }
 
   #refuse(field: string, value: unknown): never {
-    throw malformed(`${field} of ${this.#what} is ${show(value)}`)
+    throw this.format.errorOf(`${field} of ${this.#what} is ${show(value)}`)
   }
-}
-
-function malformed(what: string): ProtocolError {
-  return new ProtocolError('MESSAGE_MALFORMED', `${what}; run the same version on all peers`)
 }
 
 /** Describes a value for an error. Never shows its content, which can be long or confidential. */

@@ -11,18 +11,15 @@ import {
   type Configuration,
   type Member,
   type MemberAddress,
-  type MemberRole,
 } from '@conclave/core/internal'
-import { Tuple } from './tuple.ts'
+import type { Tuple, TupleFormat } from './tuple.ts'
 
-/** A role is sent as its index. */
-const memberRoles: readonly MemberRole[] = ['voter', 'observer']
 const maxMembers = maxPeerId
 const maxPort = 65_535
 
-export function writeConfiguration(configuration: Configuration): unknown[] {
+export function writeConfiguration(configuration: Configuration, format: TupleFormat): unknown[] {
   const { ensembleId, version, members } = configuration
-  return [ensembleId, version, writeMembers(members), ...discoveryFields(configuration)]
+  return [ensembleId, version, writeMembers(members, format), ...discoveryFields(configuration)]
 }
 
 export function readConfiguration(tuple: Tuple): Configuration {
@@ -33,8 +30,7 @@ export function readConfiguration(tuple: Tuple): Configuration {
   }
   if (!tuple.more) return configuration
   const cause = tuple.string('cause', maxCauseLength)
-  const ids = tuple.list('supersedes', maxSuperseded)
-  const supersedes = ids.map((id) => new Tuple([id], 'supersedes').count('an ensemble id'))
+  const supersedes = tuple.each('supersedes', (ids) => ids.count('an ensemble id'), maxSuperseded)
   tuple.end()
   return { ...configuration, cause, supersedes }
 }
@@ -43,20 +39,24 @@ export function readConfigurationOrNull(tuple: Tuple | null): Configuration | nu
   return tuple === null ? null : readConfiguration(tuple)
 }
 
-export function writeMembers(members: readonly Member[]): unknown[] {
-  return members.map((member) => memberTuple(member, memberRoles.indexOf(member.role)))
+export function writeMembers(members: readonly Member[], { roles }: TupleFormat): unknown[] {
+  return members.map((member) => memberTuple(member, roles.indexOf(member.role)))
 }
 
 export function readMembers(tuple: Tuple): readonly Member[] {
-  return tuple.list('members', maxMembers).map(readMember)
+  return tuple.each('members', (members) => readMember(members.tuple('a member')), maxMembers)
 }
 
-function readMember(value: unknown): Member {
-  const tuple = new Tuple(value, 'a member')
-  const member = { id: tuple.integer('id', 1, maxPeerId), role: tuple.choice('role', memberRoles) }
+function readMember(tuple: Tuple): Member {
+  const { isStored, roles } = tuple.format
+  const id = isStored ? tuple.count('id') : tuple.integer('id', 1, maxPeerId)
+  const member = { id, role: tuple.choice('role', roles) }
+  const hasAddressFields = tuple.more
   const address = readAddress(tuple)
   const placed = address === null ? member : { ...member, address }
-  if (!tuple.more) return placed
+  // An empty address is only stored to reach the fields after it.
+  const needsMore = isStored && hasAddressFields && address === null
+  if (!tuple.more && !needsMore) return placed
   const weight = tuple.integer('weight', 0, maxWeight)
   const group = tuple.integer('group', 0, maxPeerId)
   const clientAddress = readAddress(tuple)
