@@ -12,7 +12,12 @@ const peer = await open({
   secret: SECRET,
 })
 // Before join(), which waits for the ensemble. Until then, /readyz says what is missing.
-const probes = createServer(httpHandler(peer)).listen(Number(PROBE_PORT))
+const handle = httpHandler(peer)
+const probes = createServer((request, response) => {
+  // Other pods reach this port, and the other routes show paths and session ids without a login.
+  if (['/livez', '/readyz', '/metrics'].includes(request.url)) handle(request, response)
+  else response.writeHead(404).end()
+}).listen(Number(PROBE_PORT))
 void peer.closed.then((error) => {
   probes.close()
   if (error === undefined) return
