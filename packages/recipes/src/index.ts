@@ -32,7 +32,6 @@ export {
 export type { PartitionMember, PartitionsState } from './overview/partitions.ts'
 export type { FailedPlan, SchedulesState } from './overview/schedules.ts'
 export type { Place } from './overview/places.ts'
-export { checkOptions } from './option-checks.ts'
 export { openerOf } from './join/session-source.ts'
 export { join, joinKeys, type AppOptions } from './join/join.ts'
 export type { OpeningOptions, SessionHost, SessionSource } from './join/session-source.ts'

@@ -4,12 +4,12 @@
  */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
+import { checkCallOptions, readKeys } from '@conclave/runtime'
 import { follow, limitCall, whenAborted } from './abort-signals.ts'
+import { Backoff } from './backoff.ts'
 import type { Clock } from './clock.ts'
 import type { Entropy } from './entropy.ts'
-import { Backoff } from './backoff.ts'
 import { codeOf, isOutcomeUnknown } from './error-codes.ts'
-import { checkReadOptions } from './option-checks.ts'
 
 /** The backoff after a failure in a session that lives, for example because the peer is too busy. */
 const afterFailure = { fromMs: 100, upToMs: 10_000 }
@@ -96,7 +96,7 @@ class OneSession implements Sessions {
     call: Call | undefined,
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
-    checkReadOptions(call, name)
+    checkCallOptions(call, readKeys)
     const limits = limitCall(call, this.#clock, name)
     try {
       return await task(limits.signal)

@@ -75,7 +75,7 @@ describe('Group', { timeout: 30_000 }, () => {
       'option weight is -1: expected a number',
     )
     await expect(members.join({ data: 1n })).rejects.toThrow('expected a value that JSON can have')
-    await expect(members.join({ adress: 'x' } as object)).rejects.toThrow('known are name, address')
+    await expect(members.join({ adress: 'x' } as object)).rejects.toThrow('did you mean address?')
   })
 })
 

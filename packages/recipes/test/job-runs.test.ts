@@ -317,7 +317,7 @@ test.each([
   [retrying(null), 'the options of retry are null'],
   [retrying({}), 'option retry.attempts is undefined'],
   [{ retry: { attempts: 0 } }, 'option retry.attempts is 0'],
-  [{ retry: { attempts: 2, delay: 1 } }, 'retry has no such option'],
+  [{ retry: { attempts: 2, delay: 1 } }, 'option delay is a number: there is no such option'],
   [{ retry: { attempts: 2, maxBackoffMs: 10 } }, 'option retry.maxBackoffMs is 10'],
   [{ maxRunMs: 0 }, 'option maxRunMs is 0'],
   [{ abandonAfterMs: '1s' }, 'option abandonAfterMs is "1s"'],

@@ -189,7 +189,7 @@ describe('Partitioner', { timeout: 60_000 }, () => {
     expect(create({})).toThrow('option count is undefined: pass either count or keys')
     expect(create({ count: 0 })).toThrow('an integer from 1 to 4096')
     expect(create({ keys: ['a', 'a'] })).toThrow('list each name once')
-    expect(create({ count: 1, wait: 1 })).toThrow('has no such option')
+    expect(create({ count: 1, wait: 1 })).toThrow('there is no such option')
   })
 })
 

@@ -16,23 +16,81 @@ export function badSecretOption(key: string, value: unknown, advice: string): Co
   return new CoordinationError('BAD_OPTION', `option ${key} is ${showType(value)}: ${advice}`)
 }
 
+/** Returns true for an object that can hold options. */
+export function isBag(value: unknown): value is Bag {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
 /** Returns the value if it is an object, or throws `BAD_OPTION`. `where` names it in the error. */
 export function requireBag(value: unknown, where: string): Bag {
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Bag
+  if (isBag(value)) return value
   throw new CoordinationError('BAD_OPTION', `${where} is ${showType(value)}: expected an object`)
 }
 
 /** Throws `BAD_OPTION` for unknown keys, so that a misspelt option is never ignored silently. */
 export function refuseUnknownKeys(bag: Bag, known: readonly string[], prefix = ''): void {
   for (const key in bag) {
-    if (known.includes(key) || bag[key] === undefined) continue
-    const near = nearest(key, known)
-    const advice =
-      near === undefined
-        ? `there is no such option, leave it out; known are ${known.join(', ')}`
-        : `there is no such option, did you mean ${prefix}${near}?`
-    throw badSecretOption(`${prefix}${key}`, bag[key], advice)
+    if (!known.includes(key) && bag[key] !== undefined) throw unknownKey(bag, key, known, prefix)
   }
+}
+
+function unknownKey(bag: Bag, key: string, known: readonly string[], prefix = ''): Error {
+  const near = nearest(key, known)
+  const advice =
+    near === undefined
+      ? `there is no such option, leave it out; known are ${known.join(', ')}`
+      : `there is no such option, did you mean ${prefix}${near}?`
+  return badSecretOption(`${prefix}${key}`, bag[key], advice)
+}
+
+/**
+ * Checks the settings of something that lasts, such as a job. Throws `BAD_OPTION` unless they are missing, or an object
+ * with known keys only. `where` names it in the error.
+ */
+export function checkOptions(options: unknown, known: readonly string[], where: string): void {
+  if (options === undefined) return
+  if (isBag(options)) return refuseUnknownKeys(options, known)
+  const message = `the options of ${where} are ${showType(options)}: expected an object`
+  throw new CoordinationError('BAD_OPTION', message)
+}
+
+/** The options of every call. */
+export const callKeys: readonly string[] = ['signal', 'timeoutMs']
+/** The options of every read. */
+export const readKeys: readonly string[] = ['read', ...callKeys]
+/** The options that say how a call waits, and not what it does. */
+const waitKeys = [...readKeys, 'onWait', 'graceMs']
+const noOptions: Bag = {}
+
+/**
+ * Checks the options of a call, and returns them. Throws `BAD_OPTION`.
+ *
+ * Applications pass an owner or a context of their own, so that the call ends with its `signal`. Of the other keys of such
+ * an object, only those are refused that were probably meant as an option: a misspelt one, or one of `mistaken`. Without a
+ * signal, a call that has options of its own takes no other keys.
+ */
+export function checkCallOptions(
+  options: unknown,
+  known = callKeys,
+  mistaken: readonly string[] = [],
+): Bag {
+  if (options === undefined) return noOptions
+  const bag = requireBag(options, 'the last argument')
+  for (const key in bag) {
+    if (known.includes(key)) continue
+    const mayBeContext = bag['signal'] !== undefined || known.every((one) => waitKeys.includes(one))
+    const isRefused =
+      !mayBeContext ||
+      mistaken.includes(key) ||
+      // Also in a call without a time limit.
+      [...known, 'timeoutMs'].some(
+        (one) => one !== key && isMisspelling(key, one) && bag[one] === undefined,
+      )
+    // Last, because the getters of a context can throw.
+    if (isRefused && bag[key] !== undefined) throw unknownKey(bag, key, known)
+  }
+  checkCall(bag)
+  return bag
 }
 
 /** Returns the value if it is an integer within the bounds, or throws `BAD_OPTION`. */
@@ -93,6 +151,22 @@ export function checkCall(call: object | undefined): void {
       'expected a number of ms above 0, or leave it out to wait',
     )
   }
+}
+
+/**
+ * Returns true if a key differs from the name of an option only by its case, its unit, or one slip. It is stricter than
+ * `nearest`, because a context can have `ready`, `thread` and `session`.
+ */
+function isMisspelling(key: string, name: string): boolean {
+  const [a, b] = [stemOf(key), stemOf(name)]
+  if (a === b || a === `abort${b}`) return true
+  if (b.length < 6 || Math.abs(a.length - b.length) > 1) return false
+  const sorted = (word: string): string => Array.from(word).sort().join('')
+  return editDistance(a, b) <= (sorted(a) === sorted(b) ? 2 : 1)
+}
+
+function stemOf(key: string): string {
+  return key.toLowerCase().replace(/(?<=.)[_-]|(in)?(ms|millis|milliseconds|secs?|seconds)$/g, '')
 }
 
 /** Returns the known key that a misspelt one probably means, if there is one. */

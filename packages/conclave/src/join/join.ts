@@ -4,7 +4,6 @@
  */
 import type { AclLine, Call, Session } from '@conclave/core'
 import {
-  checkOptions,
   join as joinSource,
   joinKeys,
   openerOf,
@@ -13,7 +12,7 @@ import {
   type OpeningOptions,
   type SessionSource,
 } from '@conclave/recipes'
-import { badSecretOption } from '@conclave/runtime'
+import { badSecretOption, checkOptions } from '@conclave/runtime'
 import { defaultAclOf, withDefaultAcl } from '../session/default-acl.ts'
 import { connect } from '../session/remote/connect.ts'
 import {

@@ -20,9 +20,11 @@ import {
 import type { AclLine, Bytes, Consistency, Depth, Guard } from '@conclave/core'
 import {
   badOption,
-  checkCall,
+  callKeys,
+  checkCallOptions,
   flagOption,
   integerOption,
+  readKeys,
   refuseUnknownKeys,
   requireBag,
   wordOption,
@@ -123,14 +125,14 @@ export function checkGuard(owner: unknown): Guard['proof'] {
 
 /** Checks the options of a call. `known` lists all valid keys. */
 export function checkBag(options: unknown, known: readonly string[]): Bag {
-  if (options === undefined) return noOptions
-  const bag = requireBag(options, 'the last argument')
-  refuseUnknownKeys(bag, known)
-  checkCall(bag)
-  return bag
+  return checkCallOptions(options, known, mistakenKeys)
 }
 
-const noOptions: Bag = {}
+/** Options of other calls and other clients. To ignore `{ signal, ephemeral: true }` would leave a znode for ever. */
+const mistakenKeys = [
+  ...['acl', 'depth', 'initial', 'parents', 'recursive', 'sequential', 'since', 'timeoutMs'],
+  ...['container', 'ephemeral', 'linearizable', 'persistent', 'ttl', 'ttlMs', 'watch'],
+]
 
 /** Checks the arguments of a read. Returns its consistency. */
 export function checkRead(path: string, options: unknown, limits: Limits): Consistency {
@@ -140,8 +142,6 @@ export function checkRead(path: string, options: unknown, limits: Limits): Consi
   return consistency ?? 'local'
 }
 
-export const callKeys = ['signal', 'timeoutMs']
-export const readKeys = ['read', ...callKeys]
 export const scanKeys = ['depth', ...readKeys]
 export const setKeys = ['version', ...callKeys]
 export const deleteKeys = ['version', 'recursive', ...callKeys]

@@ -1,6 +1,6 @@
 /** Checks `onWait`, the option of all calls that wait for a peer or a server. */
 import type { Call } from '@conclave/core'
-import { badOption, checkCall, refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import { badOption, callKeys, checkCallOptions } from '@conclave/runtime'
 import type { WaitHandler } from '../platform/wait-reports.ts'
 
 /** Options of a call that waits for a peer or a server. */
@@ -23,9 +23,7 @@ export function splitWait(given: unknown): {
   readonly call: Call
   readonly onWait: WaitHandler | undefined
 } {
-  const bag = given === undefined ? {} : requireBag(given, 'the last argument')
-  refuseUnknownKeys(bag, ['signal', 'timeoutMs', 'onWait'])
-  checkCall(bag)
+  const bag = checkCallOptions(given, [...callKeys, 'onWait'])
   const { signal, timeoutMs } = bag as Call
   return { call: { signal, timeoutMs }, onWait: onWaitOption(bag['onWait']) }
 }

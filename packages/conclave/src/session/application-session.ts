@@ -25,9 +25,8 @@ import type {
   Watch,
   WatchOptions,
 } from '@conclave/core'
-import { withCaller } from '@conclave/runtime'
+import { callKeys, checkCallOptions, isBag, withCaller } from '@conclave/runtime'
 import {
-  callKeys,
   checkBag,
   checkPath,
   checkPaths,
@@ -168,7 +167,9 @@ export class ApplicationSession implements Session {
   }
 
   scan(path: string, options?: ScanOptions): Scan {
-    const { depth, ...call } = checkBag(options, scanKeys)
+    // By name: a rest pattern would drop the signal of an owner, which is a getter of its class.
+    const { depth, read, signal, timeoutMs }: ScanOptions = checkBag(options, scanKeys)
+    const call = { read, signal, timeoutMs }
     checkRead(path, call, this.#limits)
     return this.#backend.scan(path, depthOf(depth) ?? 'children', call)
   }
@@ -213,8 +214,9 @@ export class ApplicationSession implements Session {
   close(call?: Call): Promise<void> {
     // Not traced: every call returns the same promise.
     return attempt(() => {
-      checkBag(call, callKeys)
-      return this.#backend.perform({ type: 'close-session' }, call)
+      // A listener of a signal or an event passes something else.
+      const checked: Call = checkCallOptions(isBag(call) ? call : undefined)
+      return this.#backend.perform({ type: 'close-session' }, checked)
     })
   }
 

@@ -15,9 +15,13 @@ export function defaultAclOf(acl: unknown): readonly AclLine[] {
  */
 export function withDefaultAcl(session: Session, acl: readonly AclLine[]): Session {
   const lines = defaultAclOf(acl)
-  const protect = <Options extends { readonly acl?: unknown }>(options: Options | undefined) =>
-    // The session refuses options that are no object.
-    typeof (options ?? {}) === 'object' ? { ...options, acl: options?.acl ?? lines } : options
+  const protect = <Options extends { readonly acl?: unknown; readonly signal?: unknown }>(
+    options: Options | undefined,
+  ) =>
+    // The session refuses options that are no object. The signal of an owner is inherited, so a spread drops it.
+    typeof (options ?? {}) === 'object'
+      ? { ...options, signal: options?.signal, acl: options?.acl ?? lines }
+      : options
   const transaction = (txn: Transaction): Transaction =>
     overriding(txn, {
       create: (path, data, options) => txn.create(path, data, protect(options) as typeof options),

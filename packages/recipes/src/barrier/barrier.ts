@@ -1,11 +1,11 @@
 /** `Barrier`: members wait until there are enough of them, and then go on together. waiter.ts has the znodes. */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf, show, validatePath } from '@conclave/core/internal'
+import { checkCallOptions, checkOptions } from '@conclave/runtime'
 import { limitCall, orAborted } from '../abort-signals.ts'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
 import { codeOf } from '../error-codes.ts'
-import { callKeys, checkOptions } from '../option-checks.ts'
 import { inSession, sessionsOf, type Sessions } from '../sessions.ts'
 import { Waiter } from './waiter.ts'
 
@@ -58,7 +58,7 @@ export class Barrier {
    */
   async wait(call?: Call): Promise<void> {
     const name = `barrier ${this.#path}`
-    checkOptions(call, callKeys, name)
+    checkCallOptions(call)
     const waiter = new Waiter(this.#path, this.#size, this.#around)
     await this.#sessions.during(name, call, async (signal) => {
       try {

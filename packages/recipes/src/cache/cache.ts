@@ -1,12 +1,11 @@
 /** `Cache`: a copy of a subtree in this process, which follows every change and outlives sessions. */
 import { CoordinationError, type Call, type ReadResult, type Session } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
-import { checkCall, wordOption } from '@conclave/runtime'
+import { checkCallOptions, checkOptions, wordOption } from '@conclave/runtime'
 import { follow, orAborted } from '../abort-signals.ts'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
 import { Feed } from '../feed.ts'
-import { checkOptions } from '../option-checks.ts'
 import { inSession, sessionsOf, untilOver, type Sessions } from '../sessions.ts'
 import { ZnodeView } from '../znode-view.ts'
 import { PendingChanges, type CacheChange } from './pending-changes.ts'
@@ -82,8 +81,7 @@ export class Cache implements AsyncDisposable {
   changes(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncIterableIterator<CacheChange> {
-    checkOptions(options, ['signal'], `changes of ${this.#name}`)
-    checkCall(options)
+    checkCallOptions(options, ['signal'])
     const pending = new PendingChanges(() => this.#znodes)
     const followChanges = async (ended: AbortSignal, wake: () => void): Promise<void> => {
       const either = follow(ended, this.#closing.signal)

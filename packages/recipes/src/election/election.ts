@@ -5,15 +5,14 @@
  * A reconnection within the session changes nothing in the queue: a leader that was only suspended leads again.
  */
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
-import { checkCall } from '@conclave/runtime'
+import { checkCallOptions, checkOptions } from '@conclave/runtime'
 import { limitCall, restOfCall } from '../abort-signals.ts'
 import { acquire, type LockRequest } from '../lock/held-lock.ts'
 import { layoutOption, type Layout } from '../lock/layout.ts'
 import { oneAtATime } from '../lock/lock.ts'
 import { ContenderQueue, queueKeys, type QueueOptions } from '../lock/queue.ts'
-import { callKeys, checkOptions } from '../option-checks.ts'
-import { HeldLeadership, type Leadership } from './leadership.ts'
 import { changesOf, readLeader, type Leader } from './leader-changes.ts'
+import { HeldLeadership, type Leadership } from './leadership.ts'
 
 /** Options of `Election`. */
 export interface ElectionOptions extends QueueOptions {
@@ -50,8 +49,7 @@ export class Election {
   async campaign(call: Call = {}): Promise<Leadership> {
     const { what } = this.#request
     const { session, clock } = this.#queue
-    checkOptions(call, callKeys, what)
-    checkCall(call)
+    checkCallOptions(call)
     if (this.#isCampaigning) {
       const message = `${what}: this candidate campaigns already; create another Election for another one`
       throw new CoordinationError('BAD_ARGUMENT', message)
@@ -85,8 +83,7 @@ export class Election {
   changes(options?: {
     readonly signal?: AbortSignal | undefined
   }): AsyncGenerator<Leader | undefined> {
-    checkOptions(options, ['signal'], `changes of ${this.#request.what}`)
-    checkCall(options)
+    checkCallOptions(options, ['signal'])
     return changesOf(this.#queue, options?.signal)
   }
 

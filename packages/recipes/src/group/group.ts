@@ -1,10 +1,9 @@
 /** Who is there: each member announces itself, and sees the others come and go. */
 import type { Call, ReadOptions, Session } from '@conclave/core'
-import { checkCall } from '@conclave/runtime'
+import { checkCallOptions, checkOptions } from '@conclave/runtime'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
 import { Feed } from '../feed.ts'
-import { checkOptions } from '../option-checks.ts'
 import { inSession, sessionsOf, type Sessions } from '../sessions.ts'
 import { ZnodeView } from '../znode-view.ts'
 import { Discovery, type DiscoveryOptions } from './discovery.ts'
@@ -80,8 +79,7 @@ export class Group {
   changes(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncIterableIterator<MemberChange> {
-    checkOptions(options, ['signal'], 'the changes of members')
-    checkCall(options)
+    checkCallOptions(options, ['signal'])
     const members = this.#followed()
     const told = new Map<string, Member>()
     let untold: MemberChange[] = []

@@ -2,8 +2,7 @@
 import { TextDecoder } from 'node:util'
 import type { ReadResult, Zxid } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import { badOption } from '@conclave/runtime'
-import { checkOptions } from '../option-checks.ts'
+import { badOption, checkOptions } from '@conclave/runtime'
 
 /** What a member tells the others about itself. */
 export interface MemberDetails {

@@ -1,13 +1,13 @@
 /** The named locks of an `App`. It adds to the recipe `Lock`: several names, re-entry, and a report of a wait for oneself. */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { checkCall, flagOption } from '@conclave/runtime'
+import { callKeys, checkCallOptions, flagOption } from '@conclave/runtime'
 import type { HeldLock } from '../lock/held-lock.ts'
 import { Lock } from '../lock/lock.ts'
 import type { QueueOptions } from '../lock/queue.ts'
 import { ReadWriteLock } from '../lock/read-write-lock.ts'
 import { encodeName } from '../names.ts'
-import { callKeys, checkFunction, checkOptions } from '../option-checks.ts'
+import { checkFunction } from '../option-checks.ts'
 import { OwnWaits, type LockFunction } from './own-waits.ts'
 import { acquireAcross, runAcross, tryAcross, type Ran } from './owned-work.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
@@ -45,7 +45,7 @@ export class AppLocks {
     const what = `lock ${name}`
     checkFunction(fn, what)
     if (call === undefined) return this.#run(name, path, fn, call)
-    const { isReentrant, limits } = checked(call, what)
+    const { isReentrant, limits } = checked(call)
     if (!isReentrant) return this.#run(name, path, fn, limits)
     const begin = (held: HeldLock): Promise<T> => this.#reentry.begin(name, fn, held)
     return this.#reentry.enter(name, fn) ?? this.#run(name, path, begin, limits)
@@ -62,7 +62,7 @@ export class AppLocks {
     for (const name of names) this.#pathOf(name)
     const what = 'a lock of several names'
     checkFunction(fn, what)
-    const { isReentrant: reentrant, limits } = checked(call, what)
+    const { isReentrant: reentrant, limits } = checked(call)
     const lockOne: LockOne = (name, run, rest) => this.lock(name, run, { ...rest, reentrant })
     return lockSeveral(lockOne, this.#reconnecting.clock, names, fn, limits)
   }
@@ -121,9 +121,8 @@ export class AppLocks {
 }
 
 /** Returns the parts of a call. Throws `BAD_OPTION` if it is invalid. */
-function checked(call: LockCall, what: string): { isReentrant: boolean; limits: Call } {
-  checkOptions(call, lockKeys, what)
-  checkCall(call)
+function checked(call: LockCall): { isReentrant: boolean; limits: Call } {
+  checkCallOptions(call, lockKeys)
   const { reentrant, signal, timeoutMs } = call
   return { isReentrant: flagOption(reentrant, 'reentrant'), limits: { signal, timeoutMs } }
 }

@@ -4,6 +4,7 @@
  */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
+import { callKeys, checkCallOptions, checkOptions, isBag } from '@conclave/runtime'
 import { Barrier } from '../barrier/barrier.ts'
 import { Cache, type CacheOptions } from '../cache/cache.ts'
 import type { Clock } from '../clock.ts'
@@ -18,22 +19,23 @@ import type { HeldLock } from '../lock/held-lock.ts'
 import type { QueueOptions } from '../lock/queue.ts'
 import { Semaphore } from '../lock/semaphore.ts'
 import { encodeName } from '../names.ts'
-import { callKeys, checkFunction, checkOptions } from '../option-checks.ts'
 import type { OnceCall } from '../once/once-call.ts'
 import type { OnceRecord } from '../once/once.ts'
+import { checkFunction } from '../option-checks.ts'
 import type { Owner } from '../owner.ts'
 import { certainty } from '../ownership.ts'
 import type { PartitionWork } from '../partitions/partition-run.ts'
 import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
 import type { Problem } from '../problem.ts'
+import type { JobFunction } from '../schedule/attempt.ts'
+import type { JobOptions } from '../schedule/schedule.ts'
+import type { When } from '../schedule/scheduled-times.ts'
 import { inSession } from '../sessions.ts'
 import { Counter } from '../value/counter.ts'
 import { Value, type ValueOptions } from '../value/value.ts'
-import type { When } from '../schedule/scheduled-times.ts'
-import type { JobFunction } from '../schedule/attempt.ts'
-import type { JobOptions } from '../schedule/schedule.ts'
 import { AppLocks, type LockCall } from './app-locks.ts'
 import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
+import { leadOnce, runAcross, type Ran } from './owned-work.ts'
 import type { CloseOptions, ReconnectingSession } from './reconnecting-session.ts'
 import {
   beginSchedules,
@@ -41,7 +43,6 @@ import {
   type Schedules,
   type SchedulesOptions,
 } from './schedules.ts'
-import { leadOnce, runAcross, type Ran } from './owned-work.ts'
 import type { HeldLocks } from './several-locks.ts'
 import type {
   JobStats,
@@ -400,8 +401,14 @@ export class App implements AsyncDisposable {
    */
   async close(call: CloseOptions = {}): Promise<void> {
     // A listener of a signal or an event passes something else.
-    if (typeof call === 'object') checkOptions({ ...call }, [...callKeys, 'graceMs'], 'close()')
-    await this.#reconnecting.close({ timeoutMs: defaultCloseMs, ...call })
+    const given = isBag(call) ? call : {}
+    const checked: CloseOptions = checkCallOptions(given, [...callKeys, 'graceMs'])
+    const {
+      signal,
+      graceMs,
+      timeoutMs = 'timeoutMs' in given ? undefined : defaultCloseMs,
+    } = checked
+    await this.#reconnecting.close({ signal, graceMs, timeoutMs })
   }
 
   /** The same as `close()`. */

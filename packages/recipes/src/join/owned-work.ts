@@ -1,12 +1,12 @@
 /** Runs functions of the application while this process owns something: once, or again and again. */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import { checkCall } from '@conclave/runtime'
+import { checkCallOptions } from '@conclave/runtime'
 import { follow, limitCall, orAborted, restOfCall } from '../abort-signals.ts'
 import type { Election } from '../election/election.ts'
 import type { Leadership } from '../election/leadership.ts'
 import { interruptWith, runHolding, type HeldLock } from '../lock/held-lock.ts'
-import { callKeys, checkFunction, checkOptions } from '../option-checks.ts'
+import { checkFunction } from '../option-checks.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 
 /** The default `timeoutMs` of a call that does not wait for others. An election takes less. */
@@ -30,8 +30,7 @@ export async function runAcross<T, H extends HeldLock | undefined>(
   call: Call = {},
   asking = askAcross<H>,
 ): Promise<T | Extract<H, undefined>> {
-  checkOptions(call, callKeys, what)
-  checkCall(call)
+  checkCallOptions(call)
   return reconnecting.owning(what, undefined, (closing) =>
     runHolding(() => asking(reconnecting, what, ask, call, closing), fn, what, closing),
   )
@@ -57,8 +56,7 @@ export function acquireAcross(
   ask: Ask<HeldLock>,
   call: Call = {},
 ): Promise<HeldLock> {
-  checkOptions(call, callKeys, what)
-  checkCall(call)
+  checkCallOptions(call)
   return reconnecting.owning(what, undefined, (closing) =>
     askAcross(reconnecting, what, ask, call, closing),
   )

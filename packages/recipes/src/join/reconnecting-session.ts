@@ -4,14 +4,13 @@
  */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { TransientMap } from '@conclave/core/internal'
-import { integerOption, onAbort, withCaller } from '@conclave/runtime'
+import { checkCallOptions, integerOption, onAbort, readKeys, withCaller } from '@conclave/runtime'
 import { follow, limitCall, orAborted, type Abortable } from '../abort-signals.ts'
 import { safely } from '../application-callbacks.ts'
+import { Backoff } from '../backoff.ts'
 import type { Clock } from '../clock.ts'
 import type { Entropy } from '../entropy.ts'
-import { Backoff } from '../backoff.ts'
 import { Grace } from '../grace.ts'
-import { checkReadOptions } from '../option-checks.ts'
 import type { OpeningOptions } from './session-source.ts'
 import {
   RepeatedWork,
@@ -152,7 +151,7 @@ export class ReconnectingSession {
     call: Call | undefined,
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
-    checkReadOptions(call, name)
+    checkCallOptions(call, readKeys)
     const isDraining = this.isClosing && !this.#drained.aborted
     if (!isDraining) return this.owning(name, call, task)
     return withCaller(this.#limited(name, call, this.#drained.signal, task))

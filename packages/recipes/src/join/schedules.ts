@@ -1,8 +1,8 @@
 /** `schedules` of an `App`: plans that are stored in the ensemble. The folder plans/ has what happens in one session. */
 import type { Call, ReadOptions } from '@conclave/core'
-import { integerOption } from '@conclave/runtime'
+import { callKeys, checkCallOptions, checkOptions, integerOption } from '@conclave/runtime'
 import { jsonText } from '../json-text.ts'
-import { callKeys, checkFunction, checkOptions } from '../option-checks.ts'
+import { checkFunction } from '../option-checks.ts'
 import {
   describePlan,
   listPlans,
@@ -90,8 +90,9 @@ export function beginSchedules<Data>(
     stop,
     [Symbol.asyncDispose]: stop,
     async set(key, when, given = {}) {
-      checkOptions(given, ['timeZone', 'data', ...callKeys], `the plan ${key}`)
-      const { timeZone, data, ...call } = given
+      checkCallOptions(given, ['timeZone', 'data', ...callKeys])
+      const { timeZone, data, signal, timeoutMs } = given
+      const call = { signal, timeoutMs }
       const znode = planPath(path, key)
       const timing = checkTiming(when, timeZone, clock.now())
       // A copy: the caller can change its object while this waits.
@@ -112,10 +113,10 @@ export function beginSchedules<Data>(
       )
     },
     async list(given = {}) {
-      checkOptions(given, ['after', 'limit', 'read', ...callKeys], 'a list of plans')
-      const { after, limit, ...read } = given
-      return perform(read, ({ session }, signal) =>
-        listPlans<Data>(session, path, { after, limit, read: read.read, signal }),
+      checkCallOptions(given, ['after', 'limit', 'read', ...callKeys])
+      const { after, limit, read } = given
+      return perform({ signal: given.signal, timeoutMs: given.timeoutMs }, ({ session }, signal) =>
+        listPlans<Data>(session, path, { after, limit, read, signal }),
       )
     },
   }

@@ -1,15 +1,15 @@
 /** What a contender holds after its turn has come, and how it gets there. All recipes with a queue use this. */
 import type { Call } from '@conclave/core'
 import { assert } from '@conclave/core/internal'
-import { checkCall, onAbort } from '@conclave/runtime'
+import { checkCallOptions, onAbort } from '@conclave/runtime'
 import { limitCall, orAborted } from '../abort-signals.ts'
-import { callKeys, checkFunction, checkOptions } from '../option-checks.ts'
+import { checkFunction } from '../option-checks.ts'
 import type { Owner, OwnershipProof } from '../owner.ts'
 import type { Ownership } from '../ownership.ts'
-import type { ContenderKind } from './layout.ts'
 import type { FindBlocker } from './blocker.ts'
-import { publishAcquired } from './lock-waits.ts'
+import type { ContenderKind } from './layout.ts'
 import { LockNode, type Turn } from './lock-node.ts'
+import { publishAcquired } from './lock-waits.ts'
 import type { ContenderQueue } from './queue.ts'
 
 /** A lock that this process holds. Release it, or leave the block of `await using`. */
@@ -124,12 +124,13 @@ export async function tryAcquire(
   request: LockRequest,
   call: Call | undefined,
 ): Promise<Holding | undefined> {
-  checkAcquiring(request, call)
+  checkCallOptions(call)
   const { queue, findBlocker } = request
   // Most attempts at a lock that is held end here, without a write.
-  const { numChildren = 0 } = (await queue.session.exists(queue.path, call)) ?? {}
-  const isHeld = numChildren > 0 && findBlocker(await queue.names(call)) !== undefined
-  if (isHeld && findBlocker(await queue.names({ ...call, read: 'linearizable' })) !== undefined) {
+  const limits = { signal: call?.signal, timeoutMs: call?.timeoutMs }
+  const { numChildren = 0 } = (await queue.session.exists(queue.path, limits)) ?? {}
+  const isHeld = numChildren > 0 && findBlocker(await queue.names(limits)) !== undefined
+  if (isHeld && findBlocker(await queue.names({ ...limits, read: 'linearizable' })) !== undefined) {
     return undefined
   }
   return contend(request, call, false)
@@ -173,7 +174,7 @@ async function contend(
   call: Call | undefined,
   waits: boolean,
 ): Promise<Holding | undefined> {
-  checkAcquiring(request, call)
+  checkCallOptions(call)
   const { queue, kind, what, findBlocker, isMarked = false, onEntering, onEntered } = request
   const turn = { what, findBlocker, isMarked, waits }
   const limits = limitCall(call, queue.clock, what)
@@ -201,9 +202,4 @@ async function contend(
   } finally {
     limits.release()
   }
-}
-
-function checkAcquiring(request: LockRequest, call: Call | undefined): void {
-  checkOptions(call, callKeys, request.what)
-  checkCall(call)
 }

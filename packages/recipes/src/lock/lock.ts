@@ -1,9 +1,9 @@
 /** `Lock`: one owner at a time, in the order in which they asked. */
 import type { Call, ReadOptions, Session } from '@conclave/core'
-import { checkOptions } from '../option-checks.ts'
-import { acquire, runHolding, tryAcquire, type LockRequest, type HeldLock } from './held-lock.ts'
-import { layoutOption, type Layout } from './layout.ts'
+import { checkOptions } from '@conclave/runtime'
 import type { FindBlocker } from './blocker.ts'
+import { acquire, runHolding, tryAcquire, type HeldLock, type LockRequest } from './held-lock.ts'
+import { layoutOption, type Layout } from './layout.ts'
 import { ContenderQueue, queueKeys, type Contender, type QueueOptions } from './queue.ts'
 
 /** Options of `Lock`. */

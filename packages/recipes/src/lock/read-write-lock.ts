@@ -1,9 +1,9 @@
 /** `ReadWriteLock`: many readers, or one writer. */
 import type { Call, Session } from '@conclave/core'
-import { checkOptions } from '../option-checks.ts'
-import { acquire, runHolding, tryAcquire, type LockRequest, type HeldLock } from './held-lock.ts'
-import { oneAtATime } from './lock.ts'
+import { checkOptions } from '@conclave/runtime'
 import type { FindBlocker } from './blocker.ts'
+import { acquire, runHolding, tryAcquire, type HeldLock, type LockRequest } from './held-lock.ts'
+import { oneAtATime } from './lock.ts'
 import { ContenderQueue, queueKeys, type QueueOptions } from './queue.ts'
 
 /** A reader waits for the last writer before it, so a writer that waits is not overtaken. */

@@ -1,11 +1,10 @@
 /** `Semaphore`: at most `size` owners at a time. */
 import { TextDecoder } from 'node:util'
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
-import { integerOption } from '@conclave/runtime'
+import { checkOptions, integerOption } from '@conclave/runtime'
 import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
-import { checkOptions } from '../option-checks.ts'
-import { acquire, runHolding, tryAcquire, type LockRequest, type HeldLock } from './held-lock.ts'
 import type { FindBlocker } from './blocker.ts'
+import { acquire, runHolding, tryAcquire, type HeldLock, type LockRequest } from './held-lock.ts'
 import { ContenderQueue, queueKeys, type Contender, type QueueOptions } from './queue.ts'
 
 const maxSize = 1_000_000

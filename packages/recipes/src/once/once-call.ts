@@ -1,7 +1,6 @@
 /** The options of a call of `once`. */
 import type { Call } from '@conclave/core'
-import { checkCall, integerOption, wordOption } from '@conclave/runtime'
-import { callKeys, checkOptions } from '../option-checks.ts'
+import { callKeys, checkCallOptions, integerOption, wordOption } from '@conclave/runtime'
 
 /**
  * Options of a call. `timeoutMs` limits how long it waits for other members in all, also over several sessions, but not
@@ -39,8 +38,7 @@ export type CheckedOnceCall = Pick<OnceCall, 'signal' | 'timeoutMs' | 'keepMs'> 
 
 /** Checks the options of a call. Throws `BAD_OPTION`. */
 export function checkOnceCall(given: OnceCall = {}): CheckedOnceCall {
-  checkOptions(given, ['others', 'interrupted', 'failed', 'keepMs', ...callKeys], 'once')
-  checkCall(given)
+  checkCallOptions(given, ['others', 'interrupted', 'failed', 'keepMs', ...callKeys])
   const { signal, timeoutMs, keepMs } = given
   const { others = 'wait', interrupted = 'again', failed = 'again' } = given
   return {

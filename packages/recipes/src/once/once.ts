@@ -1,10 +1,11 @@
 /** `Once`: a function that runs once for all members, such as a migration. once-run.ts has the steps of one call. */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
+import { checkCallOptions, checkOptions } from '@conclave/runtime'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
 import { codeOf } from '../error-codes.ts'
-import { checkFunction, checkOptions } from '../option-checks.ts'
+import { checkFunction } from '../option-checks.ts'
 import type { Owner } from '../owner.ts'
 import { recordOf, type RunRecord } from '../runs/run-record.ts'
 import { RunZnode, type Runner } from '../runs/run-znode.ts'
@@ -70,7 +71,8 @@ export class Once {
    */
   async forget(call?: Call): Promise<void> {
     try {
-      await this.#session.delete(this.path, { ...call, recursive: true })
+      const { signal, timeoutMs }: Call = checkCallOptions(call)
+      await this.#session.delete(this.path, { signal, timeoutMs, recursive: true })
     } catch (error) {
       if (codeOf(error) !== 'NO_NODE') throw error
     }

@@ -7,9 +7,8 @@
 import { TextDecoder } from 'node:util'
 import type { ReadOptions, ZnodeSource, Zxid } from '@conclave/core'
 import { zeroZxid } from '@conclave/core/internal'
-import { checkCall, integerOption } from '@conclave/runtime'
+import { callKeys, checkCallOptions, integerOption } from '@conclave/runtime'
 import { decodeMember, type Member } from '../group/member.ts'
-import { callKeys, checkOptions } from '../option-checks.ts'
 import type { StoredRun } from '../runs/run-record.ts'
 import { detailsName, parseDetails } from '../schedule/job-details.ts'
 import { recognize } from './contenders.ts'
@@ -72,8 +71,7 @@ export async function overview(
   session: ZnodeSource,
   options: OverviewOptions = {},
 ): Promise<Overview> {
-  checkOptions(options, ['path', 'maxZnodes', 'read', ...callKeys], 'overview()')
-  checkCall(options)
+  checkCallOptions(options, ['path', 'maxZnodes', 'read', ...callKeys])
   const { path = '/', maxZnodes = 200_000, ...read } = options
   integerOption(maxZnodes, 'maxZnodes', znodeBounds)
   const found = new FoundZnodes()

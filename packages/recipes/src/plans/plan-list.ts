@@ -1,10 +1,9 @@
 /** Reads stored plans with their last runs, for applications and tools. */
 import type { ReadOptions, Session } from '@conclave/core'
 import { childPath, validatePath } from '@conclave/core/internal'
-import { checkCall, integerOption } from '@conclave/runtime'
+import { callKeys, checkCallOptions, integerOption } from '@conclave/runtime'
 import { systemClock } from '../clock.ts'
 import { systemEntropy } from '../entropy.ts'
-import { callKeys, checkOptions } from '../option-checks.ts'
 import { recordOf } from '../runs/run-record.ts'
 import { RunZnode } from '../runs/run-znode.ts'
 import type { JobRecord } from '../schedule/job-control.ts'
@@ -70,9 +69,9 @@ export async function listPlans<Data = unknown>(
   options: PlanListOptions = {},
 ): Promise<PlanPage<Data>> {
   validatePath(path)
-  checkOptions(options, ['after', 'limit', 'read', ...callKeys], 'a list of plans')
-  checkCall(options)
-  const { after, limit = 100, ...read } = options
+  checkCallOptions(options, ['after', 'limit', 'read', ...callKeys])
+  const { after, limit = 100, signal, timeoutMs } = options
+  const read = { read: options.read, signal, timeoutMs }
   integerOption(limit, 'limit', limitBounds)
   const from = after === undefined ? { bucket: 0, name: '' } : placeOfKey(after)
   let paths: string[] = []

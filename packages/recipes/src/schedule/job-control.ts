@@ -1,12 +1,12 @@
 /** `JobControl`: what operators do with a job. It needs neither the plan nor the function, so tools can use it. */
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
+import { checkCallOptions, checkOptions, readKeys } from '@conclave/runtime'
 import { limitCall } from '../abort-signals.ts'
 import { Backoff } from '../backoff.ts'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
 import { codeOf } from '../error-codes.ts'
-import { checkOptions, checkReadOptions } from '../option-checks.ts'
 import { isPassing } from '../repeated-write.ts'
 import { recordOf, type RunRecord, type StoredRun } from '../runs/run-record.ts'
 import { RunZnode, type Runner, type RunReading } from '../runs/run-znode.ts'
@@ -98,7 +98,7 @@ export class JobControl {
   }
 
   async #change(what: string, call: Call | undefined, change: Change): Promise<void> {
-    checkReadOptions(call, what)
+    checkCallOptions(call, readKeys)
     const { path } = this
     const { clock, entropy } = this.#runner
     const backoff = new Backoff(writeBackoff, clock, entropy)

@@ -1,6 +1,5 @@
 /** The options that say how long a run of a job may last, how often it is tried, and how many runs are kept. */
-import { badOption, integerOption } from '@conclave/runtime'
-import { checkOptions } from '../option-checks.ts'
+import { badOption, checkOptions, integerOption } from '@conclave/runtime'
 import type { StoredRun } from '../runs/run-record.ts'
 
 /** How a run is repeated after its function has thrown, or was interrupted. */

@@ -1,9 +1,9 @@
 /** A number that all members count up and down. */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { show } from '@conclave/core/internal'
+import { checkOptions } from '@conclave/runtime'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
-import { checkOptions } from '../option-checks.ts'
 import { inSession, sessionsOf, type Sessions } from '../sessions.ts'
 import { Additions, countOf } from './additions.ts'
 import { textOf } from './exact-writer.ts'

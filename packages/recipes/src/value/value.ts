@@ -3,7 +3,13 @@ import { TextDecoder } from 'node:util'
 import { emitWarning } from 'node:process'
 import { CoordinationError, type Call, type ReadResult, type Session } from '@conclave/core'
 import { messageOf, show } from '@conclave/core/internal'
-import { badOption, checkCall, flagOption, integerOption } from '@conclave/runtime'
+import {
+  badOption,
+  checkCallOptions,
+  checkOptions,
+  flagOption,
+  integerOption,
+} from '@conclave/runtime'
 import { safely } from '../application-callbacks.ts'
 import { systemClock, type Clock } from '../clock.ts'
 import { systemEntropy, type Entropy } from '../entropy.ts'
@@ -11,7 +17,7 @@ import { Feed } from '../feed.ts'
 import type { ValueZnode } from '../large/chunks.ts'
 import { LargeReader, type Content, type Reading } from '../large/large-reader.ts'
 import { chunkBytesBounds, isManifest, maxTextBytes, unset } from '../large/manifest.ts'
-import { checkFunction, checkOptions } from '../option-checks.ts'
+import { checkFunction } from '../option-checks.ts'
 import { inSession, sessionsOf, untilOver, type Sessions } from '../sessions.ts'
 import { ZnodeView } from '../znode-view.ts'
 import { ExactWriter, type TextChange } from './exact-writer.ts'
@@ -138,8 +144,7 @@ export class Value<T> implements AsyncDisposable {
    * the latest. Rejects when the session ends, unless it belongs to `join`.
    */
   changes(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncIterableIterator<T> {
-    checkOptions(options, ['signal'], `changes of ${this.#name}`)
-    checkCall(options)
+    checkCallOptions(options, ['signal'])
     let toldCount = -1
     const take = (): { readonly item: T } | undefined => {
       if (toldCount === this.#changeCount) return undefined
