@@ -158,3 +158,11 @@ describe('a function that waits for its own lock', { timeout: 30_000 }, () => {
     await Promise.all([holding, ...others])
   })
 })
+
+test('a wrapper that takes the parameters of lock() takes one name', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const traced = (...args: Parameters<typeof app.lock>): Promise<unknown> => app.lock(...args)
+
+  expect(await traced('invoice/7', ({ token }) => token)).toBeGreaterThan(0n)
+})

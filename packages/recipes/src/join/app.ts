@@ -115,14 +115,6 @@ export class App implements AsyncDisposable {
   }
 
   /**
-   * Waits for the lock `name`, such as `invoice/7`, and runs `fn` with it. Releases the lock after `fn` has settled.
-   * Returns what `fn` returns.
-   *
-   * `fn` must end when its signal aborts: then another member can soon have the lock. `call` limits the wait. If the
-   * session ends during the wait, it goes on in the next one.
-   */
-  lock<T>(name: string, fn: (held: HeldLock) => T | PromiseLike<T>, call?: LockCall): Promise<T>
-  /**
    * Waits for all of these locks, and runs `fn` with them. Calls that list their names in different orders do not
    * deadlock. `call` limits the whole wait.
    */
@@ -131,6 +123,15 @@ export class App implements AsyncDisposable {
     fn: (held: HeldLocks) => T | PromiseLike<T>,
     call?: LockCall,
   ): Promise<T>
+  // This one is last, because `Parameters<App['lock']>` takes the last overload.
+  /**
+   * Waits for the lock `name`, such as `invoice/7`, and runs `fn` with it. Releases the lock after `fn` has settled.
+   * Returns what `fn` returns.
+   *
+   * `fn` must end when its signal aborts: then another member can soon have the lock. `call` limits the wait. If the
+   * session ends during the wait, it goes on in the next one.
+   */
+  lock<T>(name: string, fn: (held: HeldLock) => T | PromiseLike<T>, call?: LockCall): Promise<T>
   async lock<T>(
     name: string | readonly string[],
     fn: (held: HeldLock & HeldLocks) => T | PromiseLike<T>,
