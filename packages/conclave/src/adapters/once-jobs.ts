@@ -4,8 +4,15 @@
  */
 import type { DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core'
 import type { SchedulerRegistry } from '@nestjs/schedule'
-import { claimFire, CoordinationError, systemClock, type App } from './nest-parts.ts'
-import type { Job, JobOptions, JobRun } from './nest-parts.ts'
+import {
+  claimFire,
+  CoordinationError,
+  systemClock,
+  type App,
+  type Job,
+  type JobOptions,
+  type JobRun,
+} from './nest-parts.ts'
 import { scheduledFire } from './scheduled-fire.ts'
 
 type Method = (this: object, ...args: unknown[]) => unknown
@@ -129,10 +136,11 @@ export class OnceJobs {
       }
       const when =
         typeof cronTime === 'string' ? cronTime : new Date(cronTime.valueOf()).toISOString()
+      const localZone = new Intl.DateTimeFormat().resolvedOptions().timeZone
       const job = this.#app.schedule(name, when, (run) => this.#perform(instance, key, run), {
         ...options,
         // As in NestJS.
-        timeZone: timeZone ?? new Intl.DateTimeFormat().resolvedOptions().timeZone,
+        timeZone: timeZone === undefined || timeZone === '' ? localZone : timeZone,
       })
       this.#scheduled.set(name, job)
     }

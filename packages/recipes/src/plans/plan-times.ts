@@ -1,6 +1,7 @@
 /** The scheduled times of stored plans. */
 import { CoordinationError } from '@conclave/core'
 import { badOption } from '@conclave/runtime'
+import { checkTexts, isDateText } from '../schedule/date-text.ts'
 import { scheduledTimes, type ScheduledTimes, type When } from '../schedule/scheduled-times.ts'
 import type { PlanReading, PlanRecord, PlanTiming } from './plan-znodes.ts'
 
@@ -10,6 +11,7 @@ export function checkTiming(when: When | Date, timeZone: unknown, nowMs: number)
     throw badOption('timeZone', timeZone, "expected a name such as 'Europe/Berlin'")
   }
   if (!isDate(when)) {
+    checkTexts(when, timeZone)
     scheduledTimes(when, timeZone, nowMs)
     return { when: typeof when === 'string' ? when : { everyMs: when.everyMs }, timeZone }
   }
@@ -30,7 +32,7 @@ export function timesOf({ plan: { when, timeZone }, sinceMs }: PlanReading): Sch
 
 /** Returns the time after which those of a plan are still to run. A single date counts also if it had passed at `set`. */
 export function coveredMs({ plan: { when }, sinceMs }: PlanReading, record: PlanRecord): number {
-  const isSingle = typeof when === 'string' ? when.includes(':') : 'atMs' in when
+  const isSingle = typeof when === 'string' ? isDateText(when) : 'atMs' in when
   return Math.max(record.plannedMs ?? -Infinity, isSingle ? -Infinity : sinceMs)
 }
 

@@ -8,6 +8,7 @@ import { systemEntropy, type Entropy } from '../entropy.ts'
 import { codeOf } from '../error-codes.ts'
 import { checkFunction } from '../option-checks.ts'
 import type { JobFunction } from './attempt.ts'
+import { checkTexts } from './date-text.ts'
 import { JobControl, type JobRecord } from './job-control.ts'
 import { JobLoop, type JobDefinition } from './job-loop.ts'
 import type { Missed, Plan } from './next-run.ts'
@@ -144,6 +145,7 @@ export async function operate(
 /** Checks a plan. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
 export function checkPlan(when: When, options: JobOptions, clock: Clock): Plan {
   const { timeZone, missed = 'skip', maxLateMs = 60_000 } = options
+  checkTexts(when, timeZone)
   return {
     times: scheduledTimes(when, timeZone, clock.now()),
     missed: wordOption(missed, 'missed', ['skip', 'once', 'all']),

@@ -4,8 +4,9 @@
  */
 import { CoordinationError } from '@conclave/core'
 import { messageOf, show } from '@conclave/core/internal'
-import { Cron, CronDate, CronPattern } from 'croner'
 import { badOption, integerOption } from '@conclave/runtime'
+import { Cron, CronDate, CronPattern } from 'croner'
+import { isDateText, zonedDateMs } from './date-text.ts'
 
 /**
  * When a job runs: a cron expression with five fields (minute, hour, day of month, month, day of week), or six with
@@ -35,7 +36,10 @@ export function scheduledTimes(
   timeZone: string | undefined,
   nowMs: number,
 ): ScheduledTimes {
-  if (typeof when === 'string') return sharedTimes(when, timeZone ?? 'UTC', nowMs)
+  if (typeof when === 'string') {
+    // For the parser, an empty zone is that of the machine, which can differ between members.
+    return sharedTimes(when, timeZone === '' ? 'UTC' : (timeZone ?? 'UTC'), nowMs)
+  }
   const given: unknown = when
   const { everyMs } = (given ?? {}) as { readonly everyMs?: unknown }
   if (everyMs === undefined) {
@@ -58,7 +62,7 @@ const parsed = new Map<string, ScheduledTimes>()
 
 /** Plans with the same cron expression and time zone share its parsing and its recent results. */
 function sharedTimes(expression: string, timeZone: string, nowMs: number): ScheduledTimes {
-  if (expression.includes(':') || typeof timeZone !== 'string')
+  if (isDateText(expression) || typeof timeZone !== 'string')
     return cronTimes(expression, timeZone, nowMs)
   const key = JSON.stringify([expression, timeZone])
   let times = parsed.get(key)
@@ -104,7 +108,7 @@ function cronTimes(expression: string, timezone: string, nowMs: number): Schedul
     const short = expression.replace(fullNames, (name) => name.slice(0, 3))
     const times = parsedTimes(short, timezone)
     // A date stays valid after it has passed: the service must be able to start again.
-    const dateMs = short.includes(':') ? times.after(0) : undefined
+    const dateMs = isDateText(short) ? (zonedDateMs(short) ?? times.after(0)) : undefined
     if (dateMs !== undefined) return oneTime(dateMs)
     if (times.after(nowMs) !== undefined) return withSkippedEvenings(times, short, timezone)
   } catch (error) {
