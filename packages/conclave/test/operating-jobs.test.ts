@@ -115,3 +115,16 @@ test('the jobs of an app have metrics in prom-client and OpenTelemetry, and a jo
     { value: 1, attributes: { 'conclave.job.name': 'a"b' } },
   ])
 })
+
+test('a job that has never succeeded has failures and no time of a success, as its alert expects', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
+  const registry = new Registry()
+  register(app, registry)
+  await app.schedule('invoices', '@daily', () => Promise.reject(new Error('no paper'))).runNow()
+  await group.advance(1_000)
+  const text = await registry.metrics()
+
+  expect(text).toContain('conclave_job_failures_total{group="/shop",name="invoices"} 1')
+  expect(text).not.toContain('conclave_job_last_success_timestamp_seconds{')
+})
