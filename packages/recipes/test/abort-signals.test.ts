@@ -39,7 +39,7 @@ test('a signal follows another one where a test environment has replaced their c
   vi.stubGlobal('AbortController', ForeignController)
   vi.stubGlobal('AbortSignal', ForeignSignal)
   vi.resetModules()
-  const { follow } = await import('../src/abort-signals.ts')
+  const { follow } = await import('../src/support/abort-signals.ts')
   const leader = new AbortController()
   const { signal } = follow(leader.signal)
   leader.abort('over')

@@ -159,10 +159,11 @@ describe('a function that waits for its own lock', { timeout: 30_000 }, () => {
   })
 })
 
-test('a wrapper that takes the parameters of lock() takes one name', async () => {
+test('a wrapper that takes the parameters of lock() takes one name or a list', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)
   const traced = (...args: Parameters<typeof app.lock>): Promise<unknown> => app.lock(...args)
 
   expect(await traced('invoice/7', ({ token }) => token)).toBeGreaterThan(0n)
+  expect(await traced(['a', 'b'], ({ owner }) => owner('b').token)).toBeGreaterThan(0n)
 })

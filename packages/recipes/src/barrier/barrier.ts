@@ -2,11 +2,11 @@
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf, show, validatePath } from '@conclave/core/internal'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
-import { limitCall, orAborted } from '../abort-signals.ts'
-import { systemClock, type Clock } from '../clock.ts'
-import { systemEntropy, type Entropy } from '../entropy.ts'
-import { codeOf } from '../error-codes.ts'
-import { inSession, sessionsOf, type Sessions } from '../sessions.ts'
+import { limitCall, orAborted } from '../support/abort-signals.ts'
+import { systemClock, type Clock } from '../support/clock.ts'
+import { systemEntropy, type Entropy } from '../support/entropy.ts'
+import { codeOf } from '../support/error-codes.ts'
+import { inSession, sessionsOf, type Sessions } from '../support/sessions.ts'
 import { Waiter } from './waiter.ts'
 
 /** One transaction lets all waiters pass, and Apache ZooKeeper refuses requests from 1 MiB on. */

@@ -7,10 +7,10 @@
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { orAborted, whenAborted } from '../abort-signals.ts'
-import { Backoff } from '../backoff.ts'
-import { codeOf, ignoring, isEnding } from '../error-codes.ts'
-import { isPassing, repeatWrite, type Dependencies } from '../repeated-write.ts'
+import { orAborted, whenAborted } from '../support/abort-signals.ts'
+import { Backoff } from '../support/backoff.ts'
+import { codeOf, ignoring, isEnding } from '../support/error-codes.ts'
+import { isPassing, repeatWrite, type Dependencies } from '../support/repeated-write.ts'
 
 /** The receipt of a process that has died is deleted by a group that passes this much later. */
 const receiptMs = 3_600_000

@@ -2,12 +2,12 @@
 import { CoordinationError, type Call, type ReadResult, type Session } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
 import { checkCallOptions, checkOptions, wordOption } from '@conclave/runtime'
-import { follow, orAborted } from '../abort-signals.ts'
-import { systemClock, type Clock } from '../clock.ts'
-import { systemEntropy, type Entropy } from '../entropy.ts'
-import { Feed } from '../feed.ts'
-import { inSession, sessionsOf, untilOver, type Sessions } from '../sessions.ts'
-import { ZnodeView } from '../znode-view.ts'
+import { follow, orAborted } from '../support/abort-signals.ts'
+import { systemClock, type Clock } from '../support/clock.ts'
+import { systemEntropy, type Entropy } from '../support/entropy.ts'
+import { Feed } from '../support/feed.ts'
+import { inSession, sessionsOf, untilOver, type Sessions } from '../support/sessions.ts'
+import { ZnodeView } from '../support/znode-view.ts'
 import { PendingChanges, type CacheChange } from './pending-changes.ts'
 
 /** Options of a cache. */

@@ -6,7 +6,7 @@
  */
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
-import { limitCall, restOfCall } from '../abort-signals.ts'
+import { limitCall, restOfCall } from '../support/abort-signals.ts'
 import { acquire, type LockRequest } from '../lock/held-lock.ts'
 import { layoutOption, type Layout } from '../lock/layout.ts'
 import { oneAtATime } from '../lock/lock.ts'

@@ -1,8 +1,8 @@
 /** The leadership that `campaign` returns: a held lock whose znode can be written. */
 import type { Session } from '@conclave/core'
-import { isOutcomeUnknown } from '../error-codes.ts'
+import { isOutcomeUnknown } from '../support/error-codes.ts'
 import type { HeldLock, Holding } from '../lock/held-lock.ts'
-import type { OwnershipProof } from '../owner.ts'
+import type { OwnershipProof } from '../support/owner.ts'
 
 /** The leadership of this process. `release()` resigns. */
 export interface Leadership extends HeldLock {

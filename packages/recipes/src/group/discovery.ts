@@ -1,8 +1,8 @@
 /** Picks members to send requests to, evenly or at random, and leaves out those that have just failed. */
 import { checkOptions, integerOption, wordOption } from '@conclave/runtime'
-import { follow } from '../abort-signals.ts'
-import type { Clock } from '../clock.ts'
-import type { Entropy } from '../entropy.ts'
+import { follow } from '../support/abort-signals.ts'
+import type { Clock } from '../support/clock.ts'
+import type { Entropy } from '../support/entropy.ts'
 import type { Member } from './member.ts'
 
 /** Options of `Group.discover`. */

@@ -4,10 +4,10 @@
  */
 import { CoordinationError } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { follow } from '../abort-signals.ts'
-import { codeOf } from '../error-codes.ts'
-import { repeatWrite, type Dependencies } from '../repeated-write.ts'
-import { ZnodeView } from '../znode-view.ts'
+import { follow } from '../support/abort-signals.ts'
+import { codeOf } from '../support/error-codes.ts'
+import { repeatWrite, type Dependencies } from '../support/repeated-write.ts'
+import { ZnodeView } from '../support/znode-view.ts'
 import { encodeMember, type MemberDetails } from './member.ts'
 
 /** What a membership uses. */

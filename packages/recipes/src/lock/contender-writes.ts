@@ -9,8 +9,8 @@
  */
 import type { CreatedZnode } from '@conclave/core'
 import { assert, childPath, parentOf } from '@conclave/core/internal'
-import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
-import { ensureZnode, repeatWrite } from '../repeated-write.ts'
+import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
+import { ensureZnode, repeatWrite } from '../support/repeated-write.ts'
 import { contenderName, type ContenderKind } from './layout.ts'
 import type { LocalQueue } from './local-queue.ts'
 import type { ContenderQueue } from './queue.ts'

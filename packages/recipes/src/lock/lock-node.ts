@@ -8,9 +8,9 @@
  */
 import { CoordinationError, type Stat } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import { orAborted, type Abortable } from '../abort-signals.ts'
-import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
-import { certainty, endWatch, Ownership } from '../ownership.ts'
+import { orAborted, type Abortable } from '../support/abort-signals.ts'
+import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
+import { certainty, endWatch, Ownership } from '../support/ownership.ts'
 import { BlockerWatch, type FindBlocker } from './blocker.ts'
 import { enter, leave, type Entered } from './contender-writes.ts'
 import type { ContenderKind } from './layout.ts'

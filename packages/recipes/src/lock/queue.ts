@@ -5,10 +5,10 @@
 import { TextDecoder } from 'node:util'
 import type { ReadOptions, Session } from '@conclave/core'
 import { childPath, validatePath } from '@conclave/core/internal'
-import { systemClock, type Clock } from '../clock.ts'
-import { systemEntropy, type Entropy } from '../entropy.ts'
-import { codeOf } from '../error-codes.ts'
-import { tokenOf } from '../ownership.ts'
+import { systemClock, type Clock } from '../support/clock.ts'
+import { systemEntropy, type Entropy } from '../support/entropy.ts'
+import { codeOf } from '../support/error-codes.ts'
+import { tokenOf } from '../support/ownership.ts'
 import { isBefore, isUnordered, parseName, type Layout, type ParsedName } from './layout.ts'
 
 /** A contender's znode, from its name alone. */

@@ -2,7 +2,7 @@
 import { TextDecoder } from 'node:util'
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
 import { checkOptions, integerOption } from '@conclave/runtime'
-import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
+import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
 import type { FindBlocker } from './blocker.ts'
 import { acquire, runHolding, tryAcquire, type HeldLock, type LockRequest } from './held-lock.ts'
 import { ContenderQueue, queueKeys, type Contender, type QueueOptions } from './queue.ts'

@@ -6,8 +6,8 @@ import {
   type RecordedError,
   type RunState,
   type StoredRun,
-} from '../runs/run-record.ts'
-import type { JobDetails } from '../schedule/job-details.ts'
+} from '../jobs/runs/run-record.ts'
+import type { JobDetails } from '../jobs/schedule/job-details.ts'
 import { lastOf, parentOf, placeOf, type Place } from './places.ts'
 
 /** A job, and its last run. */

@@ -1,6 +1,6 @@
 /** The stored plans of each function of `schedules`: how many there are, and which have failed. plans/ has their layout. */
-import { keyAt } from '../plans/plan-znodes.ts'
-import { parseRun, type RecordedError } from '../runs/run-record.ts'
+import { keyAt } from '../jobs/plans/plan-znodes.ts'
+import { parseRun, type RecordedError } from '../jobs/runs/run-record.ts'
 import { placeOf, type Place } from './places.ts'
 
 /** A stored plan whose last run has failed or was interrupted. */

@@ -7,10 +7,10 @@
 import { TextDecoder } from 'node:util'
 import { CoordinationError } from '@conclave/core'
 import { show } from '@conclave/core/internal'
-import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
-import { jsonText } from '../json-text.ts'
-import type { Owner } from '../owner.ts'
-import { ensureZnode, repeatWrite, type Dependencies } from '../repeated-write.ts'
+import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
+import { jsonText } from '../support/json-text.ts'
+import type { Owner } from '../support/owner.ts'
+import { ensureZnode, repeatWrite, type Dependencies } from '../support/repeated-write.ts'
 
 const maxCheckpointBytes = 65_536
 

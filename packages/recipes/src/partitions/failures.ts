@@ -1,6 +1,6 @@
 /** The partitions whose functions keep throwing in this member. */
-import type { Clock } from '../clock.ts'
-import type { Problem } from '../problem.ts'
+import type { Clock } from '../support/clock.ts'
+import type { Problem } from '../support/problem.ts'
 import type { RunResult } from './partition-run.ts'
 
 /** A function that runs for this time has recovered. */

@@ -1,7 +1,7 @@
 /** The function of one partition, while this member has it. */
 import { CoordinationError, type Session, type Stat } from '@conclave/core'
-import type { Owner } from '../owner.ts'
-import { Ownership } from '../ownership.ts'
+import type { Owner } from '../support/owner.ts'
+import { Ownership } from '../support/ownership.ts'
 
 /** What the function of a partition gets. */
 export interface PartitionOwner<

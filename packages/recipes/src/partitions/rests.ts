@@ -1,7 +1,7 @@
 /** Backoff by name: what a member leaves alone for a while, such as a partition whose function has ended by itself. */
-import type { Clock } from '../clock.ts'
-import type { Entropy } from '../entropy.ts'
-import type { BackoffBounds } from '../backoff.ts'
+import type { Clock } from '../support/clock.ts'
+import type { Entropy } from '../support/entropy.ts'
+import type { BackoffBounds } from '../support/backoff.ts'
 
 /** Each rest of a name is longer than the one before. At most one entry for each partition of the options. */
 export class Rests {

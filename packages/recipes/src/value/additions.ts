@@ -1,11 +1,11 @@
 /** Writes the additions to the counters of one process. All that wait for one counter share a write. */
 import { CoordinationError } from '@conclave/core'
 import { messageOf, show } from '@conclave/core/internal'
-import { orAborted } from '../abort-signals.ts'
-import type { Clock } from '../clock.ts'
-import type { Entropy } from '../entropy.ts'
-import { codeOf } from '../error-codes.ts'
-import { inSession, type Sessions } from '../sessions.ts'
+import { orAborted } from '../support/abort-signals.ts'
+import type { Clock } from '../support/clock.ts'
+import type { Entropy } from '../support/entropy.ts'
+import { codeOf } from '../support/error-codes.ts'
+import { inSession, type Sessions } from '../support/sessions.ts'
 import { ExactWriter, WriterName, type TextChange } from './exact-writer.ts'
 
 /** One call of `add`. */

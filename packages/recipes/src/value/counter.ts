@@ -2,9 +2,9 @@
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { show } from '@conclave/core/internal'
 import { checkOptions } from '@conclave/runtime'
-import { systemClock, type Clock } from '../clock.ts'
-import { systemEntropy, type Entropy } from '../entropy.ts'
-import { inSession, sessionsOf, type Sessions } from '../sessions.ts'
+import { systemClock, type Clock } from '../support/clock.ts'
+import { systemEntropy, type Entropy } from '../support/entropy.ts'
+import { inSession, sessionsOf, type Sessions } from '../support/sessions.ts'
 import { Additions, countOf } from './additions.ts'
 import { textOf } from './exact-writer.ts'
 

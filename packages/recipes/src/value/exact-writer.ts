@@ -16,11 +16,11 @@ import {
   type Stat,
 } from '@conclave/core'
 import { childPath, messageOf } from '@conclave/core/internal'
-import { orAborted } from '../abort-signals.ts'
-import type { Clock } from '../clock.ts'
-import type { Entropy } from '../entropy.ts'
-import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
-import { Backoff } from '../backoff.ts'
+import { orAborted } from '../support/abort-signals.ts'
+import type { Clock } from '../support/clock.ts'
+import type { Entropy } from '../support/entropy.ts'
+import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
+import { Backoff } from '../support/backoff.ts'
 
 /** The backoff after a conflict with another writer. */
 const afterConflict = { fromMs: 1, upToMs: 100 }

@@ -3,13 +3,13 @@
  * A text that fits into one chunk is stored as that of any value, so that processes without `large` can read it.
  */
 import { Buffer } from 'node:buffer'
-import { orAborted } from '../abort-signals.ts'
-import { ignoring } from '../error-codes.ts'
-import { remove, unmark, upload, type ValueZnode } from '../large/chunks.ts'
-import { contentOf, type Content, type LargeReader } from '../large/large-reader.ts'
-import { formatManifest, isManifest, unset } from '../large/manifest.ts'
-import { sweep } from '../large/sweep.ts'
-import { repeatWrite } from '../repeated-write.ts'
+import { orAborted } from '../support/abort-signals.ts'
+import { ignoring } from '../support/error-codes.ts'
+import { remove, unmark, upload, type ValueZnode } from './large/chunks.ts'
+import { contentOf, type Content, type LargeReader } from './large/large-reader.ts'
+import { formatManifest, isManifest, unset } from './large/manifest.ts'
+import { sweep } from './large/sweep.ts'
+import { repeatWrite } from '../support/repeated-write.ts'
 import { textOf, type ExactWriter, type TextChange } from './exact-writer.ts'
 
 /** Ends an attempt whose reading of the value's znode is out of date. */

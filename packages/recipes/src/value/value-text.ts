@@ -2,7 +2,7 @@
 import { Buffer } from 'node:buffer'
 import { CoordinationError } from '@conclave/core'
 import { messageOf, show } from '@conclave/core/internal'
-import { checkFunction } from '../option-checks.ts'
+import { checkFunction } from '../support/option-checks.ts'
 
 /** How a value is read and written. */
 export interface ValueFormat<T> {

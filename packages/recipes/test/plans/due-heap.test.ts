@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { DueHeap } from '../../src/plans/due-heap.ts'
+import { DueHeap } from '../../src/jobs/plans/due-heap.ts'
 
 test('the first plan of the heap is the earliest, after any changes', () => {
   const heap = new DueHeap()

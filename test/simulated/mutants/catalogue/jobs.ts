@@ -13,7 +13,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/runs/run-record.ts`,
+        file: `${sources}/jobs/runs/run-record.ts`,
         from: "(state !== 'failed' && state !== 'interrupted')) return undefined",
         to: "state !== 'failed') return undefined",
       },
@@ -27,7 +27,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/runs/run-record.ts`,
+        file: `${sources}/jobs/runs/run-record.ts`,
         from: "(state !== 'failed' && state !== 'interrupted')) return undefined",
         to: "state === 'running') return undefined",
       },
@@ -41,7 +41,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/schedule/next-step.ts`,
+        file: `${sources}/jobs/schedule/next-step.ts`,
         from: 'retryMs > nowMs && requestedMs === undefined',
         to: 'false',
       },
@@ -55,7 +55,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/schedule/next-step.ts`,
+        file: `${sources}/jobs/schedule/next-step.ts`,
         from: 'attempt < rules.attempts ? retryMsOf(stored) : undefined',
         to: 'attempt < rules.attempts && (stored.plannedMs ?? 0) >= (plan.times.upTo(nowMs) ?? 0) ? retryMsOf(stored) : undefined',
       },
@@ -69,7 +69,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/schedule/next-step.ts`,
+        file: `${sources}/jobs/schedule/next-step.ts`,
         from: 'details.pausedMs !== undefined && requestedMs === undefined',
         to: 'false',
       },
@@ -83,7 +83,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/schedule/job-details.ts`,
+        file: `${sources}/jobs/schedule/job-details.ts`,
         from: '{ ...details, requestedMs: undefined, doneMs',
         to: '{ ...details, doneMs',
       },
@@ -97,7 +97,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/schedule/job-loop.ts`,
+        file: `${sources}/jobs/schedule/job-loop.ts`,
         from: "if (step.type === 'paused') return turn.changes.next()",
         to: "if (step.type === 'paused') return clock.sleep(3_600_000, turn.signal)",
       },
@@ -111,7 +111,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/schedule/attempt.ts`,
+        file: `${sources}/jobs/schedule/attempt.ts`,
         from: '    ownership.end(timeout)\n',
         to: '',
       },
@@ -125,7 +125,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/schedule/attempt.ts`,
+        file: `${sources}/jobs/schedule/attempt.ts`,
         from: 'Promise.race([fn(run), abandoned])',
         to: 'Promise.race([fn(run), abandoned.catch(() => new Promise(() => undefined))])',
       },
@@ -139,7 +139,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/schedule/job-details.ts`,
+        file: `${sources}/jobs/schedule/job-details.ts`,
         from: "last.state === 'idle' || history",
         to: "last.state === 'idle' || last.state === 'failed' || history",
       },
@@ -153,7 +153,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/grace.ts`,
+        file: `${sources}/support/grace.ts`,
         from: 'this.#clock.now() + ms)',
         to: 'this.#clock.now())',
       },
@@ -167,7 +167,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/schedule/job-loop.ts`,
+        file: `${sources}/jobs/schedule/job-loop.ts`,
         from: '{ ...stored, returnedMs }',
         to: 'stored',
       },
@@ -181,7 +181,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/schedule/job-control.ts`,
+        file: `${sources}/jobs/schedule/job-control.ts`,
         from: ' || details.requestCount !== first.requestCount',
         to: '',
       },
@@ -195,7 +195,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/schedule/job-details.ts`,
+        file: `${sources}/jobs/schedule/job-details.ts`,
         from: 'txn.set(child, text, version)',
         to: 'txn.set(child, text)',
       },
@@ -209,7 +209,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/schedule/job-control.ts`,
+        file: `${sources}/jobs/schedule/job-control.ts`,
         from: '{ ...details, pausedMs: undefined, resumedMs }',
         to: '{ ...details, resumedMs }',
       },
@@ -223,7 +223,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/schedule/next-step.ts`,
+        file: `${sources}/jobs/schedule/next-step.ts`,
         from: 'details.pausedMs !== undefined && requestedMs === undefined',
         to: 'details.pausedMs !== undefined',
       },

@@ -62,7 +62,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/plans/plan-runs.ts`,
+        file: `${sources}/jobs/plans/plan-runs.ts`,
         from: 'txn.check(path, reading.stat.version)',
         to: 'txn.check(path, -1)',
       },
@@ -76,7 +76,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/plans/plan-times.ts`,
+        file: `${sources}/jobs/plans/plan-times.ts`,
         from: 'Math.max(record.plannedMs ?? -Infinity,',
         to: "Math.max((record.plannedMs ?? -Infinity) - (record.state === 'done' ? 0 : 1),",
       },
@@ -90,7 +90,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/plans/plan-step.ts`,
+        file: `${sources}/jobs/plans/plan-step.ts`,
         from: "if (record.state === 'running') return",
         to: "if (record.state === 'running' && nowMs < 0) return",
       },
@@ -104,7 +104,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/plans/plan-member.ts`,
+        file: `${sources}/jobs/plans/plan-member.ts`,
         from: 'concurrency - this.#running.size)',
         to: 'concurrency)',
       },
@@ -118,7 +118,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/plans/plan-member.ts`,
+        file: `${sources}/jobs/plans/plan-member.ts`,
         from: 'if (this.#has(path)) this.#stale.add(path)\n      else this.#forget(path)',
         to: 'this.#forget(path)',
       },
@@ -132,7 +132,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/plans/plan-member.ts`,
+        file: `${sources}/jobs/plans/plan-member.ts`,
         from: '      await list()\n      for await',
         to: '      for await',
       },
@@ -146,7 +146,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/plans/plan-step.ts`,
+        file: `${sources}/jobs/plans/plan-step.ts`,
         from: 'attempt < rules.attempts ? retryMsOf',
         to: "record.state === 'failed' ? retryMsOf",
       },
@@ -160,7 +160,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/plans/plan-member.ts`,
+        file: `${sources}/jobs/plans/plan-member.ts`,
         from: '        else onChanged(change.path)\n',
         to: '',
       },
@@ -174,7 +174,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/plans/plan-writes.ts`,
+        file: `${sources}/jobs/plans/plan-writes.ts`,
         from: '{ id: plan.id, sinceMs, ...given }',
         to: '{ id: plan.id, ...given }',
       },
@@ -188,7 +188,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/plans/plan-writes.ts`,
+        file: `${sources}/jobs/plans/plan-writes.ts`,
         from: '{ id: plan.id, sinceMs,',
         to: '{ id: entropy.id(), sinceMs,',
       },
@@ -202,7 +202,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/plans/plan-member.ts`,
+        file: `${sources}/jobs/plans/plan-member.ts`,
         from: 'Math.max(beforeMs - leaderMs, leaderMs - runner.clock.now())',
         to: 'beforeMs - leaderMs',
       },
@@ -216,7 +216,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/plans/plan-list.ts`,
+        file: `${sources}/jobs/plans/plan-list.ts`,
         from: 'name > from.name',
         to: 'name >= from.name',
       },

@@ -26,7 +26,7 @@ export const recipeMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/ownership.ts`,
+        file: `${sources}/support/ownership.ts`,
         from: 'return BigInt(stat.czxid)',
         to: 'return BigInt(stat.version)',
       },
@@ -71,7 +71,7 @@ export const recipeMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/once/once-run.ts`,
+        file: `${sources}/jobs/once/once-run.ts`,
         from: "{ ...begun, state: 'done',",
         to: "{ ...begun, state: 'idle',",
       },
@@ -105,12 +105,12 @@ export const recipeMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/runs/run-znode.ts`,
+        file: `${sources}/jobs/runs/run-znode.ts`,
         from: 'else txn.set(this.path, textOf(stored), version)',
         to: 'else txn.set(this.path, textOf(stored))',
       },
       {
-        file: `${sources}/schedule/job-details.ts`,
+        file: `${sources}/jobs/schedule/job-details.ts`,
         from: 'txn.set(child, text, version)',
         to: 'txn.set(child, text)',
       },

@@ -18,13 +18,13 @@ export const sharedDataMutants: readonly Mutant[] = [
   mutant(
     'X185',
     'a sweep deletes the chunks of the present value',
-    { file: 'large/sweep.ts', from: ' && !refersTo(stored, id)', to: '' },
+    { file: 'value/large/sweep.ts', from: ' && !refersTo(stored, id)', to: '' },
     workload('large-value'),
   ),
   mutant(
     'X186',
     'replaced and abandoned chunks stay',
-    { file: 'large/sweep.ts', from: '    await remove(value, id)\n', to: '' },
+    { file: 'value/large/sweep.ts', from: '    await remove(value, id)\n', to: '' },
     workload('large-value'),
   ),
   mutant(
@@ -40,13 +40,17 @@ export const sharedDataMutants: readonly Mutant[] = [
   mutant(
     'X188',
     'a sweep deletes an upload that its writer can still make the value',
-    { file: 'large/sweep.ts', from: 'created.czxid > stat.mzxid', to: 'false' },
+    { file: 'value/large/sweep.ts', from: 'created.czxid > stat.mzxid', to: 'false' },
     failing(`${tests}/large-value.test.ts`, 'is swept by a reader after its writer has died'),
   ),
   mutant(
     'X189',
     'a reader decompresses without a limit',
-    { file: 'large/compression.ts', from: 'maxOutputLength: Math.max(1, maxBytes), ', to: '' },
+    {
+      file: 'value/large/compression.ts',
+      from: 'maxOutputLength: Math.max(1, maxBytes), ',
+      to: '',
+    },
     failing(`${tests}/large-value.test.ts`, 'is not expanded beyond its manifest'),
   ),
   mutant(
@@ -82,7 +86,7 @@ export const sharedDataMutants: readonly Mutant[] = [
   mutant(
     'X193',
     'a cache misses the second change of a znode in one transaction',
-    { file: 'znode-view.ts', from: ' && this.#noted.has(known)', to: '' },
+    { file: 'support/znode-view.ts', from: ' && this.#noted.has(known)', to: '' },
     workload('cache'),
   ),
   mutant(
@@ -105,7 +109,7 @@ export const sharedDataMutants: readonly Mutant[] = [
     'X196',
     'several locks are taken in the order of the caller',
     {
-      file: 'join/several-locks.ts',
+      file: 'app/several-locks.ts',
       from: '[...new Set(names)].sort()',
       to: '[...new Set(names)]',
     },
@@ -115,7 +119,7 @@ export const sharedDataMutants: readonly Mutant[] = [
     'X197',
     'the signal of several locks does not abort when one is lost',
     {
-      file: 'join/several-locks.ts',
+      file: 'app/several-locks.ts',
       from: 'const all = follow(...[...owners.values()].map(({ signal }) => signal))',
       to: 'const all = follow()',
     },
@@ -124,19 +128,19 @@ export const sharedDataMutants: readonly Mutant[] = [
   mutant(
     'X198',
     'a reentrant call enters whichever lock its caller has',
-    { file: 'join/reentry.ts', from: 'one.name === name && !one.isOver', to: '!one.isOver' },
+    { file: 'app/reentry.ts', from: 'one.name === name && !one.isOver', to: '!one.isOver' },
     workload('several-locks'),
   ),
   mutant(
     'X199',
     'a function enters a lock that its caller has released',
-    { file: 'join/reentry.ts', from: 'one.name === name && !one.isOver', to: 'one.name === name' },
+    { file: 'app/reentry.ts', from: 'one.name === name && !one.isOver', to: 'one.name === name' },
     failing(`${tests}/app-locks.test.ts`, 'is kept for an inner function that outlasts'),
   ),
   mutant(
     'X200',
     'every waiter of a process is reported to wait for itself',
-    { file: 'join/own-waits.ts', from: ' && isAwaitedBy(held)', to: '' },
+    { file: 'app/own-waits.ts', from: ' && isAwaitedBy(held)', to: '' },
     workload('several-locks'),
   ),
 ]

@@ -1,0 +1,449 @@
+/**
+ * The processes of one service, as `join` gives them to each of them. Each method is thin: it builds a recipe over the
+ * present session. What goes on for longer than a session is in reconnecting-session.ts.
+ */
+import type { Call, ReadOptions, Session } from '@conclave/core'
+import { childPath } from '@conclave/core/internal'
+import { callKeys, checkCallOptions, checkOptions, isBag } from '@conclave/runtime'
+import { Barrier } from '../barrier/barrier.ts'
+import { Cache, type CacheOptions } from '../cache/cache.ts'
+import type { Clock } from '../support/clock.ts'
+import { Election } from '../election/election.ts'
+import type { Leader } from '../election/leader-changes.ts'
+import type { Leadership } from '../election/leadership.ts'
+import type { Entropy } from '../support/entropy.ts'
+import type { Discovery, DiscoveryOptions } from '../group/discovery.ts'
+import { Group, type MemberChange } from '../group/group.ts'
+import type { Member, MemberDetails } from '../group/member.ts'
+import type { HeldLock } from '../lock/held-lock.ts'
+import type { QueueOptions } from '../lock/queue.ts'
+import { Semaphore } from '../lock/semaphore.ts'
+import { encodeName } from '../support/names.ts'
+import type { OnceCall } from '../jobs/once/once-call.ts'
+import type { OnceRecord } from '../jobs/once/once.ts'
+import { checkFunction } from '../support/option-checks.ts'
+import type { Owner } from '../support/owner.ts'
+import { certainty } from '../support/ownership.ts'
+import type { PartitionWork } from '../partitions/partition-run.ts'
+import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
+import type { Problem } from '../support/problem.ts'
+import type { JobFunction } from '../jobs/schedule/attempt.ts'
+import type { JobOptions } from '../jobs/schedule/schedule.ts'
+import type { When } from '../jobs/schedule/scheduled-times.ts'
+import { inSession } from '../support/sessions.ts'
+import { Counter } from '../value/counter.ts'
+import { Value, type ValueOptions } from '../value/value.ts'
+import { AppLocks, type LockCall } from './app-locks.ts'
+import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
+import { leadOnce, runAcross, type Ran } from './owned-work.ts'
+import type { CloseOptions, ReconnectingSession } from './reconnecting-session.ts'
+import {
+  beginSchedules,
+  type PlanFunction,
+  type Schedules,
+  type SchedulesOptions,
+} from './schedules.ts'
+import type { HeldLocks } from './several-locks.ts'
+import type {
+  JobStats,
+  SessionWork,
+  SupervisedWork,
+  Work,
+  WorkHealth,
+  WorkOptions,
+} from './work.ts'
+
+/** The time that `close` gives to functions that still run, in ms. */
+const defaultCloseMs = 10_000
+
+/** The work that announces this process to the others. */
+const announcing = 'member'
+
+/** What an `App` knows of itself. */
+export interface AppHealth {
+  /** True if the session is certain to live, and no work has the state `failed`. A `problem` does not count. */
+  readonly ok: boolean
+  /**
+   * `opening`: there is no session; another one is being opened. `suspended`: the session may have expired. `closed`:
+   * `close()` was called.
+   */
+  readonly state: 'connected' | 'suspended' | 'opening' | 'closed'
+  /** Why the last attempt to open a session failed; `undefined` if it did not. */
+  readonly error: unknown
+  /** The work that goes on, such as that of `lead`. Also `member`, if the others cannot see this process. */
+  readonly works: readonly WorkHealth[]
+}
+
+/** A member of a group of processes. Create it with `join`. It outlives its sessions. */
+export class App implements AsyncDisposable {
+  /** The path that all members have joined. */
+  readonly path: string
+  /** The name of this process. */
+  readonly id: string
+  readonly #reconnecting: ReconnectingSession
+  readonly #locks: AppLocks
+
+  /** @internal Call `join`. */
+  constructor(path: string, id: string, reconnecting: ReconnectingSession, details: MemberDetails) {
+    this.path = path
+    this.id = id
+    this.#reconnecting = reconnecting
+    this.#locks = new AppLocks(reconnecting, childPath(path, 'locks'), this.#queueOptions)
+    reconnecting.eachSession(announcing, async (session, signal) => {
+      const membership = await new Group(session, this.#membersPath, this.#around).join({
+        name: id,
+        ...details,
+      })
+      try {
+        await membership.stay(signal)
+      } finally {
+        await membership.leave()
+      }
+    })
+  }
+
+  /**
+   * Runs `work` in the present session, and again in each later one, until it resolves or is stopped. After an error it
+   * runs again, too, after a backoff. `name` is for errors and `health()`.
+   */
+  eachSession(name: string, work: SessionWork, options?: WorkOptions): Work {
+    checkFunction(work, name)
+    checkOptions(options, ['isEndless'], name)
+    const supervised: SupervisedWork = (session, signal, supervisor) =>
+      supervisor.run(name, signal, () => work(session, signal))
+    return this.#reconnecting.eachSession(name, supervised, options)
+  }
+
+  /**
+   * Waits for all of these locks, and runs `fn` with them. Calls that list their names in different orders do not
+   * deadlock. `call` limits the whole wait.
+   */
+  lock<T>(
+    names: readonly string[],
+    fn: (held: HeldLocks) => T | PromiseLike<T>,
+    call?: LockCall,
+  ): Promise<T>
+  /**
+   * Waits for the lock `name`, such as `invoice/7`, and runs `fn` with it. Releases the lock after `fn` has settled.
+   * Returns what `fn` returns.
+   *
+   * `fn` must end when its signal aborts: then another member can soon have the lock. `call` limits the wait. If the
+   * session ends during the wait, it goes on in the next one.
+   */
+  lock<T>(name: string, fn: (held: HeldLock) => T | PromiseLike<T>, call?: LockCall): Promise<T>
+  /** For wrappers: `Parameters<App['lock']>` takes the last overload. `fn` gets what one of the others says. */
+  lock<T>(
+    name: string | readonly string[],
+    fn: (held: HeldLock & HeldLocks) => T | PromiseLike<T>,
+    call?: LockCall,
+  ): Promise<T>
+  async lock<T>(
+    name: string | readonly string[],
+    fn: (held: HeldLock & HeldLocks) => T | PromiseLike<T>,
+    call?: LockCall,
+  ): Promise<T> {
+    const run = fn as (held: HeldLock | HeldLocks) => T | PromiseLike<T>
+    if (Array.isArray(name)) return this.#locks.lockAll(name as readonly string[], run, call)
+    return this.#locks.lock(name as string, run, call)
+  }
+
+  /**
+   * Waits for the lock `name` and returns it, for code that is no function: `await using held = await
+   * app.acquire('invoice/7')`. Release it, or leave the block. It ends with its session.
+   */
+  async acquire(name: string, call?: Call): Promise<HeldLock> {
+    return this.#locks.acquire(name, call)
+  }
+
+  /**
+   * Runs `fn` with the lock `name` if it is free. Returns `undefined` otherwise, and does not run `fn`.
+   *
+   * Rejects with `TIMEOUT` and the reason if the ensemble does not answer within `timeoutMs`, for example because it has
+   * no quorum. Default: 4,000.
+   */
+  tryLock<T>(
+    name: string,
+    fn: (held: HeldLock) => T | PromiseLike<T>,
+    call?: Call,
+  ): Promise<Ran<T> | undefined> {
+    return this.#locks.tryLock(name, fn, call)
+  }
+
+  /**
+   * Runs `fn` while no member has the lock `name` of `lock()`. Other readers can run at the same time. Otherwise like
+   * `lock()`.
+   */
+  async readLock<T>(
+    name: string,
+    fn: (held: HeldLock) => T | PromiseLike<T>,
+    call?: Call,
+  ): Promise<T> {
+    return this.#locks.readLock(name, fn, call)
+  }
+
+  /** Runs `fn` with one of the `size` permits of the semaphore `name`. Otherwise like `lock()`. */
+  async semaphore<T>(
+    name: string,
+    size: number,
+    fn: (held: HeldLock) => T | PromiseLike<T>,
+    call?: Call,
+  ): Promise<T> {
+    const path = this.#pathOf('semaphores', name)
+    return runAcross(
+      this.#reconnecting,
+      `semaphore ${name}`,
+      (session, limits) => new Semaphore(session, path, size, this.#queueOptions).acquire(limits),
+      fn,
+      call,
+    )
+  }
+
+  /**
+   * Runs `fn` in one member at a time: the leader `name`. When `fn` ends or throws, or its process dies, another member
+   * runs it. A member whose function has ended backs off before it is a candidate again; the
+   * backoff grows up to a minute.
+   */
+  lead(name: string, fn: (leadership: Leadership) => unknown): Work {
+    const path = this.#pathOf('leaders', name)
+    const work = `lead ${name}`
+    checkFunction(fn, work)
+    const lead: SupervisedWork = (session, signal, supervisor) =>
+      leadOnce(
+        new Election(session, path, this.#queueOptions),
+        (leadership) => supervisor.run(work, leadership.signal, () => fn(leadership)),
+        signal,
+      )
+    return this.#reconnecting.eachSession(work, lead, { isEndless: true })
+  }
+
+  /** Returns the member that is the leader `name`, and what it has published. Returns `undefined` if there is none. */
+  async leader(name: string, options?: ReadOptions): Promise<Leader | undefined> {
+    const path = this.#pathOf('leaders', name)
+    return this.#reconnecting.during(`leader ${name}`, options, (signal) =>
+      inSession(this.#reconnecting, signal, (session) =>
+        new Election(session, path, this.#queueOptions).leader({ read: options?.read, signal }),
+      ),
+    )
+  }
+
+  /**
+   * Assigns partitions to all members, such as `{ count: 256 }`, and calls `work` for each that
+   * this one gets. See `Partitioner.run`. Goes on in each new session, until it is stopped.
+   */
+  partitions<Partition extends number | string = number, Checkpoint = unknown>(
+    name: string,
+    options: PartitionOptions<Partition>,
+    work: PartitionWork<Partition, Checkpoint>,
+  ): Work {
+    const path = this.#pathOf('partitions', name)
+    checkPartitions(options)
+    checkFunction(work, `partitions ${name}`)
+    const nameOf = (partition: Partition): string => `partition ${String(partition)} of ${name}`
+    const onError = (error: unknown, partition: Partition): void =>
+      this.#reconnecting.onError(error, nameOf(partition))
+    let partitioner: Partitioner<Partition> | undefined
+    const share: SupervisedWork = (session, signal, supervisor) => {
+      partitioner = new Partitioner(session, path, { ...options, ...this.#around, onError })
+      return partitioner.run<Checkpoint>(
+        (owner) => supervisor.run(nameOf(owner.partition), owner.signal, () => work(owner)),
+        signal,
+      )
+    }
+    const problem = (): Problem | undefined => partitioner?.problem
+    return this.#reconnecting.eachSession(`partitions ${name}`, share, { problem })
+  }
+
+  /** Returns all processes that have joined and whose sessions live, the oldest first. */
+  members(call?: Call): Promise<readonly Member[]> {
+    return this.#group.members(call)
+  }
+
+  /**
+   * Returns who joins and who leaves: `for await (const { type, member } of app.memberChanges())`. Begins with a
+   * `joined` for each member that is present. Goes on in each new session, until the app closes.
+   */
+  memberChanges(options?: {
+    readonly signal?: AbortSignal | undefined
+  }): AsyncIterableIterator<MemberChange> {
+    return this.#group.changes(options)
+  }
+
+  /** Follows the members that have an address, to send requests to them: `(await app.discover()).pick()`. */
+  discover(options?: DiscoveryOptions): Promise<Discovery> {
+    return this.#group.discover(options)
+  }
+
+  /**
+   * Returns a setting that all members share, such as `value('rate', { initial: 10, parse: Number })`. Resolves when
+   * `current` is up to date.
+   */
+  async value<T>(name: string, options: ValueOptions<T>): Promise<Value<T>> {
+    const value = new Value(this.#reconnecting, this.#pathOf('values', name), {
+      onInvalid: (error) => this.#reconnecting.onError(error, `value ${name}`),
+      ...this.#around,
+      ...options,
+    })
+    await value.ready()
+    return value
+  }
+
+  /**
+   * Returns a copy of the znodes at and below `path`, a whole path such as `/routes`. It follows their changes, in each
+   * new session, until it is closed. Resolves when it has read them.
+   */
+  async cache(path: string, options?: CacheOptions): Promise<Cache> {
+    const cache = new Cache(this.#reconnecting, path, { ...this.#around, ...options })
+    await cache.ready().catch(async (error: unknown) => {
+      await cache.close()
+      throw error
+    })
+    return cache
+  }
+
+  /** Waits until `size` calls wait at the barrier `name`; then they go on together. See `Barrier.wait`. */
+  async barrier(name: string, size: number, call?: Call): Promise<void> {
+    const path = this.#pathOf('barriers', name)
+    await new Barrier(this.#reconnecting, path, size, this.#around).wait(call)
+  }
+
+  /** Returns a number that all members count up and down. Each `add` counts once, whatever fails. */
+  counter(name: string): Counter {
+    return new Counter(this.#reconnecting, this.#pathOf('counters', name), this.#around)
+  }
+
+  /**
+   * Runs `fn` once for all members: never two at a time, and never again after it has finished. Returns its result, as
+   * JSON, in every member; `undefined` if it was skipped. Use it for migrations: the other members wait for the result.
+   *
+   * If the process of `fn` dies, another member runs it again, unless `call` says otherwise. Rejects with the error of
+   * `fn` in the member that ran it; then the next call runs it again.
+   */
+  once<T>(
+    key: string,
+    fn: (owner: Owner) => T | PromiseLike<T>,
+    call?: OnceCall,
+  ): Promise<T | undefined> {
+    return runOnce(this.#member, key, fn, call)
+  }
+
+  /** Reads how far the function `key` of `once()` has come. Returns `undefined` if it was never begun. */
+  onceRecord(key: string, options?: ReadOptions): Promise<OnceRecord | undefined> {
+    return readOnce(this.#member, key, options)
+  }
+
+  /**
+   * Runs `fn` at scheduled times, each of them in one member: `app.schedule('report', '0 3 * * *',
+   * fn)`. `when` is a cron expression, in UTC unless `options` has a time zone, or an interval. All
+   * members need the same plan.
+   *
+   * Without `retry`, a scheduled time never runs twice, also if its process dies. Errors of `fn` go to
+   * `onError` of `join` and to `health().works`, and so does a time that is overdue or skipped. A
+   * member runs nothing if its clock is wrong by more than 30 minutes, and reports that there, too.
+   */
+  schedule(name: string, when: When, fn: JobFunction, options?: JobOptions): Job {
+    return beginJob(this.#member, name, when, fn, options)
+  }
+
+  /** Returns the figures of each job of `schedule`, for metrics. Asks nothing of the ensemble. */
+  jobStats(): readonly JobStats[] {
+    return this.#reconnecting.jobStats
+  }
+
+  /**
+   * Runs `fn` for plans that are stored in the ensemble, and that any member can set and delete: `await
+   * app.schedules('report', fn).set('acme', '0 6 * * 1')`. The members divide them. Without `fn`, this one runs none.
+   */
+  schedules<Data = unknown>(
+    name: string,
+    fn?: PlanFunction<Data>,
+    options?: SchedulesOptions,
+  ): Schedules<Data> {
+    return beginSchedules(
+      this.#member,
+      { name, path: this.#pathOf('schedules', name) },
+      fn,
+      options,
+    )
+  }
+
+  /** Waits until there is a session that is certain to live. */
+  async ready(call?: Call): Promise<void> {
+    this.#reconnecting.refuseClosed('ready()')
+    await this.session(call)
+  }
+
+  /**
+   * Returns the present session, to read and write znodes: `(await app.session()).txn().guard(owner)`. Ask for it anew
+   * each time: after an expiry, there is another one. The app closes it, after all functions have ended.
+   */
+  session(call?: Call): Promise<Session> {
+    return this.#reconnecting.during('session()', call, (signal) =>
+      inSession(this.#reconnecting, signal, async (session) => {
+        await certainty(session, signal)
+        return session
+      }),
+    )
+  }
+
+  /** Returns the state of the session and of all work. */
+  health(): AppHealth {
+    const { present, openingError: error, isClosing } = this.#reconnecting
+    // It is no work that the application has asked for, so it only matters if it fails.
+    const works = this.#reconnecting.works.filter(
+      (one) => one.name !== announcing || one.state === 'failed',
+    )
+    const opened = present?.state === 'connected' || present?.state === 'suspended'
+    const state = isClosing ? 'closed' : opened ? present.state : 'opening'
+    const ok = state === 'connected' && works.every((work) => work.state !== 'failed')
+    return { ok, state, error, works }
+  }
+
+  /**
+   * Aborts the signals of all functions and waits until they have ended, then frees what they owned, then closes the
+   * session. Calling it again has no effect. With `graceMs`, runs of jobs may finish first.
+   *
+   * Rejects with `TIMEOUT` if a function still runs after `timeoutMs`. Default: 10,000. Such a function keeps what it
+   * owns; the session is closed when it ends.
+   */
+  async close(call: CloseOptions = {}): Promise<void> {
+    // A listener of a signal or an event passes something else.
+    const given = isBag(call) ? call : {}
+    const checked: CloseOptions = checkCallOptions(given, [...callKeys, 'graceMs'])
+    const {
+      signal,
+      graceMs,
+      timeoutMs = 'timeoutMs' in given ? undefined : defaultCloseMs,
+    } = checked
+    await this.#reconnecting.close({ signal, graceMs, timeoutMs })
+  }
+
+  /** The same as `close()`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  get #around(): { readonly clock: Clock; readonly entropy: Entropy } {
+    return { clock: this.#reconnecting.clock, entropy: this.#reconnecting.entropy }
+  }
+
+  get #member(): JobMember {
+    return { reconnecting: this.#reconnecting, path: this.path, id: this.id }
+  }
+
+  get #queueOptions(): QueueOptions {
+    return { id: this.id, ...this.#around }
+  }
+
+  get #membersPath(): string {
+    return childPath(this.path, 'members')
+  }
+
+  get #group(): Group {
+    return new Group(this.#reconnecting, this.#membersPath, this.#around)
+  }
+
+  /** Returns the path of what has this name, such as `/billing/locks/invoice%2F7`. */
+  #pathOf(kind: string, name: string): string {
+    return childPath(childPath(this.path, kind), encodeName(name, `one of the ${kind}`))
+  }
+}

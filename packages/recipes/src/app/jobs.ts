@@ -1,0 +1,154 @@
+/** `once` and `schedule` of an `App`: the recipes go on in its next session if one ends. */
+import type { Call, ReadOptions, Session } from '@conclave/core'
+import { childPath } from '@conclave/core/internal'
+import { checkOptions } from '@conclave/runtime'
+import { orAborted } from '../support/abort-signals.ts'
+import { encodeName } from '../support/names.ts'
+import { checkOnceCall, type OnceCall } from '../jobs/once/once-call.ts'
+import { OnceRun, valueOf } from '../jobs/once/once-run.ts'
+import { Once, type OnceRecord } from '../jobs/once/once.ts'
+import { checkFunction } from '../support/option-checks.ts'
+import type { Owner } from '../support/owner.ts'
+import type { JobFunction } from '../jobs/schedule/attempt.ts'
+import type { JobRecord } from '../jobs/schedule/job-control.ts'
+import { JobLoop, type JobDefinition } from '../jobs/schedule/job-loop.ts'
+import { checkRules } from '../jobs/schedule/run-rules.ts'
+import {
+  checkPlan,
+  controlOf,
+  jobKeys,
+  operate,
+  type JobOptions,
+} from '../jobs/schedule/schedule.ts'
+import type { When } from '../jobs/schedule/scheduled-times.ts'
+import type { ReconnectingSession } from './reconnecting-session.ts'
+import type { Work } from './work.ts'
+
+/** A job that was given to `schedule`. */
+export interface Job extends Work {
+  /** Reads the last attempt, of any member, which may still last. Returns `undefined` if there was none. */
+  lastRun(options?: ReadOptions): Promise<JobRecord | undefined>
+  /** Reads the last attempt and up to `historySize` before it, of all members, the newest first. */
+  history(options?: ReadOptions): Promise<readonly JobRecord[]>
+  /**
+   * Reads when the next attempt or run is due: the present time if one is due already. Returns `undefined` if the job is
+   * paused, or its plan has no more times.
+   */
+  nextRun(options?: ReadOptions): Promise<Date | undefined>
+  /**
+   * Asks for a run, and resolves when the request is stored. One member begins it as soon as no other run lasts, also
+   * in a paused job. Requests that wait together cause one run. If a run waits for its next attempt, that begins instead.
+   */
+  runNow(call?: Call): Promise<void>
+  /** Lets no member begin a scheduled time or another attempt, until `resume()`. A run that lasts goes on. */
+  pause(call?: Call): Promise<void>
+  /** Ends a pause for all members. Its scheduled times count as missed. */
+  resume(call?: Call): Promise<void>
+}
+
+/** The member that runs the functions. */
+export interface JobMember {
+  readonly reconnecting: ReconnectingSession
+  /** The path that all members have joined. */
+  readonly path: string
+  readonly id: string
+}
+
+/** Performs one call of `once`, in as many sessions as it needs. */
+export async function runOnce<T>(
+  { reconnecting, path, id }: JobMember,
+  key: string,
+  fn: (owner: Owner) => T | PromiseLike<T>,
+  given?: OnceCall,
+): Promise<T | undefined> {
+  const what = `once ${key}`
+  checkFunction(fn, what)
+  const call = checkOnceCall(given)
+  const { clock, entropy } = reconnecting
+  const record = pathOf(path, 'once', key)
+  return reconnecting.owning(what, { signal: call.signal }, async (signal) => {
+    const run = new OnceRun(fn, { ...call, signal }, record, { id, clock, entropy })
+    for (;;) {
+      const session = await run.nextSession(reconnecting.session)
+      const ending = await run.in(session).catch((error: unknown) => {
+        // The call goes on in the next session.
+        if (!session.alive.aborted || signal.aborted) throw error
+      })
+      if (ending !== undefined) return valueOf(ending)
+    }
+  })
+}
+
+/** Reads how far a function has come that runs once. */
+export function readOnce(
+  { reconnecting, path }: JobMember,
+  key: string,
+  options?: ReadOptions,
+): Promise<OnceRecord | undefined> {
+  const record = pathOf(path, 'once', key)
+  return reconnecting.during(`once ${key}`, options, async (signal) =>
+    new Once(await reconnecting.session(signal), record).record(options),
+  )
+}
+
+/** Begins a job, which goes on until it is stopped. Throws if the plan is invalid. */
+export function beginJob(
+  { reconnecting, path, id }: JobMember,
+  name: string,
+  when: When,
+  fn: JobFunction,
+  given: JobOptions = {},
+): Job {
+  const what = `schedule ${name}`
+  const { clock, entropy } = reconnecting
+  checkFunction(fn, what)
+  checkOptions(given, jobKeys, what)
+  const job: JobDefinition = {
+    plan: checkPlan(when, given, clock),
+    rules: checkRules(given),
+    grace: reconnecting.grace,
+    path: pathOf(path, 'jobs', name),
+    runner: { id, clock, entropy },
+    onError: (error) => reconnecting.onError(error, what),
+  }
+  const loop = new JobLoop(job)
+  const work = reconnecting.eachSession(
+    what,
+    (session, signal, supervisor) =>
+      loop.runIn(session, (run) => supervisor.run(what, run.signal, () => fn(run)), signal),
+    {
+      problem: () => loop.monitor.problem,
+      stats: () => ({ name, ...loop.monitor.figures }),
+    },
+  )
+  // Beside the work, so that it also reports while there is no session.
+  const ended = new AbortController()
+  void loop.monitor.watch(ended.signal)
+  void work.ended.then(() => ended.abort())
+  const withSession = <T>(
+    call: Call | undefined,
+    task: (session: Session, signal: AbortSignal) => Promise<T>,
+  ): Promise<T> =>
+    reconnecting.during(what, call, async (signal) =>
+      task(await reconnecting.session(signal), signal),
+    )
+  const operation = (method: 'runNow' | 'pause' | 'resume') => (call?: Call) =>
+    withSession(call, (session, signal) =>
+      orAborted(operate(session, job, method, { signal }), signal),
+    )
+  return {
+    name: what,
+    stop: () => work.stop(),
+    [Symbol.asyncDispose]: () => work.stop(),
+    lastRun: (options) => withSession(options, (one) => controlOf(one, job).lastRun(options)),
+    history: (options) => withSession(options, (one) => controlOf(one, job).history(options)),
+    nextRun: (options) => withSession(options, (one) => loop.nextRun(one, options)),
+    runNow: operation('runNow'),
+    pause: operation('pause'),
+    resume: operation('resume'),
+  }
+}
+
+function pathOf(parent: string, kind: string, name: string): string {
+  return childPath(childPath(parent, kind), encodeName(name, 'a job'))
+}

@@ -1,0 +1,170 @@
+/**
+ * Reports a function that has a lock, and awaits a call that waits for the same lock: it would wait for ever.
+ *
+ * It reads the async stack trace of the waiting call, as supervisor.ts does. That is only done for a call that began while
+ * this app had the lock, and only if the app still has it a moment later. Other calls pay for one entry in a map.
+ */
+import { CoordinationError } from '@conclave/core'
+import { TransientMap } from '@conclave/core/internal'
+import type { Clock } from '../support/clock.ts'
+import type { HeldLock } from '../lock/held-lock.ts'
+
+/** The time between two inspections, and the number of calls in each: a stack trace takes some microseconds. */
+const inspectionMs = 250
+const maxInspected = 500
+
+const noLongerNeeded = new Error('no call waits')
+let frameCount = 0
+
+/** What runs while this process has a lock. */
+export type LockFunction<T> = (held: HeldLock) => T | PromiseLike<T>
+
+/** A lock that functions of this app have: one, or several readers. */
+interface Held {
+  /** Calls and awaits each of the functions. It gets a name of its own before an inspection. */
+  readonly frame: <T>(fn: LockFunction<T>, held: HeldLock) => Promise<T>
+  readonly isShared: boolean
+  latest: HeldLock
+  count: number
+  /** Wakes each call that was not inspected yet. */
+  suspects: Set<() => void> | undefined
+  frameName: string | undefined
+}
+
+export class OwnWaits {
+  readonly #clock: Clock
+  readonly #onError: (error: unknown, work: string) => void
+  readonly #held = new TransientMap<string, Held>()
+  /** The locks that have suspects. */
+  readonly #contended = new Set<Held>()
+  #waitingCount = 0
+  #timer: AbortController | undefined
+
+  constructor(clock: Clock, onError: (error: unknown, work: string) => void) {
+    this.#clock = clock
+    this.#onError = onError
+  }
+
+  /** Calls the function of an owner of the lock `name`. */
+  hold<T>(name: string, isShared: boolean, fn: LockFunction<T>, owner: HeldLock): Promise<T> {
+    const held = this.#held.get(name) ?? this.#begin(name, isShared, owner)
+    held.latest = owner
+    return held.frame(fn, owner)
+  }
+
+  /** Settles like `call`, which has just begun to ask for the lock `name`. */
+  watch<T>(name: string, isShared: boolean, call: Promise<T>): Promise<T> {
+    const held = this.#held.get(name)
+    return held === undefined || (held.isShared && isShared) ? call : this.#watch(name, held, call)
+  }
+
+  #begin(name: string, isShared: boolean, latest: HeldLock): Held {
+    const frame = async <T>(fn: LockFunction<T>, owner: HeldLock): Promise<T> => {
+      held.count += 1
+      try {
+        return await fn(owner)
+      } finally {
+        held.count -= 1
+        if (held.count === 0) this.#end(name, held)
+      }
+    }
+    const held: Held = {
+      frame,
+      isShared,
+      latest,
+      count: 0,
+      suspects: undefined,
+      frameName: undefined,
+    }
+    this.#held.set(name, held)
+    return held
+  }
+
+  #end(name: string, held: Held): void {
+    this.#held.delete(name)
+    if (held.suspects === undefined) return
+    this.#contended.delete(held)
+    for (const wake of held.suspects) wake()
+  }
+
+  async #watch<T>(name: string, held: Held, asked: Promise<T>): Promise<T> {
+    const suspects = (held.suspects ??= new Set())
+    let wake = (): void => undefined
+    const woken = new Promise<void>((resolve) => (wake = resolve))
+    suspects.add(wake)
+    this.#contended.add(held)
+    this.#waitingCount += 1
+    if (this.#timer === undefined) void this.#inspect((this.#timer = new AbortController()).signal)
+    // A call that times out is inspected, too. Each promise has one reaction only: a second one ends a stack trace.
+    const call = asked.finally(wake)
+    await woken
+    suspects.delete(wake)
+    if (held.count > 0 && !held.latest.signal.aborted && isAwaitedBy(held)) this.#report(name)
+    try {
+      return await call
+    } finally {
+      this.#waitingCount -= 1
+      if (this.#waitingCount === 0) this.#stopInspecting()
+    }
+  }
+
+  /** Wakes suspects from time to time, until there are none. */
+  async #inspect(signal: AbortSignal): Promise<void> {
+    while (this.#contended.size > 0) {
+      // Rejects if no call waits, or the clock of a test has ended with its ensemble.
+      const isDue = await this.#clock.sleep(inspectionMs, signal).then(
+        () => !signal.aborted,
+        () => false,
+      )
+      if (!isDue) return
+      this.#wakeSome()
+    }
+    this.#timer = undefined
+  }
+
+  #wakeSome(): void {
+    let count = 0
+    for (const held of this.#contended) {
+      for (const wake of held.suspects ?? []) {
+        if (count === maxInspected) return
+        count += 1
+        wake()
+      }
+      this.#contended.delete(held)
+    }
+  }
+
+  #stopInspecting(): void {
+    this.#timer?.abort(noLongerNeeded)
+    this.#timer = undefined
+  }
+
+  #report(name: string): void {
+    const message = `a function that has lock ${name} waits for it again, and so for itself; pass { reentrant: true } to both calls of lock(), or ask for it only once`
+    const error = new CoordinationError('BAD_ARGUMENT', message)
+    this.#onError(error, `lock ${name}`)
+  }
+}
+
+/** Returns true if a function of the lock awaits the async function that calls this, directly or through others. */
+function isAwaitedBy(held: Held): boolean {
+  if (held.frameName === undefined) {
+    held.frameName = `lock_holder_${String((frameCount += 1))}`
+    Object.defineProperty(held.frame, 'name', { value: held.frameName })
+  }
+  const { stackTraceLimit } = Error
+  const prepare: unknown = Reflect.get(Error, 'prepareStackTrace')
+  const hasFrame = (_: unknown, frames: readonly { getFunctionName(): unknown }[]): boolean =>
+    frames.some((frame) => frame.getFunctionName() === held.frameName)
+  // To format the frames would take longer than to find them.
+  Reflect.set(Error, 'prepareStackTrace', hasFrame)
+  Reflect.set(Error, 'stackTraceLimit', Infinity)
+  try {
+    const here: { stack?: unknown } = {}
+    Error.captureStackTrace(here)
+    return here.stack === true
+  } finally {
+    Reflect.set(Error, 'prepareStackTrace', prepare)
+    Reflect.set(Error, 'stackTraceLimit', stackTraceLimit)
+  }
+}

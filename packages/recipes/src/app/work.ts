@@ -1,0 +1,178 @@
+/** Work that an `App` does for as long as it lives: it runs again in each new session, and after each failure. */
+import type { Session } from '@conclave/core'
+import { follow } from '../support/abort-signals.ts'
+import type { Clock } from '../support/clock.ts'
+import type { Entropy } from '../support/entropy.ts'
+import { isEnding } from '../support/error-codes.ts'
+import { Backoff } from '../support/backoff.ts'
+import type { Problem, WorkProblem } from '../support/problem.ts'
+import type { JobFigures } from '../jobs/schedule/job-monitor.ts'
+import { Supervisor } from './supervisor.ts'
+
+/** The backoff after a failure doubles up to a minute. */
+const failureBackoff = { fromMs: 1_000, upToMs: 60_000 }
+
+/**
+ * Work in one session. `signal` aborts when the session ends or the work is stopped. When the function resolves before
+ * that, the work is over.
+ */
+export type SessionWork = (session: Session, signal: AbortSignal) => Promise<void>
+
+/** Options of `eachSession`. */
+export interface WorkOptions {
+  /** Whether the work begins again after it has resolved, with backoff, as after an error. Default: false. */
+  readonly isEndless?: boolean | undefined
+}
+
+/** Work that goes on until it is stopped. */
+export interface Work extends AsyncDisposable {
+  /** What it is, such as `lead poller`. */
+  readonly name: string
+  /**
+   * Aborts the signal of the work, and resolves when it has ended. Calling it again has no effect. If the work's own
+   * function awaits it, it resolves at once, and the work ends with that function.
+   */
+  stop(): Promise<void>
+  /** The same as `stop()`. */
+  [Symbol.asyncDispose](): Promise<void>
+}
+
+/** The state of some work, for people and for health checks. */
+export interface WorkHealth {
+  /** What it is, such as `lead poller`. */
+  readonly name: string
+  /** `waiting`: for a session, or before it begins again. `failed`: the same, after an error. */
+  readonly state: 'running' | 'waiting' | 'failed'
+  /** The error that explains `failed` or `problem`; `undefined` without them. */
+  readonly error: unknown
+  /** What keeps the work from being done, if anything does. It has no effect on `ok` of the app. */
+  readonly problem?: WorkProblem | undefined
+}
+
+/** The figures of a job that was given to `schedule`. */
+export interface JobStats extends JobFigures {
+  /** The name of the job. */
+  readonly name: string
+}
+
+/** Work in one session that calls the application's functions through the supervisor. */
+export type SupervisedWork = (
+  session: Session,
+  signal: AbortSignal,
+  supervisor: Supervisor,
+) => Promise<void>
+
+/** Options of work that the app defines itself. */
+export interface RepeatedWorkOptions extends WorkOptions {
+  /** Returns the present problem of a recipe that handles the errors of its functions itself. */
+  readonly problem?: () => Problem | undefined
+  /** Returns the figures of a job. */
+  readonly stats?: () => JobStats
+}
+
+/** What repeated work needs of its app. */
+export interface WorkDependencies {
+  readonly clock: Clock
+  readonly entropy: Entropy
+  /** Waits for a session that lives. Rejects if the signal aborts. */
+  session(signal: AbortSignal): Promise<Session>
+  readonly onError: (error: unknown, work: string) => void
+}
+
+export class RepeatedWork implements Work {
+  readonly name: string
+  /** Resolves when the work has ended. Never rejects. */
+  readonly ended: Promise<void>
+  readonly stats: RepeatedWorkOptions['stats']
+  readonly #dependencies: WorkDependencies
+  readonly #stopping: ReturnType<typeof follow>
+  readonly #supervisor: Supervisor
+  readonly #problem: RepeatedWorkOptions['problem']
+  #state: WorkHealth['state'] = 'waiting'
+  #error: unknown
+
+  /** Begins the work. It ends when `closing` aborts. */
+  constructor(
+    {
+      name,
+      work,
+      isEndless = false,
+      problem,
+      stats,
+    }: RepeatedWorkOptions & { name: string; work: SupervisedWork },
+    closing: AbortSignal,
+    dependencies: WorkDependencies,
+  ) {
+    this.name = name
+    this.#dependencies = dependencies
+    this.#stopping = follow(closing)
+    this.#supervisor = new Supervisor(dependencies.clock, dependencies.onError)
+    this.#problem = problem
+    this.stats = stats
+    this.ended = this.#repeat(work, isEndless).finally(() => this.#stopping.release())
+  }
+
+  get health(): WorkHealth {
+    const { name } = this
+    const state = this.#state
+    const problem: Problem | undefined =
+      state === 'failed'
+        ? { type: 'failing', error: this.#error }
+        : (this.#supervisor.problem ?? this.#problem?.())
+    return { name, state, error: problem?.error, ...(problem && { problem: problem.type }) }
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort(new Error(`${this.name} was stopped`))
+    if (!(await this.#supervisor.isAwaitingCaller())) await this.ended
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop()
+  }
+
+  async #repeat(work: SupervisedWork, isEndless: boolean): Promise<void> {
+    const { clock, entropy } = this.#dependencies
+    const backoff = new Backoff(failureBackoff, clock, entropy)
+    const stopping = this.#stopping.signal
+    try {
+      for (;;) {
+        this.#state = 'waiting'
+        const session = await this.#dependencies.session(stopping)
+        const beganMs = clock.now()
+        const result = await this.#runIn(session, work)
+        if (result === 'done' && !isEndless) return
+        if (clock.now() - beganMs >= failureBackoff.upToMs) backoff.reset()
+        if (result === 'done') this.#state = 'waiting'
+        if (result !== 'interrupted') await backoff.wait(stopping)
+      }
+    } catch (error) {
+      // The waits above reject only when the work is to end, or the clock of a test ends with its ensemble.
+      if (!stopping.aborted && !isEnding(error)) this.#fail(error)
+    }
+  }
+
+  async #runIn(session: Session, work: SupervisedWork): Promise<'done' | 'failed' | 'interrupted'> {
+    const either = follow(session.alive, this.#stopping.signal)
+    const { signal } = either
+    this.#state = 'running'
+    this.#error = undefined
+    try {
+      await work(session, signal, this.#supervisor)
+      return signal.aborted ? 'interrupted' : 'done'
+    } catch (error) {
+      // An interrupted function usually rejects with the reason of its signal: that is no failure.
+      if (signal.aborted) return 'interrupted'
+      this.#fail(error)
+      return 'failed'
+    } finally {
+      either.release()
+    }
+  }
+
+  #fail(error: unknown): void {
+    this.#state = 'failed'
+    this.#error = error
+    this.#dependencies.onError(error, this.name)
+  }
+}

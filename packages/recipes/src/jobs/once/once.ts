@@ -1,0 +1,80 @@
+/** `Once`: a function that runs once for all members, such as a migration. once-run.ts has the steps of one call. */
+import type { Call, ReadOptions, Session } from '@conclave/core'
+import { validatePath } from '@conclave/core/internal'
+import { checkCallOptions, checkOptions } from '@conclave/runtime'
+import { systemClock, type Clock } from '../../support/clock.ts'
+import { systemEntropy, type Entropy } from '../../support/entropy.ts'
+import { codeOf } from '../../support/error-codes.ts'
+import { checkFunction } from '../../support/option-checks.ts'
+import type { Owner } from '../../support/owner.ts'
+import { recordOf, type RunRecord } from '../runs/run-record.ts'
+import { RunZnode, type Runner } from '../runs/run-znode.ts'
+import { checkOnceCall, type OnceCall } from './once-call.ts'
+import { OnceRun, valueOf } from './once-run.ts'
+
+/** Options of `Once`. */
+export interface OnceOptions {
+  /** The name that others see in `record()`. Default: the id of the session. */
+  readonly id?: string | undefined
+  /** The clock for timeouts and records. Default: that of the machine. */
+  readonly clock?: Clock | undefined
+  /** The randomness of ids and backoff. Default: that of the machine. */
+  readonly entropy?: Entropy | undefined
+}
+
+/** The last run of a function that runs once. */
+export interface OnceRecord extends RunRecord {
+  /** What the function has returned, as JSON. */
+  readonly result: unknown
+}
+
+/** A function that runs once, for the key that the path ends with. It ends with its session. */
+export class Once {
+  /** The path of the record. */
+  readonly path: string
+  readonly #session: Session
+  readonly #runner: Runner
+
+  /** Creates no znode yet. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
+  constructor(session: Session, path: string, options?: OnceOptions) {
+    validatePath(path)
+    checkOptions(options, ['id', 'clock', 'entropy'], 'Once')
+    const { id = session.id, clock = systemClock, entropy = systemEntropy } = options ?? {}
+    this.path = path
+    this.#session = session
+    this.#runner = { id, clock, entropy }
+  }
+
+  /**
+   * Runs `fn`, unless it has finished before in any member. Returns its result, as JSON, in every member; `undefined` if
+   * it was skipped. Two members never run it at the same time.
+   *
+   * Rejects with the error of `fn`. If the session ends before the result is stored, `fn` can run again: let writes to
+   * other systems check `token`.
+   */
+  async run<T>(fn: (owner: Owner) => T | PromiseLike<T>, call?: OnceCall): Promise<T | undefined> {
+    checkFunction(fn, 'once')
+    const run = new OnceRun(fn, checkOnceCall(call), this.path, this.#runner)
+    return valueOf(await run.in(this.#session))
+  }
+
+  /** Reads how far the function has come. Returns `undefined` if it was never begun. */
+  async record(options?: ReadOptions): Promise<OnceRecord | undefined> {
+    const reading = await new RunZnode(this.#session, this.path, this.#runner).read(options)
+    const record = reading && recordOf(reading.stored)
+    return record && { ...record, result: reading.stored.result }
+  }
+
+  /**
+   * Deletes the record, so that the next call runs the function again. If the function runs, its signal aborts, and it runs
+   * again from the start.
+   */
+  async forget(call?: Call): Promise<void> {
+    try {
+      const { signal, timeoutMs }: Call = checkCallOptions(call)
+      await this.#session.delete(this.path, { signal, timeoutMs, recursive: true })
+    } catch (error) {
+      if (codeOf(error) !== 'NO_NODE') throw error
+    }
+  }
+}

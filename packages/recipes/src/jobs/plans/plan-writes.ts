@@ -1,0 +1,91 @@
+/** Sets and deletes stored plans. Both do no harm twice, so they are repeated until their result is known. */
+import { CoordinationError, type ReadOptions } from '@conclave/core'
+import { childPath, messageOf, parentOf } from '@conclave/core/internal'
+import { orAborted } from '../../support/abort-signals.ts'
+import { Backoff } from '../../support/backoff.ts'
+import { codeOf } from '../../support/error-codes.ts'
+import { ensureZnode, isPassing, type Dependencies } from '../../support/repeated-write.ts'
+import { childrenOf, idleRecord, readPlan, type PlanJson } from './plan-znodes.ts'
+
+const conflictBackoff = { fromMs: 5, upToMs: 1_000 }
+const conflicts: readonly unknown[] = ['BAD_VERSION', 'NODE_EXISTS', 'NO_NODE', 'NOT_EMPTY']
+
+/** Creates or replaces the plan at `path`. Its record stays, and so does its start if the times are the same. */
+export function setPlan(
+  dependencies: Dependencies,
+  path: string,
+  given: Pick<PlanJson, 'when' | 'timeZone' | 'data'>,
+  signal: AbortSignal,
+): Promise<void> {
+  const { session, entropy } = dependencies
+  const read: ReadOptions = { read: 'linearizable', signal }
+  return untilWritten(dependencies, `setting ${path}`, signal, async () => {
+    const present = await readPlan(session, path, read)
+    const txn = session.txn()
+    if (present === undefined) {
+      const bucket = parentOf(path)
+      if (!(await session.exists(bucket))) await ensureZnode(dependencies, bucket)
+      const id = entropy.id()
+      txn.create(path, JSON.stringify({ id, ...given }))
+      txn.create(childPath(path, id), JSON.stringify(idleRecord))
+    } else {
+      const { plan, stat, recordPath } = present
+      const isSame = (field: keyof typeof given): boolean =>
+        JSON.stringify(plan[field]) === JSON.stringify(given[field])
+      const sinceMs = isSame('when') && isSame('timeZone') ? present.sinceMs : undefined
+      if (sinceMs !== undefined && isSame('data')) return
+      // The version alone could be that of a plan that was deleted and set again.
+      if (await session.exists(recordPath)) txn.check(recordPath, -1)
+      txn.set(path, JSON.stringify({ id: plan.id, sinceMs, ...given }), stat.version)
+    }
+    await txn.commit({ signal })
+  })
+}
+
+/** Deletes the plan at `path`, if there is one. In one transaction: a plan without its record could repeat a run. */
+export function deletePlan(
+  dependencies: Dependencies,
+  path: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const { session } = dependencies
+  return untilWritten(dependencies, `deleting ${path}`, signal, async () => {
+    if (!(await session.exists(path, { read: 'linearizable', signal }))) return
+    const txn = session.txn()
+    const add = async (znode: string): Promise<void> => {
+      for (const name of await childrenOf(session, znode)) await add(childPath(znode, name))
+      txn.delete(znode)
+    }
+    await add(path)
+    await txn.commit({ signal })
+  })
+}
+
+async function untilWritten(
+  { clock, entropy }: Dependencies,
+  what: string,
+  signal: AbortSignal,
+  write: () => Promise<void>,
+): Promise<void> {
+  const backoff = new Backoff(conflictBackoff, clock, entropy)
+  const repeat = async (): Promise<void> => {
+    for (;;) {
+      try {
+        await write()
+        return
+      } catch (error) {
+        if (!isPassing(error) && !conflicts.includes(codeOf(error))) throw error
+      }
+      await backoff.wait(signal)
+    }
+  }
+  try {
+    await orAborted(repeat(), signal)
+  } catch (error) {
+    if (!signal.aborted) throw error
+    const cause: unknown = signal.reason
+    const message = `${what} may or may not take effect, so repeat it: ${messageOf(cause)}`
+    const code = codeOf(cause) ?? 'ABORTED'
+    throw new CoordinationError(code, message, { cause, outcome: 'unknown' })
+  }
+}

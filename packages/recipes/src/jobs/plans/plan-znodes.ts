@@ -1,0 +1,132 @@
+/**
+ * The znodes of stored plans, below the path of their function:
+ *
+ * - `plans/<bucket>/<key>`: the plan, as JSON. Only `set` and `delete` write it.
+ * - `plans/<bucket>/<key>/<id>`: the record of its last run, see run-znode.ts. The id is random and stays until the plan is
+ *   deleted. So a member that has read a deleted plan cannot begin a run of a new one with the same key.
+ * - `members`, `assignment`, `owners` below `buckets`: the partitioner that spreads the buckets over the members.
+ *
+ * Buckets keep each list of children below ZooKeeper's 1 MB: with the longest keys, up to 300,000 plans.
+ */
+import { Buffer } from 'node:buffer'
+import { TextDecoder } from 'node:util'
+import { CoordinationError, type ReadOptions, type Session, type Stat } from '@conclave/core'
+import { childPath, show } from '@conclave/core/internal'
+import { codeOf } from '../../support/error-codes.ts'
+import { decodeName, encodeName } from '../../support/names.ts'
+import type { StoredRun } from '../runs/run-record.ts'
+import type { When } from '../schedule/scheduled-times.ts'
+
+/** Part of the stored format, like `bucketOf`. */
+export const bucketCount = 64
+const maxKeyBytes = 200
+
+/** The times of a plan, as JSON. */
+export interface PlanTiming {
+  readonly when: When | { readonly atMs: number }
+  readonly timeZone?: string | undefined
+}
+
+/** The data of a plan's znode. */
+export interface PlanJson extends PlanTiming {
+  /** The name of the child that has the record. */
+  readonly id: string
+  /** Since when the plan has these times, if that was before the last write of the znode. */
+  readonly sinceMs?: number | undefined
+  readonly data?: unknown
+}
+
+/** The record of a plan's last run. */
+export interface PlanRecord extends StoredRun {
+  /** The last scheduled time that was reported as skipped. */
+  readonly skippedMs?: number
+}
+
+/** A plan that was read. */
+export interface PlanReading {
+  readonly plan: PlanJson
+  readonly stat: Stat
+  /** Since when the plan has its times, by the clock of the ensemble's leader. Earlier ones were not missed. */
+  readonly sinceMs: number
+  readonly recordPath: string
+}
+
+/** The record before the first run. `overview` takes a znode for a job if `state` comes first. */
+export const idleRecord: PlanRecord = { sinceMs: 0, state: 'idle' }
+
+/** Returns the path of the znode above the buckets. */
+export function plansPath(root: string): string {
+  return childPath(root, 'plans')
+}
+
+/** Returns the path of a bucket. */
+export function bucketPath(root: string, bucket: number): string {
+  return childPath(plansPath(root), String(bucket))
+}
+
+/** Returns the bucket and the znode's name for a key. Throws `BAD_ARGUMENT` for an invalid key. */
+export function placeOfKey(key: string): { readonly bucket: number; readonly name: string } {
+  const name = encodeName(key, 'a plan')
+  const bytes = Buffer.byteLength(name)
+  if (bytes <= maxKeyBytes) return { bucket: bucketOf(name), name }
+  const message = `the key ${show(key)} has ${String(bytes)} bytes in a path, more than ${String(maxKeyBytes)}: use a shorter one, and put the rest into data`
+  throw new CoordinationError('BAD_ARGUMENT', message)
+}
+
+/** Returns the path of a plan. Throws `BAD_ARGUMENT` for an invalid key. */
+export function planPath(root: string, key: string): string {
+  const { bucket, name } = placeOfKey(key)
+  return childPath(bucketPath(root, bucket), name)
+}
+
+/** Returns the key of the plan at a path. */
+export function keyAt(path: string): string {
+  return decodeName(path.slice(path.lastIndexOf('/') + 1))
+}
+
+/** FNV-1a, with the high bits folded in: the low ones alone depend only on the low bits of the characters. */
+function bucketOf(name: string): number {
+  let hash = 0x811c9dc5
+  for (let at = 0; at < name.length; at += 1) {
+    hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193)
+  }
+  return ((hash ^ (hash >>> 16)) >>> 0) % bucketCount
+}
+
+/** Reads a plan; `undefined` if there is none. Throws `BAD_ARGUMENT` if something else wrote the znode. */
+export async function readPlan(
+  session: Session,
+  path: string,
+  options?: ReadOptions,
+): Promise<PlanReading | undefined> {
+  const znode = await session.find(path, options)
+  if (znode === undefined) return undefined
+  const text = new TextDecoder().decode(znode.data)
+  let plan: Partial<PlanJson> | null = null
+  try {
+    plan = JSON.parse(text) as Partial<PlanJson> | null
+  } catch {
+    // The check below reports it.
+  }
+  if (typeof plan?.id !== 'string' || !plan.when) {
+    const message = `${path} holds ${show(text)}, which is no plan: delete the plan, and set it again`
+    throw new CoordinationError('BAD_ARGUMENT', message, { path })
+  }
+  const { stat } = znode
+  const sinceMs = plan.sinceMs ?? stat.mtime
+  return { plan: plan as PlanJson, stat, sinceMs, recordPath: childPath(path, plan.id) }
+}
+
+/** Reads the names of a znode's children; none if it does not exist. */
+export async function childrenOf(
+  session: Session,
+  path: string,
+  options?: ReadOptions,
+): Promise<string[]> {
+  try {
+    return await session.children(path, options)
+  } catch (error) {
+    if (codeOf(error) !== 'NO_NODE') throw error
+    return []
+  }
+}

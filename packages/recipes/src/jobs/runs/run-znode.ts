@@ -1,0 +1,279 @@
+/**
+ * A znode that lets one member at a time run something. Its data names the run. A child of that name, which is
+ * ephemeral, proves that the run lasts.
+ *
+ * - A run begins with one transaction: it replaces the data, if that has the version that was read, and creates the
+ *   child. So of two members one is refused, and nobody begins on outdated data. A first run can create both.
+ * - The name of the child is random and never used again. It also finds a run whose transaction was not answered.
+ * - If the data names a child that is gone, the process of that run has ended, or somebody has deleted the child. Then the
+ *   signal of the run aborts.
+ */
+import type { ReadOptions, Session, Stat, Transaction, Watch } from '@conclave/core'
+import { childPath } from '@conclave/core/internal'
+import type { Clock } from '../../support/clock.ts'
+import type { Entropy } from '../../support/entropy.ts'
+import { codeOf } from '../../support/error-codes.ts'
+import { Backoff } from '../../support/backoff.ts'
+import { Ownership } from '../../support/ownership.ts'
+import { isPassing, repeatWrite } from '../../support/repeated-write.ts'
+import { parseRun, type StoredRun } from './run-record.ts'
+
+const retryBackoff = { fromMs: 20, upToMs: 2_000 }
+const linearizable: ReadOptions = { read: 'linearizable' }
+
+/** Who runs something, and the sources of time and randomness. */
+export interface Runner {
+  readonly id: string
+  readonly clock: Clock
+  readonly entropy: Entropy
+}
+
+/** The data of the znode, with the version that the next writer must give. */
+export interface RunReading {
+  readonly stored: StoredRun
+  readonly version: number
+  /** When the znode was created, by the clock of the ensemble's leader, in ms since 1970. */
+  readonly createdMs: number
+}
+
+/** A run of this member. */
+export interface Run {
+  readonly ownership: Ownership
+  /** The name of the child. */
+  readonly name: string
+  /** What the znode says as long as the run lasts. */
+  readonly stored: StoredRun
+  /** When it began, by the clock of the ensemble's leader, in ms since 1970. */
+  readonly leaderMs: number
+  /** The version of the znode when the run began; `undefined` if the reply was lost. */
+  readonly version: number | undefined
+}
+
+/** What the record of a job says about a run, apart from how far it has come. */
+export type Planned = Omit<StoredRun, 'state' | 'run' | 'by' | 'startedMs'>
+
+/** A znode that does not exist yet. With `keepMs`, the ensemble deletes it that long after the last run. */
+export interface NewZnode {
+  readonly keepMs: number | undefined
+}
+
+export class RunZnode {
+  readonly path: string
+  readonly #session: Session
+  readonly #runner: Runner
+
+  constructor(session: Session, path: string, runner: Runner) {
+    this.#session = session
+    this.path = path
+    this.#runner = runner
+  }
+
+  /** Creates the znode, unless it exists. With `keepMs`, the ensemble deletes it that long after the last run. */
+  async create(stored: StoredRun, keepMs?: number): Promise<void> {
+    try {
+      await this.#session.create(this.path, textOf(stored), { mode: modeOf(keepMs), parents: true })
+    } catch (error) {
+      // The caller reads the znode next, and finds out whether it exists.
+      if (!['NODE_EXISTS', 'RESULT_LOST'].includes(codeOf(error) ?? '')) throw error
+    }
+  }
+
+  /** Replaces the record between two runs. Returns false if it has changed since `version`, or may not be replaced. */
+  async replace(stored: StoredRun, version: number): Promise<boolean> {
+    try {
+      await this.#session.set(this.path, textOf(stored), { version })
+      return true
+    } catch (error) {
+      if (!mayRepeat(error)) throw error
+      return false
+    }
+  }
+
+  /** Reads the znode. Returns `undefined` if it does not exist. `running` means that the run really lasts. */
+  async read(options?: ReadOptions): Promise<RunReading | undefined> {
+    for (;;) {
+      const znode = await this.#session.find(this.path, options)
+      if (znode === undefined) return undefined
+      const { version, mzxid, ctime: createdMs } = znode.stat
+      const stored = parseRun(znode.data, this.path)
+      const reading = { stored, version, createdMs }
+      if (stored.state !== 'running') return reading
+      const child = await this.#session.exists(this.#childPath(stored.run ?? ''), options)
+      if (child !== undefined) return reading
+      // The end of a run changes the data and deletes the child together. So this run has not ended by itself.
+      const again = await this.#session.exists(this.path, options)
+      if (again?.mzxid === mzxid) return { ...reading, stored: { ...stored, state: 'interrupted' } }
+    }
+  }
+
+  /**
+   * Begins a run, unless the znode has changed since `version`, or a new one cannot be created: then returns `undefined`.
+   * `certain` is the signal of the session, from before the call. `also` adds writes to the transaction.
+   */
+  async begin(
+    planned: Planned,
+    version: number | NewZnode,
+    certain: AbortSignal,
+    also?: (txn: Transaction) => void,
+  ): Promise<Run | undefined> {
+    const { id: by, clock, entropy } = this.#runner
+    const name = `run-${entropy.id()}`
+    const stored: StoredRun = {
+      state: 'running',
+      run: name,
+      by,
+      startedMs: clock.now(),
+      ...planned,
+    }
+    const child = await this.#createChild(name, stored, version, also)
+    if (child === undefined) return undefined
+    const ownership = new Ownership(certain, this.#childPath(name), child.stat)
+    void ownership.endWhenDeleted(this.#session, this.path)
+    return { ownership, name, stored, leaderMs: child.stat.ctime, version: child.version }
+  }
+
+  /**
+   * Ends a run and stores how it ended. Repeats that until it is certain, in this session or a later one. Returns false
+   * if another member has begun meanwhile, because the session of the run had ended.
+   *
+   * Rejects if the ensemble refuses the record, for example because of a quota. The run has ended then, too.
+   */
+  async end(run: Run, stored: StoredRun): Promise<boolean> {
+    run.ownership.finish(`the run at ${this.path} has ended`)
+    try {
+      return await this.#store(run, stored)
+    } catch (error) {
+      if (!isTooLarge(error)) throw error
+      // Otherwise the run would last as long as this session, and all members would wait for it.
+      const brief: StoredRun = { ...run.stored, state: stored.state }
+      const unstored = `${this.path} has finished, but the ensemble refused its result`
+      const kept = stored.result === undefined ? brief : { ...brief, unstored }
+      await this.#store(run, kept).catch(() => this.#deleteChild(run))
+      throw error
+    }
+  }
+
+  async #store(run: Run, stored: StoredRun): Promise<boolean> {
+    const backoff = new Backoff(retryBackoff, this.#runner.clock, this.#runner.entropy)
+    const child = this.#childPath(run.name)
+    // Nearly always the znode and the child are as the run has left them. The transaction fails otherwise.
+    for (let { version } = run, hasChild = true; ; version = undefined) {
+      if (version === undefined) {
+        const now = await this.#session.find(this.path, linearizable)
+        // Somebody has deleted the record: nothing is left to be ended.
+        if (now === undefined) return true
+        const current = parseRun(now.data, this.path)
+        if (current.run !== run.name) return false
+        if (current.state !== 'running') return true
+        hasChild = (await this.#session.exists(child, linearizable)) !== undefined
+        version = now.stat.version
+      }
+      const txn = this.#session.txn().set(this.path, textOf(stored), version)
+      try {
+        await (hasChild ? txn.delete(child) : txn).commit()
+        return true
+      } catch (error) {
+        if (!mayRepeat(error)) throw error
+        if (!isOvertaken(error)) await backoff.wait(this.#session.alive)
+      }
+    }
+  }
+
+  async #deleteChild(run: Run): Promise<void> {
+    const session = this.#session
+    try {
+      await repeatWrite({ ...this.#runner, session }, () =>
+        session.delete(this.#childPath(run.name)),
+      )
+    } catch (error) {
+      if (codeOf(error) !== 'NO_NODE') throw error
+    }
+  }
+
+  /** Returns the stat of the child, and the new version of the znode. */
+  async #createChild(
+    name: string,
+    stored: StoredRun,
+    version: number | NewZnode,
+    also: ((txn: Transaction) => void) | undefined,
+  ): Promise<{ readonly stat: Stat; readonly version: number | undefined } | undefined> {
+    const path = this.#childPath(name)
+    const backoff = new Backoff(retryBackoff, this.#runner.clock, this.#runner.entropy)
+    const isNew = typeof version === 'object'
+    let wasLost = false
+    for (;;) {
+      try {
+        const txn = this.#session.txn()
+        if (isNew) txn.create(this.path, textOf(stored), { mode: modeOf(version.keepMs) })
+        else txn.set(this.path, textOf(stored), version)
+        txn.create(path, stored.by, { mode: 'ephemeral' })
+        also?.(txn)
+        const { results } = await txn.commit()
+        const [record, child] = results.map((result) =>
+          'stat' in result ? result.stat : undefined,
+        )
+        return child && { stat: child, version: record?.version }
+      } catch (error) {
+        // An earlier transaction may have been applied: then the next one was refused because of it.
+        if (isOvertaken(error)) {
+          const stat = wasLost ? await this.#session.exists(path, linearizable) : undefined
+          return stat && { stat, version: undefined }
+        }
+        // Aborting after a lost result could leave a run behind that nobody performs.
+        if (!isPassing(error)) throw error
+        wasLost ||= codeOf(error) !== 'BUSY'
+        await backoff.wait(this.#session.alive)
+      }
+    }
+  }
+
+  #childPath(name: string): string {
+    return childPath(this.path, name)
+  }
+}
+
+/** Waits for changes of a `RunZnode`, and for the end of the run that it names. */
+export class RunChanges {
+  readonly #begin: () => Watch
+  #watch: Watch | undefined
+
+  /** Ends when the signal aborts. */
+  constructor(session: Session, path: string, signal: AbortSignal) {
+    this.#begin = () => session.watch(path, { depth: 'children', signal })
+  }
+
+  /**
+   * Waits for a change. Returns at once the first time: read the znode again then, because it may have changed before
+   * the watch began.
+   */
+  async next(): Promise<void> {
+    if (this.#watch === undefined) this.#watch = this.#begin()
+    else await this.#watch.next()
+  }
+
+  /** Ends the watch. */
+  async end(): Promise<void> {
+    await this.#watch?.return()
+  }
+}
+
+function isOvertaken(error: unknown): boolean {
+  return ['BAD_VERSION', 'NO_NODE', 'NODE_EXISTS'].includes(codeOf(error) ?? '')
+}
+
+/** Returns true if a limit or a quota has refused a write. */
+export function isTooLarge(error: unknown): boolean {
+  return ['LIMIT_EXCEEDED', 'QUOTA_EXCEEDED'].includes(codeOf(error) ?? '')
+}
+
+function mayRepeat(error: unknown): boolean {
+  return isOvertaken(error) || ['RESULT_LOST', 'BUSY', 'TIMEOUT'].includes(codeOf(error) ?? '')
+}
+
+function modeOf(keepMs: number | undefined): 'persistent' | { readonly ttlMs: number } {
+  return keepMs === undefined ? 'persistent' : { ttlMs: keepMs }
+}
+
+function textOf(stored: StoredRun): string {
+  return JSON.stringify(stored)
+}

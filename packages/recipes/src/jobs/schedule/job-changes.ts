@@ -1,0 +1,42 @@
+/** Lets a member of a job sleep until a time, or until somebody changes the job's znode or its children. */
+import type { Session, Watch } from '@conclave/core'
+import { whenAborted } from '../../support/abort-signals.ts'
+import type { Clock } from '../../support/clock.ts'
+import { isEnding } from '../../support/error-codes.ts'
+import { Wakeup } from '../../support/wakeup.ts'
+
+export class JobChanges {
+  readonly #watch: Watch
+  readonly #wakeup: Wakeup
+  #end: { readonly error?: unknown } | undefined
+
+  /** Create it before the first reading. It ends when the signal aborts. */
+  constructor(session: Session, path: string, clock: Clock, signal: AbortSignal) {
+    this.#watch = session.watch(path, { depth: 'children', signal })
+    this.#wakeup = new Wakeup(clock)
+    void this.#follow(session, signal)
+  }
+
+  /** Resolves at `untilMs`, or if something has changed since the last call. Rejects if the watch has failed. */
+  async next(untilMs = Infinity): Promise<void> {
+    if (this.#end === undefined) await this.#wakeup.wait(untilMs)
+    if (this.#end !== undefined && 'error' in this.#end) throw this.#end.error
+  }
+
+  /** Ends the watch. */
+  async end(): Promise<void> {
+    await this.#watch.return()
+  }
+
+  async #follow(session: Session, signal: AbortSignal): Promise<void> {
+    try {
+      while ((await this.#watch.next()).done !== true) this.#wakeup.wake()
+      this.#end = {}
+    } catch (error) {
+      // Its error can arrive before the session says that it is over. A caller looks at the session first.
+      if (isEnding(error)) await whenAborted(signal, session.alive)
+      this.#end = { error }
+    }
+    this.#wakeup.wake()
+  }
+}

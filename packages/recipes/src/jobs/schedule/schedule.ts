@@ -1,0 +1,154 @@
+/** `Schedule`: a job with scheduled times, in one session. job-loop.ts has the steps of a member. */
+import type { Call, ReadOptions, Session } from '@conclave/core'
+import { validatePath } from '@conclave/core/internal'
+import { checkOptions, integerOption, wordOption } from '@conclave/runtime'
+import { safely } from '../../support/application-callbacks.ts'
+import { systemClock, type Clock } from '../../support/clock.ts'
+import { systemEntropy, type Entropy } from '../../support/entropy.ts'
+import { codeOf } from '../../support/error-codes.ts'
+import { checkFunction } from '../../support/option-checks.ts'
+import type { JobFunction } from './attempt.ts'
+import { checkTexts } from './date-text.ts'
+import { JobControl, type JobRecord } from './job-control.ts'
+import { JobLoop, type JobDefinition } from './job-loop.ts'
+import type { Missed, Plan } from './next-run.ts'
+import { checkRules, runKeys, type RunOptions } from './run-rules.ts'
+import { scheduledTimes, type When } from './scheduled-times.ts'
+
+/** Options of a job. All members need the same. */
+export interface JobOptions extends RunOptions {
+  /** The time zone of the cron expression, such as `Europe/Berlin`. Default: `UTC`. */
+  readonly timeZone?: string | undefined
+  /**
+   * What happens to scheduled times at which no member was there, or the last run had not ended. `skip`: they
+   * do not run. `once`: the last one of them runs. `all`: each of them runs, one after the other. Default:
+   * `skip`.
+   */
+  readonly missed?: Missed | undefined
+  /** With `skip`, a scheduled time still runs up to this much later, in ms; from 1,000. Default: 60,000. */
+  readonly maxLateMs?: number | undefined
+}
+
+/** Options of `Schedule`. */
+export interface ScheduleOptions extends JobOptions {
+  /** The name that others see in `lastRun()`. Default: the id of the session. */
+  readonly id?: string | undefined
+  /** The clock for the scheduled times. Default: that of the machine. */
+  readonly clock?: Clock | undefined
+  /** The randomness of ids and backoff. Default: that of the machine. */
+  readonly entropy?: Entropy | undefined
+  /**
+   * Receives the errors of the function, which `lastRun()` has in any case. Also an error if a scheduled time is overdue
+   * or skipped, and if this machine's clock differs from that of the ensemble's leader by more than 30 minutes: then
+   * nothing runs here. Default: none.
+   */
+  readonly onError?: ((error: unknown) => void) | undefined
+}
+
+/** The options that `JobOptions` has. */
+export const jobKeys = ['timeZone', 'missed', 'maxLateMs', ...runKeys]
+const lateBounds = { min: 1_000, max: Number.MAX_SAFE_INTEGER, what: 'a time in ms' }
+
+/** A job at a path. One member runs each scheduled time. It ends with its session. */
+export class Schedule {
+  /** The path of the job's znode. */
+  readonly path: string
+  readonly #session: Session
+  readonly #job: JobDefinition
+
+  /** Creates no znode yet. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
+  constructor(session: Session, path: string, when: When, options: ScheduleOptions = {}) {
+    validatePath(path)
+    checkOptions(options, [...jobKeys, 'id', 'clock', 'entropy', 'onError'], 'Schedule')
+    const { id = session.id, clock = systemClock, entropy = systemEntropy } = options
+    this.path = path
+    this.#session = session
+    this.#job = {
+      path,
+      plan: checkPlan(when, options, clock),
+      rules: checkRules(options),
+      runner: { id, clock, entropy },
+      onError: safely('onError', options.onError ?? (() => undefined)),
+    }
+  }
+
+  /**
+   * Runs `fn` at the scheduled times that this member gets, until the signal aborts or the session
+   * ends; then rejects with that reason, after `fn` has settled.
+   */
+  async run(fn: JobFunction, signal: AbortSignal): Promise<never> {
+    checkFunction(fn, 'a job')
+    const loop = new JobLoop(this.#job)
+    const ended = new AbortController()
+    void loop.monitor.watch(ended.signal)
+    try {
+      return await loop.runIn(this.#session, fn, signal)
+    } finally {
+      ended.abort()
+    }
+  }
+
+  /** Reads the last attempt, which may still last. Returns `undefined` if there was none. */
+  lastRun(options?: ReadOptions): Promise<JobRecord | undefined> {
+    return controlOf(this.#session, this.#job).lastRun(options)
+  }
+
+  /** See `Job.history`. */
+  history(options?: ReadOptions): Promise<readonly JobRecord[]> {
+    return controlOf(this.#session, this.#job).history(options)
+  }
+
+  /** See `Job.nextRun`. */
+  nextRun(options?: ReadOptions): Promise<Date | undefined> {
+    return new JobLoop(this.#job).nextRun(this.#session, options)
+  }
+
+  /** See `Job.runNow`. */
+  runNow(call?: Call): Promise<void> {
+    return operate(this.#session, this.#job, 'runNow', call)
+  }
+
+  /** See `Job.pause`. */
+  pause(call?: Call): Promise<void> {
+    return operate(this.#session, this.#job, 'pause', call)
+  }
+
+  /** See `Job.resume`. */
+  resume(call?: Call): Promise<void> {
+    return operate(this.#session, this.#job, 'resume', call)
+  }
+}
+
+/** Returns the control of a job. */
+export function controlOf(session: Session, { path, runner }: JobDefinition): JobControl {
+  return new JobControl(session, path, { clock: runner.clock, entropy: runner.entropy })
+}
+
+/** Calls a method of the job's control. Creates the job first if no member has done that yet. */
+export async function operate(
+  session: Session,
+  job: JobDefinition,
+  method: 'runNow' | 'pause' | 'resume',
+  call: Call | undefined,
+): Promise<void> {
+  for (;;) {
+    try {
+      await controlOf(session, job)[method](call)
+      return
+    } catch (error) {
+      if (codeOf(error) !== 'NO_NODE') throw error
+      await new JobLoop(job).create(session)
+    }
+  }
+}
+
+/** Checks a plan. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
+export function checkPlan(when: When, options: JobOptions, clock: Clock): Plan {
+  const { timeZone, missed = 'skip', maxLateMs = 60_000 } = options
+  checkTexts(when, timeZone)
+  return {
+    times: scheduledTimes(when, timeZone, clock.now()),
+    missed: wordOption(missed, 'missed', ['skip', 'once', 'all']),
+    maxLateMs: integerOption(maxLateMs, 'maxLateMs', lateBounds),
+  }
+}

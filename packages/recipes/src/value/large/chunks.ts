@@ -1,0 +1,115 @@
+/**
+ * The znodes below a large value. An upload is `chunks-ID` with the children `0`, `1`…, which never change. While its
+ * writer may still switch the manifest to it, it has the ephemeral sibling `writing-ID`. sweep.ts deletes the others.
+ *
+ * One chunk is on its way at a time, so that heartbeats and other calls of the session never wait for long.
+ */
+import { Buffer } from 'node:buffer'
+import { createHash } from 'node:crypto'
+import { childPath } from '@conclave/core/internal'
+import { ignoring } from '../../support/error-codes.ts'
+import { repeatWrite, type Dependencies } from '../../support/repeated-write.ts'
+import { compress, decompress } from './compression.ts'
+import { maxCompressedBytes, parseManifest, type Manifest } from './manifest.ts'
+
+export const uploadPrefix = 'chunks-'
+export const markerPrefix = 'writing-'
+
+/** Deletes in one transaction. With the longest paths, it is still below ZooKeeper's 1 MiB. */
+const maxDeletes = 200
+
+/** The znode of a value in one session, during one call. */
+export interface ValueZnode extends Dependencies {
+  readonly path: string
+  readonly signal: AbortSignal
+}
+
+/** The text of a manifest, or why there is none. */
+export type Download = { readonly text: string } | { readonly error: unknown }
+
+/** Compresses the text and writes its chunks. The marker stays until `unmark`, or the end of the session. */
+export async function upload(
+  value: ValueZnode,
+  id: string,
+  text: string,
+  chunkBytes: number,
+): Promise<Manifest> {
+  const { session, path, signal, clock } = value
+  const data = await compress(text, clock)
+  const uploadPath = childPath(path, uploadPrefix + id)
+  const create = (write: () => Promise<unknown>): Promise<void> =>
+    repeatWrite(value, () => write().catch(ignoring('NODE_EXISTS')))
+  await create(() =>
+    session
+      .txn()
+      .create(childPath(path, markerPrefix + id), undefined, { mode: 'ephemeral' })
+      .create(uploadPath)
+      .commit({ signal }),
+  )
+  const hash = createHash('sha256')
+  const chunkCount = Math.ceil(data.length / chunkBytes)
+  for (let index = 0; index < chunkCount; index += 1) {
+    const chunk = data.subarray(index * chunkBytes, (index + 1) * chunkBytes)
+    hash.update(chunk)
+    await create(() => session.create(childPath(uploadPath, String(index)), chunk, { signal }))
+  }
+  return { id, chunkCount, textBytes: Buffer.byteLength(text), sha256: hash.digest('hex') }
+}
+
+/** Reads the text of a manifest. Rejects only if a read fails. */
+export async function download(value: ValueZnode, stored: string): Promise<Download> {
+  const { session, path, signal, clock } = value
+  let manifest: Manifest
+  try {
+    manifest = parseManifest(stored)
+  } catch (error) {
+    return { error }
+  }
+  const uploadPath = childPath(path, uploadPrefix + manifest.id)
+  const hash = createHash('sha256')
+  const chunks: Uint8Array[] = []
+  for (let bytes = 0; chunks.length < manifest.chunkCount;) {
+    const chunkPath = childPath(uploadPath, String(chunks.length))
+    const chunk = await session.find(chunkPath, { signal })
+    if (chunk === undefined) return { error: new Error(`its chunk ${chunkPath} is missing`) }
+    bytes += chunk.data.length
+    if (bytes > maxCompressedBytes) {
+      return { error: new Error(`its chunks have more than ${String(maxCompressedBytes)} bytes`) }
+    }
+    hash.update(chunk.data)
+    chunks.push(chunk.data)
+  }
+  if (hash.digest('hex') !== manifest.sha256) {
+    return { error: new Error('its chunks do not have the checksum of its manifest') }
+  }
+  return decompress(Buffer.concat(chunks), manifest.textBytes, clock).then(
+    (text) => ({ text }),
+    (error: unknown) => ({ error }),
+  )
+}
+
+/** Leaves an upload to the sweep, which keeps it only if the manifest names it. Goes on after the signal aborts. */
+export function unmark(value: ValueZnode, id: string): Promise<void> {
+  const marker = childPath(value.path, markerPrefix + id)
+  return repeatWrite(value, () => value.session.delete(marker).catch(ignoring('NO_NODE')))
+}
+
+/** Deletes an upload that no manifest will ever name again. Others may do so at the same time. */
+export async function remove(value: ValueZnode, id: string): Promise<void> {
+  const { session, path, signal } = value
+  const uploadPath = childPath(path, uploadPrefix + id)
+  const deleteAll = async (): Promise<void> => {
+    const paths = (await session.children(uploadPath, { signal })).map((name) =>
+      childPath(uploadPath, name),
+    )
+    paths.push(uploadPath)
+    while (paths.length > 0) {
+      const txn = session.txn()
+      for (const one of paths.splice(0, maxDeletes)) txn.delete(one)
+      await txn.commit({ signal })
+    }
+  }
+  while ((await session.exists(uploadPath, { signal })) !== undefined) {
+    await repeatWrite(value, () => deleteAll().catch(ignoring('NO_NODE')))
+  }
+}

@@ -1,0 +1,141 @@
+/** Reads and follows the text of a large value. It also sweeps after writers that have died. */
+import { TextDecoder } from 'node:util'
+import type { ReadResult, Stat } from '@conclave/core'
+import { follow, orAborted } from '../../support/abort-signals.ts'
+import { ignoring } from '../../support/error-codes.ts'
+import { Wakeup } from '../../support/wakeup.ts'
+import { ZnodeView } from '../../support/znode-view.ts'
+import { download, type Download, type ValueZnode } from './chunks.ts'
+import { isManifest, unset } from './manifest.ts'
+import { sweep, unusedUploads } from './sweep.ts'
+
+/** A reader sweeps after one to two times this. By then, a living writer or another reader has usually done it. */
+const sweepAfterMs = 1_000
+
+/** The text of a value, `undefined` if nobody has set one; or why it cannot be read. */
+export type Content = Download | { readonly text: undefined }
+
+/** One state of a value's znode. */
+export interface Reading {
+  readonly stat: Stat
+  /** The text of the znode itself. */
+  readonly stored: string
+  readonly content: Content
+}
+
+/** Returns what the text of a znode stands for. Returns `undefined` if it was replaced meanwhile. */
+export async function contentOf(value: ValueZnode, stored: string): Promise<Content | undefined> {
+  if (stored === unset) return { text: undefined }
+  if (!isManifest(stored)) return { text: stored }
+  const content = await download(value, stored)
+  if ('text' in content) return content
+  const { session, path, signal } = value
+  const latest = await session.find(path, { signal })
+  return new TextDecoder().decode(latest?.data) === stored ? content : undefined
+}
+
+export class LargeReader {
+  readonly #onReading: (reading: Reading | undefined) => void
+  #last: Pick<Reading, 'stat' | 'stored'> | undefined
+  /** Readings take turns, so that no text is downloaded twice. */
+  #turn: Promise<unknown> = Promise.resolve()
+  /** What this process is about to write. It need not download that. */
+  own: { readonly stored: string; readonly text: string } | undefined
+
+  /** `onReading` gets each new state, and `undefined` when the znode was deleted. */
+  constructor(onReading: (reading: Reading | undefined) => void) {
+    this.#onReading = onReading
+  }
+
+  /** Reads the state that the session sees now, or a later one. */
+  async read(value: ValueZnode): Promise<void> {
+    const earlier = this.#turn
+    const reading = orAborted(earlier, value.signal).then(() => this.#read(value))
+    this.#turn = earlier.then(() => reading).catch(() => undefined)
+    await reading
+  }
+
+  /** Takes over a state, unless a later one is known. */
+  take(reading: Reading): void {
+    const { stat, stored } = reading
+    if (this.#isKnown(stat, stored)) return
+    this.#last = { stat, stored }
+    this.#onReading(reading)
+  }
+
+  /** Reads after each change, until the signal aborts. Rejects if the session ends or a read fails. */
+  async follow(value: ValueZnode): Promise<void> {
+    // A new session can be on a server that lags, and does not have the znode yet.
+    await value.session.sync({ signal: value.signal })
+    const view = new ZnodeView(value.session, value.path, 'children')
+    const wakeup = new Wakeup(value.clock)
+    const ending = follow(value.signal)
+    const { signal } = ending
+    const viewing = view.follow(signal, wakeup.wake).finally(() => {
+      ending.abort(undefined)
+      wakeup.wake()
+    })
+    const reading = this.#react({ ...value, signal }, view, wakeup).catch((error: unknown) => {
+      if (signal.aborted) return
+      ending.abort(error)
+      throw error
+    })
+    await Promise.all([viewing, reading])
+  }
+
+  async #react(value: ValueZnode, view: ZnodeView, wakeup: Wakeup): Promise<void> {
+    const { clock, entropy, signal } = value
+    for (let sweepAtMs = Infinity; ;) {
+      await wakeup.wait(sweepAtMs)
+      signal.throwIfAborted()
+      await this.read(value)
+      if (!hasUnusedUploads(view, value.path)) sweepAtMs = Infinity
+      else if (clock.now() < sweepAtMs) {
+        sweepAtMs = Math.min(sweepAtMs, clock.now() + sweepAfterMs * (1 + entropy.fraction()))
+      } else {
+        // A process that may only read leaves it to the others.
+        if (!value.session.readOnly) await sweep(value).catch(ignoring('NO_AUTH'))
+        sweepAtMs = Infinity
+      }
+    }
+  }
+
+  async #read(value: ValueZnode): Promise<void> {
+    for (;;) {
+      const last = this.#last
+      const znode = await value.session.find(value.path, { signal: value.signal })
+      if (znode !== undefined) {
+        if (await this.#load(value, znode)) return
+      } else if (last === this.#last) {
+        this.#last = undefined
+        if (last !== undefined) this.#onReading(undefined)
+        return
+      }
+    }
+  }
+
+  /** Returns false if the value was replaced before its chunks were read. */
+  async #load(value: ValueZnode, { data, stat }: ReadResult): Promise<boolean> {
+    const stored = new TextDecoder().decode(data)
+    if (this.#isKnown(stat, stored)) return true
+    const { own } = this
+    const content = own?.stored === stored ? { text: own.text } : await contentOf(value, stored)
+    if (content !== undefined) this.take({ stat, stored, content })
+    return content !== undefined
+  }
+
+  #isKnown(stat: Stat, stored: string): boolean {
+    const last = this.#last
+    if (last === undefined) return false
+    if (stat.mzxid <= last.stat.mzxid) return true
+    // A sweep sets the same text again.
+    if (stored === last.stored) this.#last = { stat, stored }
+    return stored === last.stored
+  }
+}
+
+function hasUnusedUploads({ znodes }: ZnodeView, path: string): boolean {
+  const data = znodes.get(path)?.data
+  const names = [...znodes.keys()].map((one) => one.slice(path.length + 1))
+  return data !== undefined && unusedUploads(names, data).length > 0
+}
