@@ -1,15 +1,23 @@
 /**
  * A real Apache ZooKeeper is killed while it writes and takes a snapshot. The import of its files must equal the tree that
- * it serves after its own restart.
+ * it serves after its own restart. And the files of an ensemble with several epochs are imported, but not without one
+ * of their logs.
  */
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
-import { createWriteStream, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import {
+  createWriteStream,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { connect, open, type Session, type Stat } from 'conclave'
-import { importZooKeeper, readDirectory, restore } from 'conclave/backup'
+import { importZooKeeper, inspectBackup, readDirectory, restore } from 'conclave/backup'
 import {
   apacheLaunch,
   untilServing,
@@ -23,15 +31,17 @@ import type { Program } from './programs.ts'
 interface Trial {
   readonly version: ApacheVersion
   readonly znodeCount: number
-  readonly compression?: 'gz'
+  readonly compression?: 'gz' | 'snappy'
 }
 
 const fullTrials: readonly Trial[] = [
   { version: '3.5.10', znodeCount: 10_000 },
   { version: '3.8.0', znodeCount: 10_000, compression: 'gz' },
+  { version: '3.9.5', znodeCount: 10_000, compression: 'snappy' },
   { version: '3.9.5', znodeCount: 100_000 },
   { version: '3.9.5', znodeCount: 1_000_000 },
 ]
+const shortTrial: Trial = { version: '3.9.5', znodeCount: 2_000, compression: 'snappy' }
 /** So long that no session expires, and no container is deleted, before the trees are compared. */
 const patienceMs = 3_600_000
 const auth = [{ scheme: 'digest', proof: 'ann:secret' }]
@@ -39,20 +49,82 @@ const perParent = 500
 
 export const zooKeeperImport: Program = async ({ checksTime }, say) => {
   const tookMs: number[] = []
-  for (const trial of checksTime
-    ? fullTrials
-    : [{ version: '3.9.5', znodeCount: 2_000 } as const]) {
-    const folder = mkdtempSync(join(tmpdir(), 'conclave-import-'))
-    try {
-      tookMs.push(await runTrial(trial, folder, say))
-    } finally {
-      rmSync(folder, { recursive: true, force: true })
-    }
+  for (const version of checksTime
+    ? (['3.5.10', '3.8.0', '3.9.5'] as const)
+    : (['3.9.5'] as const)) {
+    await inFolder((folder) => loseLogs(version, folder, say))
+  }
+  for (const trial of checksTime ? fullTrials : [shortTrial]) {
+    tookMs.push(await inFolder((folder) => runTrial(trial, folder, say)))
   }
   const [small, large] = tookMs.slice(-2)
   if (small === undefined || large === undefined) return
   say(`ten times the znodes took ${(large / small).toFixed(1)} times as long`)
   assert.ok(large <= 12 * small, 'the time of an import grows with the znodes, and no faster')
+}
+
+async function inFolder<T>(run: (folder: string) => Promise<T>): Promise<T> {
+  const folder = mkdtempSync(join(tmpdir(), 'conclave-import-'))
+  try {
+    return await run(folder)
+  } finally {
+    rmSync(folder, { recursive: true, force: true })
+  }
+}
+
+/** Two servers are restarted twice. Each epoch has a log of its own, and the zxids do not show that one is missing. */
+async function loseLogs(
+  version: ApacheVersion,
+  folder: string,
+  say: (line: string) => void,
+): Promise<void> {
+  const ports = await freePorts(6)
+  const lines = {
+    'server.1': `127.0.0.1:${ports[2]}:${ports[3]}`,
+    'server.2': `127.0.0.1:${ports[4]}:${ports[5]}`,
+  }
+  const common = {
+    ...lines,
+    tickTime: 500,
+    initLimit: 120,
+    syncLimit: 60,
+    clientPortAddress: '127.0.0.1',
+  }
+  const start = async (id: number): Promise<ServiceProcess> => {
+    const settings = { ...common, clientPort: ports[id - 1]! }
+    const java = ['-XX:TieredStopAtLevel=1', '-Dzookeeper.preAllocSize=1024']
+    return new ServiceProcess(
+      await apacheLaunch(join(folder, `${id}`), { settings, java, version }, id),
+    )
+  }
+  for (const epoch of [1, 2, 3]) {
+    const servers = [await start(1), await start(2)]
+    try {
+      await untilServing(ports[0]!)
+      await using session = await sessionAt(ports[0]!)
+      await session.create(`/größe-${epoch}`)
+      if (epoch === 1) await session.create('/counter')
+      await session.set('/counter', `${epoch}`)
+    } finally {
+      await Promise.all(servers.map((server) => server.kill()))
+    }
+  }
+  const countOf = async (id: number): Promise<number> =>
+    (await inspectBackup(importZooKeeper({ dataDir: join(folder, `${id}`) }))).znodeCount
+  assert.deepEqual([await countOf(1), await countOf(2)], [8, 8])
+  const files = join(folder, '1', 'version-2')
+  const names = readdirSync(files).sort()
+  for (const name of names.filter((one) => /^snapshot\.(?!0$)/.test(one))) rmSync(join(files, name))
+  assert.equal(await countOf(1), 8, 'the first snapshot and all logs are whole')
+  for (const name of names.filter((one) => one.startsWith('log.')).slice(0, 2)) {
+    renameSync(join(files, name), join(folder, name))
+    await assert.rejects(countOf(1), {
+      code: 'BAD_BACKUP',
+      message: /A log or a snapshot is missing/,
+    })
+    renameSync(join(folder, name), join(files, name))
+  }
+  say(`${version}: three epochs are imported, and refused without the first or the second log`)
 }
 
 /** Returns the time of the import. */

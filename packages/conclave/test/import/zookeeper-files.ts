@@ -56,6 +56,7 @@ export const set = (path: string, data: string, version: number): Txn => [
   text(data),
   int(version),
 ]
+export const beginSession: Txn = [-10, int(30_000)]
 export const closeSession: Txn = [-11]
 export const refusal: Txn = [-1, int(-101)]
 

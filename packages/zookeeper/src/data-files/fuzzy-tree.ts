@@ -3,7 +3,7 @@
  *
  * A snapshot is fuzzy: it is written while txns are applied, so any znode in it may be newer than the zxid in its name.
  * As in ZooKeeper, a txn that does not fit is therefore no error. Each one stores its result, and after the last one every
- * znode is right.
+ * znode is right. missed-txns.ts finds the txns that this does not explain.
  */
 import { parentOf, type Acl, type Reap, type ZnodeRecord, type Zxid } from '@conclave/core/internal'
 import type { Long } from '../jute/long.ts'
@@ -41,12 +41,16 @@ export type LoggedChange =
       readonly aversion: number
     }
   | { readonly type: 'delete'; readonly path: string }
-  | { readonly type: 'end-session'; readonly session: Long }
+  | { readonly type: 'begin-session'; readonly session: Long }
+  /** `isListed`: its ephemerals come before it, as deletes. */
+  | { readonly type: 'end-session'; readonly session: Long; readonly isListed: boolean }
 
 export interface LoggedTxn {
   readonly zxid: Zxid
   readonly timeMs: number
   readonly changes: readonly LoggedChange[]
+  /** The digest of the leader's tree after it. */
+  readonly digest: Long | undefined
 }
 
 export class FuzzyTree {
@@ -57,6 +61,10 @@ export class FuzzyTree {
 
   get size(): number {
     return this.#znodes.size
+  }
+
+  find(path: string): StoredZnode | undefined {
+    return this.#znodes.get(path)
   }
 
   /** Returns all znodes, parents first. */
@@ -71,21 +79,19 @@ export class FuzzyTree {
     this.#add(znode)
   }
 
-  apply({ zxid, timeMs, changes }: LoggedTxn): void {
-    for (const change of changes) {
-      if (change.type === 'end-session') {
-        for (const path of this.#ephemerals.get(change.session) ?? []) this.#delete(path, zxid)
-      } else if (change.type === 'create') {
-        this.#create(change, zxid, timeMs)
-      } else if (change.type === 'delete') {
-        this.#delete(change.path, zxid)
-      } else {
-        const changed =
-          change.type === 'set'
-            ? { data: change.data, version: change.version, mzxid: zxid, mtime: timeMs }
-            : { acl: change.acl, aversion: change.aversion }
-        Object.assign(this.#znodes.get(change.path) ?? {}, changed)
-      }
+  apply(change: LoggedChange, { zxid, timeMs }: LoggedTxn): void {
+    if (change.type === 'end-session') {
+      for (const path of this.#ephemerals.get(change.session) ?? []) this.#delete(path, zxid)
+    } else if (change.type === 'create') {
+      this.#create(change, zxid, timeMs)
+    } else if (change.type === 'delete') {
+      this.#delete(change.path, zxid)
+    } else if (change.type !== 'begin-session') {
+      const changed =
+        change.type === 'set'
+          ? { data: change.data, version: change.version, mzxid: zxid, mtime: timeMs }
+          : { acl: change.acl, aversion: change.aversion }
+      Object.assign(this.#znodes.get(change.path) ?? {}, changed)
     }
   }
 

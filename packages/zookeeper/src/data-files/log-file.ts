@@ -6,12 +6,12 @@
  */
 import { maxTtlMs, neverReaped, reapedWhenEmptied, type Zxid } from '@conclave/core/internal'
 import type { Long } from '../jute/long.ts'
-import { MalformedError } from '../jute/malformed-error.ts'
 import { JuteReader } from '../jute/reader.ts'
 import { opcodes } from '../messages/opcodes.ts'
 import type { LoggedChange, LoggedTxn } from './fuzzy-tree.ts'
 import { adler32, malformed, type RecordInput } from './record-input.ts'
 import { checkedPath, readStoredAcl, readTime, readZxid } from './stored-fields.ts'
+import { digestBytes, digestVersion, readDigest } from './tree-digest.ts'
 
 const endOfRecord = 0x42
 const recordHeaderBytes = 12
@@ -78,9 +78,17 @@ function readTxn(bytes: Buffer): LoggedTxn {
   const zxid: Zxid = readZxid(reader)
   const timeMs = readTime(reader)
   const opcode = reader.int()
-  const changes =
-    opcode === opcodes.multi ? readMulti(reader, session) : readChanges(opcode, reader, session)
-  return { zxid, timeMs, changes }
+  // Since 3.6 the end of a session lists its ephemerals, unless that is turned off. No list has the bytes of a digest.
+  const isAtEnd =
+    reader.remaining === 0 ||
+    (reader.remaining === digestBytes &&
+      bytes.readInt32BE(bytes.length - digestBytes) === digestVersion)
+  const changes: readonly LoggedChange[] =
+    opcode === opcodes.closeSession && isAtEnd
+      ? [{ type: 'end-session', session, isListed: false }]
+      : readChanges(opcode, reader, session)
+  const digest = reader.remaining === digestBytes ? readDigest(reader) : undefined
+  return { zxid, timeMs, changes, digest }
 }
 
 /** A transaction that was refused has an error among its parts, and changes nothing. */
@@ -89,6 +97,7 @@ function readMulti(reader: JuteReader, session: Long): LoggedChange[] {
     return { opcode: reader.int(), bytes: reader.buffer() ?? new Uint8Array() }
   })
   if (parts.some(({ opcode }) => opcode === opcodes.error)) return []
+  if (parts.some(({ opcode }) => opcode === opcodes.multi)) throw malformed('a multi is nested')
   return parts.flatMap(({ opcode, bytes }) => readChanges(opcode, readerOf(bytes), session))
 }
 
@@ -108,11 +117,22 @@ function readChanges(opcode: number, reader: JuteReader, session: Long): LoggedC
       return [{ type: 'set', path: path(), data: reader.buffer(), version: reader.int() }]
     case opcodes.setAcl:
       return [{ type: 'set-acl', path: path(), acl: readStoredAcl(reader), aversion: reader.int() }]
-    case opcodes.closeSession:
-      return [...endedEphemerals(reader), { type: 'end-session', session }]
-    case opcodes.check:
+    case opcodes.multi:
+      return readMulti(reader, session)
     case opcodes.createSession:
+      reader.int()
+      return [{ type: 'begin-session', session }]
+    case opcodes.closeSession:
+      return [
+        ...(reader.strings() ?? []).map(
+          (one) => ({ type: 'delete', path: checkedPath(one) }) as const,
+        ),
+        { type: 'end-session', session, isListed: true },
+      ]
     case opcodes.error:
+      reader.int()
+      return []
+    case opcodes.check:
       return []
     default:
       throw malformed(`a txn has the unknown type ${String(opcode)}`)
@@ -130,14 +150,4 @@ function readCreate(opcode: number, reader: JuteReader, session: Long): LoggedCh
     throw malformed(`the TTL of ${path} is ${String(reap)}`)
   }
   return { type: 'create', path, data, acl, owner, reap, parentCreateCount }
-}
-
-/** Since 3.6 the end of a session lists its ephemerals, unless that is turned off. Then nothing follows, or a digest. */
-function endedEphemerals(reader: JuteReader): LoggedChange[] {
-  try {
-    return (reader.strings() ?? []).map((path) => ({ type: 'delete', path: checkedPath(path) }))
-  } catch (error) {
-    if (error instanceof MalformedError) return []
-    throw error
-  }
 }

@@ -6,19 +6,25 @@
  *   ACLs       count, then key and list of each
  *   znodes     path, data, key of the ACL, stat; parents first, the root as "", and "/" after the last one
  *   seal       Adler-32 of everything before it, and "/"
+ *   digest     since 3.6, unless it is turned off: the last zxid when all znodes were written, its digest, and a seal
  *
- * Later versions append a digest and a zxid, which are not needed.
+ * Later versions append a zxid and a seal, which are not needed.
  */
 import { maxTtlMs, neverReaped, reapedWhenEmptied, type Acl } from '@conclave/core/internal'
 import type { Long } from '../jute/long.ts'
 import type { JuteReader } from '../jute/reader.ts'
 import type { FuzzyTree, StoredZnode } from './fuzzy-tree.ts'
 import { malformed, type RecordInput } from './record-input.ts'
-import { checkedPath, readStoredAcl, readTime, readZxid } from './stored-fields.ts'
+import {
+  checkedPath,
+  containerOwner,
+  readStoredAcl,
+  readTime,
+  readZxid,
+  ttlPrefix,
+} from './stored-fields.ts'
+import { readDigest } from './tree-digest.ts'
 
-/** The owner of a container, and the first three bytes of that of a znode with a TTL. */
-const containerOwner = -(2n ** 63n)
-const ttlPrefix = 0xff_00_00n
 const openAclKey = -1
 
 /** Adds the znodes to the tree. Returns false if the file ends too early, as after a crash. Throws `MalformedError`. */
@@ -34,11 +40,31 @@ export async function readSnapshot(input: RecordInput, tree: FuzzyTree): Promise
     if (znode === undefined) return false
     tree.load(znode)
   }
+  if (!(await readSeal(input))) return false
+  if (tree.size === 0) throw malformed('it has no root')
+  return true
+}
+
+/** The digest of the tree after a txn. */
+export interface DigestAt {
+  readonly zxid: Long
+  readonly digest: Long
+}
+
+/** Reads on after `readSnapshot`. Returns `undefined` if the snapshot has no digest. Throws `MalformedError`. */
+export async function readSnapshotDigest(input: RecordInput): Promise<DigestAt | undefined> {
+  const [zxid = 0, digest] =
+    (await input.read((reader) => [reader.long(), readDigest(reader)] as const)) ?? []
+  // A server that has applied no txn since its start writes zeros.
+  return digest !== undefined && (await readSeal(input)) && zxid > 0 ? { zxid, digest } : undefined
+}
+
+/** Returns false if the file ends within the seal. */
+async function readSeal(input: RecordInput): Promise<boolean> {
   const { checksum } = input
   const seal = await input.read((reader) => [reader.long(), reader.string()] as const)
   if (seal === undefined) return false
   if (seal[0] !== checksum || seal[1] !== '/') throw malformed('it does not match its checksum')
-  if (tree.size === 0) throw malformed('it has no root')
   return true
 }
 

@@ -11,6 +11,10 @@ import type { JuteReader } from '../jute/reader.ts'
 import { readAcl } from '../messages/acl.ts'
 import { malformed } from './record-input.ts'
 
+/** The owner of a container, and the first three bytes of that of a znode with a TTL. */
+export const containerOwner = -(2n ** 63n)
+export const ttlPrefix = 0xff_00_00n
+
 /** A zxid that is valid in ZooKeeper, but too large for Conclave (ADR 0002). */
 export class ZxidTooLarge extends Error {
   override readonly name = 'ZxidTooLarge'

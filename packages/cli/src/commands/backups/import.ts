@@ -7,7 +7,12 @@ export const importCommand = defineCommand({
   name: 'import',
   about: 'Makes a backup from the files of Apache ZooKeeper',
   form: 'DATA_DIR FILE',
-  flags: { 'log-dir': { value: 'DIRECTORY', about: 'dataLogDir of the zoo.cfg, if it has one' } },
+  flags: {
+    'log-dir': { value: 'DIRECTORY', about: 'dataLogDir of the zoo.cfg, if it has one' },
+    'allow-incomplete': {
+      about: 'import although files are missing, or the digest of ZooKeeper differs',
+    },
+  },
   details: `DATA_DIR is dataDir of the zoo.cfg. Stop ZooKeeper first, and take the server that was the leader last. Its files are
 only read. FILE gets all persistent znodes with their stats, ACLs and quotas: give it to conclave restore.`,
   examples: [
@@ -24,6 +29,7 @@ only read. FILE gets all persistent znodes with their stats, ACLs and quotas: gi
         yield* importZooKeeper({
           dataDir,
           dataLogDir: flags['log-dir'],
+          allowIncomplete: flags['allow-incomplete'],
           signal: limits.signal,
           onProgress: progress.show,
           onNote: (note) => screen.note(note),

@@ -1,12 +1,19 @@
 /** `importZooKeeper`: makes a backup from the files of a stopped Apache ZooKeeper. */
 import { CoordinationError, epochOf, maxEpoch, type Zxid } from '@conclave/core/internal'
-import { badOption, checkCall, refuseUnknownKeys, requireBag, systemClock } from '@conclave/runtime'
+import {
+  badOption,
+  checkCall,
+  flagOption,
+  refuseUnknownKeys,
+  requireBag,
+  systemClock,
+} from '@conclave/runtime'
 import { backupOfZnodes, epochsSkipped } from '@conclave/storage'
 import { ZxidTooLarge } from '@conclave/zookeeper'
 import { refuseAborted } from '../../platform/cancellation.ts'
 import type { Progress } from '../backup/dump.ts'
 import { importedZnodes } from './imported-znodes.ts'
-import { Replay } from './replay.ts'
+import { Replay, unusable } from './replay.ts'
 import { listFiles, type SourceFile } from './source-files.ts'
 
 /** Options of `importZooKeeper`. */
@@ -15,6 +22,11 @@ export interface ImportOptions {
   readonly dataDir: string
   /** `dataLogDir` of the `zoo.cfg`, if it has one. Default: `dataDir`. */
   readonly dataLogDir?: string | undefined
+  /**
+   * Imports a tree that differs from ZooKeeper's digest, or in which txns do not fit, and says so in a note. Znodes can be
+   * missing or stale then. Default: false.
+   */
+  readonly allowIncomplete?: boolean | undefined
   /** Called often with the znodes so far, and the bytes that were read. Default: none. */
   readonly onProgress?: ((progress: Progress) => void) | undefined
   /** Called for each thing that is left out, such as a torn record or the ephemeral znodes. Default: none. */
@@ -30,7 +42,8 @@ const lastImportedEpoch = maxEpoch - 2 * epochsSkipped
  * Yields a backup of the persistent znodes that a stopped Apache ZooKeeper 3.5 to 3.9 would serve after its restart. Give
  * it to `restore`. Its files are only read.
  *
- * - `BAD_BACKUP`: a file is corrupt, unsupported or missing. The message names it.
+ * - `BAD_BACKUP`: a file is corrupt, unsupported or missing, or the tree differs from ZooKeeper's digest. The message names
+ *   the file.
  * - `DIR_LOCKED`: the files changed meanwhile, so ZooKeeper still runs.
  * - `LIMIT_EXCEEDED`: its zxids are too large to be continued.
  * - `STORAGE_FAILED`: a directory or a file cannot be read.
@@ -44,25 +57,29 @@ export async function* importZooKeeper(
   let bytes = 0
   const replay = new Replay({
     onNote,
+    onMismatch(path, why) {
+      const advice =
+        'A log or a snapshot is missing, or is from another server: put it back, or import the server that was the leader last. To take what these files have, pass allowIncomplete, or --allow-incomplete'
+      if (options.allowIncomplete !== true) throw unusable(path, `${why}. ${advice}`)
+      onNote(`the import may be incomplete: ${path}: ${why}`)
+    },
     onRead(count, znodes) {
       refuseAborted(options, 'importZooKeeper()')
       onProgress?.({ znodes, bytes: (bytes += count) })
     },
   })
-  await replay.run(snapshots, logs).catch((error: unknown) => {
+  const stamp = stampOf([snapshots, logs])
+  try {
+    await replay.run(snapshots, logs)
+  } catch (error) {
+    // The files of a server that runs need not fit each other.
+    if (error instanceof CoordinationError && error.code === 'BAD_BACKUP')
+      await refuseChanged(options, stamp)
     throw error instanceof ZxidTooLarge ? tooLate(error.epoch) : error
-  })
-  const stampOf = (files: readonly SourceFile[][]): string =>
-    files
-      .flat()
-      .map((one) => one.stamp)
-      .join()
-  if (stampOf([snapshots, logs]) !== stampOf(await filesOf(options))) {
-    const message = `the files in ${options.dataDir} changed during the import: stop ZooKeeper, then import again`
-    throw new CoordinationError('DIR_LOCKED', message, { path: options.dataDir })
   }
+  await refuseChanged(options, stamp)
   const znodes = importedZnodes(replay.tree, onNote)
-  // A snapshot can have txns that were not in this server's log yet.
+  // In an incomplete import, the snapshot can have txns that the logs lack.
   const zxid = znodes.reduce(
     (last, one) => Math.max(last, one.mzxid, one.pzxid),
     Number(replay.zxid),
@@ -74,10 +91,28 @@ export async function* importZooKeeper(
   }
 }
 
+function stampOf(files: readonly SourceFile[][]): string {
+  return files.flatMap((kind) => kind.map((one) => one.stamp)).join()
+}
+
+async function refuseChanged(options: ImportOptions, stamp: string): Promise<void> {
+  if (stamp === stampOf(await filesOf(options))) return
+  const message = `the files in ${options.dataDir} changed during the import: stop ZooKeeper, then import again`
+  throw new CoordinationError('DIR_LOCKED', message, { path: options.dataDir })
+}
+
 function checkImport(options: unknown): void {
   const bag = requireBag(options, 'the argument of importZooKeeper()')
-  refuseUnknownKeys(bag, ['dataDir', 'dataLogDir', 'onProgress', 'onNote', 'signal'])
+  refuseUnknownKeys(bag, [
+    'dataDir',
+    'dataLogDir',
+    'allowIncomplete',
+    'onProgress',
+    'onNote',
+    'signal',
+  ])
   checkCall(bag)
+  flagOption(bag['allowIncomplete'], 'allowIncomplete')
   const { dataDir, dataLogDir = dataDir, onProgress, onNote } = bag
   for (const [name, dir] of Object.entries({ dataDir, dataLogDir })) {
     if (typeof dir !== 'string' || dir === '') throw badOption(name, dir, 'expected a directory')

@@ -1,12 +1,30 @@
-/** Rebuilds the tree of a stopped Apache ZooKeeper as its own restart does: the last whole snapshot, then the logs. */
+/**
+ * Rebuilds the tree of a stopped Apache ZooKeeper as its own restart does: the last whole snapshot, then the logs.
+ *
+ * ZooKeeper starts with whatever files it finds. An import is whole, or fails: zxids must be continuous within an epoch, and
+ * the tree must end with ZooKeeper's last digest. Without one, every txn must fit. What cannot be known gets a note.
+ */
 import { CoordinationError, epochOf, counterOf, type Zxid } from '@conclave/core/internal'
-import { FuzzyTree, MalformedError, readLog, readSnapshot, RecordInput } from '@conclave/zookeeper'
-import { bytesOfFile, type SourceFile } from './source-files.ts'
+import {
+  FuzzyTree,
+  hasDigest,
+  MalformedError,
+  MissedTxns,
+  readLog,
+  readSnapshot,
+  readSnapshotDigest,
+  RecordInput,
+  type DigestAt,
+  type LoggedTxn,
+} from '@conclave/zookeeper'
+import { bytesOfFile, currentEpochBeside, type SourceFile } from './source-files.ts'
 
 export interface ReplayListener {
   /** Called for each chunk that is read. May throw, to cancel. */
   onRead(bytes: number, znodes: number): void
   onNote(note: string): void
+  /** Called if the files are readable, but do not give the tree that ZooKeeper had. */
+  onMismatch(path: string, why: string): void
 }
 
 export class Replay {
@@ -14,6 +32,10 @@ export class Replay {
   /** The last txn that the tree has. */
   zxid = 0 as Zxid
   readonly #listener: ReplayListener
+  /** The digest that the tree must have if no more txns follow, and its file. */
+  #expected: (DigestAt & { readonly path: string }) | undefined
+  /** Where the txns last continued in another epoch. */
+  #epochChange: string | undefined
 
   constructor(listener: ReplayListener) {
     this.#listener = listener
@@ -21,25 +43,40 @@ export class Replay {
 
   /** Both lists have the oldest file first, and there is a snapshot. */
   async run(snapshots: readonly SourceFile[], logs: readonly SourceFile[]): Promise<void> {
-    await this.#loadSnapshot(snapshots)
+    const snapshot = await this.#loadSnapshot(snapshots)
+    const missed = new MissedTxns(this.tree, snapshot.zxid > 0 || this.#newestWrite() > 0)
     const first = logs.findLastIndex(({ zxid }) => zxid <= this.zxid + 1)
-    for (const log of logs.slice(Math.max(0, first))) await this.#replay(log)
-    const newest = snapshots.at(-1)
+    for (const log of logs.slice(Math.max(0, first))) await this.#replay(log, snapshot, missed)
+    const newest = snapshots.at(-1) ?? snapshot
     // A snapshot from the leader can be named for an epoch that has no txn yet.
-    if (newest === undefined || newest.zxid <= this.zxid) return
-    throw unusable(
-      newest.path,
-      `it ends too early, and the logs only reach zxid ${hex(this.zxid)}. Check the directory of the logs; or move the file away, to import the older state`,
+    if (newest.zxid > this.zxid) {
+      throw unusable(
+        newest.path,
+        `it ends too early, and the logs only reach zxid ${hex(this.zxid)}. Check the directory of the logs; or move the file away, to import the older state`,
+      )
+    }
+    this.#checkTree(snapshot, logs, missed)
+    const epoch = await currentEpochBeside(snapshot)
+    if (epoch <= epochOf(this.zxid)) return
+    this.#listener.onNote(
+      `the server has reached epoch ${String(epoch)}, but its files end at zxid ${hex(this.zxid)}. That is right if no client has connected or written since; otherwise its last log is missing`,
     )
   }
 
-  async #loadSnapshot(snapshots: readonly SourceFile[]): Promise<void> {
+  async #loadSnapshot(snapshots: readonly SourceFile[]): Promise<SourceFile> {
     for (const file of snapshots.toReversed()) {
       this.tree = new FuzzyTree()
       this.zxid = file.zxid as Zxid
       const advice =
         'Move it away, so that the snapshot before it is used, or import another server of the ensemble'
-      if (await this.#read(file, advice, (input) => readSnapshot(input, this.tree))) return
+      const isWhole = await this.#read(file, advice, async (input) => {
+        if (!(await readSnapshot(input, this.tree))) return false
+        const end = await readSnapshotDigest(input)
+        // As in ZooKeeper: a digest from before the snapshot began is left from an earlier tree.
+        if (end !== undefined && end.zxid >= file.zxid) this.#expected = { ...end, path: file.path }
+        return true
+      })
+      if (isWhole) return file
       this.#listener.onNote(`${file.path} was not written to its end, so it is left out`)
     }
     const why =
@@ -47,20 +84,73 @@ export class Replay {
     throw unusable(snapshots.at(-1)?.path ?? '', why)
   }
 
-  async #replay(log: SourceFile): Promise<void> {
+  async #replay(log: SourceFile, snapshot: SourceFile, missed: MissedTxns): Promise<void> {
+    const counts = { all: 0, repeated: 0 }
     const isTorn = await this.#read(log, 'Import another server of the ensemble', (input) =>
       readLog(input, (txn) => {
-        if (txn.zxid <= this.zxid) return
-        const isNext = epochOf(txn.zxid) > epochOf(this.zxid) && counterOf(txn.zxid) <= 1
-        if (!isNext && txn.zxid !== this.zxid + 1) {
-          const why = `it goes on at zxid ${hex(txn.zxid)}, but what comes before it ends at ${hex(this.zxid)}. A log is missing: put it back, or import another server of the ensemble`
-          throw unusable(log.path, why)
-        }
-        this.tree.apply(txn)
-        this.zxid = txn.zxid
+        counts.all += 1
+        if (txn.zxid > this.zxid) this.#apply(txn, log, missed)
+        else if (txn.zxid > snapshot.zxid) counts.repeated += 1
       }),
     )
     if (isTorn) this.#listener.onNote(`the last record of ${log.path} is torn, so it is left out`)
+    else if (counts.all === 0) this.#listener.onNote(`${log.path} has no txn`)
+    if (counts.repeated === 0) return
+    this.#listener.onNote(
+      `txns of ${log.path} whose zxids are not above those before them are left out: ${String(counts.repeated)}`,
+    )
+  }
+
+  #apply(txn: LoggedTxn, { path }: SourceFile, missed: MissedTxns): void {
+    const { zxid, changes, digest } = txn
+    const isContinuous = zxid === this.zxid + 1
+    if (!isContinuous) {
+      const step = `goes on at zxid ${hex(zxid)}, but what comes before it ends at ${hex(this.zxid)}`
+      if (epochOf(zxid) === epochOf(this.zxid) || counterOf(zxid) > 1) {
+        const advice = 'A log is missing: put it back, or import another server of the ensemble'
+        throw unusable(path, `it ${step}. ${advice}`)
+      }
+      // The first txn of all follows the empty snapshot.
+      if (this.zxid > 0 || epochOf(zxid) > 1) this.#epochChange = `${path} ${step}`
+    }
+    for (const change of changes) {
+      missed.check(change, zxid)
+      this.tree.apply(change, txn)
+    }
+    this.zxid = zxid
+    // Up to the zxid of the snapshot's digest, the tree can be ahead of the txn.
+    if (zxid <= (this.#expected?.zxid ?? 0)) return
+    if (digest !== undefined) this.#expected = { zxid, digest, path }
+    else if (changes.length > 0 || !isContinuous) this.#expected = undefined
+  }
+
+  #checkTree(snapshot: SourceFile, logs: readonly SourceFile[], missed: MissedTxns): void {
+    const expected = this.#expected
+    if (expected !== undefined && hasDigest(this.tree.znodes(), expected.digest)) return
+    const reached = Math.max(this.#newestWrite(), Number(expected?.zxid ?? 0))
+    // Within an epoch no txn is missing, so a jump there is ZooKeeper's own.
+    const misfit = missed.absence ?? (this.#epochChange === undefined ? undefined : missed.jump)
+    const gap = this.#epochChange === undefined ? '' : `; ${this.#epochChange}`
+    if (reached > this.zxid) {
+      const why = `it has a part of the txns up to zxid ${hex(reached)}, but the logs only reach ${hex(this.zxid)}`
+      this.#listener.onMismatch(snapshot.path, why)
+    } else if (misfit !== undefined) {
+      const { path } = logs.findLast(({ zxid }) => zxid <= misfit.zxid) ?? snapshot
+      this.#listener.onMismatch(path, `the txn ${hex(misfit.zxid)} ${misfit.what}${gap}`)
+    } else if (expected !== undefined) {
+      const why = `the tree does not have ZooKeeper's digest for zxid ${hex(Number(expected.zxid))}${gap}`
+      this.#listener.onMismatch(expected.path, why)
+    } else if (this.#epochChange !== undefined) {
+      this.#listener.onNote(
+        `${this.#epochChange}. That is usual after an election, and all txns fit, but only a digest could prove that no log is missing there, and these files end without one. Compare the number of znodes with that of srvr`,
+      )
+    }
+  }
+
+  #newestWrite(): number {
+    let newest = 0
+    for (const { mzxid, pzxid } of this.tree.znodes()) newest = Math.max(newest, mzxid, pzxid)
+    return newest
   }
 
   async #read<T>(
@@ -92,6 +182,6 @@ function hex(zxid: number): string {
   return `0x${zxid.toString(16)}`
 }
 
-function unusable(path: string, why: string): CoordinationError {
+export function unusable(path: string, why: string): CoordinationError {
   return new CoordinationError('BAD_BACKUP', `${path} cannot be imported: ${why}`, { path })
 }

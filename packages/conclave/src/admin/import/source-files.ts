@@ -1,10 +1,11 @@
 /** Finds and opens the snapshots and transaction logs of Apache ZooKeeper. It only ever reads them. */
 import { createReadStream } from 'node:fs'
-import { readdir, stat } from 'node:fs/promises'
-import { basename, join, resolve } from 'node:path'
+import { readdir, readFile, stat } from 'node:fs/promises'
+import { basename, dirname, join, resolve } from 'node:path'
 import { pipeline } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import { CoordinationError, messageOf } from '@conclave/core/internal'
+import { unsnappy } from '@conclave/zookeeper'
 
 export interface SourceFile {
   readonly path: string
@@ -40,11 +41,17 @@ export async function listFiles(dir: string, kind: 'snapshot' | 'log'): Promise<
 }
 
 /** Yields the bytes of a file, uncompressed. A compressed file that is cut short just ends. */
-export async function* bytesOfFile({ path, compression }: SourceFile): AsyncGenerator<Uint8Array> {
-  if (compression === 'snappy') {
-    const message = `${path} is compressed with Snappy, which the import does not read. Start ZooKeeper once without snapshot.compression.method, so that it writes another snapshot, and stop it again`
-    throw new CoordinationError('BAD_BACKUP', message, { path })
-  }
+export function bytesOfFile(file: SourceFile): AsyncGenerator<Uint8Array> {
+  return file.compression === 'snappy' ? unsnappy(streamOf(file)) : streamOf(file)
+}
+
+/** Returns the epoch that the server with this snapshot has reached; 0 for a standalone server, which has none. */
+export async function currentEpochBeside({ path }: SourceFile): Promise<number> {
+  const text = await readFile(join(dirname(path), 'currentEpoch'), 'latin1').catch(() => '')
+  return Number.parseInt(text, 10) || 0
+}
+
+async function* streamOf({ path, compression }: SourceFile): AsyncGenerator<Uint8Array> {
   const file = createReadStream(path, { highWaterMark: chunkBytes })
   try {
     yield* (
