@@ -16,10 +16,16 @@ import {
 } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
-import { dirname, join, relative } from 'node:path'
+import { dirname, join, normalize, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { transform } from 'esbuild'
-import { rollup, type Plugin, type RollupLog, type RollupOutput } from 'rollup'
+import {
+  rollup,
+  type Plugin,
+  type PreRenderedChunk,
+  type RollupLog,
+  type RollupOutput,
+} from 'rollup'
 import { dts } from 'rollup-plugin-dts'
 import { workerScriptModule, workerScriptOf } from './bundle-worker.ts'
 
@@ -31,8 +37,7 @@ interface Manifest {
     Record<string, string | { '@conclave/source': string; import?: unknown }>
   >
   readonly dependencies: Readonly<Record<string, string>>
-  /** Also has node-cron, for which the package states no range (ADR 0022). */
-  readonly peerDependenciesMeta: Readonly<Record<string, unknown>>
+  readonly peerDependencies: Readonly<Record<string, string>>
 }
 const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Manifest
 
@@ -51,7 +56,7 @@ for (const target of Object.values(manifest.exports)) {
 
 const external = [
   /^node:/,
-  ...Object.keys({ ...manifest.dependencies, ...manifest.peerDependenciesMeta }).map(
+  ...Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies }).map(
     (name) => new RegExp(`^${name}(/|$)`),
   ),
 ]
@@ -115,8 +120,19 @@ const untraced: Plugin = {
   }),
 }
 
-/** The package has the sources as files, so that a mapped stack frame names a file that exists. */
-const withMaps = { sourcemap: true, sourcemapExcludeSources: true }
+/** `dist/sources` has a copy of each source that a map names, so that a mapped stack frame names a file that exists. */
+const withMaps = {
+  sourcemap: true,
+  sourcemapExcludeSources: true,
+  sourcemapPathTransform: (path: string) => path.replace(/^\.\.[\\/]packages/, 'sources'),
+}
+
+/** Names a shared file after the package that most of it comes from, for stack frames without source maps. */
+function chunkName({ moduleIds }: PreRenderedChunk): string {
+  const owners = moduleIds.map((id) => relative(join(root, 'packages'), id).split(sep)[0] ?? '')
+  const countOf = (owner: string): number => owners.filter((one) => one === owner).length
+  return `${owners.toSorted((a, b) => countOf(b) - countOf(a))[0] ?? 'conclave'}-[name].cjs`
+}
 
 /** An import that leads nowhere would be found by whoever installs the package. */
 function failOnWarning(warning: RollupLog): never {
@@ -137,12 +153,11 @@ async function bundleProgram(): Promise<readonly RollupOutput[]> {
     preserveEntrySignatures: 'strict',
     onwarn: failOnWarning,
   })
-  const names = '[name].cjs'
   const common = await bundle.generate({
     dir: dist,
     format: 'cjs',
-    entryFileNames: names,
-    chunkFileNames: names,
+    entryFileNames: '[name].cjs',
+    chunkFileNames: chunkName,
     ...withMaps,
     intro: bundleCheck,
     hoistTransitiveImports: false,
@@ -216,10 +231,14 @@ function writeDist(outputs: readonly RollupOutput[]): void {
   for (const file of files) {
     write(join(dist, file.fileName), file.type === 'chunk' ? file.code : String(file.source))
   }
-  const names = new Set(files.map((file) => file.fileName))
-  // The executable of `npm run build:binary`, which may be there too, stays.
-  const isOurs = /\.[cm]js(\.map)?$|\.d\.[cm]ts$/
-  for (const name of readdirSync(dist)) {
+  const copies = files.flatMap((file) => (file.type === 'chunk' ? (file.map?.sources ?? []) : []))
+  for (const copy of copies) {
+    write(join(dist, copy), readFileSync(join(root, copy.replace('sources', 'packages')), 'utf8'))
+  }
+  const names = new Set([...files.map((file) => file.fileName), ...copies].map(normalize))
+  // The executable of `npm run build:binary` and the API reference, which may be there too, stay.
+  const isOurs = /^[^\\/]+\.([cm]js(\.map)?|d\.[cm]ts)$|^sources.+\.ts$/
+  for (const name of readdirSync(dist, { recursive: true, encoding: 'utf8' })) {
     if (isOurs.test(name) && !names.has(name)) rmSync(join(dist, name))
   }
 }

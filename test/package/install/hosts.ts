@@ -9,6 +9,7 @@ import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { open, type Session } from 'conclave'
 import { transform } from 'esbuild'
+import { hostVersions } from '../../../packages/conclave/src/adapters/host-versions.ts'
 import { freePorts } from '../../support/processes/free-ports.ts'
 import { until } from '../../support/processes/waiting.ts'
 import { readManifest, readText } from '../../support/source-files.ts'
@@ -16,8 +17,7 @@ import type { Project } from './project.ts'
 
 const examples = ['node-cron', 'nest', 'fastify']
 const { devDependencies = {} } = readManifest('package.json')
-const { peerDependencies = {} } = readManifest('packages/conclave/package.json')
-const hosts = Object.keys(peerDependencies)
+const hosts = Object.keys(hostVersions)
 
 /** The versions of the other tests. */
 export const newestHosts = [...hosts, '@opentelemetry/sdk-metrics', 'reflect-metadata', 'rxjs'].map(
@@ -26,7 +26,7 @@ export const newestHosts = [...hosts, '@opentelemetry/sdk-metrics', 'reflect-met
 
 /** The first version of each range, and what those need. This NestJS is CommonJS. */
 export const oldestHosts = [
-  ...hosts.map((name) => `${name}@${/[\d.]+/.exec(peerDependencies[name] ?? '')?.[0] ?? ''}`),
+  ...Object.entries(hostVersions).map(([name, [first]]) => `${name}@${first}`),
   ...['@opentelemetry/sdk-metrics@1.8.0', 'reflect-metadata@0.1.13', 'rxjs@7.8.2'],
 ]
 
@@ -71,9 +71,11 @@ interface Service {
   errors: string
 }
 
-/** The project must have the hosts. */
-export async function checkHosts(project: Project, node: string): Promise<void> {
-  for (const name of ['peer', ...examples]) await writeExample(project, name)
+/** The project must have the hosts. `read` returns a file of the repository. */
+export async function checkHosts(project: Project, node: string, read = readText): Promise<void> {
+  for (const name of ['peer', ...examples]) {
+    await writeExample(project, name, read(`examples/adapters/${name}.ts`))
+  }
   project.write('metrics.mjs', ofMetrics)
   await Promise.all([
     ...examples.map((name) => checkHost(project, node, name)),
@@ -81,9 +83,35 @@ export async function checkHosts(project: Project, node: string): Promise<void> 
   ])
 }
 
+const ofOlderHosts = `
+import { conclave } from 'conclave/fastify'
+import { register } from 'conclave/metrics'
+import { ensemble } from 'conclave/testing'
+import { join } from 'conclave/recipes'
+import fastify from 'fastify'
+import client from 'prom-client'
+
+process.on('warning', ({ code, message }) => console.log(code, message))
+const group = await ensemble({ peers: 1 })
+const app = await join(group.peer(1), '/shop', { clock: group.clock })
+register(app, new client.Registry())
+const options = { path: '/shop', source: group.peer(1) }
+await fastify().register(conclave, options).ready().catch(({ message }) => console.log(message))
+await app.close()
+await group.close()
+`
+
+/** The project must have prom-client 13 and Fastify 3. An adapter that is used with them says so. */
+export async function checkOlderHosts(project: Project): Promise<void> {
+  project.write('older-hosts.mjs', ofOlderHosts)
+  const printed = await project.runFresh('', 'older-hosts.mjs')
+  assert.match(printed, /CONCLAVE_HOST_VERSION prom-client 13\.2\.0 is installed/)
+  assert.match(printed, /expected '4\.x \|\| 5\.x' fastify version, '3\.29\.5' is installed/)
+}
+
 /** Writes an example as JavaScript. Its job runs every second. */
-async function writeExample(project: Project, name: string): Promise<void> {
-  const source = readText(`examples/adapters/${name}.ts`)
+async function writeExample(project: Project, name: string, text: string): Promise<void> {
+  const source = text
     .replace("'./peer.ts'", "'./peer.mjs'")
     .replace("'0 3 * * *'", "'* * * * * *'")
     // node-cron has `shutdown` since 4.6.

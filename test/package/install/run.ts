@@ -8,11 +8,11 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, posix } from 'node:path'
 import { nowMs } from '../../support/processes/waiting.ts'
-import { root } from '../../support/source-files.ts'
+import { readText, root } from '../../support/source-files.ts'
 import { checkBundles } from './bundles.ts'
 import { checkTestRunners } from './test-runners.ts'
 import { checkEntries } from './entries.ts'
-import { checkHosts, newestHosts, oldestHosts } from './hosts.ts'
+import { checkHosts, checkOlderHosts, newestHosts, oldestHosts } from './hosts.ts'
 import { checkTypes, typeScripts } from './declarations.ts'
 import { asCommonJs, Project, run } from './project.ts'
 import { checkReportJob } from './report-job.ts'
@@ -42,12 +42,9 @@ async function pack(): Promise<string> {
   const [packed] = Object.values(JSON.parse(told.slice(told.search(/^[[{]$/m))) as Packed[])
   assert.ok(packed !== undefined)
   const paths = packed.files.map((file) => file.path)
-  const strange = paths.filter(
-    (path) =>
-      !/^(package\.json|README\.md|LICENSE|CHANGELOG\.md|dist\/[\w-]+\.([cm]js|[cm]js\.map|d\.[cm]ts)|packages\/[\w-]+\/src\/.+\.ts)$/.test(
-        path,
-      ),
-  )
+  const expected =
+    /^(package\.json|LICENSE|[A-Z]+\.md|(docs|examples|dist\/sources)\/.+|dist\/[\w-]+\.([cm]js|[cm]js\.map|d\.[cm]ts))$/
+  const strange = paths.filter((path) => !expected.test(path))
   assert.deepEqual(strange, [], 'tests or leftovers of the build in the package')
   for (const path of [
     'README.md',
@@ -55,16 +52,16 @@ async function pack(): Promise<string> {
     'dist/index.cjs',
     'dist/index.d.cts',
     'dist/worker.cjs',
+    'docs/errors.md',
   ]) {
     assert.ok(paths.includes(path), `${path} is missing`)
   }
-  for (const path of paths.filter((one) => one.endsWith('.map'))) {
-    const { sources } = JSON.parse(readFileSync(join(root, path), 'utf8')) as {
-      readonly sources: readonly string[]
-    }
-    const missing = sources.filter((source) => !paths.includes(posix.join('dist', source)))
-    assert.deepEqual(missing, [], `${path} leads to sources that the package does not have`)
-  }
+  const mapped = paths
+    .filter((path) => path.endsWith('.map'))
+    .flatMap((path) => (JSON.parse(readText(path)) as { readonly sources: string[] }).sources)
+    .map((source) => posix.join('dist', source))
+  const sources = paths.filter((path) => path.startsWith('dist/sources/'))
+  assert.deepEqual(new Set(sources), new Set(mapped), 'the sources are those that the maps name')
   say(`packed: ${paths.length} files, ${(packed.unpackedSize / 1e6).toFixed(1)} MB unpacked`)
   return join(scratch, packed.filename)
 }
@@ -106,11 +103,12 @@ async function checkBuiltPackages(): Promise<void> {
 
 async function checkTarball(tarball: string, nodes: readonly string[]): Promise<void> {
   const project = new Project(join(scratch, 'tarball'))
-  // The adapter does not work with this version, which must not keep the package out.
-  await project.install([tarball, 'node-cron@3.0.3'])
+  // The adapters are not made for these versions, which must not keep the package out.
+  await project.install([tarball, 'node-cron@3.0.3', 'prom-client@13.2.0', 'fastify@3.29.5'])
+  await checkOlderHosts(project)
   const tree = await run('npm', ['ls', '--all'], { cwd: project.folder })
   for (const name of ['level', 'msgpackr', 'croner']) assert.ok(tree.includes(` ${name}@`), tree)
-  say('tarball: installed beside node-cron 3, with level, msgpackr and croner')
+  say('tarball: installed beside older hosts, with level, msgpackr and croner')
   // The job mostly waits for the next second.
   await Promise.all([
     checkPrograms(project, nodes),

@@ -3,6 +3,7 @@ import { Module, type DynamicModule, type FactoryProvider } from '@nestjs/common
 import { DiscoveryModule, DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core'
 import {
   App,
+  checkHostVersion,
   HostedApp,
   messageOf,
   startApp,
@@ -93,6 +94,9 @@ export class ConclaveModule {
     inject = [],
     useFactory,
   }: ConclaveModuleAsyncOptions): DynamicModule {
+    checkHostVersion('@nestjs/common')
+    checkHostVersion('@nestjs/core')
+    checkHostVersion('@nestjs/schedule')
     return {
       module: ConclaveModule,
       global: true,

@@ -10,6 +10,7 @@ import { inspected, readingsOf, type MonitoredPeer } from '../peer/inspection.ts
 import type { Peer } from '../peer/peer.ts'
 import type { SharedPeer } from '../peer/shared-peer.ts'
 import { metricDefinitions, type MetricDefinition, type Readings } from '../peer/readings.ts'
+import { checkHostVersion } from './host-versions.ts'
 import { isApp, jobMetrics, jobValues } from './job-metrics.ts'
 
 /** Options of `instrument`. */
@@ -41,6 +42,7 @@ export async function instrument(
 ): Promise<void> {
   const bag = requireBag(options, 'the second argument of instrument()')
   refuseUnknownKeys(bag, ['meterProvider'])
+  checkHostVersion('@opentelemetry/api')
   const known = isApp(source) ? source : inspected(source)
   const provider = options.meterProvider ?? (await globalProvider())
   const meter = provider.getMeter('conclave')

@@ -14,6 +14,7 @@ import {
   type Readings,
 } from '../peer/readings.ts'
 import { histogramSamples, prometheusName } from '../admin/metrics/prometheus-text.ts'
+import { checkHostVersion } from './host-versions.ts'
 import { isApp, jobMetrics, jobValues } from './job-metrics.ts'
 
 /** The peers of a registry. Their ids are a label of each value. */
@@ -58,6 +59,7 @@ const registeredApps = new WeakMap<Registry, Set<App>>()
  * share a registry. Throws if another metric has one of the names.
  */
 export function register(source: Peer | SharedPeer | App, registry: Registry): void {
+  checkHostVersion('prom-client')
   if (isApp(source)) appsOf(registry).add(source)
   else peersOf(registry).add(source)
 }

@@ -5,6 +5,7 @@ import type { App } from '@conclave/recipes'
 import type { RunCoordinator } from 'node-cron'
 import { integerOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { claimFire } from './fires.ts'
+import { checkHostVersion } from './host-versions.ts'
 
 /** Options of `runCoordinator`. */
 export interface RunCoordinatorOptions {
@@ -32,6 +33,7 @@ export function runCoordinator(
 ): RunCoordinator {
   const bag = requireBag(options, 'the second argument of runCoordinator()')
   refuseUnknownKeys(bag, ['path', 'timeoutMs'])
+  checkHostVersion('node-cron')
   const parent = 'eachSession' in source ? source.path : '/'
   const { path = childPath(parent, 'fires') } = options
   validatePath(path)

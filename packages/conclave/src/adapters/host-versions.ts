@@ -1,0 +1,57 @@
+/**
+ * Warns of a host package whose version an adapter was not tested with. The package's manifest accepts every version,
+ * because npm would otherwise refuse to install it into services that use no adapter (ADR 0022).
+ */
+import { existsSync, readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join, resolve } from 'node:path'
+import { argv, emitWarning } from 'node:process'
+
+/** The first tested version of each major version. Fastify checks its own, by the plugin's metadata. */
+export const hostVersions = {
+  '@nestjs/common': ['10.0.0', '11.0.0', '12.0.0'],
+  '@nestjs/core': ['10.0.0', '11.0.0', '12.0.0'],
+  '@nestjs/schedule': ['4.0.0', '5.0.0', '6.0.0', '12.0.0'],
+  '@opentelemetry/api': ['1.3.0'],
+  fastify: ['4.0.0', '5.0.0'],
+  'node-cron': ['4.4.1'],
+  'prom-client': ['14.0.0', '15.0.0'],
+} as const
+
+type Host = keyof typeof hostVersions
+
+const checked = new Set<Host>()
+
+/** Warns once for each host. It only warns, since another version may well work. */
+export function checkHostVersion(host: Host): void {
+  if (checked.has(host)) return
+  checked.add(host)
+  const message = untestedHost(host, [argv[1] ?? 'package.json', 'package.json'])
+  if (message === undefined) return
+  emitWarning(message, { type: 'ConclaveWarning', code: 'CONCLAVE_HOST_VERSION' })
+}
+
+/** Returns the warning about the version that the first of these files would load, if there is one. */
+export function untestedHost(host: Host, importers: readonly string[]): string | undefined {
+  const version = installedVersion(host, importers)
+  const firsts: readonly string[] = hostVersions[host]
+  const covers = (first: string, given: string): boolean =>
+    parseInt(first) === parseInt(given) && given.localeCompare(first, 'en', { numeric: true }) >= 0
+  if (version === undefined || firsts.some((first) => covers(first, version))) return undefined
+  const range = firsts.map((first) => `^${first}`).join(' || ')
+  return `${host} ${version} is installed, and Conclave's adapter is tested with ${range}: if it fails, install one of these`
+}
+
+/** Looks for the manifest itself, since a package's `exports` can hide it. A bundled host has none. */
+function installedVersion(host: Host, importers: readonly string[]): string | undefined {
+  try {
+    const manifest = importers
+      .flatMap((importer) => createRequire(resolve(importer)).resolve.paths(host) ?? [])
+      .map((folder) => join(folder, host, 'package.json'))
+      .find((file) => existsSync(file))
+    return manifest && (JSON.parse(readFileSync(manifest, 'utf8')) as { version: string }).version
+  } catch {
+    // A process may lack the permission to read there.
+    return undefined
+  }
+}
