@@ -17,8 +17,11 @@ const report = /^process \d+ writes the report of (.+)$/
 const waitWarning = /\[CONCLAVE_WAITING\]|--trace-warnings/
 
 /** `runtime` is the command before the name of the file. */
-export async function checkReportJob(project: Project, runtime: readonly string[]): Promise<void> {
-  const program = readCode('README.md', 'ts').find((block) => block.includes('app.schedule('))
+export async function checkReportJob(
+  project: Project,
+  runtime: readonly string[],
+  program = readCode('README.md', 'ts').find((block) => block.includes('app.schedule(')),
+): Promise<void> {
   assert.ok(program !== undefined, 'README.md has no program with a job')
   project.write('job.mjs', replaced(program, { '*/5': '*' }))
   const cwd = mkdtempSync(join(project.folder, 'job-'))

@@ -17,13 +17,14 @@ const installedPackage: Plugin = {
   },
 }
 
-/**
- * Installs the package into an empty project, once for each run of a command, and puts the program there. The project
- * is deleted when this process ends. Processes that are started after this call do not use tsx.
- */
+/** Installs the package into an empty project, once for each run of a command. The project is deleted when this process ends. */
+export function installedProject(): Promise<Project> {
+  return (installed ??= install())
+}
+
+/** Puts the program into that project. Processes that are started after this call do not use tsx. */
 export async function installedProgram(entry: string): Promise<URL> {
-  installed ??= install()
-  const { folder } = await installed
+  const { folder } = await installedProject()
   const file = join(folder, `${basename(entry, '.ts')}.mjs`)
   await buildProgram([], file, entry, [installedPackage])
   process.execArgv = ['--enable-source-maps']

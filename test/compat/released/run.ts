@@ -1,0 +1,43 @@
+/**
+ * `.ci/run released`: checks that the programs of each released commit compile and run with today's package, installed
+ * from its tarball. It continues after a failure, so that one run shows all that is broken.
+ */
+import assert from 'node:assert/strict'
+import { symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { run } from '../../package/install/project.ts'
+import { installedProgram, installedProject } from '../../support/processes/installed-program.ts'
+import { releases } from '../../support/releases.ts'
+import { root } from '../../support/source-files.ts'
+import { releasedProgram } from '../../system/acceptance/released-program.ts'
+import { checkDeclarations } from './declarations.ts'
+import { checkExamples } from './examples.ts'
+
+async function check(name: string, fn: () => string | Promise<string>): Promise<void> {
+  try {
+    console.log(`${name}: ${await fn()}`)
+  } catch (error) {
+    console.log(`${name}: FAILED: ${(error as Error).message}`)
+    process.exitCode = 1
+  }
+}
+
+const project = await installedProject()
+// The project finds test tools and the hosts of adapters one folder up.
+symlinkSync(join(root, 'node_modules'), join(project.folder, '../node_modules'))
+
+await check('contexts as the options of calls', async () => {
+  const program = 'test/compat/released/contexts.ts'
+  for (const file of [await releasedProgram(program, '00a49da'), await installedProgram(program)]) {
+    assert.equal(await run('node', [fileURLToPath(file)]), 'done\n')
+  }
+  return 'accepted, as by 00a49da'
+})
+for (const release of releases) {
+  await check(`types of ${release}`, () => `${checkDeclarations(project, release)} uses compile`)
+  await check(
+    `examples of ${release}`,
+    async () => `they compile and run, with ${await checkExamples(project, release)} tests`,
+  )
+}
