@@ -42,6 +42,10 @@ export default {
       'MemberExpression[property.name=/^(localeCompare|toLocale[A-Z])/]',
       'The order of a locale differs between machines: compare with `<`.',
     ),
+    'no-excused-test': forbid(
+      'MemberExpression[object.name=/^(it|test|describe)$/][property.name=/^(skip|only|todo|fails)$/], CallExpression[callee.name=/^(it|test|describe)$/] > ObjectExpression > Property[key.name=/^(retry|skip|only|todo|fails)$/]',
+      'Every test runs, once: mend the test or the code.',
+    ),
     'no-sleep': forbid(
       'NewExpression[callee.name="Promise"] CallExpression[callee.name="setTimeout"]',
       'Tests must not sleep: pass a clock, or wait for the event.',

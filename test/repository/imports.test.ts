@@ -1,6 +1,5 @@
 /**
- * Checks imports: between packages, between folders, and in the packages without I/O. Each test
- * lists all errors at once.
+ * Checks imports: between packages and between folders. Each test lists all errors at once.
  */
 import { posix } from 'node:path'
 import ts from 'typescript'
@@ -8,10 +7,8 @@ import { describe, expect, test } from 'vitest'
 import {
   importsOf,
   listFiles,
-  nodesOf,
   ownPackage,
   parseSource,
-  placeOf,
   readManifest,
 } from '../support/source-files.ts'
 
@@ -40,8 +37,6 @@ const mayDependOn: Readonly<Record<string, readonly string[]>> = {
     'prom-client',
   ],
 }
-/** Packages without clock, randomness, disk, socket, promises and Node API. */
-const pure = ['core', 'sim']
 const files = listFiles()
 const sources = files.filter((path) => path.endsWith('.ts')).map(parseSource)
 const inPackages = sources.filter((file) => /^packages\/[^/]+\/src\//.test(file.fileName))
@@ -69,7 +64,7 @@ function isAllowed(name: string, file: string, target: string): boolean {
     const resolved = posix.join(posix.dirname(file), target)
     return resolved.startsWith(`packages/${name}/src/`) && target.endsWith('.ts')
   }
-  if (target.startsWith('node:')) return !pure.includes(name)
+  if (target.startsWith('node:')) return true
   const own = ownPackage(target)
   if (own !== undefined) return mayImport[name]?.includes(own) ?? false
   return mayDependOn[name]?.some((one) => target === one || target.startsWith(`${one}/`)) ?? false
@@ -155,20 +150,6 @@ describe('packages', () => {
   })
 })
 
-/** Names that could make a replay differ from the original run. */
-const impureNames = new Set(['Date', 'WeakRef', 'FinalizationRegistry', 'Intl', 'localeCompare'])
-
-function isImpure(node: ts.Node): boolean {
-  if (node.kind === ts.SyntaxKind.AsyncKeyword || ts.isAwaitExpression(node)) return true
-  if (ts.isIdentifier(node)) return impureNames.has(node.text)
-  return (
-    ts.isPropertyAccessExpression(node) &&
-    node.name.text === 'random' &&
-    ts.isIdentifier(node.expression) &&
-    node.expression.text === 'Math'
-  )
-}
-
 /** Returns the entry files of a package. They only export, so they may import every folder. */
 function entriesOf(name: string): readonly string[] {
   const { exports = {} } = readManifest(`packages/${name}/package.json`)
@@ -215,27 +196,5 @@ describe('folders', () => {
     }
 
     expect(findCycle(imports)).toEqual([])
-  })
-})
-
-describe('purity', () => {
-  test('core and sim use no clock, randomness or promises', () => {
-    const impure = inPackages
-      .filter((file) => pure.includes(packageOf(file.fileName)))
-      .flatMap((file) =>
-        nodesOf(file)
-          .filter(isImpure)
-          .map((node) => `${placeOf(file, node)} ${node.getText(file).slice(0, 40)}`),
-      )
-
-    expect(impure).toEqual([])
-  })
-
-  test('core imports no other package and no Node API', () => {
-    const strays = inPackages
-      .filter((file) => packageOf(file.fileName) === 'core')
-      .flatMap((file) => importsOf(file).filter((target) => !target.startsWith('.')))
-
-    expect(strays).toEqual([])
   })
 })

@@ -1,75 +1,18 @@
 /**
- * Checks the rules of the repository: the length of functions, versions, and what every file must have. Each test
- * lists all errors at once.
+ * Checks the rules of the repository: versions, references, and what every file must have. Each test lists all
+ * errors at once. The linter has the rules for code.
  */
-import ts from 'typescript'
 import { describe, expect, test } from 'vitest'
-import {
-  listFiles,
-  nodesOf,
-  ownPackage,
-  parseSource,
-  readManifest,
-  readText,
-} from '../support/source-files.ts'
+import { listFiles, ownPackage, readManifest, readText } from '../support/source-files.ts'
 
 const files = listFiles()
-const sources = files.filter((path) => path.endsWith('.ts')).map(parseSource)
-const inPackages = sources.filter((file) => /^packages\/[^/]+\/src\//.test(file.fileName))
-
-/** Returns the name of a function, or something similar if it has none. */
-function nameOf(node: ts.FunctionLikeDeclaration, file: ts.SourceFile): string {
-  if (node.name !== undefined) return node.name.getText(file)
-  if (ts.isConstructorDeclaration(node)) return 'constructor'
-  const { parent } = node
-  if (ts.isVariableDeclaration(parent) || ts.isPropertyAssignment(parent)) {
-    return parent.name.getText(file)
-  }
-  if (ts.isCallExpression(parent)) return parent.arguments[0]?.getText(file).slice(0, 60) ?? ''
-  return ''
-}
-
-/**
- * Returns whether the function only contains tests: the argument of `describe`, or the suite of an
- * interface.
- */
-function isSuite(node: ts.FunctionLikeDeclaration, file: ts.SourceFile): boolean {
-  const describes = (one: ts.Node): boolean =>
-    ts.isCallExpression(one) && /^describe\b/.test(one.expression.getText(file))
-  if (describes(node.parent)) return true
-  if (node.body === undefined || !ts.isBlock(node.body)) return false
-  return node.body.statements.some(
-    (statement) => ts.isExpressionStatement(statement) && describes(statement.expression),
-  )
-}
-
-function lineCount(file: ts.SourceFile, from: number, to: number): number {
-  const lineAt = (position: number): number => file.getLineAndCharacterOfPosition(position).line
-  return lineAt(to) - lineAt(from) + 1
-}
-
-describe('length', () => {
-  test('a function has at most 70 lines', () => {
-    const long: string[] = []
-    for (const file of sources) {
-      for (const node of nodesOf(file)) {
-        if (!ts.isFunctionLike(node) || !('body' in node) || node.body === undefined) continue
-        if (isSuite(node, file)) continue
-        const key = `${file.fileName} ${nameOf(node, file)}`
-        const lines = lineCount(file, node.getStart(file), node.end)
-        if (lines > 70) long.push(`${key}: ${lines}`)
-      }
-    }
-
-    expect(long, 'split these functions').toEqual([])
-  })
-})
+const inPackages = files.filter((path) => /^packages\/[^/]+\/src\/.+\.ts$/.test(path))
 
 describe('files', () => {
   test('every source file begins with a doc comment', () => {
-    const silent = inPackages.filter((file) => !/^(#!.*\n)?\/\*\*/.test(file.text))
+    const silent = inPackages.filter((path) => !/^(#!.*\n)?\/\*\*/.test(readText(path)))
 
-    expect(silent.map((file) => file.fileName)).toEqual([])
+    expect(silent).toEqual([])
   })
 
   test('every decision record that is cited exists', () => {
@@ -97,20 +40,6 @@ describe('files', () => {
     }
 
     expect(wrong).toEqual([])
-  })
-
-  test('no test is skipped, exclusive or repeated', () => {
-    // `retry: { attempts }` is an option of jobs, not of vitest.
-    const excuses = /\b(it|test|describe)\.(skip|only|todo|fails)\b|\bretry:(?! \{ attempts\b)/
-    const excused = sources.filter(
-      (file) => file.fileName.endsWith('.test.ts') && excuses.test(file.text),
-    )
-
-    expect(
-      excused
-        .map((file) => file.fileName)
-        .filter((path) => path !== 'test/repository/tidy.test.ts'),
-    ).toEqual([])
   })
 })
 

@@ -59,44 +59,11 @@ export function parseSource(path: string): ts.SourceFile {
   return ts.createSourceFile(path, readText(path), ts.ScriptTarget.ES2022, true)
 }
 
-const nodesOfFile = new WeakMap<ts.SourceFile, readonly ts.Node[]>()
-
-/** Returns every node of a file, outer ones first. */
-export function nodesOf(file: ts.SourceFile): readonly ts.Node[] {
-  const known = nodesOfFile.get(file)
-  if (known !== undefined) return known
-  const nodes: ts.Node[] = []
-  const visit = (node: ts.Node): void => {
-    nodes.push(node)
-    node.forEachChild(visit)
-  }
-  visit(file)
-  nodesOfFile.set(file, nodes)
-  return nodes
-}
-
-/** Returns where a node begins, for error messages: `packages/core/src/zxid.ts:12`. */
-export function placeOf(file: ts.SourceFile, node: ts.Node): string {
-  const { line } = file.getLineAndCharacterOfPosition(node.getStart(file))
-  return `${file.fileName}:${line + 1}`
-}
-
 /**
  * Returns everything that a file imports or re-exports from, with type imports and dynamic imports.
  */
 export function importsOf(file: ts.SourceFile): string[] {
-  const targets: string[] = []
-  for (const node of nodesOf(file)) {
-    let target: ts.Node | undefined
-    if (ts.isImportDeclaration(node) || ts.isExportDeclaration(node)) target = node.moduleSpecifier
-    else if (ts.isImportTypeNode(node) && ts.isLiteralTypeNode(node.argument)) {
-      target = node.argument.literal
-    } else if (ts.isCallExpression(node) && node.expression.kind === ts.SyntaxKind.ImportKeyword) {
-      target = node.arguments[0]
-    }
-    if (target !== undefined && ts.isStringLiteralLike(target)) targets.push(target.text)
-  }
-  return targets
+  return ts.preProcessFile(file.text).importedFiles.map(({ fileName }) => fileName)
 }
 
 /** Returns the folder of our package that an import names, or `undefined` for other imports. */

@@ -15,8 +15,7 @@ export interface Use {
 /** Applications pass a value in, or get it out. */
 type Direction = 'in' | 'out'
 
-const format =
-  ts.TypeFormatFlags.NoTruncation | ts.TypeFormatFlags.UseAliasDefinedOutsideCurrentScope
+const { InTypeAlias, NoTruncation, UseAliasDefinedOutsideCurrentScope } = ts.TypeFormatFlags
 
 /** Returns the lines of one file for each entry. */
 export function typedUses(folder: string): Use[][] {
@@ -94,11 +93,7 @@ class UseWriter {
     const isIn = this.#reached.in.has(type) || name.endsWith('PluginOptions')
     const isOut = this.#reached.out.has(type)
     if (symbol.flags & ts.SymbolFlags.TypeAlias) {
-      const text = this.#checker.typeToString(
-        type,
-        undefined,
-        format | ts.TypeFormatFlags.InTypeAlias,
-      )
+      const text = this.#text(type, InTypeAlias)
       return [{ of: name, code: within(`(value: ${text}): ${self} => value`) }]
     }
     const members = this.#members(type)
@@ -216,7 +211,7 @@ class UseWriter {
     return !ts.getJSDocTags(node).some(({ tagName }) => tagName.text === 'internal')
   }
 
-  #text(type: ts.Type): string {
-    return this.#checker.typeToString(type, undefined, format)
+  #text(type: ts.Type, flag = UseAliasDefinedOutsideCurrentScope): string {
+    return this.#checker.typeToString(type, undefined, flag | NoTruncation)
   }
 }
