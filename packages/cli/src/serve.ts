@@ -3,7 +3,7 @@
  * service manager can run it like any other server.
  */
 import { subscribe } from 'node:diagnostics_channel'
-import { setTimeout } from 'node:timers/promises'
+import { setImmediate, setTimeout } from 'node:timers/promises'
 import { CoordinationError, open, type Peer } from 'conclave'
 import { configurationOf, type Configuration } from './configuration/configuration.ts'
 import { exposureText, isListed, usage } from './configuration/serve-options.ts'
@@ -42,6 +42,8 @@ async function serveUntil(asked: Promise<string>, args: readonly string[]): Prom
   if (oldData !== undefined) log('warning', oldData)
   if (flags.isCheck) {
     await checked(configuration)
+    // Node.js prints the warnings about the options later.
+    await setImmediate()
     process.stdout.write(planOf(configuration))
     return 0
   }
@@ -111,10 +113,19 @@ async function opened({ options: given, source }: Configuration): Promise<Peer> 
     )
   } catch (error) {
     if (!(error instanceof CoordinationError)) throw error
-    if (error.code === 'BAD_OPTION') throw new UsageError(`${source}: ${error.message}`)
+    if (error.code === 'BAD_OPTION')
+      throw new UsageError(`${source}: ${error.message}${flagsFor(error.message)}`)
     if (error.code !== 'LISTEN_FAILED') throw error
     throw new Error(error.message.replace('zookeeper.port', '--port or clientPort'))
   }
+}
+
+/** The advice of `open` names its options, which a `zoo.cfg` cannot set. */
+function flagsFor(message: string): string {
+  if (message.startsWith('option secret is missing')) {
+    return '. The flags for these are --secret-file; --tls-cert, --tls-key and --tls-ca; and --insecure'
+  }
+  return message.includes('users in zookeeper.sasl') ? '. The flag for users is --jaas-file' : ''
 }
 
 /** Checks the options as `open` does, without opening: an aborted signal ends it before it does anything. */

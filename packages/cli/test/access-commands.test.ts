@@ -19,6 +19,24 @@ async function servedAt(zookeeper: ZooKeeperOptions) {
   return { dir, to: ['--to', `127.0.0.1:${String(peer.status().zookeeper?.port)}`] }
 }
 
+test('an auth file is the same identity in each encoding, or is refused', async () => {
+  const text = '\uFEFFann:größe\r\n'
+  const utf16 = Buffer.from(text, 'utf16le')
+  const folder = await folderWith({
+    plain: 'ann:größe',
+    marked: text,
+    utf16,
+    unmarked: utf16.subarray(2),
+  })
+  const { to } = await servedAt({ port: 0 })
+  const as = (file: string, ...args: string[]) =>
+    run([...to, '--auth-file', join(folder, file), ...args])
+
+  expect((await as('utf16', 'create', '/prices', '12', '--acl', 'auth::all')).code).toBe(0)
+  for (const file of ['plain', 'marked']) expect((await as(file, 'get', '/prices')).code).toBe(0)
+  expect((await as('unmarked', 'get', '/prices')).notes).toContain('is not text in UTF-8')
+})
+
 test('commands authenticate with a JAAS file, and read and set ACLs and quotas', async () => {
   const jaasFile = join(await folderWith({ 'jaas.conf': jaas }), 'jaas.conf')
   const { to, dir } = await servedAt({ port: 0, requireAuth: true, sasl: { jaasFile } })
@@ -88,6 +106,10 @@ describe('a zoo.cfg', () => {
   async function read(lines: readonly string[], ...flags: string[]) {
     const folder = await folderWith({
       'zoo.cfg': ['dataDir=.', 'clientPort=1', ...lines].join('\n'),
+      'good.conf': jaas,
+      'kerberos.conf': 'Server { a.Krb5LoginModule required useKeyTab=true; };',
+      'quorum.conf': 'QuorumServer { a.Module required user_peer="p"; };',
+      'broken.conf': 'Server {',
     })
     const args = ['--config', join(folder, 'zoo.cfg'), ...flags]
     return { folder, ...(await configurationOf(await readFlags(args))) }
@@ -114,6 +136,24 @@ describe('a zoo.cfg', () => {
       superUsers: ['sasl:ann', 'sasl:bob', 'x509:CN=root'],
     })
     expect(notes).toEqual([expect.stringContaining('ZooKeeper ignores it, too')])
+  })
+
+  test.each(['missing.conf', 'kerberos.conf', 'quorum.conf', 'broken.conf'])(
+    'that names %s, and requires no SASL, gets a warning',
+    async (name) => {
+      const { options, notes } = await read([`java.security.auth.login.config=${name}`])
+
+      expect(options.zookeeper?.sasl).toBe(undefined)
+      expect(notes).toEqual([
+        expect.stringMatching(`zoo.cfg:3: .* is ignored, so no client can use SASL: .*${name}`),
+      ])
+    },
+  )
+
+  test('that names a usable JAAS file offers SASL without requiring it', async () => {
+    const { options, notes, folder } = await read(['java.security.auth.login.config=good.conf'])
+
+    expect([options.zookeeper?.sasl, notes]).toEqual([{ jaasFile: join(folder, 'good.conf') }, []])
   })
 
   test('can name the JAAS file, and enforce several schemes', async () => {

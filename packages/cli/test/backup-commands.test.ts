@@ -26,6 +26,17 @@ async function backedUp(): Promise<{ readonly folder: string; readonly file: str
   return { folder, file }
 }
 
+test('restore takes a zoo.cfg without the files that only the port for clients needs', async () => {
+  const { file } = await backedUp()
+  const lines = ['dataDir=.', 'sessionRequireClientSASLAuth=true', 'secureClientPort=2281']
+  const folder = await folderWith({ 'zoo.cfg': lines.join('\n') })
+
+  expect(await run(['restore', file, '--config', join(folder, 'zoo.cfg')])).toMatchObject({
+    code: 0,
+    out: expect.stringContaining(`restored peer 1 in ${join(folder, 'conclave')}`) as string,
+  })
+})
+
 describe('inspect', () => {
   test('shows what a backup contains', async () => {
     const { file } = await backedUp()

@@ -12,6 +12,15 @@ const shared = sharedPeer()
 const type = (...lines: readonly string[]): Promise<Output> =>
   run(['shell', '--to', shared().to], { input: `${lines.join('\n')}\n` })
 
+test('a script in UTF-16 is read', async () => {
+  const input = Buffer.from('\uFEFFcreate /saved größe\r\nget /saved\r\nrm /saved\r\n', 'utf16le')
+
+  expect(await run(['shell', '--to', shared().to], { input })).toMatchObject({
+    code: 0,
+    out: '/saved\ngröße\n/saved\n',
+  })
+})
+
 test('all commands run in one session', async () => {
   const lines = [
     '# a comment',

@@ -12,6 +12,7 @@ import {
 import { credentialsIn, pathOf, readText, secretsIn } from './text-file.ts'
 import { reasonOf, UsageError } from './usage.ts'
 import { readZooCfg } from './zoo-cfg.ts'
+import type { AccessFlags } from './zoo-cfg-security.ts'
 
 export type Renewed = Parameters<Peer['renewCertificates']>[0]
 
@@ -39,7 +40,7 @@ const alone: Configuration = {
 }
 
 /** Reads the configuration file, if the flags name one. Flags override the file. */
-export async function configurationOf(flags: ServeFlags): Promise<Configuration> {
+export async function configurationOf(flags: ServeFlags & AccessFlags): Promise<Configuration> {
   const { config } = flags
   const read = config === undefined ? alone : await readFileOf(config, flags)
   const { options } = read
@@ -101,8 +102,8 @@ function membershipOf(
   )
 }
 
-function readFileOf(file: string, { jaasFile }: ServeFlags): Promise<Configuration> {
-  return file.toLowerCase().endsWith('.json') ? readJsonFile(file) : readZooCfg(file, jaasFile)
+function readFileOf(file: string, flags: AccessFlags): Promise<Configuration> {
+  return file.toLowerCase().endsWith('.json') ? readJsonFile(file) : readZooCfg(file, flags)
 }
 
 type Bag = Record<string, unknown>

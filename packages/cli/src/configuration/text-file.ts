@@ -6,6 +6,7 @@ import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { resolve } from 'node:path'
 import type { Readable } from 'node:stream'
+import { TextDecoder } from 'node:util'
 import type { OpenOptions } from 'conclave'
 import { reasonOf, UsageError } from './usage.ts'
 
@@ -47,14 +48,34 @@ export async function readBytes(file: string, messages: Messages = {}): Promise<
 
 /** Returns the text of these bytes, without a byte order mark. */
 export function decode(bytes: Buffer): TextFile {
-  const mark = bytes.toString('latin1', 0, 2)
+  const utf16 = utf16Of(bytes)
   // Decoders remove the byte order mark.
-  if (mark === '\xFF\xFE' || mark === '\xFE\xFF') {
-    const name = mark === '\xFF\xFE' ? 'utf-16le' : 'utf-16be'
-    return { text: new TextDecoder(name).decode(bytes), encoding: 'UTF-16' }
-  }
+  if (utf16 !== undefined) return { text: new TextDecoder(utf16).decode(bytes), encoding: 'UTF-16' }
   if (isUtf8(bytes)) return { text: new TextDecoder().decode(bytes), encoding: 'UTF-8' }
   return { text: bytes.toString('latin1'), encoding: 'ISO-8859-1' }
+}
+
+/** Yields the text of a stream in UTF-8 or UTF-16. */
+export async function* decodeStream(
+  stream: AsyncIterable<Buffer | string>,
+): AsyncGenerator<string> {
+  let decoder: TextDecoder | undefined
+  let bytes = Buffer.alloc(0)
+  for await (const chunk of stream) {
+    bytes = Buffer.concat([bytes, Buffer.from(chunk)])
+    // Perhaps half a byte order mark.
+    if (decoder === undefined && bytes.length === 1 && bytes.readUInt8() >= 0xfe) continue
+    decoder ??= new TextDecoder(utf16Of(bytes))
+    yield decoder.decode(bytes, { stream: true })
+    bytes = Buffer.alloc(0)
+  }
+  yield (decoder ?? new TextDecoder()).decode(bytes)
+}
+
+function utf16Of(bytes: Buffer): 'utf-16le' | 'utf-16be' | undefined {
+  const mark = bytes.toString('latin1', 0, 2)
+  if (mark === '\xFF\xFE') return 'utf-16le'
+  return mark === '\xFE\xFF' ? 'utf-16be' : undefined
 }
 
 function notText(file: string, { before = '', fix }: Messages): UsageError {

@@ -57,7 +57,7 @@ const ignored: Readonly<Record<string, Ignored>> = {
   },
   allowSaslFailedClients: { reason: 'a client that fails SASL is disconnected', same: 'false' },
   'SASLAuthenticationProvider.superPassword': {
-    reason: 'add the user to the JAAS file, and name it in superUser',
+    reason: 'add user_super to the JAAS file, and set superUser=super',
   },
   jaasLoginRenew: { reason: 'it is for Kerberos, which is not supported' },
   'DigestAuthenticationProvider.digestAlg': { reason: 'digests are SHA-1', same: 'sha1' },

@@ -1,6 +1,6 @@
 /** The settings of `zoo.cfg` that say which clients a peer admits, and the PEM files for clients and for links between peers. */
 import { dirname, resolve } from 'node:path'
-import type { OpenOptions, ZooKeeperOptions } from 'conclave'
+import type { JaasFile, OpenOptions, ZooKeeperOptions } from 'conclave'
 import type { Properties } from './properties.ts'
 import { listenHostOf, without } from './serve-options.ts'
 import { pemIn, readText } from './text-file.ts'
@@ -13,10 +13,23 @@ const jaasAdvice = `name a JAAS file with --jaas-file or ${jaasKey}`
 const knownProviders =
   /^org\.apache\.zookeeper\.server\.auth\.(SASL|X509|Digest|IP)AuthenticationProvider$/
 
-/** `jaasFlag` is the value of `--jaas-file`. Throws a `UsageError`. */
-export function accessIn(cfg: Properties, jaasFlag: string | undefined, notes: string[]): Access {
+/** What decides about the admission of clients, besides the file. */
+export interface AccessFlags {
+  /** The value of `--jaas-file`. */
+  readonly jaasFile?: string | undefined
+  /** True for a command that only needs to know the peer, and serves no client. */
+  readonly ignoresClients?: boolean
+}
+
+/** Throws a `UsageError`. */
+export async function accessIn(
+  cfg: Properties,
+  flags: AccessFlags,
+  notes: string[],
+): Promise<Access> {
+  if (flags.ignoresClients === true) return {}
   const named = cfg.text(jaasKey)
-  const jaasFile = jaasFlag ?? (named && resolve(dirname(cfg.file), named))
+  const jaasFile = flags.jaasFile ?? (named && resolve(dirname(cfg.file), named))
   const section = cfg.text('sasl.serverconfig')
   for (const key of cfg.keysFrom('authProvider.')) {
     const [, provider] = knownProviders.exec(cfg.text(key) ?? '') ?? []
@@ -24,12 +37,36 @@ export function accessIn(cfg: Properties, jaasFlag: string | undefined, notes: s
     if (provider === undefined) notes.push(`${ignored}: the schemes are sasl, x509, digest and ip`)
     if (provider === 'SASL' && jaasFile === undefined) notes.push(`${ignored}: ${jaasAdvice}`)
   }
+  const requireAuth = requiredIn(cfg, jaasFile !== undefined)
+  const sasl = jaasFile === undefined ? undefined : { jaasFile, section }
+  // Such a line is often left from another setup. Earlier versions ignored it, so it must not stop a start.
+  const isOptional = flags.jaasFile === undefined && ![requireAuth].flat().includes('sasl')
+  const fault = sasl !== undefined && isOptional ? await faultOf(sasl) : undefined
+  if (fault !== undefined) {
+    notes.push(
+      `${cfg.placeOf(jaasKey)}: ${jaasKey} is ignored, so no client can use SASL: ${fault}`,
+    )
+  }
   return without({
-    requireAuth: requiredIn(cfg, jaasFile !== undefined),
-    sasl: jaasFile === undefined ? undefined : { jaasFile, section },
+    requireAuth,
+    sasl: fault === undefined ? sasl : undefined,
     superUsers: superUsersIn(cfg),
     superDigest: cfg.text('DigestAuthenticationProvider.superDigest'),
   })
+}
+
+/** Returns why `open` would refuse a JAAS file. An aborted signal ends it after the check of its options. */
+async function faultOf(sasl: JaasFile): Promise<string | undefined> {
+  const { CoordinationError, open } = await import('conclave')
+  // The real start warns of the user `super`, if its options call for that.
+  const zookeeper = { port: 0, sasl, superUsers: ['sasl:super'] }
+  const signal = AbortSignal.abort()
+  const error = await open({ id: 1, dir: '.', ensemble: 'standalone', zookeeper, signal }).catch(
+    (reason: unknown) => reason,
+  )
+  return error instanceof CoordinationError && error.code === 'BAD_OPTION'
+    ? error.message
+    : undefined
 }
 
 function requiredIn(cfg: Properties, hasUsers: boolean): Access['requireAuth'] {

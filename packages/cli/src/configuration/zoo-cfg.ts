@@ -19,7 +19,7 @@ import {
 import { readText } from './text-file.ts'
 import { reasonOf, UsageError } from './usage.ts'
 import { ignoredSettings } from './zoo-cfg-ignored.ts'
-import { accessIn, linkTlsIn, securePortIn } from './zoo-cfg-security.ts'
+import { accessIn, linkTlsIn, securePortIn, type AccessFlags } from './zoo-cfg-security.ts'
 
 const defaultTickMs = 3_000
 const longestSessionMs = 60_000
@@ -28,8 +28,8 @@ const maxPeerId = 255
 /** A server, and how its vote counts. */
 type ListedServer = ServerLine & Counting
 
-/** Reads `zoo.cfg` and the files that it names. `jaasFile` is from the flag. Throws a `UsageError`. */
-export async function readZooCfg(file: string, jaasFile?: string): Promise<Configuration> {
+/** Reads `zoo.cfg` and the files that it names. Throws a `UsageError`. */
+export async function readZooCfg(file: string, flags: AccessFlags = {}): Promise<Configuration> {
   const cfg = await Properties.read(file)
   const notes: string[] = []
   const dataDir = cfg.text('dataDir')
@@ -46,8 +46,8 @@ export async function readZooCfg(file: string, jaasFile?: string): Promise<Confi
   const self = servers.find((server) => server.id === id)
   checkPeerType(cfg, self, notes)
   const times = timesIn(cfg, notes)
-  const secure = await securePortIn(cfg)
-  const clientPlace = clientPlaceIn(cfg, self, secure !== undefined)
+  const secure = flags.ignoresClients === true ? undefined : await securePortIn(cfg)
+  const clientPlace = clientPlaceIn(cfg, self, cfg.text('secureClientPort') !== undefined)
   const links = await linkTlsIn(cfg)
   const tls = isStandalone ? undefined : links
   const options: OpenOptions = {
@@ -66,7 +66,7 @@ export async function readZooCfg(file: string, jaasFile?: string): Promise<Confi
       ...times.zookeeper,
       maxClientCnxns: cfg.integer('maxClientCnxns', 0) ?? 60,
       fourLetterWords: wordsIn(cfg, notes),
-      ...accessIn(cfg, jaasFile, notes),
+      ...(await accessIn(cfg, flags, notes)),
       reconfigEnabled: cfg.flag('reconfigEnabled') ?? false,
       readOnlyMode: cfg.flag('readonlymode.enabled') ?? false,
       settings: {

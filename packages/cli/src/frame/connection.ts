@@ -1,9 +1,9 @@
 /** The ensemble that `--to` or `--dir` names. The session opens when a command first asks for it. */
 import type { Session } from 'conclave'
-import { createReadStream } from 'node:fs'
+import { emitWarning } from 'node:process'
 import type { ConnectionOptions } from 'node:tls'
-import { readBounded } from '../configuration/text-file.ts'
-import { reasonOf, UsageError } from '../configuration/usage.ts'
+import { pemIn, readAnyText } from '../configuration/text-file.ts'
+import { UsageError } from '../configuration/usage.ts'
 import { PeerDirectory } from '../directory/peer-directory.ts'
 import type { ZnodeReader } from '../directory/stopped-tree.ts'
 import type { commonFlags } from './arguments.ts'
@@ -62,9 +62,9 @@ export class Connection implements Ensemble {
     const { 'tls-ca': ca, 'tls-cert': cert, 'tls-key': key } = this.#flags
     if (ca === undefined && cert === undefined && key === undefined) return undefined
     return {
-      ...(ca === undefined ? {} : { ca: await textIn(ca, '--tls-ca') }),
-      ...(cert === undefined ? {} : { cert: await textIn(cert, '--tls-cert') }),
-      ...(key === undefined ? {} : { key: await textIn(key, '--tls-key') }),
+      ...(ca === undefined ? {} : { ca: await pemIn(ca, '--tls-ca: ') }),
+      ...(cert === undefined ? {} : { cert: await pemIn(cert, '--tls-cert: ') }),
+      ...(key === undefined ? {} : { key: await pemIn(key, '--tls-key: ') }),
     }
   }
 
@@ -94,8 +94,8 @@ export class Connection implements Ensemble {
     // Otherwise `connect` would wait for the peer.
     await this.directory?.assertRunning()
     const { 'auth-file': authFile, 'jaas-file': jaasFile } = this.#flags
-    const proof = authFile === undefined ? undefined : await textIn(authFile, '--auth-file')
-    const auth = proof === undefined ? [] : [{ scheme: 'digest', proof: proof.trim() }]
+    const auth =
+      authFile === undefined ? [] : [{ scheme: 'digest', proof: await proofIn(authFile) }]
     const sasl = jaasFile === undefined ? undefined : { jaasFile }
     const options = { ...this.#limits, auth, sasl, tls: await this.tls() }
     const { connect } = await import('conclave')
@@ -113,10 +113,13 @@ function serversFrom(to = process.env['CONCLAVE_TO']): string {
   return servers.includes('://') ? servers : `zk://${servers}`
 }
 
-async function textIn(file: string, flag: string): Promise<string> {
-  try {
-    return (await readBounded(createReadStream(file), file)).toString()
-  } catch (error) {
-    throw new UsageError(`${flag}: ${reasonOf(error)}`)
-  }
+async function proofIn(file: string): Promise<string> {
+  const { text, encoding } = await readAnyText(file, { before: '--auth-file: ' })
+  if (encoding !== 'ISO-8859-1') return text.trim()
+  // Earlier versions read such a file in this way, and ACLs may name the identity that it gave.
+  emitWarning(
+    `--auth-file: ${file} is not text in UTF-8, so its letters beyond ASCII are lost, and other clients get another identity from this password`,
+    'ConclaveWarning',
+  )
+  return Buffer.from(text, 'latin1').toString().trim()
 }

@@ -1,6 +1,7 @@
 /** `conclave shell`: many commands in one session, from a terminal or a pipe. */
 import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
+import { decodeStream } from '../configuration/text-file.ts'
 import { reasonOf, UsageError } from '../configuration/usage.ts'
 import { defineCommand, type Command, type Invocation } from '../frame/command.ts'
 import { exitCodes } from '../frame/exit-codes.ts'
@@ -27,7 +28,7 @@ at the first command that fails, with its exit code. A line that begins with # i
         screen.note(`${ensemble.servers}; help lists the commands, exit ends the shell`)
       const lines = isTerminal
         ? terminalLines('conclave> ', (line) => completionsOf(line, commands, ensemble))
-        : createInterface({ input: screen.input, crlfDelay: Infinity })
+        : createInterface({ input: Readable.from(decodeStream(screen.input)), crlfDelay: Infinity })
       for await (const line of lines) {
         const text = line.trim()
         if (text === 'exit' || text === 'quit') break

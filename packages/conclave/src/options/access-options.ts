@@ -4,6 +4,7 @@ import { badOption, badSecretOption, type Bag } from '@conclave/runtime'
 import type { ClientAccess, ListenPlace } from '@conclave/zookeeper'
 import { isLoopback } from './network-options.ts'
 import { saslUsersOption } from './sasl-options.ts'
+import { checkSuperDigest } from './weak-credentials.ts'
 
 export const accessKeys = ['requireAuth', 'sasl', 'superUsers', 'superDigest']
 
@@ -17,7 +18,8 @@ const needs = {
 
 /** Throws `BAD_OPTION`. */
 export function accessOption(bag: Bag, secure: ListenPlace | null): ClientAccess {
-  const users = saslUsersOption(bag['sasl'])
+  const superUsers = superUsersOption(bag['superUsers'])
+  const users = saslUsersOption(bag['sasl'], superUsers)
   const possible: Scheme[] = []
   if (users !== null) possible.push('sasl')
   if ((secure?.tls?.clientAuth ?? 'none') !== 'none') possible.push('x509')
@@ -25,7 +27,7 @@ export function accessOption(bag: Bag, secure: ListenPlace | null): ClientAccess
     users,
     required: requiredOption(bag['requireAuth'], possible),
     superDigest: superDigestOption(bag['superDigest']),
-    superUsers: superUsersOption(bag['superUsers']),
+    superUsers,
   }
 }
 
@@ -70,7 +72,10 @@ function superUsersOption(value: unknown): readonly string[] {
 
 function superDigestOption(value: unknown): string | null {
   if (value === undefined) return null
-  if (typeof value === 'string' && /^[^:]+:[A-Za-z0-9+/]{27}=$/.test(value)) return value
+  if (typeof value === 'string' && /^[^:]+:[A-Za-z0-9+/]{27}=$/.test(value)) {
+    checkSuperDigest(value)
+    return value
+  }
   // Do not show the value: it may be a plain password.
   throw new CoordinationError(
     'BAD_OPTION',

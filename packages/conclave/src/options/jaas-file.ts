@@ -1,9 +1,9 @@
 /** Reads the names and passwords for SASL from a JAAS file. No error shows any of its values. */
-import { isUtf8 } from 'node:buffer'
 import { closeSync, openSync, readSync } from 'node:fs'
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import { badSecretOption } from '@conclave/runtime'
 import { JaasSyntaxError, parseJaas, type JaasModule } from '@conclave/zookeeper'
+import { savedText } from './saved-text.ts'
 
 /** A JAAS file, as ZooKeeper and its Java client read it. Only DIGEST-MD5 is supported, not Kerberos. */
 export interface JaasFile {
@@ -62,18 +62,14 @@ function sectionsIn(file: string): ReadonlyMap<string, readonly JaasModule[]> {
   }
 }
 
-/** Reads text as editors save it: in UTF-8 or UTF-16, with or without a byte order mark. */
 function textOf(file: string): string {
   const bytes = bytesOf(file)
   if (bytes.length > maxBytes) {
     throw fault(`${file} has more than ${String(maxBytes)} bytes: name a JAAS file`)
   }
-  const mark = bytes.toString('latin1', 0, 2)
-  if (mark === '\xFF\xFE') return new TextDecoder('utf-16le').decode(bytes)
-  if (mark === '\xFE\xFF') return new TextDecoder('utf-16be').decode(bytes)
-  if (bytes.includes(0)) throw fault(`${file} is not text in UTF-8: save it with this encoding`)
-  // Older files have comments in a local encoding.
-  return isUtf8(bytes) ? new TextDecoder().decode(bytes) : bytes.toString('latin1')
+  const text = savedText(bytes)
+  if (text.includes('\0')) throw fault(`${file} is not text in UTF-8: save it with this encoding`)
+  return text
 }
 
 /** Reads at most one byte more than the limit. */

@@ -13,6 +13,7 @@ import {
 import { certificateNames, type AddressSource, type Discovery } from './discovery-options.ts'
 import type { ListedMember } from './member-options.ts'
 import { linkTlsOption } from './tls-options.ts'
+import { checkSecret } from './weak-credentials.ts'
 
 export interface NetworkOptions extends Protection {
   /** With discovery, a part that is missing follows from the discovered addresses: see `listenCandidates`. */
@@ -100,7 +101,7 @@ export function protectionOption(bag: Bag, source: AddressSource | null): Protec
 /**
  * Throws `BAD_OPTION` if peers on other machines could connect without a secret, a certificate, or the
  * application's word that this is intended. A member at a wildcard address is on no other machine that
- * this peer could reach; that peer checks where it listens itself.
+ * this peer could reach; that peer checks where it listens itself. Warns of a weak secret.
  */
 export function refuseExposure(
   { listen, secret, tls, insecure }: NetworkOptions,
@@ -109,6 +110,7 @@ export function refuseExposure(
   const hosts = places.flatMap(({ address }) => (address === undefined ? [] : [address.host]))
   const reached = [...hosts.filter((host) => !isWildcard(host)), listen.host ?? []].flat()
   const exposed = reached.find((host) => !isLoopback(host))
+  for (const one of secret ?? []) checkSecret(one, exposed !== undefined && tls === null)
   if (secret !== null || tls !== null || exposed === undefined || insecure) return
   const what = exposed === anyHost ? 'this peer' : exposed
   throw new CoordinationError(

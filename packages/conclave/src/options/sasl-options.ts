@@ -3,6 +3,7 @@ import { CoordinationError } from '@conclave/core/internal'
 import { badSecretOption, refuseUnknownKeys, requireBag, type Bag } from '@conclave/runtime'
 import { SaslLogin, SaslUsers } from '@conclave/zookeeper'
 import { readJaasSection } from './jaas-file.ts'
+import { checkPassword, warnOnce } from './weak-credentials.ts'
 
 /** The users that a peer knows. */
 export interface SaslUserList {
@@ -23,11 +24,21 @@ const maxNameLength = 256
 const userPrefix = 'user_'
 
 /** Checks the option `zookeeper.sasl`. Throws `BAD_OPTION`. */
-export function saslUsersOption(given: unknown): SaslUsers | null {
+export function saslUsersOption(given: unknown, superUsers: readonly string[]): SaslUsers | null {
   if (given === undefined) return null
   const key = 'zookeeper.sasl'
   const bag = saslBag(given, key, ['users'])
   const users = bag['jaasFile'] === undefined ? listedUsers(bag['users']) : usersInFile(bag, key)
+  for (const [name, passwords] of users) {
+    for (const password of passwords)
+      checkPassword(password, `the password of the SASL user ${name}`)
+  }
+  if (users.some(([name]) => name === 'super') && !superUsers.includes('sasl:super')) {
+    warnOnce(
+      'CONCLAVE_SUPER_USER',
+      "the SASL user super is an ordinary user here, but in Apache ZooKeeper it passes every ACL entry of the scheme sasl: to let it ignore all ACLs, set superUser=super in zoo.cfg, or zookeeper.superUsers: ['sasl:super']",
+    )
+  }
   return new SaslUsers(users)
 }
 
@@ -65,14 +76,19 @@ export function saslLoginOption(given: unknown): SaslLogin | undefined {
   if (!isName(username)) {
     throw badSecretOption('sasl.username', username, `expected a name of ${nameLengths}`)
   }
-  if (isPassword(password)) return new SaslLogin(username, password)
+  if (isPassword(password)) return loginOf(username, password)
   throw badSecretOption('sasl.password', password, 'expected a password that is not empty')
+}
+
+function loginOf(username: string, password: string): SaslLogin {
+  checkPassword(password, `the password of the SASL user ${username}`)
+  return new SaslLogin(username, password)
 }
 
 function loginInFile(file: unknown, section: unknown): SaslLogin {
   const { options, wrong } = readJaasSection(file, section, 'sasl')
   const [username, password] = [options.get('username'), options.get('password')]
-  if (isName(username) && isPassword(password)) return new SaslLogin(username, password)
+  if (isName(username) && isPassword(password)) return loginOf(username, password)
   throw wrong('needs username="…" and password="…"')
 }
 

@@ -1,6 +1,6 @@
 /** Checks certificates and keys in options, so that a mistake shows before the first connection. */
 import { X509Certificate } from 'node:crypto'
-import { createSecureContext, type SecureContextOptions } from 'node:tls'
+import { createSecureContext, type ConnectionOptions, type SecureContextOptions } from 'node:tls'
 import { isBytes } from '@conclave/core/internal'
 import { CoordinationError, type Bytes } from '@conclave/core'
 import { PeerTls } from '@conclave/net'
@@ -11,6 +11,7 @@ import {
   requireBag,
   type Bag,
 } from '@conclave/runtime'
+import { savedText, utf16Of } from './saved-text.ts'
 
 /** A certificate and its key. Give the contents of PEM files, not their paths. */
 export interface TlsCredentials {
@@ -82,8 +83,20 @@ export function credentialsOption(bag: Bag, key: string): Credentials {
   return credentials
 }
 
+/** Checks the option `tls` of a client, which are those of `tls.connect`. Throws `BAD_OPTION`. */
+export function clientTlsOption(given: ConnectionOptions): ConnectionOptions {
+  const options = { ...given }
+  for (const key of ['cert', 'key', 'ca'] as const) {
+    const pem = given[key]
+    // OpenSSL would skip such an authority in silence.
+    if (isBytes(pem) && utf16Of(pem) !== undefined) options[key] = savedText(pem)
+  }
+  requireUsable(options, 'tls')
+  return options
+}
+
 /** Throws `BAD_OPTION` if TLS cannot use the options. */
-export function requireUsable(options: SecureContextOptions, key: string): void {
+function requireUsable(options: SecureContextOptions, key: string): void {
   try {
     createSecureContext(options)
   } catch (error) {
@@ -150,10 +163,10 @@ function unused(key: string, option: string): CoordinationError {
 }
 
 function pemOption(value: unknown, key: string, label: string): string | Buffer {
-  const text = isBytes(value) ? Buffer.from(value).toString('latin1') : value
+  const text = isBytes(value) ? savedText(value) : value
   // Never the value: it may be a key.
   if (typeof text === 'string' && text.includes(`${label}-----`)) {
-    return isBytes(value) ? Buffer.from(value) : (value as string)
+    return isBytes(value) && utf16Of(value) === undefined ? Buffer.from(value) : text
   }
   const what = typeof value === 'string' || isBytes(value) ? 'not PEM' : 'missing'
   const hint = `expected the contents of the file, starting with -----BEGIN ${label}-----`

@@ -1,5 +1,6 @@
 /** Dumps as lines of JSON, and loading them into another ensemble, also over ZooKeeper's protocol. */
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { connect, type Session } from 'conclave'
 import { dump, load } from 'conclave/backup'
 import { expect, onTestFinished, test } from 'vitest'
@@ -111,6 +112,57 @@ test('a loaded queue continues its sequence numbers, and ids are not taken for t
   expect(await add(remote, '/app/times')).toBe('/app/times/item-0000000001')
   expect(await add(remote, '/old')).toBe('/old/item-0000001201')
   expect(await remote.children('/old')).toHaveLength(2)
+})
+
+test('names that only end in digits neither fail a load nor slow it, and the advice of the warning works', async () => {
+  const { session, remote } = await newSession()
+  const warnings: string[] = []
+  const note = ({ code, message }: NodeJS.ErrnoException): void => {
+    if (code === 'CONCLAVE_SEQUENCE_NOT_RAISED') warnings.push(message)
+  }
+  process.on('warning', note)
+  onTestFinished(() => void process.off('warning', note))
+  const appendOnly = [{ permissions: 'rc', scheme: 'world', id: 'anyone' }]
+  const lines = [
+    ...[{ path: '/orders' }, { path: '/orders/no-0000012000' }],
+    ...[{ path: '/invoices', acl: appendOnly }, { path: '/invoices/2026-0000000007' }],
+    ...[
+      { path: '/stated' },
+      { path: '/stated/id-0000000500' },
+      { path: '/stated', nextSequence: 3 },
+    ],
+    { path: '/invoices', quota: { hard: { count: 10 } } },
+  ]
+  const nextIn = async (path: string): Promise<string> =>
+    (await session.create(`${path}/`, '', { sequential: true })).path
+
+  for (const dryRun of [true, false]) {
+    expect(await load(remote, dumpOf(lines), { dryRun })).toMatchObject({ created: 6, quotas: 1 })
+  }
+  expect(await session.exists('/orders', { read: 'linearizable' })).toMatchObject({ cversion: 1 })
+  expect(await nextIn('/stated')).toBe('/stated/0000000003')
+  await new Promise((resolve) => process.nextTick(resolve))
+  expect(warnings).toEqual([expect.stringContaining('of 2 of the parents'), warnings[0]])
+  await load(session, dumpOf([JSON.parse(/\{.*\}/.exec(warnings[0]!)![0]) as object]))
+  expect(await nextIn('/orders')).toBe('/orders/0000012001')
+})
+
+test('a dump that PowerShell has saved in UTF-16 is loaded, however its bytes arrive', async () => {
+  const { session } = await newSession()
+  const saved = Buffer.from(
+    '\uFEFF{"path":"/a","text":"größe 😀"}\r\n{"path":"/a/\u0a0a"}\r\n',
+    'utf16le',
+  )
+  const byByte = (bytes: Buffer): Readable =>
+    Readable.from([...bytes].map((byte) => Buffer.of(byte)))
+
+  for (const bytes of [saved, Buffer.from(saved).swap16()]) {
+    expect(await load(session, byByte(bytes))).toMatchObject({ created: 2 })
+    expect(Buffer.from((await session.get('/a')).data).toString()).toBe('größe 😀')
+    await session.delete('/a', { recursive: true })
+  }
+  await expect(load(session, byByte(saved.subarray(0, -1)))).rejects.toThrow('cut short')
+  await expect(load(session, byByte(saved.subarray(2)))).rejects.toThrow('not text in UTF-8')
 })
 
 test('a dump that lacks unreadable znodes fails, unless onUnreadable allows it', async () => {

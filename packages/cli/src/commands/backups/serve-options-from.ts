@@ -12,5 +12,5 @@ export async function serveOptionsFrom(
   const args = Object.entries(given).flatMap(([name, value]) =>
     name in own && name in serveFlags && typeof value === 'string' ? [`--${name}=${value}`] : [],
   )
-  return (await configurationOf(await readFlags(args))).options
+  return (await configurationOf({ ...(await readFlags(args)), ignoresClients: true })).options
 }

@@ -1,6 +1,6 @@
 /** Where `load` writes: to a session. A dry run has another target (dry-run-target.ts). */
 import type { AclLine, Call, QuotaLimits, Session, Transaction } from '@conclave/core'
-import { createCountOf } from './sequence-numbers.ts'
+import { createCountOf, type SequenceTarget } from './sequence-numbers.ts'
 
 /** One write of a transaction. */
 export interface LoadStep {
@@ -10,12 +10,8 @@ export interface LoadStep {
   readonly acl?: readonly AclLine[] | undefined
 }
 
-export interface LoadTarget {
-  /** Returns the next sequence number of a znode; `undefined` if the znode does not exist. */
-  createCount(path: string): Promise<number | undefined>
+export interface LoadTarget extends SequenceTarget {
   commit(steps: readonly LoadStep[]): Promise<void>
-  /** Raises the next sequence number of a znode by `count`. */
-  skipSequences(path: string, count: number): Promise<void>
   setAcl(path: string, acl: readonly AclLine[]): Promise<void>
   setQuota(path: string, quota: QuotaLimits): Promise<void>
 }

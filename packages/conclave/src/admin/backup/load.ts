@@ -2,7 +2,7 @@
  * Creates the znodes of a dump, through any session. They are written in transactions, so that the way to the ensemble
  * and back is not waited for at each znode.
  */
-import { CoordinationError, parentOf } from '@conclave/core/internal'
+import { CoordinationError } from '@conclave/core/internal'
 import type { Call, Session } from '@conclave/core'
 import { flagOption, refuseUnknownKeys, requireBag, wordOption } from '@conclave/runtime'
 import { resolveCall } from '../../options/options.ts'
@@ -17,7 +17,7 @@ import {
   type LoadStep,
   type LoadTarget,
 } from './load-target.ts'
-import { checkSkipped, maxGuessedSequence, sequenceOf } from './sequence-numbers.ts'
+import { NextSequences } from './sequence-numbers.ts'
 
 /** Options of `load`. `timeoutMs` limits each of its calls. */
 export interface LoadOptions extends Call {
@@ -52,7 +52,7 @@ const keys = ['existing', 'dryRun', 'onProgress', 'signal', 'timeoutMs']
 
 /**
  * Creates the znodes of a `dump` at the same paths. Missing znodes above the first one are created too. Ephemeral znodes
- * are left out. New sequential znodes get higher numbers than the loaded ones.
+ * are left out. New sequential znodes get higher numbers than the loaded ones, or a warning says why not.
  *
  * If it rejects, a part may be loaded: correct the cause, and load again with `existing: 'replace'` or `'keep'`. Rejects
  * with `BAD_BACKUP` and the number of an invalid line.
@@ -91,8 +91,7 @@ class Loading {
   readonly #target: LoadTarget
   readonly #manner: Manner
   readonly #counts = { created: 0, replaced: 0, kept: 0, ephemerals: 0, quotas: 0 }
-  /** The lowest next sequence number of each parent of sequential znodes. */
-  readonly #sequences = new Map<string, number>()
+  readonly #sequences = new NextSequences()
   #progress: Progress = { znodes: 0, bytes: 0 }
   #batch: Batched[] = []
   #batchBytes = 0
@@ -112,11 +111,10 @@ class Loading {
     }
     if (isSystem(path)) return
     if (nextSequence !== undefined) {
-      this.#noteSequence(path, nextSequence)
+      this.#sequences.state(path, nextSequence)
       return
     }
-    const sequence = sequenceOf(path)
-    if (sequence < maxGuessedSequence) this.#noteSequence(parentOf(path), sequence + 1)
+    this.#sequences.guessFrom(path)
     const data = dataOf(line)
     const bytes = data.length + Buffer.byteLength(path + JSON.stringify(acl ?? []))
     if (this.#batch.length >= maxBatchCount || this.#batchBytes + bytes > maxBatchBytes) {
@@ -129,17 +127,8 @@ class Loading {
   /** Writes all that waits. */
   async finish(): Promise<Loaded> {
     await this.#write()
-    for (const [path, next] of this.#sequences) {
-      const count = next - ((await this.#target.createCount(path)) ?? next)
-      checkSkipped(path, count)
-      if (count > 0) await this.#target.skipSequences(path, count)
-    }
-    this.#sequences.clear()
+    await this.#sequences.applyTo(this.#target)
     return { ...this.#counts }
-  }
-
-  #noteSequence(path: string, next: number): void {
-    this.#sequences.set(path, Math.max(next, this.#sequences.get(path) ?? 0))
   }
 
   async #setQuota({ path, quota }: DumpedZnode): Promise<void> {

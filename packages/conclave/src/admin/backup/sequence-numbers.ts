@@ -2,7 +2,8 @@
  * Keeps queues of sequential znodes working after a load. A parent numbers its sequential children by its count of
  * creates, which no request can set: `load` raises it by creating and deleting a child.
  */
-import { CoordinationError } from '@conclave/core/internal'
+import { emitWarning } from 'node:process'
+import { CoordinationError, parentOf } from '@conclave/core/internal'
 import type { Stat } from '@conclave/core'
 
 /** Each skipped number costs a create and a delete. */
@@ -12,7 +13,13 @@ const maxSkipped = 10_000_000
  * Without a `nextSequence` line, only the name says that a znode is sequential. A larger number is more likely a
  * timestamp or the end of an id.
  */
-export const maxGuessedSequence = 1_000_000
+const maxGuessedSequence = 1_000_000
+
+/** A guess must not make a load slow: all guesses together skip this many numbers, which takes 20 transactions. */
+const maxGuessedSkips = 10_000
+
+/** Refusals of the child that is created and deleted. They do not concern the znodes of the dump. */
+const refusals: readonly string[] = ['NO_AUTH', 'QUOTA_EXCEEDED']
 
 /** Returns how many children were ever created below a znode, which is its next sequence number. */
 export function createCountOf({ cversion, numChildren }: Stat): number {
@@ -26,11 +33,73 @@ export function sequenceOf(path: string): number {
 }
 
 /** Throws `LIMIT_EXCEEDED` if skipping so many numbers would take hours. */
-export function checkSkipped(path: string, count: number): void {
+function checkSkipped(path: string, count: number): void {
   if (count <= maxSkipped) return
   throw new CoordinationError(
     'LIMIT_EXCEEDED',
     `${path} must skip ${String(count)} sequence numbers, and load() skips at most ${String(maxSkipped)}: use a backup, or empty this queue before the dump. Without its nextSequence line, new children can sort before the loaded ones`,
     { path },
   )
+}
+
+/** The part of a load's target that has sequence numbers. */
+export interface SequenceTarget {
+  /** Returns the next sequence number of a znode; `undefined` if the znode does not exist. */
+  createCount(path: string): Promise<number | undefined>
+  /** Raises the next sequence number of a znode by `count`. */
+  skipSequences(path: string, count: number): Promise<void>
+}
+
+/** The numbers from which the parents in a dump continue. */
+export class NextSequences {
+  readonly #stated = new Map<string, number>()
+  readonly #guessed = new Map<string, number>()
+  #allowance = maxGuessedSkips
+
+  /** Notes a `nextSequence` line. */
+  state(parent: string, next: number): void {
+    raise(this.#stated, parent, next)
+  }
+
+  /** Notes the name of a znode. */
+  guessFrom(path: string): void {
+    const sequence = sequenceOf(path)
+    if (sequence < maxGuessedSequence) raise(this.#guessed, parentOf(path), sequence + 1)
+  }
+
+  /** Raises the numbers that were noted so far. Warns of those that stay lower. */
+  async applyTo(target: SequenceTarget): Promise<void> {
+    const left: string[] = []
+    // A line overrides the names.
+    for (const [path, nextSequence] of new Map([...this.#guessed, ...this.#stated])) {
+      const count = nextSequence - ((await target.createCount(path)) ?? nextSequence)
+      if (count <= 0 || (await this.#skip(target, path, count))) continue
+      left.push(JSON.stringify({ path, nextSequence }))
+    }
+    this.#stated.clear()
+    this.#guessed.clear()
+    if (left.length === 0) return
+    emitWarning(
+      `load() has not raised the sequence numbers of ${String(left.length)} of the parents, because that is refused, or would take long for names that may just end in digits. If one is a queue, new sequential children can sort before the loaded ones: load a line such as ${left[0] ?? ''}, with a session that may create and delete its children, and room in its quota`,
+      { type: 'ConclaveWarning', code: 'CONCLAVE_SEQUENCE_NOT_RAISED' },
+    )
+  }
+
+  async #skip(target: SequenceTarget, path: string, count: number): Promise<boolean> {
+    const isGuess = !this.#stated.has(path)
+    if (isGuess && count > this.#allowance) return false
+    checkSkipped(path, count)
+    try {
+      await target.skipSequences(path, count)
+    } catch (error) {
+      if (error instanceof CoordinationError && refusals.includes(error.code)) return false
+      throw error
+    }
+    if (isGuess) this.#allowance -= count
+    return true
+  }
+}
+
+function raise(numbers: Map<string, number>, path: string, next: number): void {
+  numbers.set(path, Math.max(next, numbers.get(path) ?? 0))
 }

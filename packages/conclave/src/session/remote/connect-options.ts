@@ -13,7 +13,8 @@ import {
 } from '@conclave/runtime'
 import type { JaasFile } from '../../options/jaas-file.ts'
 import { saslLoginOption, type SaslCredentials } from '../../options/sasl-options.ts'
-import { requireUsable } from '../../options/tls-options.ts'
+import { clientTlsOption } from '../../options/tls-options.ts'
+import { checkDigestProof } from '../../options/weak-credentials.ts'
 import { onWaitOption, type WaitOptions } from '../../options/wait-options.ts'
 import { warnOfWait, type WaitHandler } from '../../platform/wait-reports.ts'
 import { digestOf, credentialBytes } from '../session-credentials.ts'
@@ -139,7 +140,10 @@ export function authOption(value: unknown): readonly Credentials[] {
       throw badOption('auth.scheme', scheme, "expected a scheme, like 'digest'")
     }
     const bytes = credentialBytes(proof, defaultLimits.maxProofBytes)
-    if (scheme === 'digest') digestOf(bytes)
+    if (scheme === 'digest') {
+      digestOf(bytes)
+      checkDigestProof(bytes)
+    }
     return { scheme, proof: bytes }
   })
 }
@@ -147,9 +151,6 @@ export function authOption(value: unknown): readonly Credentials[] {
 function tlsOption(value: unknown): ConnectionOptions | undefined {
   if (value === undefined) return undefined
   if (value === true) return {}
-  if (typeof value === 'object' && value !== null) {
-    requireUsable(value, 'tls')
-    return value
-  }
+  if (typeof value === 'object' && value !== null) return clientTlsOption(value)
   throw badSecretOption('tls', value, 'expected true or options of tls.connect, or leave it out')
 }

@@ -1,0 +1,88 @@
+/**
+ * Warns of secrets and passwords that anybody can guess. They are not refused, because ensembles run with them, and a new
+ * secret takes a rolling restart. No warning shows a value.
+ */
+import { hash } from 'node:crypto'
+import { emitWarning } from 'node:process'
+import { workerData } from 'node:worker_threads'
+import type { ThreadJob } from '../platform/program-thread.ts'
+import { savedText } from './saved-text.ts'
+
+/** As for the files of `conclave serve`. */
+const minSecretLength = 16
+
+/** What JavaScript and other languages make of a value that is missing, or not awaited. */
+const missingValues = [
+  'undefined',
+  'null',
+  'None',
+  'nil',
+  'NaN',
+  '[object Object]',
+  '[object Promise]',
+]
+
+const placeholders = [
+  // A variable that no shell or template has expanded.
+  /^(\$\{.*\}|\$\(.*\)|\$[A-Z_][A-Z\d_]*|%\w+%|\$?\{\{.*\}\}|<.*>)$/s,
+  // The words of an example.
+  /^((change|replace)[-_ ]?(me|it|this)\b.*|your[-_ ].*(secret|password).*|placeholder|todo|x{3,}|\*{3,}|\.{3}|…)$/i,
+]
+
+/** Returns true for a value that stands for a missing one. An env file keeps the quotes around a value. */
+function isPlaceholder(value: string): boolean {
+  const text = value
+    .trim()
+    .replace(/^(["'])(.*)\1$/s, '$2')
+    .trim()
+  return text === '' || missingValues.includes(text) || placeholders.some((one) => one.test(text))
+}
+
+const placeholder = 'is blank, or a placeholder such as ${NAME} or undefined'
+
+/** Warns of a weak secret of the links. A short one only matters if other machines reach this peer. */
+export function checkSecret(secret: Uint8Array, isExposed: boolean): void {
+  const isShort = isExposed && secret.length < minSecretLength
+  const flaw = isPlaceholder(savedText(secret)) ? placeholder : undefined
+  if (flaw === undefined && !isShort) return
+  warnOnce(
+    'CONCLAVE_WEAK_SECRET',
+    `option secret ${flaw ?? `has fewer than ${String(minSecretLength)} bytes`}, and whoever guesses it gets all data: give every peer the same 32 random bytes, as from openssl rand -hex 32. To change it while they run, restart one peer at a time with secret: [old, next], then again with only the next one`,
+  )
+}
+
+/** Warns of a password that is a placeholder. `what` names it. */
+export function checkPassword(password: string, what: string): void {
+  if (!isPlaceholder(password)) return
+  warnOnce(
+    'CONCLAVE_WEAK_SECRET',
+    `${what} ${placeholder}, which anybody can guess: set a long random password`,
+  )
+}
+
+/** Does the same for the proof of the scheme `digest`, which is `user:password`. */
+export function checkDigestProof(proof: Uint8Array): void {
+  const text = savedText(proof)
+  checkPassword(text.slice(text.indexOf(':') + 1), 'the password of a digest identity')
+}
+
+/** Does the same for `name:hash`, as far as a hash allows it. */
+export function checkSuperDigest(digest: string): void {
+  const [name = ''] = digest.split(':')
+  const guessed = ['', 'changeme', ...missingValues].find(
+    (password) => digest === `${name}:${hash('sha1', `${name}:${password}`, 'base64')}`,
+  )
+  if (guessed !== undefined) checkPassword(guessed, 'the password of zookeeper.superDigest')
+}
+
+/** Has a few entries for each user in the options. */
+const warnings = new Set<string>()
+/** A peer's thread checks the options again, after the thread that has opened it. */
+const peerThreads: readonly unknown[] = ['peer', 'spare'] satisfies ThreadJob[]
+
+/** Emits a warning about the options once in a process. */
+export function warnOnce(code: string, message: string): void {
+  if (warnings.has(message) || peerThreads.includes(workerData)) return
+  warnings.add(message)
+  emitWarning(message, { type: 'ConclaveWarning', code })
+}
