@@ -165,7 +165,6 @@ export {
   type QuotaLimits,
   type QuotaUsage,
 } from './tree/quota-text.ts'
-export { unpackZnodes, ZnodePacker, type PackedZnodes } from './tree/packed-znodes.ts'
 export { configPath, systemRecords } from './tree/system-znodes.ts'
 export { canHaveQuota, quotaPaths, Quotas, type CountedTree, type Quota } from './tree/quotas.ts'
 export { maxTtlMs, neverReaped, reapedWhenEmptied, Reapables, type Reap } from './tree/reapables.ts'

@@ -21,7 +21,7 @@ test.each(['worker', 'inline'] as const)(
     const problems: unknown[] = []
     const note = (message: unknown): void => {
       const { type } = message as { readonly type: string }
-      if (/^(reader-thread-missing|snapshot-files-unused)$/.test(type)) problems.push(message)
+      if (type === 'reader-thread-missing') problems.push(message)
     }
     subscribe('conclave:store', note)
     onTestFinished(() => void unsubscribe('conclave:store', note))
@@ -51,7 +51,7 @@ test.each(['worker', 'inline'] as const)(
   60_000,
 )
 
-test('a peer reports why it cannot read a large snapshot directly from its files', async () => {
+test('a large snapshot with a corrupt table is quarantined', async () => {
   const options = { id: 1, dir: await temporaryFolder(), ensemble: 'standalone' } as const
   const first = await open(options)
   const session = await first.session()
@@ -65,14 +65,12 @@ test('a peer reports why it cannot read a large snapshot directly from its files
   const bytes = readFileSync(join(folder, table))
   bytes[1_000] = 0
   writeFileSync(join(folder, table), bytes)
-  const reported: unknown[] = []
-  const note = (message: unknown): void => void reported.push(message)
-  subscribe('conclave:store', note)
-  onTestFinished(() => void unsubscribe('conclave:store', note))
 
-  // The corrupt store is quarantined.
   await (await open(options)).close()
 
-  const reason = expect.stringContaining(table) as string
-  expect(reported).toContainEqual({ type: 'snapshot-files-unused', reason })
+  const kept = readdirSync(options.dir, { recursive: true, encoding: 'utf8' }).filter((path) =>
+    path.endsWith(table),
+  )
+  expect(kept).toEqual([expect.not.stringMatching(/^snapshot/)])
+  expect(bytes.equals(readFileSync(join(options.dir, kept[0]!)))).toBe(true)
 }, 60_000)

@@ -6,7 +6,7 @@
  *
  * A returned row is taken again before a new block is made, and a block without rows in use is dropped.
  */
-export const rowsPerBlock = 128
+const rowsPerBlock = 128
 
 /** Each block begins with these numbers, before its first row. */
 const usedCount = 0
@@ -15,11 +15,6 @@ const firstFree = 1
 /** The place of the block among those with free rows. */
 const openPlace = 2
 const headerLength = 3
-
-/** Returns where a row begins that was taken from a new block, after `count` others. */
-export function rowAfter(count: number, width: number): number {
-  return headerLength + count * width
-}
 
 export class Rows {
   readonly #width: number
@@ -61,12 +56,6 @@ export class Rows {
     const used = (block[usedCount] as number) - 1
     block[usedCount] = used
     if (used === 0 && this.#open.length > 1) this.#drop(block)
-  }
-
-  /** Releases the free rows of the last block, so that another thread can have it. */
-  seal(): void {
-    if (this.block[firstFree] !== 0) this.#drop(this.block)
-    this.block[firstFree] = 0
   }
 
   #drop(block: Int32Array): void {

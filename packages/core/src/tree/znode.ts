@@ -129,18 +129,6 @@ export class Znode implements ZnodeRecord, Dirtyable {
     return znode
   }
 
-  /** Makes a znode whose row and data were written by another thread: see packed-znodes.ts. */
-  static unpacked(
-    path: string,
-    acl: Acl,
-    place: { readonly block: Int32Array; readonly row: number },
-    buffer: ArrayBufferLike | null,
-  ): Znode {
-    const znode = new Znode(path, acl, place.block, place.row)
-    znode.#buffer = buffer
-    return znode
-  }
-
   /** Returns the row of a deleted znode. None of its numbers can be read afterwards. */
   release(rows: Rows): void {
     rows.release(this.#block, this.#row)

@@ -9,11 +9,8 @@ import {
   Replica,
   ReplicaBuilder,
   sessionIdAt,
-  unpackZnodes,
-  ZnodePacker,
   type SnapshotRecord,
   type SnapshotSummary,
-  type Znode,
   type ZnodeRecord,
 } from '../../src/internal.ts'
 import { Author, chosenPage } from './random-history.ts'
@@ -38,18 +35,6 @@ function builderWith(...records: SnapshotRecord[]): ReplicaBuilder {
   return builder
 }
 
-/** Packs the znodes as another thread does. Adds the other records directly. */
-function fromOtherThread(records: SnapshotRecord[], builder: ReplicaBuilder): readonly Znode[] {
-  const znodes = records.filter((record) => record.type === 'znode').map(({ znode }) => znode)
-  builder.add(records.filter((record) => record.type !== 'znode'))
-  const packer = new ZnodePacker(3)
-  for (const one of znodes) packer.add(one)
-  return unpackZnodes(
-    packer.finish(),
-    znodes.map(({ path }) => path),
-  )
-}
-
 describe('replica builder', () => {
   test('D2: a snapshot in any order restores the same state, and the replica works as before', () => {
     fc.assert(
@@ -72,10 +57,7 @@ describe('replica builder', () => {
           }
 
           const builder = new ReplicaBuilder()
-          while (records.length > 0) {
-            builder.add(records.splice(0, 3))
-            builder.addHashed(fromOtherThread(records.splice(0, 3), builder))
-          }
+          while (records.length > 0) builder.add(records.splice(0, 3))
           const loaded = builder.finish(checkpoint.summary)
 
           expect(loaded.end).toEqual(replica.end)

@@ -79,11 +79,12 @@ export class Database {
   /**
    * Opens the database in a directory. It must exist, unless `isNew`. Rejects with a `CorruptionError` if
    * files are missing or invalid, and with a `DatabaseLockedError` if the database is open elsewhere.
-   * `isChecked` says that its tables were just read, and are as they were written.
    */
-  static async open(directory: string, isNew: boolean, isChecked = false): Promise<Database> {
-    if (!isNew) await dropUnfinishedEdit(directory)
-    if (!isNew && !isChecked) await assertTables(directory)
+  static async open(directory: string, isNew: boolean): Promise<Database> {
+    if (!isNew) {
+      await dropUnfinishedEdit(directory)
+      await assertTables(directory)
+    }
     const folder = LevelFolder.open(directory, isNew)
     return Database.#open(directory, folder, { createIfMissing: isNew, multithreading: true })
   }

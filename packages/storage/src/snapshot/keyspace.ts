@@ -108,7 +108,8 @@ export function recordChange(record: SnapshotRecord): KeyspaceChange {
       const { session } = record
       return changeOf(sessionKey(session.id), [
         session.timeoutMs,
-        session.password,
+        // msgpackr would write the bytes of another realm as a map, and Jest gives the peer a realm of its own.
+        Uint8Array.from(session.password),
         session.host,
         session.hostedSince,
         session.lastRequestId,

@@ -10,11 +10,6 @@ export class Reader {
     this.#bytes = bytes
   }
 
-  /** The offset of the next byte. */
-  get at(): number {
-    return this.#at
-  }
-
   get isAtEnd(): boolean {
     return this.#at >= this.#bytes.length
   }

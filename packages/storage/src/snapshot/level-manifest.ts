@@ -13,16 +13,10 @@ import { isError } from '@conclave/core/internal'
 import { isMissing, pooledFiles } from '../files/files.ts'
 import { logRecords, Reader } from './level-bytes.ts'
 
-/** The first and the last key of a table, each with LevelDB's tag of eight bytes at its end. */
-export interface KeyRange {
-  readonly first: Buffer
-  readonly last: Buffer
-}
-
 /** The database after some of the edits. */
 export interface Version {
-  /** Its tables, by their numbers. */
-  readonly tables: ReadonlyMap<number, KeyRange>
+  /** The numbers of its tables. */
+  readonly tables: ReadonlySet<number>
   /** The oldest log that is not in the tables yet; 0 if none was named. */
   readonly log: number
 }
@@ -46,7 +40,7 @@ export async function versionOf(directory: string): Promise<Version> {
  * Returns the last edit of MANIFEST if power failed before the edit took effect: a table that it adds is missing, and
  * everything that it replaces is still there. Otherwise returns `null`.
  */
-export async function unfinishedEdit(
+async function unfinishedEdit(
   directory: string,
 ): Promise<Pick<Manifest, 'path' | 'lastAt'> | null> {
   const manifest = await readManifest(directory)
@@ -71,7 +65,7 @@ export async function dropUnfinishedEdit(directory: string): Promise<void> {
 
 /** True if all tables of a version exist, and its log, which only a later version may delete. */
 function isThere({ tables, log }: Version, names: ReadonlySet<string>): boolean {
-  return names.has(logName(log)) && [...tables.keys()].every((one) => names.has(tableName(one)))
+  return names.has(logName(log)) && [...tables].every((one) => names.has(tableName(one)))
 }
 
 /** Returns the name of a table's file. */
@@ -83,16 +77,11 @@ function logName(number: number): string {
   return fileName(number, 'log')
 }
 
-/** Returns the number in the name of a log; NaN for other names. */
-export function logNumber(name: string): number {
-  return Number(/^(\d+)\.log$/.exec(name)?.[1])
-}
-
 function fileName(number: number, ending: string): string {
   return `${String(number).padStart(6, '0')}.${ending}`
 }
 
-const noVersion: Version = { tables: new Map(), log: 0 }
+const noVersion: Version = { tables: new Set(), log: 0 }
 
 /** Reads MANIFEST. Returns `null` if that is not possible. */
 async function readManifest(directory: string): Promise<Manifest | null> {
@@ -133,7 +122,7 @@ const editTags = {
 } as const
 
 function withEdit(before: Version, reader: Reader): Version {
-  const tables = new Map(before.tables)
+  const tables = new Set(before.tables)
   let { log } = before
   while (!reader.isAtEnd) {
     const tag = reader.varint()
@@ -147,10 +136,11 @@ function withEdit(before: Version, reader: Reader): Version {
       tables.delete(reader.varint())
     } else if (tag === editTags.newFile) {
       reader.varint()
-      const number = reader.varint()
+      tables.add(reader.varint())
       reader.varint()
-      const first = reader.take(reader.varint())
-      tables.set(number, { first, last: reader.take(reader.varint()) })
+      // Its first and its last key.
+      reader.skip(reader.varint())
+      reader.skip(reader.varint())
     } else reader.varint()
   }
   return { tables, log }

@@ -31,14 +31,7 @@ import {
 import { ZnodeEntryPacker } from './common-znode.ts'
 import { formatChange, recordChange, summaryChange } from './keyspace.ts'
 import { LevelInstaller, putChange } from './level-installer.ts'
-import {
-  confirmed,
-  loadFromFiles,
-  loadSnapshot,
-  readZnodeIn,
-  ReadingAhead,
-  type EarlyReplica,
-} from './level-loading.ts'
+import { loadSnapshot, readZnodeIn } from './level-loading.ts'
 import type { Place } from '../files/place.ts'
 import type { Snapshot, SnapshotInstaller, SnapshotReader, SnapshotSink } from './snapshot.ts'
 import { openReaderOf, type ReaderThreads } from './thread-reader.ts'
@@ -62,8 +55,6 @@ export interface LevelSnapshotOptions<T> {
   readonly place?: Place
   /** Default: every snapshot is read in this thread. */
   readonly readerThreads?: ReaderThreads
-  /** What `readAhead` has returned. */
-  readonly ahead?: ReadingAhead | undefined
 }
 
 /** The name of the first database of a new snapshot. */
@@ -99,20 +90,6 @@ export async function removeOtherSnapshots(directory: string, name: string): Pro
   }
 }
 
-/**
- * Begins to read the snapshot, if it is large, before the log says which database is in use. Returns `undefined` if
- * there are several. Close the result, or give it to `LevelSnapshot.open`.
- */
-export async function readAhead(
-  directory: string,
-  threads: ReaderThreads,
-): Promise<ReadingAhead | undefined> {
-  const names = (await pooledFiles.list(directory)).filter((name) => snapshotNumber(name) !== null)
-  const [name] = names
-  if (name === undefined || names.length > 1) return undefined
-  return new ReadingAhead(join(directory, name), threads)
-}
-
 /** Returns the number that names a database, or `null` for other names. */
 function snapshotNumber(name: string): number | null {
   return /^[1-9]\d{0,14}$/.test(name) ? Number(name) : null
@@ -146,37 +123,20 @@ export class LevelSnapshot<T> implements Snapshot<T> {
   #retiring: Promise<void> = Promise.resolve()
   #closed: Promise<void> | null = null
 
-  /** What `open` has loaded. `load` returns it if LevelDB confirms it. */
-  #early: EarlyReplica<T> | null
-
   /** For `open`. */
-  constructor(options: LevelSnapshotOptions<T>, database: Database, early: EarlyReplica<T> | null) {
+  constructor(options: LevelSnapshotOptions<T>, database: Database) {
     this.#options = options
     this.#database = database
-    this.#early = early
   }
 
-  /**
-   * Opens the snapshot in use, which must exist. Rejects with a `CorruptionError` if it is corrupt.
-   * If the snapshot is large, this loads it, because LevelDB's tables must be read and checked
-   * before LevelDB uses them.
-   */
+  /** Opens the snapshot in use, which must exist. Rejects with a `CorruptionError` if it is corrupt. */
   static async open<T>(options: LevelSnapshotOptions<T>): Promise<LevelSnapshot<T>> {
     const path = join(options.directory, options.name)
-    const { createSink, readerThreads, ahead } = options
-    const early = await loadFromFiles(path, createSink, readerThreads, ahead)
-    const database = await Database.open(path, false, early !== null)
-    return new LevelSnapshot(options, database, early)
+    return new LevelSnapshot(options, await Database.open(path, false))
   }
 
-  async load(): Promise<T | null> {
+  load(): Promise<T | null> {
     const { createSink, readerThreads } = this.#options
-    const early = this.#early
-    this.#early = null
-    if (early !== null) {
-      if (await confirmed(this.#database, early.summary)) return early.replica
-      readerThreads?.onFilesUnused?.('LevelDB reads another summary than its files have')
-    }
     return loadSnapshot(this.#database, createSink(), readerThreads)
   }
 

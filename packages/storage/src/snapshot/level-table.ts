@@ -30,18 +30,13 @@ const footerMagic = 0xdb4775248b80fb57n
 
 /** Throws a `CorruptionError` if a table of the database is not as it was written. */
 export async function assertTables(directory: string): Promise<void> {
-  for (const number of (await versionOf(directory)).tables.keys()) {
-    const blocks = tableBlocks(join(directory, tableName(number)))
-    while ((await blocks.next()).done !== true);
+  for (const number of (await versionOf(directory)).tables) {
+    await assertTable(join(directory, tableName(number)))
   }
 }
 
-/**
- * Yields the blocks with the entries of a table, in their order and several at a time. Checks all blocks of the
- * table; throws a `CorruptionError` at the first that is not as it was written. Yields nothing for a missing table, which
- * LevelDB itself reports.
- */
-export async function* tableBlocks(path: string): AsyncGenerator<readonly Buffer[], void> {
+/** Checks all blocks of a table. A missing table is left to LevelDB, which reports it. */
+async function assertTable(path: string): Promise<void> {
   const file = await openTable(path)
   if (file === null) return
   try {
@@ -51,7 +46,7 @@ export async function* tableBlocks(path: string): AsyncGenerator<readonly Buffer
     const reader = new Reader(footer)
     const meta = await namedBy(file, readHandle(reader))
     for (const run of meta) await readBlocks(file, run)
-    for (const run of await namedBy(file, readHandle(reader))) yield await readBlocks(file, run)
+    for (const run of await namedBy(file, readHandle(reader))) await readBlocks(file, run)
   } catch (error) {
     if (isError(error) && 'code' in error && error.name !== 'RangeError') throw error
     throw new CorruptionError(`LevelDB in ${path}: ${String(error)}`, { cause: error })

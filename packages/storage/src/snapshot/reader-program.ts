@@ -5,20 +5,17 @@
 import { constants, setPriority } from 'node:os'
 import { messageOf, type SnapshotSummary } from '@conclave/core/internal'
 import { Database } from './database.ts'
-import { FilesReader } from './files-reader.ts'
 import type { LentFolder } from './level-folder.ts'
 import { LevelReader } from './level-reader.ts'
 import { CorruptionError } from './snapshot.ts'
-import { memoryOf, type SnapshotPart } from './snapshot-part.ts'
 
-/** What to read: a database that the peer has opened, or the files of a closed one. */
-export type ReadingTask =
-  | {
-      readonly folder: LentFolder
-      /** True if the peer works meanwhile, and should be faster than the reader. */
-      readonly isInBackground: boolean
-    }
-  | { readonly directory: string }
+/** What to read. */
+export interface ReadingTask {
+  /** A database that the peer has opened. */
+  readonly folder: LentFolder
+  /** True if the peer works meanwhile, and should be faster than the reader. */
+  readonly isInBackground: boolean
+}
 
 /** The first message to this program is the task. Each later one asks for one more answer, or for the end. */
 export type ToReader = ReadingTask | 'more' | 'close'
@@ -35,14 +32,10 @@ export interface ReadingFailure {
   readonly isCorruption: boolean
 }
 
-/**
- * The answers of this program: the summary first, then chunks of a database, or parts that were read from files; or the
- * reason why it ends.
- */
+/** The answers of this program: the summary first, then chunks; or the reason why it ends. */
 export type FromReader =
   | { readonly type: 'opened'; readonly summary: SnapshotSummary }
   | ({ readonly type: 'chunk' } & Chunk)
-  | { readonly type: 'part'; readonly part: SnapshotPart }
   | ({ readonly type: 'failed' } & ReadingFailure)
 
 /** The owner's end of a thread, or the thread's. */
@@ -54,8 +47,6 @@ export interface MessageEnd {
 
 /** Number of chunks that are read before the first one is asked for. */
 const chunksAhead = 4
-/** The same for parts. The peer keeps most of their memory, and reads its log meanwhile. */
-const partsAhead = 64
 
 /** Reads the snapshot that the first message names. Lets the thread end after `close`. */
 export function serveReader(port: MessageEnd): void {
@@ -84,28 +75,13 @@ export function serveReader(port: MessageEnd): void {
     }
   }
 
-  const sendParts = async (reader: FilesReader): Promise<void> => {
-    port.postMessage({ type: 'opened', summary: reader.summary })
-    for (let isLast = false; !isLast && (await isWanted());) {
-      const part = await reader.read()
-      port.postMessage({ type: 'part', part }, memoryOf(part))
-      isLast = part.last
-    }
-  }
-
   const read = async (task: ReadingTask): Promise<void> => {
     try {
-      if ('directory' in task) {
-        wanted += partsAhead - chunksAhead
-        const reader = await FilesReader.open(task.directory)
-        await sendParts(reader).finally(() => reader.close())
-      } else {
-        if (task.isInBackground) yieldToPeer()
-        const database = await Database.openLent(task.folder)
-        await LevelReader.open(database)
-          .then(sendChunks)
-          .finally(() => database.close())
-      }
+      if (task.isInBackground) yieldToPeer()
+      const database = await Database.openLent(task.folder)
+      await LevelReader.open(database)
+        .then(sendChunks)
+        .finally(() => database.close())
     } catch (error) {
       const isCorruption = error instanceof CorruptionError
       port.postMessage({ type: 'failed', message: messageOf(error), isCorruption })

@@ -28,26 +28,6 @@ const headroom = 4
 /** Longer keys and values are rejected. Ours are much shorter. */
 const maxPartBytes = 64 * 1024 * 1024
 
-/** An entry in larger arrays: the key at the start of one, and the value anywhere in another. */
-export interface EntryPlace {
-  readonly key: Uint8Array
-  readonly keyBytes: number
-  readonly block: Uint8Array
-  readonly valueAt: number
-  readonly valueEnd: number
-}
-
-/** Up to this length, a loop copies bytes faster than a call into the engine. */
-const maxLoopedBytes = 32
-
-function putUint32(bytes: Uint8Array, at: number, value: number): number {
-  bytes[at] = value >>> 24
-  bytes[at + 1] = value >>> 16
-  bytes[at + 2] = value >>> 8
-  bytes[at + 3] = value
-  return at + 4
-}
-
 /** Packs entries directly into the chunks that are sent. */
 export class ChunkPacker {
   /** Full chunks, oldest first. */
@@ -65,28 +45,6 @@ export class ChunkPacker {
     this.#write(this.#lengths)
     this.#write(key)
     this.#write(value)
-  }
-
-  /** Does the same for an entry in larger arrays, without objects for its parts. */
-  addFrom({ key, keyBytes, block, valueAt, valueEnd }: EntryPlace): void {
-    const entryBytes = lengthsBytes + keyBytes + valueEnd - valueAt
-    if (this.#end + entryBytes >= headerBytes + chunkBytes) {
-      this.add([key.subarray(0, keyBytes), block.subarray(valueAt, valueEnd)])
-      return
-    }
-    const filling = this.#filling
-    let at = this.#end
-    at = putUint32(filling, at, keyBytes)
-    at = putUint32(filling, at, valueEnd - valueAt)
-    for (let from = 0; from < keyBytes; from += 1, at += 1) filling[at] = key[from] as number
-    if (valueEnd - valueAt > maxLoopedBytes) {
-      filling.set(block.subarray(valueAt, valueEnd), at)
-    } else {
-      for (let from = valueAt; from < valueEnd; from += 1, at += 1) {
-        filling[at] = block[from] as number
-      }
-    }
-    this.#end += entryBytes
   }
 
   /** True if a full chunk can be taken. */

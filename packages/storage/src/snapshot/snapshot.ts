@@ -9,7 +9,7 @@ export interface SnapshotSink<T> {
   /** A record, and its data, may be overwritten as soon as the next one is taken. */
   add(records: Iterable<SnapshotRecord>): void
   /** Adds znodes that another thread has read and hashed, and keeps them. */
-  addHashed(znodes: readonly Znode[]): void
+  addHashed?(znodes: readonly Znode[]): void
   /** Throws if the digest or the counts of the added records differ from `summary`: corruption. */
   finish(summary: SnapshotSummary): T
 }

@@ -9,7 +9,6 @@ import type { Borrower, Database } from './database.ts'
 import { LevelReader } from './level-reader.ts'
 import type { Chunk, FromReader, ReadingFailure, ReadingTask, ToReader } from './reader-program.ts'
 import { CorruptionError, type SnapshotReader } from './snapshot.ts'
-import type { SnapshotPart } from './snapshot-part.ts'
 
 /** How large snapshots are read. */
 export interface ReaderThreads {
@@ -49,36 +48,13 @@ export async function openReaderOf(
   }
 }
 
-/** Reads a snapshot in parts, from the files of a closed database. */
-export interface PartReader {
-  readonly summary: SnapshotSummary
-  /** Returns the next part, up to the last one. */
-  readPart(): Promise<SnapshotPart>
-  close(): Promise<void>
-}
-
-/** Opens a reader of the files of a closed database, in a thread of its own. */
-export async function openFilesReader(
-  directory: string,
-  threads: ReaderThreads,
-): Promise<PartReader> {
-  const reader = new ThreadReader()
-  try {
-    await reader.begin(await threads.start(), { directory })
-    return reader
-  } catch (error) {
-    await reader.close()
-    throw error
-  }
-}
-
 interface Call {
   readonly resolve: (answer: Exclude<FromReader, { readonly type: 'failed' }>) => void
   readonly reject: (error: Error) => void
 }
 
-class ThreadReader implements SnapshotReader, PartReader, Borrower {
-  readonly #onEnded: (() => void) | undefined
+class ThreadReader implements SnapshotReader, Borrower {
+  readonly #onEnded: () => void
   #worker: Worker | undefined
   #summary: SnapshotSummary | undefined
   /** Answers that were not asked for yet, oldest first. */
@@ -89,7 +65,7 @@ class ThreadReader implements SnapshotReader, PartReader, Borrower {
   #end: Error | undefined
 
   /** `onEnded` is called when the thread has ended. */
-  constructor(onEnded?: () => void) {
+  constructor(onEnded: () => void) {
     this.#onEnded = onEnded
   }
 
@@ -104,7 +80,7 @@ class ThreadReader implements SnapshotReader, PartReader, Borrower {
     this.#ended = new Promise((resolve) => {
       worker.on('exit', () => {
         this.#onEnd(new Error('the thread that reads the snapshot has ended'))
-        this.#onEnded?.()
+        this.#onEnded()
         resolve()
       })
     })
@@ -121,13 +97,6 @@ class ThreadReader implements SnapshotReader, PartReader, Borrower {
     assert(answer.type === 'chunk', 'chunks follow the summary')
     this.#tell('more')
     return answer
-  }
-
-  async readPart(): Promise<SnapshotPart> {
-    const answer = await this.#next()
-    assert(answer.type === 'part', 'parts follow the summary')
-    this.#tell('more')
-    return answer.part
   }
 
   async close(): Promise<void> {

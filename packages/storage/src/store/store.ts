@@ -38,7 +38,6 @@ import {
   createLevelSnapshot,
   firstSnapshotName,
   LevelSnapshot,
-  readAhead,
   removeOtherSnapshots,
 } from '../snapshot/level-snapshot.ts'
 import type { Log, LogListener } from '../wal/log.ts'
@@ -153,8 +152,6 @@ async function openParts<T>(
   if (!isMade && !hasLog) await createLevelSnapshot(snapshotPath)
 
   const { readerThreads } = options
-  const ahead =
-    isMade && readerThreads !== undefined ? await readAhead(snapshotPath, readerThreads) : undefined
   let log: StoreLog | undefined
   let snapshot: LevelSnapshot<T> | undefined
   try {
@@ -176,7 +173,7 @@ async function openParts<T>(
       name,
       createSink: options.sinkFactory,
       place: directory,
-      ...(readerThreads === undefined ? {} : { readerThreads, ahead }),
+      ...(readerThreads === undefined ? {} : { readerThreads }),
     })
     const recovered = await recoverStore(log, snapshot, options, directory.identity.ensembleId)
     // Only now that the snapshot in use is known to be sound: a corrupt store is kept whole.
@@ -185,7 +182,6 @@ async function openParts<T>(
     return new OpenStore(directory, log, snapshot, recovered)
   } catch (error) {
     // Nobody may read the files when the store is quarantined.
-    await ahead?.close()
     await log?.close()
     await snapshot?.close()
     throw error

@@ -33,8 +33,7 @@ beforeEach(async () => {
   }
 })
 
-const tablesOf = async (): Promise<Set<number>> =>
-  new Set((await versionOf(database)).tables.keys())
+const tablesOf = async (): Promise<ReadonlySet<number>> => (await versionOf(database)).tables
 
 const manifest = (): string =>
   join(database, readFileSync(join(database, 'CURRENT'), 'latin1').trim())

@@ -1,11 +1,13 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { runInNewContext } from 'node:vm'
 import { Worker } from 'node:worker_threads'
-import type { SnapshotSummary } from '@conclave/core/internal'
+import { makeZxid, type SnapshotSummary } from '@conclave/core/internal'
 import { describe, expect, test } from 'vitest'
 import { LevelSnapshot } from '../../src/snapshot/level-snapshot.ts'
 import { CorruptionError } from '../../src/snapshot/snapshot.ts'
 import type { ReaderThreads } from '../../src/snapshot/thread-reader.ts'
+import { session, znode } from '../suite/replica.ts'
 import { testedThreads } from './reader-threads.ts'
 import { createSink, fileIn, written } from './written-snapshot.ts'
 
@@ -38,6 +40,70 @@ describe('a snapshot that another thread reads', () => {
     expect((await snapshot.load())?.summary).toStrictEqual(replica.summary)
     expect(workers.map(({ threadId }) => threadId)).toEqual([-1])
     await snapshot.close()
+  })
+
+  test('has the changed, deleted and new records of several tables and the log, and the configuration', async () => {
+    const { directory, replica } = await written(3_000)
+    const members = [{ id: 1, role: 'voter', address: { host: 'a', port: 1 } }] as const
+    const long = 'x'.repeat(300)
+    for (let round = 1; round <= 4; round += 1) {
+      // Each time it is opened, LevelDB turns its log into a table.
+      const snapshot = await opened(directory, testedThreads())
+      expect((await snapshot.load())?.summary).toStrictEqual(replica.summary)
+      for (let index = round; index < 3_000; index += 7 * round) {
+        replica.put(znode(`/znode-${index}`, `${round}${long.repeat(index % 5)}`))
+        replica.drop(`/znode-${index + 1}`)
+        replica.put(znode(`/${long}/${round}-${index}`, index % 2 === 0 ? null : long))
+      }
+      replica.configuration = { ensembleId: 5, version: round, members }
+      replica.end = { last: makeZxid(1, 7 + round), crc: round }
+      await snapshot.write(replica.freeze())
+      await snapshot.close()
+    }
+  })
+
+  test('has the passwords of sessions that came from another realm, as under Jest', async () => {
+    const { directory, replica } = await written()
+    const password = runInNewContext('new Uint8Array(16).fill(7)') as Uint8Array
+    const first = await opened(directory, testedThreads())
+    replica.putSession({ ...session(2), password })
+    await first.write(replica.freeze())
+    await first.close()
+
+    const again = await opened(directory, testedThreads())
+    const loaded = (await again.load())?.sessions.get(session(2).id)
+    await again.close()
+    expect(loaded?.password).toEqual(new Uint8Array(16).fill(7))
+  })
+
+  test('D2: is corrupt if LevelDB skips a checkpoint in its log, and keeps the next one', async () => {
+    const { directory, replica } = await written()
+    const snapshot = await opened(directory, testedThreads())
+    for (const end of [8, 9]) {
+      for (let index = 0; index < 1_000; index += 1) replica.put(znode(`/${end}-${index}`))
+      replica.end = { last: makeZxid(1, end), crc: end }
+      await snapshot.write(replica.freeze())
+    }
+    await snapshot.close()
+    const log = fileIn(join(directory, '1'), '.log')
+    const bytes = readFileSync(log)
+    bytes[bytes.indexOf('/8-500') + 3] = 0
+    writeFileSync(log, bytes)
+
+    const changed = await opened(directory, testedThreads())
+    await expect(changed.load()).rejects.toThrow(CorruptionError)
+    await changed.close()
+  })
+
+  test('is not opened if a table is not as it was written', async () => {
+    const { directory } = await written()
+    await (await opened(directory, testedThreads())).close()
+    const table = fileIn(join(directory, '1'), '.ldb')
+    const bytes = readFileSync(table)
+    bytes[bytes.indexOf('/znode-11') + 30] = 0x7f
+    writeFileSync(table, bytes)
+
+    await expect(opened(directory, testedThreads())).rejects.toThrow(CorruptionError)
   })
 
   test('can be closed in the middle of a transfer, and opened again at once', async () => {

@@ -5,7 +5,6 @@
 import { createHash } from 'node:crypto'
 import {
   noPage,
-  recordOf,
   type Checkpoint,
   type Configuration,
   type PageEnd,
@@ -13,7 +12,6 @@ import {
   type SessionRecord,
   type SnapshotRecord,
   type SnapshotSummary,
-  type Znode,
   type ZnodeRecord,
 } from '@conclave/core/internal'
 import type { SnapshotSink } from '../../src/snapshot/snapshot.ts'
@@ -76,10 +74,6 @@ export class MapSink implements SnapshotSink<MapReplica> {
         this.#replica.sessions.set(record.session.id, record.session)
       else throw new Error(`a ${record.type} in a snapshot`)
     }
-  }
-
-  addHashed(znodes: readonly Znode[]): void {
-    for (const znode of znodes) this.#replica.znodes.set(znode.path, recordOf(znode))
   }
 
   finish(summary: SnapshotSummary): MapReplica {

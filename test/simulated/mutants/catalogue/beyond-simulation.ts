@@ -145,8 +145,8 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
     edits: [
       {
         file: `${storage}/src/snapshot/level-snapshot.ts`,
-        from: 'await Database.open(path, false, ',
-        to: 'await Database.open(path, true, ',
+        from: 'await Database.open(path, false)',
+        to: 'await Database.open(path, true)',
       },
       {
         file: `${storage}/src/snapshot/level-loading.ts`,

@@ -1,4 +1,4 @@
-/** A large snapshot is read by another thread while the peer's thread reads the log. */
+/** A large snapshot is read by another thread, when a store opens. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Worker } from 'node:worker_threads'
@@ -38,7 +38,7 @@ test('if there are several snapshots, the log says which one is read', async () 
   expect(workers).toHaveLength(1)
 })
 
-test('Z19: corruption in the log ends the thread before the store is quarantined', async () => {
+test('Z19: corruption in the log quarantines the store, and leaves no thread', async () => {
   const dir = temporaryDirectory()
   await liveABit(dir)
   const log = join(dir, 'log', '0000000001.log')
@@ -49,5 +49,5 @@ test('Z19: corruption in the log ends the thread before the store is quarantined
   const { recovered, workers } = await reopened(dir)
 
   expect(recovered.damaged).toMatch(/segment 1, offset/)
-  expect(workers[0]?.threadId).toBe(-1)
+  expect(workers.filter(({ threadId }) => threadId !== -1)).toEqual([])
 })
