@@ -7,173 +7,158 @@ export { type Long, longOf } from './jute/long.ts'
 export { MalformedError, type MalformedReason } from './jute/malformed-error.ts'
 export { JuteReader } from './jute/reader.ts'
 export { JuteWriter } from './jute/writer.ts'
-export { readAcl, type WireAcl, type WireAclEntry, writeAcl } from './messages/acl.ts'
+export {
+  readAcl,
+  readStat,
+  statBytes,
+  writeAcl,
+  writeStat,
+  type WireAcl,
+  type WireAclEntry,
+  type WireStat,
+} from './messages/znode-fields.ts'
 export {
   addWatchModes,
-  type AddWatchRequest,
+  connectedState,
+  eventTypes,
   readAddWatchRequest,
   readAddWatchResponse,
+  readRemoveWatchesRequest,
+  readSetWatches2Request,
+  readSetWatchesRequest,
+  readWatcherEvent,
+  watcherTypes,
   writeAddWatchRequest,
   writeAddWatchResponse,
-} from './messages/watches/add-watch.ts'
-export { type AuthRequest, readAuthRequest, writeAuthRequest } from './messages/auth.ts'
-export { type CheckRequest, readCheckRequest, writeCheckRequest } from './messages/writes/check.ts'
+  writeRemoveWatchesRequest,
+  writeSetWatches2Request,
+  writeSetWatchesRequest,
+  writeWatcherEvent,
+  type AddWatchRequest,
+  type RemoveWatchesRequest,
+  type SetWatches2Request,
+  type SetWatchesRequest,
+  type WatcherEvent,
+} from './messages/watches.ts'
 export {
-  type ConnectRequest,
-  type ConnectResponse,
   expiredResponse,
   passwordBytes,
+  readAuthRequest,
   readConnectRequest,
   readConnectResponse,
+  readSaslToken,
+  writeAuthRequest,
   writeConnectRequest,
   writeConnectResponse,
+  writeSaslToken,
+  type AuthRequest,
+  type ConnectRequest,
+  type ConnectResponse,
+  type SaslToken,
 } from './messages/connect.ts'
 export {
-  type Create2Response,
   createFlags,
-  type CreateRequest,
-  type CreateTtlRequest,
+  readCheckRequest,
   readCreate2Response,
   readCreateRequest,
   readCreateResponse,
   readCreateTtlRequest,
+  readDeleteRequest,
+  readReconfigRequest,
+  readSetAclRequest,
+  readSetDataRequest,
+  writeCheckRequest,
   writeCreate2Response,
   writeCreateRequest,
   writeCreateResponse,
   writeCreateTtlRequest,
-} from './messages/writes/create.ts'
-export {
-  type DeleteRequest,
-  readDeleteRequest,
   writeDeleteRequest,
-} from './messages/writes/delete.ts'
+  writeReconfigRequest,
+  writeSetAclRequest,
+  writeSetDataRequest,
+  type CheckRequest,
+  type Create2Response,
+  type CreateRequest,
+  type CreateTtlRequest,
+  type DeleteRequest,
+  type ReconfigRequest,
+  type SetAclRequest,
+  type SetDataRequest,
+} from './messages/writes.ts'
 export {
-  type WireError,
-  wireErrorName,
-  type WireErrorName,
-  wireErrors,
-} from './messages/error-codes.ts'
-export {
-  type ExistsRequest,
-  readExistsRequest,
-  writeExistsRequest,
-} from './messages/reads/exists.ts'
-export {
-  type GetAclRequest,
-  type GetAclResponse,
-  readGetAclRequest,
-  readGetAclResponse,
-  writeGetAclRequest,
-  writeGetAclResponse,
-} from './messages/reads/get-acl.ts'
-export {
-  type GetAllChildrenNumberRequest,
-  readGetAllChildrenNumberRequest,
-  readGetAllChildrenNumberResponse,
-  writeGetAllChildrenNumberRequest,
-  writeGetAllChildrenNumberResponse,
-} from './messages/reads/get-all-children-number.ts'
-export {
-  type GetChildren2Response,
-  type GetChildrenRequest,
-  readGetChildren2Response,
-  readGetChildrenRequest,
-  readGetChildrenResponse,
-  writeGetChildren2Response,
-  writeGetChildrenRequest,
-  writeGetChildrenResponse,
-} from './messages/reads/get-children.ts'
-export {
-  type GetDataRequest,
-  type GetDataResponse,
-  readGetDataRequest,
-  readGetDataResponse,
-  writeGetDataRequest,
-  writeGetDataResponse,
-} from './messages/reads/get-data.ts'
-export {
-  type GetEphemeralsRequest,
-  readGetEphemeralsRequest,
-  readGetEphemeralsResponse,
-  writeGetEphemeralsRequest,
-  writeGetEphemeralsResponse,
-} from './messages/reads/get-ephemerals.ts'
-export {
+  opcodeName,
+  opcodes,
   readReplyHeader,
   readRequestHeader,
-  type ReplyHeader,
-  type RequestHeader,
+  wireErrorName,
+  wireErrors,
   writeReplyHeader,
   writeRequestHeader,
   xids,
+  type Opcode,
+  type OpcodeName,
+  type ReplyHeader,
+  type RequestHeader,
+  type WireError,
+  type WireErrorName,
 } from './messages/headers.ts'
 export {
-  type MultiPart,
-  type MultiResult,
-  readMultiRequest,
-  readMultiResponse,
-  writeMultiRequest,
-  writeMultiResponse,
-} from './messages/writes/multi.ts'
-export {
-  type MultiReadPart,
-  type MultiReadResult,
-  readMultiReadRequest,
-  readMultiReadResponse,
-  writeMultiReadRequest,
-  writeMultiReadResponse,
-} from './messages/reads/multi-read.ts'
-export { type Opcode, opcodeName, type OpcodeName, opcodes } from './messages/opcodes.ts'
-export {
-  readReconfigRequest,
-  type ReconfigRequest,
-  writeReconfigRequest,
-} from './messages/writes/reconfig.ts'
-export {
-  readRemoveWatchesRequest,
-  type RemoveWatchesRequest,
-  watcherTypes,
-  writeRemoveWatchesRequest,
-} from './messages/watches/remove-watches.ts'
-export { readSaslToken, type SaslToken, writeSaslToken } from './messages/sasl.ts'
-export {
-  readSetAclRequest,
-  type SetAclRequest,
-  writeSetAclRequest,
-} from './messages/writes/set-acl.ts'
-export {
-  readSetDataRequest,
-  type SetDataRequest,
-  writeSetDataRequest,
-} from './messages/writes/set-data.ts'
-export {
-  readSetWatches2Request,
-  readSetWatchesRequest,
-  type SetWatches2Request,
-  type SetWatchesRequest,
-  writeSetWatches2Request,
-  writeSetWatchesRequest,
-} from './messages/watches/set-watches.ts'
-export { readStat, statBytes, type WireStat, writeStat } from './messages/stat.ts'
-export {
+  readExistsRequest,
+  readGetAclRequest,
+  readGetAclResponse,
+  readGetAllChildrenNumberRequest,
+  readGetAllChildrenNumberResponse,
+  readGetChildren2Response,
+  readGetChildrenRequest,
+  readGetChildrenResponse,
+  readGetDataRequest,
+  readGetDataResponse,
+  readGetEphemeralsRequest,
+  readGetEphemeralsResponse,
   readSyncRequest,
   readSyncResponse,
-  type SyncRequest,
+  readWhoAmIResponse,
+  writeExistsRequest,
+  writeGetAclRequest,
+  writeGetAclResponse,
+  writeGetAllChildrenNumberRequest,
+  writeGetAllChildrenNumberResponse,
+  writeGetChildren2Response,
+  writeGetChildrenRequest,
+  writeGetChildrenResponse,
+  writeGetDataRequest,
+  writeGetDataResponse,
+  writeGetEphemeralsRequest,
+  writeGetEphemeralsResponse,
   writeSyncRequest,
   writeSyncResponse,
-} from './messages/reads/sync.ts'
-export {
-  connectedState,
-  eventTypes,
-  readWatcherEvent,
-  type WatcherEvent,
-  writeWatcherEvent,
-} from './messages/watches/watcher-event.ts'
-export {
-  type ClientInfo,
-  readWhoAmIResponse,
   writeWhoAmIResponse,
-} from './messages/reads/who-am-i.ts'
+  type ClientInfo,
+  type ExistsRequest,
+  type GetAclRequest,
+  type GetAclResponse,
+  type GetAllChildrenNumberRequest,
+  type GetChildren2Response,
+  type GetChildrenRequest,
+  type GetDataRequest,
+  type GetDataResponse,
+  type GetEphemeralsRequest,
+  type SyncRequest,
+} from './messages/reads.ts'
+export {
+  readMultiReadRequest,
+  readMultiReadResponse,
+  readMultiRequest,
+  readMultiResponse,
+  writeMultiReadRequest,
+  writeMultiReadResponse,
+  writeMultiRequest,
+  writeMultiResponse,
+  type MultiPart,
+  type MultiReadPart,
+  type MultiReadResult,
+  type MultiResult,
+} from './messages/multi.ts'
 export { parseServer, parseServerLine, type ServerLine } from './server-line.ts'
 export { clientServer, distinguishedName, type ListenPlace } from './endpoint/client-listener.ts'
 export { digestIdentity } from './endpoint/digest-identity.ts'

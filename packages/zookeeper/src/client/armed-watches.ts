@@ -13,17 +13,16 @@
 import { parentOf, type Zxid } from '@conclave/core/internal'
 import {
   addWatchModes,
+  eventTypes,
   readAddWatchResponse,
+  watcherTypes,
   writeAddWatchRequest,
-} from '../messages/watches/add-watch.ts'
-import { wireErrors } from '../messages/error-codes.ts'
-import { opcodes } from '../messages/opcodes.ts'
-import { watcherTypes, writeRemoveWatchesRequest } from '../messages/watches/remove-watches.ts'
-import {
+  writeRemoveWatchesRequest,
   writeSetWatches2Request,
   type SetWatches2Request,
-} from '../messages/watches/set-watches.ts'
-import { eventTypes, type WatcherEvent } from '../messages/watches/watcher-event.ts'
+  type WatcherEvent,
+} from '../messages/watches.ts'
+import { opcodes, wireErrors } from '../messages/headers.ts'
 import { ClientCall, type NoAnswer } from './client-call.ts'
 import type { ServerConnection } from './server-connection.ts'
 

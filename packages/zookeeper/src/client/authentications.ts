@@ -4,8 +4,8 @@
  * fail that used to be allowed.
  */
 import { CoordinationError } from '@conclave/core/internal'
-import { wireErrors } from '../messages/error-codes.ts'
-import { writeAuthRequest } from '../messages/auth.ts'
+import { wireErrors } from '../messages/headers.ts'
+import { writeAuthRequest } from '../messages/connect.ts'
 import type { ServerConnection } from './server-connection.ts'
 
 export interface Credentials {

@@ -5,8 +5,7 @@
 import type { Zxid } from '@conclave/core/internal'
 import type { JuteReader } from '../jute/reader.ts'
 import { JuteWriter } from '../jute/writer.ts'
-import { writeRequestHeader } from '../messages/headers.ts'
-import { recentOpcodes } from '../messages/opcodes.ts'
+import { recentOpcodes, writeRequestHeader } from '../messages/headers.ts'
 
 /** The reply of a server. */
 export interface Answer {

@@ -4,8 +4,8 @@ import { isZxid, type Zxid } from '@conclave/core/internal'
 import type { Long } from '../jute/long.ts'
 import { MalformedError } from '../jute/malformed-error.ts'
 import type { JuteReader } from '../jute/reader.ts'
-import { readGetDataResponse } from '../messages/reads/get-data.ts'
-import type { WireStat } from '../messages/stat.ts'
+import { readGetDataResponse } from '../messages/reads.ts'
+import type { WireStat } from '../messages/znode-fields.ts'
 
 const noBytes = new Uint8Array(0)
 

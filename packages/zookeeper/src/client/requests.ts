@@ -17,37 +17,35 @@ import {
   readCreate2Response,
   writeCreateRequest,
   writeCreateTtlRequest,
+  writeDeleteRequest,
+  writeSetAclRequest,
+  writeSetDataRequest,
   type CreateRequest,
-} from '../messages/writes/create.ts'
-import { writeDeleteRequest } from '../messages/writes/delete.ts'
-import { writeExistsRequest } from '../messages/reads/exists.ts'
-import { readGetAclResponse, writeGetAclRequest } from '../messages/reads/get-acl.ts'
+} from '../messages/writes.ts'
 import {
+  readGetAclResponse,
   readGetAllChildrenNumberResponse,
-  writeGetAllChildrenNumberRequest,
-} from '../messages/reads/get-all-children-number.ts'
-import {
   readGetChildren2Response,
   readGetChildrenResponse,
-  writeGetChildrenRequest,
-} from '../messages/reads/get-children.ts'
-import { writeGetDataRequest } from '../messages/reads/get-data.ts'
-import {
   readGetEphemeralsResponse,
+  writeExistsRequest,
+  writeGetAclRequest,
+  writeGetAllChildrenNumberRequest,
+  writeGetChildrenRequest,
+  writeGetDataRequest,
   writeGetEphemeralsRequest,
-} from '../messages/reads/get-ephemerals.ts'
+  writeSyncRequest,
+} from '../messages/reads.ts'
 import {
+  readMultiReadResponse,
   readMultiResponse,
+  writeMultiReadRequest,
   writeMultiRequest,
   type MultiPart,
   type MultiResult,
-} from '../messages/writes/multi.ts'
-import { readMultiReadResponse, writeMultiReadRequest } from '../messages/reads/multi-read.ts'
-import { opcodes } from '../messages/opcodes.ts'
-import { writeSetAclRequest } from '../messages/writes/set-acl.ts'
-import { writeSetDataRequest } from '../messages/writes/set-data.ts'
-import { readStat } from '../messages/stat.ts'
-import { writeSyncRequest } from '../messages/reads/sync.ts'
+} from '../messages/multi.ts'
+import { opcodes } from '../messages/headers.ts'
+import { readStat } from '../messages/znode-fields.ts'
 import type { RequestFrame } from './client-call.ts'
 import { present, readingOf, readReading, statOfWire } from './readings.ts'
 

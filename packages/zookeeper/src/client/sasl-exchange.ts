@@ -1,7 +1,7 @@
 /** The client's side of SASL on one connection, from the empty token to the server's proof. It does no I/O. */
 import type { JuteReader } from '../jute/reader.ts'
-import { wireErrors } from '../messages/error-codes.ts'
-import { readSaslToken } from '../messages/sasl.ts'
+import { wireErrors } from '../messages/headers.ts'
+import { readSaslToken } from '../messages/connect.ts'
 import type { SaslLogin, SaslResponse } from '../sasl/digest-md5.ts'
 
 export type SaslStep =

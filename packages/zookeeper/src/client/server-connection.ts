@@ -23,15 +23,21 @@ import {
   countingVersion,
   readConnectResponse,
   writeConnectRequest,
+  writeSaslToken,
   type ConnectRequest,
   type ConnectResponse,
 } from '../messages/connect.ts'
-import { wireErrors } from '../messages/error-codes.ts'
-import { readReplyHeader, writeRequestHeader, xids, type ReplyHeader } from '../messages/headers.ts'
-import { opcodes, type Opcode } from '../messages/opcodes.ts'
-import { xidOfWrite } from '../messages/request-numbers.ts'
-import { readWatcherEvent, type WatcherEvent } from '../messages/watches/watcher-event.ts'
-import { writeSaslToken } from '../messages/sasl.ts'
+import {
+  opcodes,
+  readReplyHeader,
+  wireErrors,
+  writeRequestHeader,
+  xidOfWrite,
+  xids,
+  type Opcode,
+  type ReplyHeader,
+} from '../messages/headers.ts'
+import { readWatcherEvent, type WatcherEvent } from '../messages/watches.ts'
 import type { SaslLogin } from '../sasl/digest-md5.ts'
 import type { ClientCall, NoAnswer } from './client-call.ts'
 import { SaslExchange } from './sasl-exchange.ts'

@@ -13,8 +13,7 @@
 import { maxClockNoiseMs } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import type { ConnectResponse } from '../messages/connect.ts'
-import { wireErrors } from '../messages/error-codes.ts'
-import { xids } from '../messages/headers.ts'
+import { wireErrors, xids } from '../messages/headers.ts'
 import { ClientCall } from './client-call.ts'
 import { multiRequest } from './requests.ts'
 

@@ -7,7 +7,7 @@
 import { maxTtlMs, neverReaped, reapedWhenEmptied, type Zxid } from '@conclave/core/internal'
 import type { Long } from '../jute/long.ts'
 import { JuteReader } from '../jute/reader.ts'
-import { opcodes } from '../messages/opcodes.ts'
+import { opcodes } from '../messages/headers.ts'
 import type { LoggedChange, LoggedTxn } from './fuzzy-tree.ts'
 import { adler32, malformed, type RecordInput } from './record-input.ts'
 import { checkedPath, readStoredAcl, readTime, readZxid } from './stored-fields.ts'

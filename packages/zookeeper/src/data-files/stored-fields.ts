@@ -8,7 +8,7 @@ import {
   type Zxid,
 } from '@conclave/core/internal'
 import type { JuteReader } from '../jute/reader.ts'
-import { readAcl } from '../messages/acl.ts'
+import { readAcl } from '../messages/znode-fields.ts'
 import { malformed } from './record-input.ts'
 
 /** The owner of a container, and the first three bytes of that of a znode with a TTL. */

@@ -12,7 +12,7 @@ import {
   type SessionId,
   type WireWatchMode,
 } from '@conclave/core/internal'
-import { eventTypes } from '../messages/watches/watcher-event.ts'
+import { eventTypes } from '../messages/watches.ts'
 import { grant } from './authentication.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { EndpointHost, HostedClient } from './words/endpoint-host.ts'

@@ -10,8 +10,7 @@
  */
 import { zeroZxid, type Identity } from '@conclave/core/internal'
 import type { JuteReader } from '../jute/reader.ts'
-import { wireErrors } from '../messages/error-codes.ts'
-import { opcodes } from '../messages/opcodes.ts'
+import { opcodes, wireErrors } from '../messages/headers.ts'
 import { takeAuth, takeSasl, type IdentityHolder } from './authentication.ts'
 import { localAddress, type ClientConnection } from './client-connection.ts'
 import type { EndpointLimits } from './endpoint-limits.ts'

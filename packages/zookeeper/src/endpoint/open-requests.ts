@@ -20,9 +20,8 @@ import {
   type WriteRequest,
   type Zxid,
 } from '@conclave/core/internal'
-import { wireErrors } from '../messages/error-codes.ts'
-import { numberOfWrite } from '../messages/request-numbers.ts'
-import type { MultiPart } from '../messages/writes/multi.ts'
+import { numberOfWrite, wireErrors } from '../messages/headers.ts'
+import type { MultiPart } from '../messages/multi.ts'
 import { writeAnswer, type Answer } from './answers.ts'
 import type { ClientConnection } from './client-connection.ts'
 import { weightOf, type Outstanding } from './outstanding.ts'

@@ -25,29 +25,28 @@ import {
   readAddWatchRequest,
   writeAddWatchResponse,
   type AddWatchRequest,
-} from '../messages/watches/add-watch.ts'
-import { wireErrors } from '../messages/error-codes.ts'
-import { readExistsRequest } from '../messages/reads/exists.ts'
-import { writeGetAclResponse, readGetAclRequest } from '../messages/reads/get-acl.ts'
+} from '../messages/watches.ts'
+import { opcodes, wireErrors } from '../messages/headers.ts'
 import {
+  readExistsRequest,
+  readGetAclRequest,
   readGetAllChildrenNumberRequest,
-  writeGetAllChildrenNumberResponse,
-} from '../messages/reads/get-all-children-number.ts'
-import { readGetChildrenRequest } from '../messages/reads/get-children.ts'
-import { readGetDataRequest, writeGetDataResponse } from '../messages/reads/get-data.ts'
-import {
+  readGetChildrenRequest,
+  readGetDataRequest,
   readGetEphemeralsRequest,
+  writeGetAclResponse,
+  writeGetAllChildrenNumberResponse,
+  writeGetDataResponse,
   writeGetEphemeralsResponse,
-} from '../messages/reads/get-ephemerals.ts'
+  writeWhoAmIResponse,
+} from '../messages/reads.ts'
 import {
   readMultiReadRequest,
   writeMultiReadResponse,
   type MultiReadPart,
   type MultiReadResult,
-} from '../messages/reads/multi-read.ts'
-import { opcodes } from '../messages/opcodes.ts'
-import { writeStat } from '../messages/stat.ts'
-import { writeWhoAmIResponse } from '../messages/reads/who-am-i.ts'
+} from '../messages/multi.ts'
+import { writeStat } from '../messages/znode-fields.ts'
 import { limitError } from './wire-error-of.ts'
 import { pathOf } from './write-requests.ts'
 import type { WrittenLists } from './written-lists.ts'

@@ -14,8 +14,8 @@ import {
   type Reconfiguration,
   type Replica,
 } from '@conclave/core/internal'
-import { wireErrors } from '../messages/error-codes.ts'
-import type { ReconfigRequest } from '../messages/writes/reconfig.ts'
+import { wireErrors } from '../messages/headers.ts'
+import type { ReconfigRequest } from '../messages/writes.ts'
 import { parseServerLine } from '../server-line.ts'
 import { configPath } from './words/server-texts.ts'
 

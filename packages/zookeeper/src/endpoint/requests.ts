@@ -12,23 +12,25 @@ import type {
 } from '@conclave/core/internal'
 import { MalformedError } from '../jute/malformed-error.ts'
 import type { JuteReader } from '../jute/reader.ts'
-import { readCreateRequest, readCreateTtlRequest } from '../messages/writes/create.ts'
-import { readDeleteRequest } from '../messages/writes/delete.ts'
-import { wireErrors } from '../messages/error-codes.ts'
-import { xids } from '../messages/headers.ts'
-import { readMultiRequest, type MultiPart } from '../messages/writes/multi.ts'
-import { opcodes } from '../messages/opcodes.ts'
-import { readRemoveWatchesRequest, watcherTypes } from '../messages/watches/remove-watches.ts'
-import { readReconfigRequest } from '../messages/writes/reconfig.ts'
-import { readSetAclRequest } from '../messages/writes/set-acl.ts'
-import { readSetDataRequest } from '../messages/writes/set-data.ts'
 import {
+  readCreateRequest,
+  readCreateTtlRequest,
+  readDeleteRequest,
+  readReconfigRequest,
+  readSetAclRequest,
+  readSetDataRequest,
+} from '../messages/writes.ts'
+import { opcodes, wireErrors, xids } from '../messages/headers.ts'
+import { readMultiRequest, type MultiPart } from '../messages/multi.ts'
+import {
+  readRemoveWatchesRequest,
   readSetWatches2Request,
   readSetWatchesRequest,
+  watcherTypes,
   type SetWatches2Request,
   type SetWatchesRequest,
-} from '../messages/watches/set-watches.ts'
-import { readSyncRequest } from '../messages/reads/sync.ts'
+} from '../messages/watches.ts'
+import { readSyncRequest } from '../messages/reads.ts'
 import { takeAuth, takeSasl } from './authentication.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { ClientSession } from './client-session.ts'

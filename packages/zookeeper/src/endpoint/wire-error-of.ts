@@ -1,6 +1,6 @@
 /** Maps our error codes to those of ZooKeeper's protocol. */
 import { errorCodes, type ErrorCode } from '@conclave/core/internal'
-import { wireErrors } from '../messages/error-codes.ts'
+import { wireErrors } from '../messages/headers.ts'
 
 /**
  * The code for a request above one of our limits. ZooKeeper 3.7 added an error for quotas, but clients of

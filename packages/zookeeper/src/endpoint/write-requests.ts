@@ -12,17 +12,16 @@ import type {
   SetOperation,
   WriteResult,
 } from '@conclave/core/internal'
-import type { WireAcl } from '../messages/acl.ts'
+import type { WireAcl } from '../messages/znode-fields.ts'
 import {
   createFlags,
   type CreateRequest,
   type CreateTtlRequest,
-} from '../messages/writes/create.ts'
-import { wireErrors } from '../messages/error-codes.ts'
-import type { MultiPart, MultiResult } from '../messages/writes/multi.ts'
-import { opcodes } from '../messages/opcodes.ts'
-import type { SetAclRequest } from '../messages/writes/set-acl.ts'
-import type { SetDataRequest } from '../messages/writes/set-data.ts'
+  type SetAclRequest,
+  type SetDataRequest,
+} from '../messages/writes.ts'
+import { opcodes, wireErrors } from '../messages/headers.ts'
+import type { MultiPart, MultiResult } from '../messages/multi.ts'
 import { MalformedError } from '../jute/malformed-error.ts'
 
 /** An invalid TTL for invalid flags: the leader refuses both. */

@@ -1,23 +1,23 @@
-/**
- * The handshake: the first frame each way, without a header.
- *
- *   request   int protocolVersion (0) | long lastZxidSeen | int timeoutMs | long sessionId (0: a new
- *             one) | buffer password | bool readOnly, which old clients and go-zookeeper leave out
- *   response  int protocolVersion (0) | int timeoutMs | long sessionId | buffer password | bool readOnly,
- *             if and only if the request had it
- *
- * Clients of a socket file send the version 1, which ZooKeeper does not have: they count their writes. A peer that knows
- * it responds with 1, and appends a long: the number of the session's last write that is in the log. From then on, the
- * xid of a write is the low 31 bits of its number. A write with a number that the log has was sent before: the peer
- * repeats its answer.
- *
- * If the session has expired, the server responds with zeros and a password of 16 zero bytes, then closes
- * the connection. The C client always reads 41 bytes: that is the length of a response with readOnly and a
- * password of 16 bytes.
- */
+/** The messages that begin a connection, and that prove who its client is. */
 import type { Long } from '../jute/long.ts'
 import type { JuteReader } from '../jute/reader.ts'
 import type { JuteWriter } from '../jute/writer.ts'
+
+// The handshake: the first frame each way, without a header.
+//
+//   request   int protocolVersion (0) | long lastZxidSeen | int timeoutMs | long sessionId (0: a new
+//             one) | buffer password | bool readOnly, which old clients and go-zookeeper leave out
+//   response  int protocolVersion (0) | int timeoutMs | long sessionId | buffer password | bool readOnly,
+//             if and only if the request had it
+//
+// Clients of a socket file send the version 1, which ZooKeeper does not have: they count their writes. A peer that knows
+// it responds with 1, and appends a long: the number of the session's last write that is in the log. From then on, the
+// xid of a write is the low 31 bits of its number. A write with a number that the log has was sent before: the peer
+// repeats its answer.
+//
+// If the session has expired, the server responds with zeros and a password of 16 zero bytes, then closes
+// the connection. The C client always reads 41 bytes: that is the length of a response with readOnly and a
+// password of 16 bytes.
 
 /** Length of every password, including the zeros in a request for a new session. */
 export const passwordBytes = 16
@@ -96,4 +96,42 @@ export function expiredResponse(readOnly: boolean | undefined): ConnectResponse 
     password: new Uint8Array(passwordBytes),
     readOnly: readOnly === undefined ? undefined : false,
   }
+}
+
+// Proves an identity for the lifetime of the connection. Its xid is -4.
+//
+//   request    int type (0) | ustring scheme | buffer proof
+//   response   no record; after the error authFailed, the server closes the connection
+
+export interface AuthRequest {
+  readonly type: number
+  readonly scheme: string | null
+  readonly proof: Uint8Array | null
+}
+
+export function writeAuthRequest(writer: JuteWriter, request: AuthRequest): void {
+  writer.int(request.type)
+  writer.string(request.scheme)
+  writer.buffer(request.proof)
+}
+
+export function readAuthRequest(reader: JuteReader): AuthRequest {
+  return { type: reader.int(), scheme: reader.string(), proof: reader.buffer() }
+}
+
+// One step of a SASL exchange.
+//
+//   request    buffer token
+//   response   buffer token, which may be null
+
+export interface SaslToken {
+  readonly token: Uint8Array | null
+}
+
+export function writeSaslToken(writer: JuteWriter, { token }: SaslToken): void {
+  writer.buffer(token)
+}
+
+export function readSaslToken(reader: JuteReader): SaslToken {
+  return { token: reader.buffer() }
 }

@@ -1,15 +1,15 @@
-/**
- * The headers of all requests and replies, except those of the handshake.
- *
- *   request   int xid | int opcode | the record of the opcode
- *   reply     int xid | long zxid | int error | the record of the opcode, if there is one and no error
- *
- * Replies come in the order of their requests, except those with a special xid.
- * `closeSession` and `ping` have no record, neither in the request nor in the reply.
- */
+/** What all requests and replies share: their headers, opcodes, error codes and xids. */
 import type { Long } from '../jute/long.ts'
 import type { JuteReader } from '../jute/reader.ts'
 import type { JuteWriter } from '../jute/writer.ts'
+
+// The headers of all requests and replies, except those of the handshake.
+//
+//   request   int xid | int opcode | the record of the opcode
+//   reply     int xid | long zxid | int error | the record of the opcode, if there is one and no error
+//
+// Replies come in the order of their requests, except those with a special xid.
+// `closeSession` and `ping` have no record, neither in the request nor in the reply.
 
 export const xids = {
   /** A watch event, which the server sends without a request. */
@@ -59,4 +59,131 @@ export function writeReplyHeader(writer: JuteWriter, xid: number, zxid: Long, er
 
 export function readReplyHeader(reader: JuteReader): ReplyHeader {
   return { xid: reader.int(), zxid: reader.long(), error: reader.int() }
+}
+
+// The opcodes of requests, and of the parts of a multi.
+
+export const opcodes = {
+  notification: 0,
+  create: 1,
+  delete: 2,
+  exists: 3,
+  getData: 4,
+  setData: 5,
+  getAcl: 6,
+  setAcl: 7,
+  getChildren: 8,
+  sync: 9,
+  ping: 11,
+  getChildren2: 12,
+  check: 13,
+  multi: 14,
+  create2: 15,
+  reconfig: 16,
+  checkWatches: 17,
+  removeWatches: 18,
+  createContainer: 19,
+  deleteContainer: 20,
+  createTtl: 21,
+  multiRead: 22,
+  auth: 100,
+  setWatches: 101,
+  sasl: 102,
+  getEphemerals: 103,
+  getAllChildrenNumber: 104,
+  setWatches2: 105,
+  addWatch: 106,
+  whoAmI: 107,
+  createSession: -10,
+  closeSession: -11,
+  error: -1,
+} as const
+
+export type OpcodeName = keyof typeof opcodes
+export type Opcode = (typeof opcodes)[OpcodeName]
+
+const opcodeNames = new Map<number, OpcodeName>(
+  Object.entries(opcodes).map(([name, code]) => [code, name as OpcodeName]),
+)
+
+/** Opcodes of ZooKeeper 3.6 and later. An older server closes the connection after such a request. */
+export const recentOpcodes: ReadonlySet<number> = new Set([
+  opcodes.multiRead,
+  opcodes.getEphemerals,
+  opcodes.getAllChildrenNumber,
+  opcodes.setWatches2,
+  opcodes.addWatch,
+  opcodes.whoAmI,
+])
+
+/** Returns the name of a received opcode; `undefined` if it is unknown. */
+export function opcodeName(code: number): OpcodeName | undefined {
+  return opcodeNames.get(code)
+}
+
+// The error codes of replies. Clients throw on unknown codes, so there are only those of ZooKeeper. Codes
+// from -1 to -99 are system errors, those from -100 on are caused by the request.
+
+export const wireErrors = {
+  ok: 0,
+  systemError: -1,
+  runtimeInconsistency: -2,
+  dataInconsistency: -3,
+  connectionLoss: -4,
+  marshallingError: -5,
+  unimplemented: -6,
+  operationTimeout: -7,
+  badArguments: -8,
+  unknownSession: -12,
+  newConfigNoQuorum: -13,
+  reconfigInProgress: -14,
+  apiError: -100,
+  noNode: -101,
+  noAuth: -102,
+  badVersion: -103,
+  noChildrenForEphemerals: -108,
+  nodeExists: -110,
+  notEmpty: -111,
+  sessionExpired: -112,
+  invalidCallback: -113,
+  invalidAcl: -114,
+  authFailed: -115,
+  sessionMoved: -118,
+  notReadOnly: -119,
+  ephemeralOnLocalSession: -120,
+  noWatcher: -121,
+  requestTimeout: -122,
+  reconfigDisabled: -123,
+  sessionClosedRequireSaslAuth: -124,
+  quotaExceeded: -125,
+  throttledOp: -127,
+} as const
+
+export type WireErrorName = keyof typeof wireErrors
+export type WireError = (typeof wireErrors)[WireErrorName]
+
+const errorNames = new Map<number, WireErrorName>(
+  Object.entries(wireErrors).map(([name, code]) => [code, name as WireErrorName]),
+)
+
+/** Returns the name of a received code; `undefined` if it is unknown. */
+export function wireErrorName(code: number): WireErrorName | undefined {
+  return errorNames.get(code)
+}
+
+// Converts between the number of a write and its xid, which has only the low 31 bits. Both sides of a connection with
+// numbered writes count them: see connect.ts.
+
+const xidCount = 2 ** 31
+
+/** Returns the xid of the write with this number. */
+export function xidOfWrite(number: number): number {
+  return number % xidCount
+}
+
+/** Returns the number of the write with this xid. Of all numbers that fit, it is the one closest to `near`. */
+export function numberOfWrite(xid: number, near: number): number {
+  const number = near - (near % xidCount) + xid
+  if (number - near > xidCount / 2) return number - xidCount
+  return near - number > xidCount / 2 ? number + xidCount : number
 }

@@ -2,7 +2,7 @@
 import { Socket } from 'node:net'
 import { wireErrors, xids } from '@conclave/zookeeper'
 import { expect, test } from 'vitest'
-import { numberOfWrite, xidOfWrite } from '../../src/messages/request-numbers.ts'
+import { numberOfWrite, xidOfWrite } from '../../src/messages/headers.ts'
 import { get, set } from './calls.ts'
 import { ClientWorld } from './scripted-servers.ts'
 

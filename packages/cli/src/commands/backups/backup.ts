@@ -1,9 +1,13 @@
-/** `conclave backup`: saves all data of a peer, which runs or not, as one file. */
-import type { PeerDirectory } from '../../directory/peer-directory.ts'
+/** The commands that make backups and check data: `backup`, `import`, `inspect` and `check`. */
+import { serveFlags } from '../../configuration/serve-options.ts'
 import { UsageError } from '../../configuration/usage.ts'
+import type { PeerDirectory } from '../../directory/peer-directory.ts'
 import { defineCommand, type Limits } from '../../frame/command.ts'
+import { exitCodes } from '../../frame/exit-codes.ts'
+import { verdict } from '../../frame/screen.ts'
 import { Unanswered } from '../../frame/silence.ts'
-import { saveBackup } from './save-backup.ts'
+import { jsonLine, onOneLine } from '../../text/printable.ts'
+import { backupJson, backupText, progressOn, saveBackup, sourceFrom } from './backup-file.ts'
 
 export const backup = defineCommand({
   name: 'backup',
@@ -41,3 +45,77 @@ async function* bytesOf(directory: PeerDirectory, limits: Limits): AsyncGenerato
     )
   }
 }
+
+export const importCommand = defineCommand({
+  name: 'import',
+  about: 'Makes a backup from the files of Apache ZooKeeper',
+  form: 'DATA_DIR FILE',
+  flags: {
+    'log-dir': { value: 'DIRECTORY', about: 'dataLogDir of the zoo.cfg, if it has one' },
+    'allow-incomplete': {
+      about: 'import although files are missing, or the digest of ZooKeeper differs',
+    },
+  },
+  details: `DATA_DIR is dataDir of the zoo.cfg. Stop ZooKeeper first, and take the server that was the leader last. Its files are
+only read. FILE gets all persistent znodes with their stats, ACLs and quotas: give it to conclave restore.`,
+  examples: [
+    'import /var/lib/zookeeper zookeeper.backup',
+    'import /data zookeeper.backup --log-dir /datalog',
+  ],
+  async run(invocation) {
+    const { values, flags, limits, screen } = invocation
+    const [dataDir = '', file = ''] = values
+    const { importZooKeeper } = await import('conclave/backup')
+    const progress = progressOn(screen)
+    async function* bytes(): AsyncGenerator<Uint8Array> {
+      try {
+        yield* importZooKeeper({
+          dataDir,
+          dataLogDir: flags['log-dir'],
+          allowIncomplete: flags['allow-incomplete'],
+          signal: limits.signal,
+          onProgress: progress.show,
+          onNote: (note) => screen.note(note),
+        })
+      } finally {
+        progress.end()
+      }
+    }
+    await saveBackup(bytes(), file, invocation)
+    return undefined
+  },
+})
+
+export const inspect = defineCommand({
+  name: 'inspect',
+  about: 'Checks a backup, and shows what is in it',
+  form: 'FILE',
+  details:
+    'It reads every byte. The exit code is 1 if the file is corrupt, cut short, or no backup.',
+  examples: ['inspect monday.backup', 'inspect monday.backup --json | jq -r .sha256'],
+  async run({ values: [file = ''], limits: { signal }, screen, isJson }) {
+    const { inspectBackup } = await import('conclave/backup')
+    const info = await inspectBackup(sourceFrom(file, screen), { signal })
+    await screen.write(isJson ? backupJson(info) : backupText(info))
+    return undefined
+  },
+})
+
+export const check = defineCommand({
+  name: 'check',
+  about: 'Checks the log and the snapshot of a stopped peer',
+  form: '--dir DIRECTORY',
+  flags: { dir: serveFlags.dir },
+  details: 'It reads every byte, and changes none. The exit code is 1 if something is corrupt.',
+  examples: ['check --dir data', 'check --dir data --json'],
+  async run({ flags: { dir }, screen, isJson }) {
+    if (dir === undefined) throw new UsageError('check needs the directory of a peer: --dir')
+    const { checkDirectory } = await import('conclave/backup')
+    const found = await checkDirectory(dir)
+    if (isJson) await screen.write(jsonLine(found))
+    for (const { part, ok, detail } of isJson ? [] : found.parts) {
+      await screen.write(`${verdict(screen, ok)}  ${part.padEnd(8)}  ${onOneLine(detail)}\n`)
+    }
+    return found.ok ? exitCodes.done : exitCodes.refused
+  },
+})

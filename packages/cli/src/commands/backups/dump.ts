@@ -1,11 +1,11 @@
-/** `conclave dump`: znodes as lines of JSON, which people can edit and `conclave load` reads. */
+/** `conclave dump` and `conclave load`: znodes as lines of JSON, which people can edit, also from and to Apache ZooKeeper. */
 import type { Unreadable } from 'conclave/backup'
-import { reasonOf } from '../../configuration/usage.ts'
+import { reasonOf, UsageError } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { whileAnswered } from '../../frame/silence.ts'
 import { jsonLine, onOneLine } from '../../text/printable.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
-import { progressOn } from './progress.ts'
+import { progressOn, sourceFrom } from './backup-file.ts'
 
 export const dump = defineCommand({
   name: 'dump',
@@ -50,3 +50,49 @@ the servers may be silent, not the whole dump. If it fails after its first line,
     return undefined
   },
 })
+
+const manners = ['fail', 'keep', 'replace'] as const
+
+export const load = defineCommand({
+  name: 'load',
+  about: 'Creates the znodes of a dump',
+  form: 'FILE',
+  flags: {
+    'dry-run': { about: 'let the ensemble check each write, and change nothing' },
+    existing: { value: 'HOW', about: 'znodes that exist: fail, keep or replace; default: fail' },
+  },
+  details: `Ephemeral znodes are left out. If it fails, a part may be loaded: correct the cause, and load again with --existing.`,
+  examples: ['load all.jsonl --dry-run', 'load all.jsonl --existing keep', 'load - < all.jsonl'],
+  isWriting: true,
+  async run({ values: [file = ''], flags, ensemble, limits, screen, isJson }) {
+    const existing = mannerFrom(flags.existing)
+    const session = await ensemble.session()
+    const { load: loadInto } = await import('conclave/backup')
+    const progress = progressOn(screen)
+    const { signal, timeoutMs } = limits
+    const options = { signal, timeoutMs, existing, dryRun: flags['dry-run'] }
+    const loaded = await loadInto(session, sourceFrom(file, screen), {
+      ...options,
+      onProgress: progress.show,
+    }).finally(progress.end)
+    if (Object.values(loaded).every((count) => count === 0)) {
+      throw new Error('the dump has no znodes: check that the command which wrote it has succeeded')
+    }
+    if (isJson) {
+      await screen.write(jsonLine(loaded))
+      return undefined
+    }
+    const { created, replaced, kept, ephemerals, quotas } = loaded
+    const counts = { created, replaced, kept, 'ephemerals left out': ephemerals, quotas }
+    const parts = Object.entries(counts).filter(([what, count]) => count > 0 || what === 'created')
+    const text = parts.map(([what, count]) => `${String(count)} ${what}`).join(', ')
+    await screen.write(`${flags['dry-run'] ? 'would load: ' : ''}${text}\n`)
+    return undefined
+  },
+})
+
+function mannerFrom(text: string | undefined): (typeof manners)[number] | undefined {
+  const manner = manners.find((one) => one === text)
+  if (manner !== undefined || text === undefined) return manner
+  throw new UsageError(`--existing is ${text}: expected ${manners.join(', ')}`)
+}

@@ -1,15 +1,15 @@
-/** `conclave restore`: makes the directory of one peer from a backup. */
-import type { RestoreOptions } from 'conclave/backup'
-import { isListed, serveFlags } from '../../configuration/serve-options.ts'
-import { UsageError } from '../../configuration/usage.ts'
+/** The commands that begin a new ensemble with old data: `restore` from a backup, and `recover` from a survivor. */
+import type { Recovered, RecoverOptions, RestoreOptions } from 'conclave/backup'
+import { isListed, serveFlags, type ServeOptions } from '../../configuration/serve-options.ts'
+import { reasonOf, UsageError } from '../../configuration/usage.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
-import { defineCommand, type FlagValues } from '../../frame/command.ts'
-import { jsonLine } from '../../text/printable.ts'
+import { defineCommand, type Flags, type FlagValues } from '../../frame/command.ts'
+import { jsonLine, onLines, tableOf } from '../../text/printable.ts'
 import { zxidText } from '../../text/znode-text.ts'
-import { serveOptionsFrom } from './serve-options-from.ts'
-import { sourceFrom } from './source-file.ts'
+import { addressText } from '../ensemble/words.ts'
+import { sourceFrom } from './backup-file.ts'
 
-const flags = {
+const restoreFlags = {
   dir: serveFlags.dir,
   id: serveFlags.id,
   ensemble: { value: 'LIST', about: 'all peers, as 1=host:port,2=host:port,3=host:port:observer' },
@@ -25,7 +25,7 @@ export const restore = defineCommand({
   name: 'restore',
   about: 'Makes the directory of a peer from a backup',
   form: 'FILE --dir DIRECTORY',
-  flags,
+  flags: restoreFlags,
   details: `Restore the same file on every peer of the new ensemble, each with its own --id and --dir, and with the same --attempt and
 --min-token. Then start all of them: the first start needs every voter. Without --ensemble, the peer is alone. Its directory
 must be empty or missing: existing data is never overwritten. If a database checks fencing tokens, pass --min-token.
@@ -50,11 +50,11 @@ For an ensemble with discovery, restore one directory without --ensemble, and ru
   },
 })
 
-async function placeFrom(given: FlagValues<typeof flags>): Promise<RestoreOptions> {
+async function placeFrom(given: FlagValues<typeof restoreFlags>): Promise<RestoreOptions> {
   if (given.dir === undefined && given.config === undefined) {
     throw new UsageError('restore needs the directory of the new peer: --dir, or --config')
   }
-  const options = await serveOptionsFrom(given, flags)
+  const options = await serveOptionsFrom(given, restoreFlags)
   if (!isListed(options)) {
     // Not done in one step: a script that restores on every replica would make one ensemble of each.
     throw new UsageError(
@@ -66,4 +66,128 @@ Then start it, and start the other replicas with empty directories. Stop the for
   }
   const { id, dir, ensemble, minToken } = options
   return { id, dir, ensemble, minToken }
+}
+
+const recoverFlags = {
+  dir: { value: 'DIRECTORY', about: 'the data of the survivor' },
+  ensemble: {
+    value: 'WHERE',
+    about: 'where the replicas are, as for serve; default: only the former members are asked',
+  },
+  config: { value: 'FILE', about: 'read dir, ensemble, secret and TLS from the file of serve' },
+  'secret-file': { value: 'FILE', about: 'the secret that all peers share' },
+  'tls-cert': { value: 'FILE', about: 'with TLS between peers: the certificate of this peer' },
+  'tls-key': serveFlags['tls-key'],
+  'tls-ca': serveFlags['tls-ca'],
+  'tls-servername': serveFlags['tls-servername'],
+  'min-token': serveFlags['min-token'],
+  force: { about: 'do not ask the other replicas; two ensembles may work afterwards' },
+  'next-start': { about: 'let the next start of the replica do it; the replica may still run' },
+} as const
+
+export const recover = defineCommand({
+  name: 'recover',
+  about: 'Makes a survivor the seed of a new ensemble',
+  form: '--dir DIRECTORY',
+  flags: recoverFlags,
+  details: `Use it when a quorum is gone for good, on one stopped survivor; or to move a standalone peer to discovery. Writes that
+only the other peers had are lost, and all sessions and locks end. The old files are kept. It refuses while a quorum, a
+survivor with a newer log, or a recovered ensemble answers. It cannot see a quorum that is only cut off: stop that first.`,
+  examples: [
+    'recover --dir data --ensemble dns://shop.internal:7000 --secret-file secret',
+    'recover --config /etc/conclave/peer.json',
+    'recover --dir data --next-start',
+  ],
+  async run({ flags: given, screen, isJson }) {
+    if (given.dir === undefined && given.config === undefined) {
+      throw new UsageError('recover needs the directory of the survivor: --dir, or --config')
+    }
+    const options = await serveOptionsFrom(given, recoverFlags)
+    const { dir, minToken, secret, tls } = options
+    const order = { dir, minToken, force: given.force }
+    const backup = await import('conclave/backup')
+    if (given['next-start']) {
+      await backup.orderRecovery(order)
+      await screen.write(isJson ? jsonLine({ dir, ordered: true }) : onLines(orderText(dir)))
+      return undefined
+    }
+    const recovered = await backup
+      .recover({ ...order, ensemble: askedIn(options), secret, tls })
+      .catch(withFlags)
+    const shown = { dir, ...recovered, lastZxid: zxidText(recovered.lastZxid), forced: given.force }
+    await screen.write(isJson ? jsonLine(shown) : onLines(reportOf(recovered, order)))
+    return undefined
+  },
+})
+
+/** Returns where the other replicas are. Of a list of members, these are the addresses of the others. */
+function askedIn(options: ServeOptions): RecoverOptions['ensemble'] {
+  if (!isListed(options)) return options.ensemble
+  const { id, ensemble } = options
+  const others = (ensemble === 'standalone' ? [] : ensemble).filter(
+    (member) => member.id !== id && member.host !== '0.0.0.0' && member.host !== '::',
+  )
+  return others.length === 0 ? undefined : others.map(addressText)
+}
+
+/** Throws the error again, with a remedy that names flags. */
+function withFlags(error: unknown): never {
+  const { code } = Object(error) as { readonly code?: unknown }
+  const reason = reasonOf(error)
+  if (code === 'DIR_LOCKED') {
+    throw new Error(
+      `${reason}\nStop the peer first. If its directory would vanish with it, pass --next-start, and restart only its process.`,
+    )
+  }
+  if (code !== 'PEER_REFUSED') throw error
+  const remedy = 'Pass --secret-file, the --tls flags or --config, as for serve; or use --force'
+  throw new Error(reason.replace(/Pass the replicas' secret.*$/s, remedy))
+}
+
+function reportOf(
+  { ensembleId, formerEnsembleId, lastZxid, sessionCount, silent, keptIn }: Recovered,
+  { dir, force }: { readonly dir: string; readonly force: boolean },
+): string {
+  const unanswered = silent.length === 0 ? 'nobody' : silent.join(' ')
+  const facts = tableOf([
+    ['may be lost', `all writes after zxid ${zxidText(lastZxid)}, also confirmed ones`],
+    ['ended', `all sessions (${String(sessionCount)}), with their locks and ephemeral znodes`],
+    ['old files', `${keptIn}; delete them when you no longer need them`],
+    force ? ['not asked', 'all other replicas, because of --force'] : ['no answer', unanswered],
+  ])
+  const steps = [
+    ...(force || silent.length > 0
+      ? ['Make sure that the former replicas are stopped. A quorum that is only cut off works on.']
+      : []),
+    'Start this replica with discovery, such as dns://NAME:PORT. At first it is the only voter.',
+    'Start the other replicas with empty directories. They join it. Do not recover a second one.',
+  ].map((step, index) => `  ${String(index + 1)}. ${step}\n`)
+  const seed = `${dir} is now the seed of ensemble ${String(ensembleId)}, which replaces ${String(formerEnsembleId)}.`
+  return `${seed}\n\n${facts}\nNext\n${steps.join('')}`
+}
+
+function orderText(dir: string): string {
+  return `The next start with discovery recovers ${dir}, if it is within an hour. Nothing has changed yet.
+
+Writes that this replica does not have will be lost, and all sessions and locks will end. The old files stay in a folder
+of the directory. If the recovery is refused, the replica starts as it is, and logs why.
+
+Next
+  1. Make sure that the former replicas are stopped. A quorum that is only cut off works on.
+  2. Restart the process of this replica, and keep its directory.
+  3. Start the other replicas with empty directories. They join it. Do not recover a second one.
+`
+}
+
+/** Returns the options of a server with those of the command's `own` flags that `serve` has too, so that both mean the same peer. */
+async function serveOptionsFrom(
+  given: Readonly<Record<string, string | boolean | undefined>>,
+  own: Flags,
+): Promise<ServeOptions> {
+  const { readFlags } = await import('../../configuration/serve-flags.ts')
+  const { configurationOf } = await import('../../configuration/configuration.ts')
+  const args = Object.entries(given).flatMap(([name, value]) =>
+    name in own && name in serveFlags && typeof value === 'string' ? [`--${name}=${value}`] : [],
+  )
+  return (await configurationOf({ ...(await readFlags(args)), ignoresClients: true })).options
 }

@@ -7,7 +7,7 @@
  */
 import { counterOf, epochOf } from '@conclave/core/internal'
 import type { ConnectionView, EndpointView } from './endpoint-view.ts'
-import { opcodes } from '../../messages/opcodes.ts'
+import { opcodes } from '../../messages/headers.ts'
 import { monitorFigures } from './monitor-text.ts'
 import { environment, versionText } from './server-texts.ts'
 import { interestOf, operationTexts, watchedPaths } from './session-texts.ts'

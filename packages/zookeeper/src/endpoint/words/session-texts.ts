@@ -1,6 +1,6 @@
 /** Answers to the four-letter words about clients: `cons`, `wchs`, `wchc`, `wchp`, `dump`, part of `stat`. */
 import type { SessionId } from '@conclave/core/internal'
-import { opcodes } from '../../messages/opcodes.ts'
+import { opcodes } from '../../messages/headers.ts'
 import { linesOf, sessionText, type ConnectionView, type EndpointView } from './endpoint-view.ts'
 import { wholeMs } from './server-texts.ts'
 
