@@ -1,21 +1,36 @@
 /**
- * A peer over HTTP: a `(req, res)` handler for any framework. It finds the route; the other files of this
- * folder answer.
+ * A peer over HTTP: a `(req, res)` handler for any framework. It finds the route; routes.ts answers.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { flagOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { inspected, readingsOf } from '../../peer/inspection.ts'
 import type { Peer } from '../../peer/peer.ts'
 import type { SharedPeer } from '../../peer/shared-peer.ts'
-import { errorAnswer, json, send, text, type Answer } from './answers.ts'
-import type { Asked } from './asked.ts'
-import { sendBackup } from './backup-route.ts'
-import { listCommands, runCommand } from './commands.ts'
+import {
+  basePathOption,
+  errorAnswer,
+  json,
+  pathOf,
+  routePath,
+  send,
+  text,
+  type Answer,
+  type Asked,
+} from './exchange.ts'
 import { foreignChange } from './foreign-change.ts'
-import { basePathOption, pathOf, routePath } from './paths.ts'
-import { live, ready } from './probes.ts'
 import { prometheusText, prometheusType } from '../metrics/prometheus-text.ts'
-import { answerSharer, changeMembers, handOver, showSessions, showStatus } from './tool-routes.ts'
+import {
+  answerSharer,
+  changeMembers,
+  handOver,
+  listCommands,
+  live,
+  ready,
+  runCommand,
+  sendBackup,
+  showSessions,
+  showStatus,
+} from './routes.ts'
 
 /** Options of `httpHandler`. */
 export interface HttpHandlerOptions {

@@ -1,0 +1,127 @@
+/**
+ * The routes: probes, the commands of ZooKeeper's AdminServer, a backup as a download, and JSON for our command line.
+ *
+ * - `/livez` never asks for a quorum: without one, a restart of every peer would only make it worse. `/readyz` fails until
+ *   the peer was ready once, so that a rolling update waits for it.
+ * - After an error of a backup the connection breaks, so that no client takes a part for the whole.
+ * - Zxids and session ids are strings: some readers of JSON round long numbers.
+ */
+import { pipeline } from 'node:stream/promises'
+import { CoordinationError, formatZxid } from '@conclave/core'
+import { adminCommands, isWritingCommand } from '@conclave/zookeeper'
+import type { Status } from '../../peer/peer.ts'
+import { json, jsonBody, text, type Answer, type Asked } from './exchange.ts'
+
+/** Answers when the event loops of the application and of the peer run. Fails if the peer has stopped itself. */
+export async function live({ peer }: Asked): Promise<Answer> {
+  const { hasFailed, reason } = await peer.inspect({ about: 'health' })
+  return hasFailed ? text(503, reason) : text(200, 'ok')
+}
+
+/** Fails until the peer was ready once, and while it closes. The body says why. */
+export async function ready({ peer }: Asked): Promise<Answer> {
+  const { isReady, reason } = await peer.inspect({ about: 'health' })
+  return isReady ? text(200, 'ok') : text(503, reason)
+}
+
+/** Returns links to all commands, as ZooKeeper does. They are relative, because a framework may add a prefix. */
+export function listCommands({ path }: Asked): Answer {
+  const folder = path.endsWith('/') ? '' : 'commands/'
+  const links = adminCommands.map((name) => `<a href="${folder}${name}">${name}</a>\n<br/>\n`)
+  return { status: 200, type: 'text/html; charset=utf-8', body: links.join('') }
+}
+
+/** Runs a command. An unknown one has status 200 and an `error`, as in ZooKeeper. */
+export async function runCommand({ peer, isWritable }: Asked, name: string): Promise<Answer> {
+  if (isWritingCommand(name) && !isWritable) {
+    const error = 'This command is refused: the handler is not writable'
+    return json({ command: name, error }, 403)
+  }
+  return json(await peer.inspect({ about: 'command', name }))
+}
+
+const backupType = 'application/octet-stream'
+
+/**
+ * Sends the bytes of `peer.backup()`, as fast as the client reads them. Resolves with an answer if there is no backup to
+ * send. Rejects with an error before the first bytes, which then still has a status.
+ */
+export async function sendBackup({ peer, request, response }: Asked): Promise<Answer | undefined> {
+  if (request.method === 'HEAD') return { status: 200, type: backupType, body: '' }
+  if (request.httpVersionMajor === 1 && request.httpVersionMinor === 0) {
+    return text(505, 'use HTTP/1.1: before it, a client cannot know whether a backup is complete')
+  }
+  const leaving = new AbortController()
+  response.once('close', () => leaving.abort())
+  const pieces = peer.backup({ signal: leaving.signal })[Symbol.asyncIterator]()
+  try {
+    let piece = await pieces.next()
+    response.writeHead(200, { 'content-type': backupType, 'cache-control': 'no-store' })
+    await pipeline(async function* () {
+      for (; piece.done !== true; piece = await pieces.next()) yield piece.value
+    }, response)
+    return undefined
+  } finally {
+    await pieces.return?.()
+  }
+}
+
+/** Answers with the `Status` of the peer. */
+export async function showStatus({ peer }: Asked): Promise<Answer> {
+  return json(shown(await peer.inspect({ about: 'status' })))
+}
+
+function shown(status: Status): object {
+  const { lastLogged, lastCommitted, lastApplied, configurationZxid } = status
+  return {
+    ...status,
+    lastLogged: formatZxid(lastLogged),
+    lastCommitted: formatZxid(lastCommitted),
+    lastApplied: formatZxid(lastApplied),
+    configurationZxid: formatZxid(configurationZxid),
+  }
+}
+
+/** Answers with all sessions of the ensemble. */
+export async function showSessions({ peer }: Asked): Promise<Answer> {
+  return json({ sessions: await peer.inspect({ about: 'sessions' }) })
+}
+
+/** Lets another peer lead, and answers with the status after that. */
+export async function handOver({ peer, request }: Asked): Promise<Answer> {
+  await peer.handOver(await jsonBody(request))
+  return json(shown(await peer.inspect({ about: 'status' })))
+}
+
+/** Changes the members. The body has the options of `peer.reconfigure()`. */
+export async function changeMembers({ peer, request }: Asked): Promise<Answer> {
+  return json(await peer.reconfigure(await jsonBody(request)))
+}
+
+/** Answers an inquiry of a process that shares the peer: see peer/sharing/shared-inspection.ts. Zxids are numbers here. */
+export async function answerSharer({ peer, request, response }: Asked): Promise<Answer> {
+  const leaving = new AbortController()
+  response.once('close', () => leaving.abort())
+  const { about, name } = (await jsonBody(request)) as Record<string, unknown>
+  switch (about) {
+    case 'ready':
+      // The process that asks reports its wait.
+      await peer.ready({ signal: leaving.signal, onWait: () => undefined })
+      return json(await peer.inspect({ about: 'status' }))
+    case 'metrics': {
+      const { id, values } = await peer.inspect({ about })
+      return json({ id, values: [...values] })
+    }
+    case 'command':
+      return json(await peer.inspect({ about, name: String(name) }))
+    case 'health':
+    case 'status':
+    case 'sessions':
+      return json(await peer.inspect({ about }))
+    default:
+      throw new CoordinationError(
+        'UNIMPLEMENTED',
+        `this version of the peer has no inquiry about ${JSON.stringify(about)}`,
+      )
+  }
+}
