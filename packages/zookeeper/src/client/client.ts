@@ -370,7 +370,8 @@ export class Client implements ConnectionListener {
   #dial(): void {
     this.#cancelDial = undefined
     const { clock, dial } = this.#dependencies
-    const maxAnswerBytes = this.#options.limits.maxFrameBytes + answerSlackBytes
+    const { limits } = this.#options
+    const maxAnswerBytes = Math.max(limits.maxAnswerBytes, limits.maxFrameBytes + answerSlackBytes)
     this.#connection = new ServerConnection(this.#servers.next(), dial, clock, maxAnswerBytes, this)
   }
 

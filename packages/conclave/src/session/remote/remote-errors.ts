@@ -119,7 +119,7 @@ export function noAnswer(
 ): CoordinationError {
   const details = path === undefined ? {} : { path }
   if (why === 'too-long' && !isWrite) {
-    const message = `${what} failed: the answer is longer than may come; raise maxFrameBytes of connect(), here and as jute.maxbuffer there`
+    const message = `${what} failed: the answer is longer than 32 MiB and than maxFrameBytes of connect(); spread the children over more parents, or read less at a time`
     return new CoordinationError('LIMIT_EXCEEDED', message, details)
   }
   const reason =
