@@ -32,7 +32,7 @@ const ofPeers = [
 /** Tests that take seconds each: many peers or processes, many seeds, or real timeouts. `npm run test:long` runs them. */
 const long = [
   'packages/cli/test/{serve,serve-discovery,serve-life,serve-tls,http-port,program,program-processes,timeouts}',
-  'packages/cli/test/{backup-commands,directory-commands,doctor-command}',
+  'packages/cli/test/{backup-commands,directory-commands,doctor-command,jobs-command,protected-port}',
   'packages/conclave/test/{aborted-signals,busy-directory,ensemble,standalone,tls-ensemble,weighted-ensemble}',
   'packages/conclave/test/{backup,dashboard,discovery,http,metrics,peer,recipes,sharing,thread,zookeeper}/*',
   'packages/conclave/test/conformance/connected',
@@ -41,7 +41,7 @@ const long = [
   'packages/storage/test/{directory,snapshot,store}/*',
   'test/{compat,compat/released,package,package/examples,support/processes,system}/*',
   'test/simulated/{differential,simulation}/*',
-  'test/simulated/formation/{commands,scenarios}',
+  'test/simulated/formation/{commands,introductions,scenarios,votes}',
   'test/simulated/recipes/seeds',
 ].map((pattern) => `${pattern}.test.ts`)
 

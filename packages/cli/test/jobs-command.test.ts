@@ -3,6 +3,7 @@ import { join } from 'conclave/recipes'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { run } from './captured-screen.ts'
 import { sharedPeer } from './shared-peer.ts'
+import { folderWith } from './temporary-folder.ts'
 
 const shared = sharedPeer()
 const yearly = '0 3 1 1 *'
@@ -51,7 +52,7 @@ test('jobs refuses an unknown verb, an unknown or ambiguous name, and a record o
 
   for (const [words, message] of [
     [['pauze', 'report'], 'pause'],
-    [['run'], 'write jobs /PATH, or jobs run|pause|resume|history'],
+    [['run'], 'write jobs /PATH, or jobs run|pause|resume|remove|history'],
     [['run', 'reprot'], 'there is no job reprot'],
     [['run', 'report'], 'pass its path: /a/jobs/report, /b/jobs/report'],
     [['pause', '/a/once/migration'], 'there is no job /a/once/migration'],
@@ -71,4 +72,64 @@ test('jobs counts stored plans, and lists them', async () => {
   )
   const { out } = await jobs('plans', '/saas/schedules/tenant-report', '--json')
   expect(JSON.parse(out)).toMatchObject({ key: 'acme', data: { tier: 'pro' } })
+})
+
+test('jobs remove deletes a retired job by its name, and refuses one that is running', async () => {
+  const app = await service('/retiring')
+  let finish: (() => void) | undefined
+  const job = app.schedule('old/report', yearly, () => new Promise<void>((done) => (finish = done)))
+  await job.runNow()
+  await vi.waitFor(() => expect(finish).toBeDefined(), 10_000)
+  expect(await jobs('remove', 'old/report')).toMatchObject({
+    code: 1,
+    notes: expect.stringContaining('worker-a is running') as unknown,
+  })
+  finish?.()
+  await job.stop()
+
+  expect((await jobs('remove', 'old/report')).out).toBe('removed /retiring/jobs/old%2Freport\n')
+  expect((await jobs('/retiring')).out).toBe('there are no jobs\n')
+})
+
+test('jobs and locks say that they leave out a protected service, and show it with credentials', async () => {
+  await shared().session.create('/protected')
+  const app = await join(`zk://${shared().to}`, '/protected/shop', {
+    auth: [{ scheme: 'digest', proof: 'shop:a password' }],
+    acl: [{ scheme: 'auth', id: '', permissions: 'all' }],
+  })
+  onTestFinished(() => app.close())
+  await app.schedule('secret', yearly, () => undefined).resume()
+  const authFile = `${await folderWith({ auth: 'shop:a password' })}/auth`
+
+  for (const command of ['jobs', 'locks']) {
+    const words = [command, '/protected', '--to', shared().to]
+    const { out, notes } = await run(words)
+    expect(out).toContain('in the znodes that could be read')
+    expect(notes).toMatch(/^left out 1 of the children of \/protected: .*--auth-file/)
+    expect(await run([...words, '--auth-file', authFile])).toMatchObject({
+      out: expect.stringContaining('/protected/shop/jobs/secret') as unknown,
+      notes: '',
+    })
+  }
+})
+
+test('jobs works beside more data than a scan can hold, and a list of children above 1 MiB', async () => {
+  const app = await service('/large')
+  const { session } = shared()
+  await app.schedule('beside', yearly, () => undefined).resume()
+  await app.schedules('plans').set('one', yearly)
+  await session.create('/large/hidden', '', {
+    acl: [{ scheme: 'world', id: 'anyone', permissions: 'wd' }],
+  })
+  await session.create('/large/data')
+  for (let count = 0; count < 36; count += 1) {
+    const txn = session.txn().create(`/large/data/${count}`, 'x'.repeat(950_000))
+    for (let at = 0; at < 50; at += 1) txn.create(`/large/data/${count}-${at}-${'x'.repeat(700)}`)
+    await txn.commit()
+  }
+
+  const { out, notes } = await jobs('/large')
+  expect(out).toMatch(/^\/large\/jobs\/beside +ok.*^\/large\/schedules\/plans +1 +0$/ms)
+  expect(notes).toContain('left out 1 of the children of /large')
+  expect((await jobs('pause', 'beside')).code).toBe(0)
 })

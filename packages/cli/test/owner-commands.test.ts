@@ -2,7 +2,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Election, Lock } from 'conclave/recipes'
+import { Election, join as joinApp, Lock } from 'conclave/recipes'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { run, type Output } from './captured-screen.ts'
 import { startCommand } from './command-process.ts'
@@ -100,4 +100,41 @@ test('once runs a program until it has succeeded', async () => {
 
   expect([failed.code, first.code]).toEqual([4, 0])
   expect(second).toEqual({ code: 0, out: '', notes: `${path} has succeeded before\n` })
+})
+
+describe('the names of a service', () => {
+  async function service(path: string): ReturnType<typeof joinApp> {
+    const { to } = shared()
+    const app = await joinApp(to.includes('://') ? to : `zk://${to}`, path, { id: 'web-1' })
+    onTestFinished(() => app.close())
+    return app
+  }
+
+  test('--app names its lock and its once, and refuses a path that nobody has joined', async () => {
+    const app = await service('/named')
+    await using held = await app.acquire('invoice/7')
+    await app.once('schema/2', () => String(held.token))
+
+    const locking = await ask('lock', 'invoice/7', '--app', '/named/', '--wait', '0', '--', 'true')
+    expect([locking.code, locking.notes]).toEqual([
+      1,
+      expect.stringContaining('web-1 has the lock'),
+    ])
+    const once = await ask('once', 'schema/2', '--app', '/named', '--', 'false')
+    expect([once.code, once.notes]).toEqual([0, expect.stringContaining('has succeeded before')])
+    for (const words of [['--app', '/nmaed'], []]) {
+      const { code, notes } = await ask('lead', 'poller', ...words, '--', 'true')
+      expect([code, notes]).toEqual([2, expect.stringContaining('--app')])
+    }
+  })
+
+  test('a path that only looks like one of its names gets a warning', async () => {
+    await service('/warned')
+    const notesOf = async (path: string): Promise<string> =>
+      (await startCommand(['--to', shared().to, 'lock', path, '--', 'true']).ended).notes
+
+    expect(await notesOf('/warned/locks/invoice/7')).toContain('write invoice/7 --app /warned')
+    expect(await notesOf('/warned/locks/invoice%2F7')).toBe('')
+    expect(await notesOf('/no-service/locks/invoice/7')).toBe('')
+  })
 })

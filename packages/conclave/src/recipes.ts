@@ -10,6 +10,7 @@ export {
   Cache,
   Counter,
   Election,
+  encodeName,
   Group,
   jobCondition,
   JobControl,

@@ -150,7 +150,12 @@ describe('a port that requires authentication', () => {
 
     expect(await word(port, 'ruok')).toBe('imok')
     expect(await word(port, 'srvr')).toContain('Mode: standalone')
-    for (const letters of ['dump', 'wchp', 'cons', 'conf', 'srst', 'ensm']) {
+    expect(JSON.parse(await word(port, 'ensm'))).toEqual({
+      usesDiscovery: false,
+      isDiscoveryFailing: false,
+      otherEnsembles: [],
+    })
+    for (const letters of ['dump', 'wchp', 'cons', 'conf', 'srst']) {
       expect(await word(port, letters)).toBe(
         `${letters} is not executed because the client has not authenticated.\n`,
       )

@@ -126,7 +126,7 @@ function hostOf(
     },
     hasWatchCapacity: (session) => core.hasWatchCapacity(session, driver.events.watches),
     deadlineMs: (session) => driver.deadlineMs(session),
-    ensembleText: () => ensembleText(peer.status()),
+    ensembleText: (isStranger) => (isStranger ? alarmsText : ensembleText)(peer.status()),
     diskUse: () => diskUse(dir),
     leaderFigures: () => {
       const isLeader = network !== null && peer.standing?.role === 'leader'
@@ -145,6 +145,16 @@ function hostOf(
     fail: (cause) => driver.fail(cause),
     password: () => clientPassword(entropy),
   }
+}
+
+/** Returns what probes need, without addresses. A four-letter word cannot carry a SASL password. */
+function alarmsText({ directoryId, discoveryFailure, otherEnsembles }: Status): string {
+  const alarms = {
+    usesDiscovery: directoryId !== undefined,
+    isDiscoveryFailing: discoveryFailure !== undefined,
+    otherEnsembles: otherEnsembles.map(({ ensembleId, hasLeader }) => ({ ensembleId, hasLeader })),
+  }
+  return `${JSON.stringify(alarms)}\n`
 }
 
 /** Returns the part of the status that is about the ensemble. Clients need no identity for it, so it has no znode or session. */

@@ -2,10 +2,10 @@ import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Peer } from 'conclave'
 import { dashboard, type Dashboard, type DashboardOptions } from 'conclave/dashboard'
-import { Lock, overview } from 'conclave/recipes'
+import { join, Lock, overview } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { fastify } from 'fastify'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { visible } from '../../src/admin/dashboard/markup.ts'
 import { overviewPage } from '../../src/admin/dashboard/overview-page.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
@@ -228,4 +228,24 @@ describe('the dashboard', { timeout: 30_000 }, () => {
     expect(await read(pages, 'znode=/')).not.toContain('\ufffd')
     expect(await read(pages, 'znode=text')).toContain('>Path &quot;text&quot; does not begin')
   })
+})
+
+test('the dashboard says that it leaves out a protected service, and shows it with the option auth', async () => {
+  const auth = [{ scheme: 'digest', proof: 'shop:a password' }]
+  const { peer, pages } = await standalone({ auth, writable: true })
+  await using app = await join(peer, '/shop', {
+    auth,
+    acl: [{ scheme: 'auth', id: '', permissions: 'all' }],
+  })
+  const job = app.schedule('invoices', '0 3 1 1 *', () => undefined)
+  await job.resume()
+
+  await vi.waitFor(async () => expect(await read(pages, '')).toContain('invoices'), 30_000)
+  expect(await read(pages, '')).not.toContain('incomplete')
+  await pages.fetch(post({ action: 'pause', znode: '/shop/jobs/invoices' }))
+  expect(await job.nextRun({ read: 'linearizable' })).toBeUndefined()
+
+  const stranger = dashboard(peer)
+  await vi.waitFor(async () => expect(await read(stranger, '')).toContain('may not read'), 30_000)
+  expect(await read(stranger, '')).not.toMatch(/No job yet|No process has/)
 })

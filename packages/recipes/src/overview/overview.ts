@@ -1,22 +1,24 @@
 /**
  * `overview`: what the recipes have written into the tree, for people and tools. It reads the tree in one scan, at one
- * zxid, so all that it says was true at the same time.
+ * zxid, so all that it says was true at the same time. Only a tree that exceeds a scan is read znode by znode.
  *
  * It recognizes znodes by their names and data, and leaves out what could be something else.
  */
 import { TextDecoder } from 'node:util'
-import type { ReadOptions, ZnodeSource, Zxid } from '@conclave/core'
+import type { ReadOptions, ScannedZnode, ZnodeSource, Zxid } from '@conclave/core'
 import { zeroZxid } from '@conclave/core/internal'
 import { callKeys, checkCallOptions, integerOption } from '@conclave/runtime'
 import { decodeMember, type Member } from '../group/member.ts'
 import type { StoredRun } from '../jobs/runs/run-record.ts'
 import { detailsName, parseDetails } from '../jobs/schedule/job-details.ts'
+import { codeOf } from '../support/error-codes.ts'
 import { recognize } from './contenders.ts'
 import { isRunName, jobAt, maybeRecord, recordAt, type Asked, type JobState } from './jobs.ts'
 import { lockAt, type FoundContender, type LockState } from './locks.ts'
 import { groupOwners, partitionsAt, type PartitionsState } from './partitions.ts'
 import { byPath, lastOf, parentOf } from './places.ts'
 import { FoundPlans, type SchedulesState } from './schedules.ts'
+import { canWalk, walk, type Walked } from './walk.ts'
 
 /** Options of `overview`. */
 export interface OverviewOptions extends ReadOptions {
@@ -38,12 +40,17 @@ export interface GroupState {
 
 /** What the recipes have written. All lists are sorted by path. */
 export interface Overview {
-  /** The zxid that it shows; 0 if there was nothing to read. */
+  /** The zxid that it shows; 0 if there was nothing to read, or if the tree exceeded a scan and was read znode by znode. */
   readonly zxid: Zxid
   /** The number of znodes that were read. */
   readonly znodeCount: number
   /** False if there are more znodes than `maxZnodes`. Then there may be more of everything. */
   readonly isComplete: boolean
+  /**
+   * The znodes with children that the session may not read, and the number of those. The lists lack whatever is there.
+   * Empty unless `isComplete`.
+   */
+  readonly unreadable: readonly { readonly path: string; readonly count: number }[]
   /** Locks, read/write locks, semaphores and leaderships that somebody has. */
   readonly locks: readonly LockState[]
   /** Jobs of `schedule` and `once`. */
@@ -72,22 +79,50 @@ export async function overview(
   options: OverviewOptions = {},
 ): Promise<Overview> {
   checkCallOptions(options, ['path', 'maxZnodes', 'read', ...callKeys])
-  const { path = '/', maxZnodes = 200_000, ...read } = options
+  const { path = '/', maxZnodes = 200_000, read, signal, timeoutMs } = options
   integerOption(maxZnodes, 'maxZnodes', znodeBounds)
+  const call = { read, signal, timeoutMs }
+  try {
+    return await overviewOf(session.scan(path, { ...call, depth: 'subtree' }), maxZnodes)
+  } catch (error) {
+    if (codeOf(error) !== 'LIMIT_EXCEEDED' || !canWalk(session)) throw error
+    // The scan has waited for the leader already, if it had to.
+    return overviewOf(walk(session, path, { signal, timeoutMs }), maxZnodes)
+  }
+}
+
+async function overviewOf(
+  znodes: AsyncIterable<ScannedZnode | Walked>,
+  maxZnodes: number,
+): Promise<Overview> {
   const found = new FoundZnodes()
+  /** By the path of their parent. A scan skips what it may not read, and only `numChildren` shows that. */
+  const unseen = new Map<string, number>()
+  const count = (path: string, more: number): void => {
+    const sum = (unseen.get(path) ?? 0) + more
+    if (sum > 0) unseen.set(path, sum)
+    else unseen.delete(path)
+  }
   let zxid: Zxid = zeroZxid
   let znodeCount = 0
-  let isComplete = true
-  for await (const znode of session.scan(path, { ...read, depth: 'subtree' })) {
+  for await (const znode of znodes) {
     if (znodeCount === maxZnodes) {
-      isComplete = false
-      break
+      return { zxid, znodeCount, isComplete: false, unreadable: [], ...found.describe() }
     }
-    zxid = znode.zxid
+    if (typeof znode === 'string') {
+      count(parentOf(znode), 1)
+      continue
+    }
+    if ('zxid' in znode) {
+      zxid = znode.zxid
+      count(parentOf(znode.path), -1)
+      count(znode.path, znode.stat.numChildren)
+    }
     znodeCount += 1
     found.add(znode)
   }
-  return { zxid, znodeCount, isComplete, ...found.describe() }
+  const unreadable = Array.from(unseen, ([path, count]) => ({ path, count })).sort(byPath)
+  return { zxid, znodeCount, isComplete: true, unreadable, ...found.describe() }
 }
 
 type Znode = Parameters<typeof decodeMember>[1] & { readonly path: string }

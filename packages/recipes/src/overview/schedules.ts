@@ -25,6 +25,12 @@ export interface SchedulesState extends Place {
 const planPath = /^((.*\/schedules\/[^/]+)\/plans\/\d+\/[^/]+)(\/[^/]+)?$/
 const maxFailed = 25
 
+/** Returns true for the path of a stored plan. */
+export function isPlan(path: string): boolean {
+  const [, plan, , record] = planPath.exec(path) ?? []
+  return plan !== undefined && record === undefined
+}
+
 /** Counts the plans that a scan finds. It keeps nothing of those that are well. */
 export class FoundPlans {
   readonly #found = new Map<

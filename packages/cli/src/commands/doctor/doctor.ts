@@ -10,13 +10,16 @@ import { jsonLine, onOneLine, tableOf } from '../../text/printable.ts'
 import { sourceOf } from '../ensemble/ensemble-source.ts'
 import { PeerSource } from '../ensemble/peer-source.ts'
 import { addressesIn, addressText, type Address } from '../ensemble/words.ts'
-import { accessFindings } from './access.ts'
-import { discoveryFindings } from './discovery.ts'
-import { diskFindings } from './disk.ts'
+import {
+  accessFindings,
+  discoveryFindings,
+  forbiddenWrites,
+  noWrites,
+  roundTripTo,
+  writeFindings,
+} from './ensemble.ts'
 import { findingCells, findingJson, type Finding } from './finding.ts'
-import { processFindings } from './process.ts'
-import { roundTripTo } from './round-trips.ts'
-import { noWrites, writeFindings } from './writes.ts'
+import { diskFindings, processFindings } from './machine.ts'
 
 export const doctor = defineCommand({
   name: 'doctor',
@@ -57,10 +60,10 @@ async function findingsOf(invocation: Invocation): Promise<readonly Finding[]> {
     )
   })
   const isRunning = await directory.isRunning()
-  const facts = await sourceOf(ensemble, limits).facts()
+  const source = sourceOf(ensemble, limits)
   const findings = [
-    ...discoveryFindings(facts),
-    ...accessFindings(facts),
+    ...discoveryFindings(isRunning ? await source.alarms() : undefined),
+    ...accessFindings(await source.facts()),
     ...(await processFindings(isRunning ? directory : undefined, limits)),
     ...(await diskFindings(directory.dir)),
     ...(await roundTrips(await otherMembers(directory, limits), limits)),
@@ -80,10 +83,9 @@ async function serverFindings(invocation: Invocation): Promise<readonly Finding[
   const others = members.flatMap(({ clients }) =>
     clients === undefined || known.has(addressText(clients)) ? [] : [clients],
   )
-  const facts = await source.facts()
   return [
-    ...discoveryFindings(facts),
-    ...accessFindings(facts),
+    ...discoveryFindings(await source.alarms()),
+    ...accessFindings(await source.facts()),
     ...findings,
     ...(await roundTrips(others, limits)),
     ...(await writesOf(invocation)),
@@ -110,16 +112,14 @@ async function otherMembers(directory: PeerDirectory, limits: Limits): Promise<r
   }
 }
 
-async function writesOf({ ensemble, limits, screen }: Invocation): Promise<readonly Finding[]> {
+async function writesOf({ ensemble, limits }: Invocation): Promise<readonly Finding[]> {
   try {
     return await writeFindings(await ensemble.session(), limits)
   } catch (error) {
     limits.signal.throwIfAborted()
-    if (codeOf(error) !== 'NO_AUTH') return [noWrites(explanationOf(error, 'doctor'))]
-    screen.note(
-      'writes are not measured: this session may not create a znode; see --jaas-file and --auth-file',
-    )
-    return []
+    return [
+      codeOf(error) === 'NO_AUTH' ? forbiddenWrites() : noWrites(explanationOf(error, 'doctor')),
+    ]
   }
 }
 

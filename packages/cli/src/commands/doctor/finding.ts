@@ -29,6 +29,11 @@ export function atLeast(min: number, measured: Measured): Finding {
   return { ...measured, ok: measured.value !== null && measured.value >= min, min }
 }
 
+/** Returns a warning for what the command could not see. It says nothing against the ensemble. */
+export function unmeasured(finding: Omit<Finding, 'value' | 'ok'>): Finding {
+  return { ...finding, value: null, ok: true, isWarning: true }
+}
+
 /** Returns a finding in JSON: the remedy only if it is needed, and versions as text. */
 export function findingJson(finding: Finding): object {
   const { ok, isWarning, check, value, unit, max, min, remedy } = finding

@@ -1,7 +1,8 @@
 /** What a peer of Conclave says of its whole ensemble, and how commands show it. Older peers say less, and ZooKeeper nothing. */
 import type { Status } from 'conclave'
+import type { Screen } from '../../frame/screen.ts'
 import { otherEnsembleText } from '../../text/discovery-text.ts'
-import { tableOf } from '../../text/printable.ts'
+import { onOneLine, tableOf } from '../../text/printable.ts'
 
 /** A part of the status of a peer. Only a peer with discovery has a `directoryId`. */
 export type EnsembleFacts = Pick<Status, 'id' | 'ready' | 'members'> & {
@@ -30,19 +31,30 @@ export function usesDiscovery(facts: EnsembleFacts | undefined): facts is Ensemb
   return facts?.directoryId !== undefined
 }
 
+/** What a peer with discovery raises an alarm for. A protected port tells this much to everybody. */
+export interface Alarms extends Partial<Pick<Status, 'otherEnsembles' | 'discoveryFailure'>> {
+  /** Why the peer could not be asked. */
+  readonly unseen?: string | undefined
+}
+
 /** Returns the sentence on a second ensemble that works; `undefined` if there is none. */
-export function rivalIn(facts: EnsembleFacts | undefined): string | undefined {
-  const rival = facts?.otherEnsembles?.find(({ hasLeader }) => hasLeader)
+export function rivalIn(alarms: Alarms | undefined): string | undefined {
+  const rival = alarms?.otherEnsembles?.find(({ hasLeader }) => hasLeader)
   return rival && otherEnsembleText(rival)
 }
 
-/** Returns what needs attention, although locks and jobs are still safe. */
-export function warningsIn(facts: EnsembleFacts | undefined): readonly string[] {
-  const { otherEnsembles = [], discoveryFailure } = facts ?? {}
+/** Returns what needs attention, although locks and jobs are not known to be unsafe. */
+export function warningsIn(alarms: Alarms | undefined): readonly string[] {
+  const { otherEnsembles = [], discoveryFailure, unseen } = alarms ?? {}
   return [
     ...otherEnsembles.filter(({ hasLeader }) => !hasLeader).map(otherEnsembleText),
     ...(discoveryFailure === undefined ? [] : [`discovery fails: ${discoveryFailure}`]),
+    ...(unseen === undefined ? [] : [`a second ensemble would go unnoticed: ${unseen}`]),
   ]
+}
+
+export function noteWarnings(screen: Screen, alarms: Alarms | undefined): void {
+  for (const warning of warningsIn(alarms)) screen.note(`warning: ${onOneLine(warning)}`)
 }
 
 /** Returns the fields for JSON. Those that the peer does not say are missing. */

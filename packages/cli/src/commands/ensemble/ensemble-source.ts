@@ -5,7 +5,14 @@
 import type { LostSession } from 'conclave'
 import { without } from '../../configuration/serve-options.ts'
 import type { Ensemble, Limits } from '../../frame/command.ts'
-import { usesDiscovery, type EnsembleFacts } from './ensemble-facts.ts'
+import { reasonOf } from '../../configuration/usage.ts'
+import {
+  rivalIn,
+  usesDiscovery,
+  warningsIn,
+  type Alarms,
+  type EnsembleFacts,
+} from './ensemble-facts.ts'
 import { membersOf, PeerSource } from './peer-source.ts'
 import { addressesIn, addressText, askWord, clientsOf, type Address } from './words.ts'
 
@@ -69,6 +76,8 @@ export interface EnsembleSource {
   members(): Promise<KnownMembers>
   /** Returns what one peer says of the ensemble; `undefined` if none says anything. Never rejects. */
   facts(): Promise<EnsembleFacts | undefined>
+  /** Returns the alarms of a peer with discovery, or why they are not known; otherwise `undefined`. Never rejects. */
+  alarms(): Promise<Alarms | undefined>
   /** Asks every server that is known. Never rejects because of one that does not answer. */
   peers(members: readonly ListedMember[]): Promise<readonly PeerReport[]>
   /** Returns the sessions that the ensemble has lost last. Only a peer in `--dir` knows them. */
@@ -88,10 +97,32 @@ const isWithoutLeader = /not currently serving|^Mode: read-only$/m
 /** A command that works without the facts does not wait longer for them. */
 const factsTimeoutMs = 1_000
 
+/** What a server has answered to `ensm`. One that is no peer of Conclave has told nothing. */
+interface Told {
+  readonly facts?: EnsembleFacts | undefined
+  readonly alarms?: Alarms | undefined
+}
+
+/** The answer of a protected port to a client without a certificate. */
+interface PublicAlarms extends Pick<Alarms, 'otherEnsembles'> {
+  readonly usesDiscovery: boolean
+  readonly isDiscoveryFailing: boolean
+}
+
+function toldBy(answer: string): Told {
+  // An older peer closes the connection without an answer, and has no discovery.
+  if (answer === '') return {}
+  if (!answer.startsWith('{')) throw new Error(`${answer.trim().replace(/\.$/, '')}; use --dir`)
+  const said = JSON.parse(answer) as EnsembleFacts | PublicAlarms
+  if ('members' in said) return { facts: said, alarms: usesDiscovery(said) ? said : undefined }
+  const discoveryFailure = said.isDiscoveryFailing ? 'conclave status --dir says why' : undefined
+  return { alarms: said.usesDiscovery ? { ...said, discoveryFailure } : undefined }
+}
+
 class ZooKeeperSource implements EnsembleSource {
   readonly #ensemble: Ensemble
   readonly #limits: Limits
-  readonly #factsByServer = new Map<string, Promise<EnsembleFacts | undefined>>()
+  readonly #told = new Map<string, Promise<Told>>()
 
   constructor(ensemble: Ensemble, limits: Limits) {
     this.#ensemble = ensemble
@@ -120,22 +151,40 @@ class ZooKeeperSource implements EnsembleSource {
     )
   }
 
-  #factsOf(place: Address): Promise<EnsembleFacts | undefined> {
-    const key = addressText(place)
-    const facts = this.#factsByServer.get(key) ?? this.#askFacts(place).catch(() => undefined)
-    this.#factsByServer.set(key, facts)
-    return facts
+  /** Asks all servers: with partial DNS answers, only some of them have met a second ensemble. */
+  async alarms(): Promise<Alarms | undefined> {
+    const places = addressesIn(this.#ensemble.servers)
+    const all = (await Promise.all(places.map((one) => this.#toldAt(one)))).map((one) => one.alarms)
+    const seen = all.filter((one) => one?.unseen === undefined)
+    if (seen.length === 0) return all[0]
+    return (
+      seen.find((one) => rivalIn(one) !== undefined) ??
+      seen.find((one) => warningsIn(one).length > 0) ??
+      seen.find((one) => one !== undefined)
+    )
   }
 
-  /** Rejects for an older peer, which closes the connection without an answer. */
-  async #askFacts(place: Address): Promise<EnsembleFacts | undefined> {
+  async #factsOf(place: Address): Promise<EnsembleFacts | undefined> {
+    return (await this.#toldAt(place)).facts
+  }
+
+  #toldAt(place: Address): Promise<Told> {
+    const key = addressText(place)
+    const failed = (error: unknown): Told => ({ alarms: { unseen: `${key}: ${reasonOf(error)}` } })
+    const told = this.#told.get(key) ?? this.#ask(place).catch(failed)
+    this.#told.set(key, told)
+    return told
+  }
+
+  async #ask(place: Address): Promise<Told> {
     const timeoutMs = Math.min(this.#limits.timeoutMs, factsTimeoutMs)
     const options = { timeoutMs, tls: await this.#ensemble.tls() }
     // Apache ZooKeeper logs a warning for a word that it does not know. Without a leader, no server says what it is.
     const server = await askWord(place, 'srvr', options)
-    if (!/^Zookeeper version: \S*-conclave|not currently serving/m.test(server)) return undefined
-    const facts = JSON.parse(await askWord(place, 'ensm', options)) as EnsembleFacts
-    return Array.isArray(facts.members) ? facts : undefined
+    if (/^Zookeeper version: (?!\S*-conclave)/m.test(server)) return {}
+    return toldBy(
+      server.includes('is not executed') ? server : await askWord(place, 'ensm', options),
+    )
   }
 
   async #storedMembers(): Promise<KnownMembers> {

@@ -5,7 +5,7 @@ import { explanationOf } from '../../frame/explanation.ts'
 import { exitCodeOf, exitCodes } from '../../frame/exit-codes.ts'
 import { coloured } from '../../frame/screen.ts'
 import { jsonLine, onOneLine } from '../../text/printable.ts'
-import { rivalIn, warningsIn } from './ensemble-facts.ts'
+import { noteWarnings, rivalIn, warningsIn } from './ensemble-facts.ts'
 import { sourceOf } from './ensemble-source.ts'
 
 export const health = defineCommand({
@@ -31,12 +31,12 @@ and 3 if none answers. With discovery it is also 1 if a second ensemble works, a
         peers.find((one) => one.reason !== undefined)?.reason ?? explanationOf(error, 'health')
     }
     const tookMs = Math.round(nowMs() - beginMs)
-    const facts = code === exitCodes.unreached ? undefined : await source.facts()
-    const rival = rivalIn(facts)
+    const alarms = code === exitCodes.unreached ? undefined : await source.alarms()
+    const rival = rivalIn(alarms)
     if (rival !== undefined) [code, reason] = [exitCodes.refused, rival]
     const ok = code === exitCodes.done
-    const warnings = warningsIn(facts)
-    if (!isJson) for (const warning of warnings) screen.note(`warning: ${onOneLine(warning)}`)
+    const warnings = warningsIn(alarms)
+    if (!isJson) noteWarnings(screen, alarms)
     const warned = warnings.length === 0 ? {} : { warnings }
     const text = ok ? `ok, in ${String(tookMs)} ms` : `not healthy: ${onOneLine(reason)}`
     const line = `${coloured(screen, ok ? 'green' : 'red', text)}\n`

@@ -11,7 +11,7 @@ import { tableOf, timeText } from '../../text/printable.ts'
 /** A table has the beginning of a message, JSON has all of it. */
 const maxErrorLength = 100
 
-/** Returns the table of the jobs, and that of the functions with stored plans. */
+/** Returns the table of the jobs, and that of the functions with stored plans; nothing if there are neither. */
 export function jobsText(
   jobs: readonly (JobState & { readonly condition: string })[],
   schedules: readonly SchedulesState[],
@@ -26,7 +26,7 @@ export function jobsText(
     [['STORED PLANS', 'COUNT', 'FAILED'], plans],
   ] as const
   const shown = tables.filter(([, rows]) => rows.length > 0)
-  return shown.map(([heading, rows]) => tableOf(rows, heading)).join('\n') || 'there are no jobs\n'
+  return shown.map(([heading, rows]) => tableOf(rows, heading)).join('\n')
 }
 
 /** Returns the table of stored plans. */

@@ -3,32 +3,35 @@ import type { JobState, Overview, Place } from 'conclave/recipes'
 import { suggestion, UsageError } from '../../configuration/usage.ts'
 import { wallMs } from '../../frame/clock.ts'
 import { defineCommand, type Invocation } from '../../frame/command.ts'
-import { whileAnswered } from '../../frame/silence.ts'
+import { exitCodes } from '../../frame/exit-codes.ts'
 import { jsonLine, onOneLine } from '../../text/printable.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
 import { historyText, jobsText, plansText } from './job-tables.ts'
+import { asFarAsRead, readOverview } from './read-overview.ts'
 
 const operations = {
   run: { method: 'runNow', done: 'requested' },
   pause: { method: 'pause', done: 'paused' },
   resume: { method: 'resume', done: 'resumed' },
 } as const
-const verbs = [...Object.keys(operations), 'history', 'plans']
+const verbs = [...Object.keys(operations), 'remove', 'history', 'plans']
 /** Plans are printed page by page, because there can be many. */
 const plansPerPage = 1_000
 
 export const jobs = defineCommand({
   name: 'jobs',
-  about: 'Lists scheduled jobs, runs or pauses one, or shows its history',
-  form: '[run|pause|resume|history|plans] [PATH]',
+  about: 'Lists scheduled jobs, runs, pauses or removes one, or shows its history',
+  form: '[run|pause|resume|remove|history|plans] [PATH]',
   details: `Without a verb, it lists the jobs below PATH, those in trouble first. With a verb, PATH is that of a job, or its name if no
 other job has it. run only stores the request: a process that schedules the job begins the run, also if the job is paused.
+remove deletes the record of a job that no process schedules any more.
 plans lists the stored plans of a function of app.schedules.`,
   examples: [
     'jobs',
     'jobs run invoices',
     'jobs pause /shop/jobs/invoices',
     'jobs history invoices',
+    'jobs remove old-report',
     'jobs plans tenant-report',
     `jobs --json | jq -r 'select(.condition != "ok") | .path'`,
   ],
@@ -43,6 +46,7 @@ plans lists the stored plans of a function of app.schedules.`,
     }
     if (verb === 'plans') return listStored(invocation, given)
     const path = await findPath(invocation, given, 'job', scheduledIn)
+    if (verb === 'remove') return remove(invocation, path)
     const { JobControl } = await import('conclave/recipes')
     const control = new JobControl(await ensemble.session(), path)
     if (verb === 'history') {
@@ -60,7 +64,7 @@ plans lists the stored plans of a function of app.schedules.`,
 async function list(invocation: Invocation, path: string): Promise<undefined> {
   const { screen, isJson } = invocation
   const { jobCondition, troubledFirst } = await import('conclave/recipes')
-  const found = await read(invocation, path)
+  const found = await readOverview(invocation, path)
   const nowMs = wallMs()
   const listed = troubledFirst(scheduledIn(found), nowMs).map((job) => {
     return { ...job, condition: jobCondition(job, nowMs) }
@@ -68,9 +72,8 @@ async function list(invocation: Invocation, path: string): Promise<undefined> {
   const stored = found.schedules.map((one) => {
     return { ...one, kind: 'schedules', condition: one.failedCount > 0 ? 'failed' : 'ok' }
   })
-  await screen.write(
-    isJson ? [...listed, ...stored].map(jsonLine).join('') : jobsText(listed, stored),
-  )
+  const text = jobsText(listed, stored) || `there are no jobs${asFarAsRead(found)}\n`
+  await screen.write(isJson ? [...listed, ...stored].map(jsonLine).join('') : text)
   return undefined
 }
 
@@ -99,14 +102,24 @@ async function listStored(invocation: Invocation, given: string): Promise<undefi
   return undefined
 }
 
-async function read({ ensemble, limits, screen }: Invocation, path: string): Promise<Overview> {
-  const reader = await ensemble.reader()
-  const { overview } = await import('conclave/recipes')
-  const found = await whileAnswered(reader, limits, (signal) => overview(reader, { path, signal }))
-  if (!found.isComplete) {
-    screen.note(`read only ${String(found.znodeCount)} znodes: pass a path for the others`)
+/** Deletes the record and the history of a job. A process that still schedules it creates them again. */
+async function remove(invocation: Invocation, path: string): Promise<number | undefined> {
+  const { ensemble, limits, screen, isJson } = invocation
+  const session = await ensemble.session()
+  // The version changes when a run begins.
+  const { version } = (await session.get(path, { ...limits, read: 'linearizable' })).stat
+  const job = (await readOverview(invocation, path)).jobs.find((one) => one.path === path)
+  if (job?.state === 'running') {
+    screen.note(
+      onOneLine(`conclave: ${job.by} is running ${path}: stop the job in the service first`),
+    )
+    return exitCodes.refused
   }
-  return found
+  await session.delete(path, { ...limits, version, recursive: true })
+  await screen.write(
+    isJson ? jsonLine({ path, result: 'removed' }) : `removed ${onOneLine(path)}\n`,
+  )
+  return undefined
 }
 
 function scheduledIn({ jobs: all }: Overview): readonly JobState[] {
@@ -122,7 +135,7 @@ async function findPath(
 ): Promise<string> {
   const isPath = given.startsWith('/')
   const wanted = isPath ? pathFrom(given) : given
-  const found = await read(invocation, isPath ? wanted : '/')
+  const found = await readOverview(invocation, isPath ? wanted : '/')
   const all = listOf(found)
   const paths = all
     .filter((one) => (isPath ? one.path : one.name) === wanted)
@@ -134,7 +147,9 @@ async function findPath(
       all.map(({ name }) => name),
     )
     throw new UsageError(
-      onOneLine(`there is no ${what} ${given}${similar}; conclave jobs lists them`),
+      onOneLine(
+        `there is no ${what} ${given}${asFarAsRead(found)}${similar}; conclave jobs lists them`,
+      ),
     )
   }
   if (isPath || (other === undefined && found.isComplete)) return path

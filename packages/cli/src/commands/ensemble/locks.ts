@@ -1,10 +1,10 @@
 /** `conclave locks`: who has which lock, leads, runs a job, or has partitions. */
 import type { JobState, LockState, Overview, PartitionsState } from 'conclave/recipes'
 import { defineCommand } from '../../frame/command.ts'
-import { whileAnswered } from '../../frame/silence.ts'
 import { jsonLine, tableOf, timeText } from '../../text/printable.ts'
 import { zxidText } from '../../text/znode-text.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
+import { asFarAsRead, readOverview } from './read-overview.ts'
 
 export const locks = defineCommand({
   name: 'locks',
@@ -16,28 +16,25 @@ export const locks = defineCommand({
     'locks /shop',
     "locks --json | jq -r '.locks[] | select(.waiters != []) | .path'",
   ],
-  async run({ values: [given = '/'], ensemble, limits, screen, isJson }) {
-    const reader = await ensemble.reader()
-    const { overview } = await import('conclave/recipes')
-    const found = await whileAnswered(reader, limits, (signal) =>
-      overview(reader, { path: pathFrom(given), signal }),
-    )
-    if (!found.isComplete) {
-      screen.note(`read only ${String(found.znodeCount)} znodes: pass a path for the others`)
-    }
+  async run(invocation) {
+    const { values, screen, isJson } = invocation
+    const found = await readOverview(invocation, pathFrom(values[0] ?? '/'))
     await screen.write(isJson ? jsonLine({ ...found, zxid: zxidText(found.zxid) }) : textOf(found))
     return undefined
   },
 })
 
-function textOf({ locks: held, jobs, partitions }: Overview): string {
+function textOf(found: Overview): string {
+  const { locks: held, jobs, partitions } = found
   const tables = [
     [['LOCK', 'KIND', 'OWNER', 'SINCE', 'TOKEN', 'WAITING'], held.flatMap(rowsOfLock)],
     [['JOB', 'LAST RUN', 'BY', 'BEGAN', 'NEXT'], jobs.map(rowOfJob)],
     [['PARTITIONS', 'OWNER', 'HAS'], partitions.flatMap(rowsOfPartitions)],
   ] as const
   const shown = tables.filter(([, rows]) => rows.length > 0)
-  if (shown.length === 0) return 'nobody has a lock, and there are no jobs and partitions\n'
+  if (shown.length === 0) {
+    return `nobody has a lock, and there are no jobs and partitions${asFarAsRead(found)}\n`
+  }
   return shown.map(([heading, rows]) => tableOf(rows, heading)).join('\n')
 }
 

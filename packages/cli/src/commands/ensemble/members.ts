@@ -26,7 +26,8 @@ its role unless you write :observer or :participant. With discovery the ensemble
   async run(invocation) {
     const { values, ensemble, limits, screen, isJson } = invocation
     if (values.length > 0) await change(invocation)
-    const found = await sourceOf(ensemble, limits).members()
+    const source = sourceOf(ensemble, limits)
+    const found = await source.members()
     const { facts, version } = found
     const shown = found.members.map(({ clients, ...member }) => {
       return { ...member, clients: clients === undefined ? null : addressText(clients) }
@@ -36,7 +37,7 @@ its role unless you write :observer or :participant. With discovery the ensemble
       await screen.write(jsonLine({ members: shown, version, ...more }))
       return undefined
     }
-    const rival = rivalIn(facts)
+    const rival = rivalIn(facts ?? (await source.alarms()))
     if (rival !== undefined) screen.note(`not safe: ${onOneLine(rival)}`)
     if (shown.length > 0) await screen.write(membersTable(found.members))
     else if (usesDiscovery(facts)) await screen.write('This replica knows no members yet.\n')

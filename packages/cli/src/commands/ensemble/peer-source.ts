@@ -6,7 +6,7 @@ import type { LostSession, Member, Status } from 'conclave'
 import { reasonOf } from '../../configuration/usage.ts'
 import type { PeerDirectory } from '../../directory/peer-directory.ts'
 import type { Limits } from '../../frame/command.ts'
-import type { EnsembleFacts } from './ensemble-facts.ts'
+import { usesDiscovery, type Alarms, type EnsembleFacts } from './ensemble-facts.ts'
 import type { EnsembleSource, KnownMembers, ListedMember, PeerReport } from './ensemble-source.ts'
 import { parseZxid } from '../../text/znode-text.ts'
 import { addressText, clientsOf } from './words.ts'
@@ -38,6 +38,13 @@ export class PeerSource implements EnsembleSource {
 
   facts(): Promise<EnsembleFacts | undefined> {
     return this.#status().catch(() => undefined)
+  }
+
+  alarms(): Promise<Alarms | undefined> {
+    return this.#status().then(
+      (status) => (usesDiscovery(status) ? status : undefined),
+      (error: unknown) => ({ unseen: reasonOf(error) }),
+    )
   }
 
   async lostSessions(): Promise<readonly LostSession[]> {

@@ -5,7 +5,14 @@ import { exitCodes } from '../../frame/exit-codes.ts'
 import { coloured } from '../../frame/screen.ts'
 import { exposureText } from '../../configuration/serve-options.ts'
 import { jsonLine, onOneLine, tableOf } from '../../text/printable.ts'
-import { factsJson, factsText, rivalIn, secondText, usesDiscovery } from './ensemble-facts.ts'
+import {
+  factsJson,
+  factsText,
+  noteWarnings,
+  rivalIn,
+  secondText,
+  usesDiscovery,
+} from './ensemble-facts.ts'
 import {
   sourceOf,
   type EnsembleSource,
@@ -28,9 +35,10 @@ The exit code is 1 if no peer serves or a second ensemble works, and 3 if none a
     const { screen, isJson, ensemble, limits } = invocation
     const source = sourceOf(ensemble, limits)
     const given = await source.peers([])
-    const facts = given.some(({ role }) => role !== 'unreachable')
-      ? await source.facts()
-      : undefined
+    const isReached = given.some(({ role }) => role !== 'unreachable')
+    const [facts, alarms] = isReached ? [await source.facts(), await source.alarms()] : []
+    // With the facts, they stand below the table.
+    if (facts === undefined) noteWarnings(screen, alarms)
     // Without a quorum there is no session, and the configuration of a listed ensemble stays unknown.
     const members =
       given.some(isServing) || usesDiscovery(facts) ? await listedMembers(source, invocation) : []
@@ -38,7 +46,7 @@ The exit code is 1 if no peer serves or a second ensemble works, and 3 if none a
     const asked = hasMore ? await source.peers(members) : given
     const peers = usesDiscovery(facts) ? withUnasked(asked, members) : asked
     const leader = peers.find(({ role }) => role === 'leader' || role === 'standalone')
-    const rival = rivalIn(facts)
+    const rival = rivalIn(alarms)
     const serves = peers.some(isServing)
     const ok = serves && rival === undefined
     const reason = rival === undefined ? sentenceOf(peers, members, leader) : `Not safe: ${rival}.`
@@ -75,9 +83,7 @@ The exit code is 1 if no peer serves or a second ensemble works, and 3 if none a
       }
     }
     if (ok) return exitCodes.done
-    return peers.every(({ role }) => role === 'unreachable')
-      ? exitCodes.unreached
-      : exitCodes.refused
+    return isReached ? exitCodes.refused : exitCodes.unreached
   },
 })
 

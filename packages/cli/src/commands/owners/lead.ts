@@ -4,13 +4,14 @@ import { defineCommand } from '../../frame/command.ts'
 import { creatingSession } from '../../frame/creating-session.ts'
 import { whileWaiting } from '../../frame/silence.ts'
 import { aclFlag } from '../../text/znode-text.ts'
+import { appFlag, ownedPath } from './app-path.ts'
 import { idFlag, layoutFlag, ownerDetails, ownId, runAndRelease } from './owned-program.ts'
 
 export const lead = defineCommand({
   name: 'lead',
   about: 'Waits until this process is the leader, and runs a program',
   form: 'PATH',
-  flags: { id: idFlag, layout: layoutFlag, acl: aclFlag },
+  flags: { app: appFlag, id: idFlag, layout: layoutFlag, acl: aclFlag },
   program: 'required',
   details: ownerDetails,
   examples: [
@@ -18,11 +19,12 @@ export const lead = defineCommand({
     'lead /leaders/importer --id eu-1 -- ./importer',
   ],
   async run(invocation) {
-    const { values, flags, ensemble } = invocation
+    const { flags, ensemble } = invocation
     const session = await creatingSession(ensemble, flags.acl)
+    const path = await ownedPath(invocation, session, 'leaders', flags.app)
     const { Election } = await import('conclave/recipes')
     const options = { id: ownId(flags.id), layout: flags.layout as ElectionOptions['layout'] }
-    const election = new Election(session, values[0] ?? '', options)
+    const election = new Election(session, path, options)
     const leadership = await whileWaiting(session, invocation, (signal) =>
       election.campaign({ signal }),
     )

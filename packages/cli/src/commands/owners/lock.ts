@@ -7,6 +7,7 @@ import { exitCodes } from '../../frame/exit-codes.ts'
 import { whileAnswered, whileWaiting } from '../../frame/silence.ts'
 import { aclFlag } from '../../text/znode-text.ts'
 import { onOneLine } from '../../text/printable.ts'
+import { appFlag, ownedPath } from './app-path.ts'
 import { idFlag, layoutFlag, ownerDetails, ownId, runAndRelease } from './owned-program.ts'
 
 export const lock = defineCommand({
@@ -15,18 +16,23 @@ export const lock = defineCommand({
   form: 'PATH',
   flags: {
     wait: { value: 'SECONDS', about: 'abort after so long, with exit code 1; 0 does not wait' },
+    app: appFlag,
     id: idFlag,
     layout: layoutFlag,
     acl: aclFlag,
   },
   program: 'required',
   details: ownerDetails,
-  examples: ['lock /locks/backup -- pg_dump shop', 'lock /locks/backup --wait 0 -- ./backup.sh'],
+  examples: [
+    'lock /locks/backup -- pg_dump shop',
+    'lock /locks/backup --wait 0 -- ./backup.sh',
+    'lock invoice/7 --app /shop -- ./repair.sh',
+  ],
   async run(invocation) {
-    const { values, flags, ensemble, limits, screen } = invocation
-    const [path = ''] = values
+    const { flags, ensemble, limits, screen } = invocation
     const waitMs = flags.wait === undefined ? undefined : waitOf(flags.wait)
     const session = await creatingSession(ensemble, flags.acl)
+    const path = await ownedPath(invocation, session, 'locks', flags.app)
     const { Lock } = await import('conclave/recipes')
     const options = { id: ownId(flags.id), layout: flags.layout as LockOptions['layout'] }
     const one = new Lock(session, path, options)

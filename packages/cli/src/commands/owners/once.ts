@@ -6,6 +6,7 @@ import { creatingSession } from '../../frame/creating-session.ts'
 import { whileWaiting } from '../../frame/silence.ts'
 import { aclFlag } from '../../text/znode-text.ts'
 import { onOneLine } from '../../text/printable.ts'
+import { appFlag, ownedPath } from './app-path.ts'
 import { idFlag, ownerDetails, ownId, runOwned } from './owned-program.ts'
 
 /** Recorded for others, who may run the program again. */
@@ -19,6 +20,7 @@ export const once = defineCommand({
   form: 'PATH',
   flags: {
     keep: { value: 'SECONDS', about: 'forget after so long that it has succeeded; default: never' },
+    app: appFlag,
     id: idFlag,
     acl: aclFlag,
   },
@@ -26,10 +28,10 @@ export const once = defineCommand({
   details: `While another process runs it, the command waits. After a failure it runs again.\n${ownerDetails}`,
   examples: ['once /once/migration-42 -- ./migrate.sh', 'rm /once/migration-42 --recursive'],
   async run(invocation) {
-    const { values, flags, ensemble, screen } = invocation
-    const [path = ''] = values
+    const { flags, ensemble, screen } = invocation
     const keepMs = flags.keep === undefined ? undefined : secondsFlag(flags.keep, '--keep')
     const session = await creatingSession(ensemble, flags.acl)
+    const path = await ownedPath(invocation, session, 'once', flags.app)
     const { Once } = await import('conclave/recipes')
     const one = new Once(session, path, { id: ownId(flags.id) })
     let code: number | undefined

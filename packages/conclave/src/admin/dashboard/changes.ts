@@ -2,16 +2,15 @@
 import { CoordinationError } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { JobControl } from '@conclave/recipes'
-import type { Peer } from '../../peer/peer.ts'
-import type { SharedPeer } from '../../peer/shared-peer.ts'
 import { readJob } from './job-page.ts'
 import { jobHref, znodeHref } from './links.ts'
+import type { TreeReader } from './tree-reader.ts'
 import { bytesOf } from './znode-value.ts'
 
 const timeoutMs = 10_000
 
 /** Performs the change and returns the address of the page to show next. Rejects if it is refused. */
-export async function change(peer: Peer | SharedPeer, form: URLSearchParams): Promise<string> {
+export async function change(tree: TreeReader, form: URLSearchParams): Promise<string> {
   const field = (name: string): string => {
     const value = form.get(name)
     if (value !== null) return value
@@ -30,7 +29,7 @@ export async function change(peer: Peer | SharedPeer, form: URLSearchParams): Pr
     if (/^\d+$/.test(given)) return Number(given)
     throw new CoordinationError('BAD_ARGUMENT', 'the version is no number: load the page again')
   }
-  await using session = await peer.session(call)
+  await using session = await tree.open({ readOnly: false, timeoutMs })
   const action = field('action')
   switch (action) {
     case 'runNow':

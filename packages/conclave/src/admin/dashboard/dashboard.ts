@@ -16,6 +16,7 @@ import { foreignChange } from '../http/foreign-change.ts'
 import { inspected } from '../../peer/inspection.ts'
 import type { Peer, Status } from '../../peer/peer.ts'
 import { isShared, type SharedPeer } from '../../peer/shared-peer.ts'
+import { authOption, type ConnectOptions } from '../../session/remote/connect-options.ts'
 import { change, changeProblem } from './changes.ts'
 import { askedByFetch, askedByNode, responseOf, send, type Answer, type Asked } from './exchange.ts'
 import { contentSecurityPolicy, mainPart, wholePage } from './frame.ts'
@@ -24,7 +25,7 @@ import { html, type Markup } from './markup.ts'
 import { eventSection, overviewPage } from './overview-page.ts'
 import { plansPage } from './plans-page.ts'
 import { RecentEvents } from './recent-events.ts'
-import { TreeReader } from './tree-reader.ts'
+import { TreeReader, type Proofs } from './tree-reader.ts'
 import { capitalized } from './words.ts'
 import { missingZnode, znodePage } from './znode-page.ts'
 
@@ -32,6 +33,11 @@ import { missingZnode, znodePage } from './znode-page.ts'
 export interface DashboardOptions {
   /** Allows everybody who can open the pages to create, change and delete znodes, and to run and pause jobs. Default: false. */
   readonly writable?: boolean | undefined
+  /**
+   * Identities for znodes with an ACL, as for `join`. Everybody who can open the pages acts with them. Default: none, and
+   * the pages say where they left something out.
+   */
+  readonly auth?: ConnectOptions['auth']
 }
 
 /** Handles the requests for the pages. Call it with the request and the response of Node, at any path. */
@@ -49,8 +55,9 @@ export interface Dashboard {
  */
 export function dashboard(peer: Peer | SharedPeer, options: DashboardOptions = {}): Dashboard {
   const bag = requireBag(options, 'the second argument of dashboard()')
-  refuseUnknownKeys(bag, ['writable'])
-  const pages = new Pages(peer, flagOption(bag['writable'], 'writable'), systemClock)
+  refuseUnknownKeys(bag, ['writable', 'auth'])
+  const isWritable = flagOption(bag['writable'], 'writable')
+  const pages = new Pages(peer, isWritable, authOption(bag['auth']), systemClock)
   const handle = (request: IncomingMessage, response: ServerResponse): void => {
     pages
       .answer(askedByNode(request))
@@ -78,11 +85,16 @@ class Pages {
   readonly #events: RecentEvents
   #isClosed = false
 
-  constructor(peer: Peer | SharedPeer, isWritable: boolean, clock: Clock) {
+  constructor(peer: Peer | SharedPeer, isWritable: boolean, proofs: Proofs, clock: Clock) {
     this.#peer = peer
     this.#isWritable = isWritable
     this.#clock = clock
-    this.#tree = new TreeReader(peer, clock, (path, changes) => this.#events.follow(path, changes))
+    this.#tree = new TreeReader(
+      peer,
+      clock,
+      (path, changes) => this.#events.follow(path, changes),
+      proofs,
+    )
     this.#events = new RecentEvents(peer, clock)
     // The first overview begins to follow the members. It fails if the peer closes before it is ready.
     peer
@@ -231,7 +243,7 @@ class Pages {
     const problem = foreignChange((name) => asked.header(name))
     if (problem !== undefined) return plain(403, `This change is refused: ${problem}.`)
     try {
-      return plain(200, await change(this.#peer, await asked.form()))
+      return plain(200, await change(this.#tree, await asked.form()))
     } catch (error) {
       return plain(409, changeProblem(error))
     }

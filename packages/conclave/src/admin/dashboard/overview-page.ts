@@ -27,6 +27,7 @@ export interface OverviewFacts {
 const maxRows = 25
 /** The changes of the peers are above the locks and jobs, so only the latest are shown. */
 const maxChanges = 5
+const maxUnreadable = 5
 /** The title of each list, its parameter in the address, and what it says while it is empty. */
 const lists = {
   locks: ['Leaders and locks', 'locks', 'No process has a lock or leads.'],
@@ -96,19 +97,33 @@ function treeSections(overview: Overview, { status, query, nowMs, readMs }: Over
     table: (shown: readonly T[]) => Content,
   ): Markup => {
     const { shown, links } = paged(items, maxRows, query, key)
+    const nothing = isPartial(overview) ? 'None in the znodes that could be read.' : none
     const empty = html`<p class="empty">
-      ${filter === '' ? none : `Nothing here matches “${filter}”.`}
+      ${filter === '' ? nothing : `Nothing here matches “${filter}”.`}
     </p>`
     return section(title, items.length, items.length === 0 ? empty : [table(shown), links], key)
   }
   return html`
-    ${finder(overview, filter, status.ready, readMs)}
+    ${finder(overview, filter, status.ready, readMs)} ${isPartial(overview) && leftOut(overview)}
     ${list(lists.locks, byUrgency(locks), (shown) => lockRows(shown, nowMs))}
     ${list(lists.jobs, troubledFirst(jobs, nowMs), (shown) => jobRows(shown, nowMs))}
     ${schedules.length > 0 && list(lists.schedules, schedules, schedulesRows)}
     ${partitions.length > 0 && list(lists.partitions, unservedFirst(partitions), (shown) => shown.map(partitionRow))}
     ${list(lists.members, members, groupTables)}
   `
+}
+
+function isPartial({ isComplete, unreadable }: Overview): boolean {
+  return !isComplete || unreadable.length > 0
+}
+
+function leftOut({ isComplete, unreadable, znodeCount }: Overview): Markup {
+  const parents = unreadable.slice(0, maxUnreadable).map(({ path }) => path)
+  const others = unreadable.length > maxUnreadable ? ['others'] : []
+  const reason = isComplete
+    ? `the dashboard may not read some znodes below ${listed([...parents, ...others])}. Give it the option auth`
+    : `only the first ${counted(znodeCount, 'znode')} were read. conclave jobs and conclave locks read all`
+  return html`<p class="notice bad">These lists can be incomplete: ${reason}.</p>`
 }
 
 function section(title: string, count: number | undefined, body: Content, id?: string): Markup {

@@ -8,6 +8,7 @@ import { Group, overview, type MemberChange, type Overview } from '@conclave/rec
 import type { Clock } from '@conclave/runtime'
 import type { Peer } from '../../peer/peer.ts'
 import { isShared, type SharedPeer } from '../../peer/shared-peer.ts'
+import type { ConnectOptions } from '../../session/remote/connect-options.ts'
 
 const freshMs = 1_000
 const timeoutMs = 5_000
@@ -17,6 +18,8 @@ const maxFollowed = 20
 
 /** Receives the changes of a group. Resolves or rejects when they end. */
 export type FollowGroup = (path: string, changes: AsyncIterable<MemberChange>) => Promise<void>
+
+export type Proofs = NonNullable<ConnectOptions['auth']>
 
 /** An overview, and when it was read. */
 export interface LastOverview {
@@ -38,9 +41,11 @@ export class TreeReader {
   #readAt = -1
   readonly #followed = new Set<string>()
   readonly #follow: FollowGroup
+  readonly #proofs: Proofs
 
   /** Calls `follow` for each group that an overview finds. */
-  constructor(peer: Peer | SharedPeer, clock: Clock, follow: FollowGroup) {
+  constructor(peer: Peer | SharedPeer, clock: Clock, follow: FollowGroup, proofs: Proofs = []) {
+    this.#proofs = proofs
     this.#follow = follow
     this.#peer = peer
     this.#clock = clock
@@ -48,10 +53,7 @@ export class TreeReader {
 
   /** Returns the shared session. Do not close it. */
   async session(): Promise<Session> {
-    const peer = this.#peer
-    const opening = (this.#session ??= isShared(peer)
-      ? peer.session({ timeoutMs })
-      : peer.session({ readOnly: true, timeoutMs }))
+    const opening = (this.#session ??= this.open({ readOnly: true, timeoutMs }))
     const forget = (): void => {
       if (this.#session === opening) this.#session = undefined
     }
@@ -62,6 +64,27 @@ export class TreeReader {
     if (!session.alive.aborted) return session
     forget()
     return this.session()
+  }
+
+  /** Opens a session with the identities of the dashboard. */
+  async open({
+    readOnly,
+    ...call
+  }: {
+    readonly readOnly: boolean
+    readonly timeoutMs: number
+  }): Promise<Session> {
+    const peer = this.#peer
+    const session = await (isShared(peer)
+      ? peer.session(call)
+      : peer.session({ readOnly, ...call }))
+    try {
+      for (const { scheme, proof } of this.#proofs) await session.authenticate(scheme, proof, call)
+      return session
+    } catch (error) {
+      session.close().catch(() => undefined)
+      throw error
+    }
   }
 
   /**

@@ -84,8 +84,8 @@ export interface ClientAccess {
 }
 
 export interface EndpointHost {
-  /** Returns the answer to the word `ensm`: what the peer knows of its ensemble, as JSON. */
-  ensembleText?(): string
+  /** Returns the answer to the word `ensm`: what the peer knows of its ensemble, as JSON. A stranger gets only figures. */
+  ensembleText?(isStranger: boolean): string
   readonly limits: Limits
   readonly clock: Clock
   readonly access: ClientAccess

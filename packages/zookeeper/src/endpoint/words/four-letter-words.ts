@@ -46,7 +46,7 @@ const maskWords = ['gtmk', 'stmk']
 const ensembleWord = 'ensm'
 
 /** The words that need no authentication. Their answers have figures, but no paths, sessions or addresses. */
-const publicWords = ['isro', 'mntr', 'ruok', 'srvr']
+const publicWords = ['isro', 'mntr', 'ruok', 'srvr', ensembleWord]
 
 const notServing = 'This ZooKeeper instance is not currently serving requests\n'
 
@@ -70,7 +70,9 @@ export function answerWord(
   if (isStranger && !publicWords.includes(word)) {
     return `${word} is not executed because the client has not authenticated.\n`
   }
-  if (word === ensembleWord && allowed.includes('srvr')) return view.host.ensembleText?.() ?? ''
+  if (word === ensembleWord && allowed.includes('srvr')) {
+    return view.host.ensembleText?.(isStranger) ?? ''
+  }
   const known = fourLetterWords.find((one) => one === word)
   if (known === undefined || !allowed.includes(known)) {
     return `${word} is not executed because it is not in the whitelist.\n`

@@ -1,0 +1,129 @@
+/** What `conclave doctor` checks of a running ensemble: discovery, open ports, round trips, writes and the leader's clock. */
+import type { Session } from 'conclave'
+import { randomBytes } from 'node:crypto'
+import { connect } from 'node:net'
+import { exposureText } from '../../configuration/serve-options.ts'
+import { nowMs, wallMs } from '../../frame/clock.ts'
+import type { Limits } from '../../frame/command.ts'
+import { otherEnsembleText } from '../../text/discovery-text.ts'
+import { rivalIn, type Alarms, type EnsembleFacts } from '../ensemble/ensemble-facts.ts'
+import { addressText, type Address } from '../ensemble/words.ts'
+import { atMost, tenths, unmeasured, type Finding } from './finding.ts'
+
+/** Returns no findings for a peer without discovery. */
+export function discoveryFindings(alarms: Alarms | undefined): readonly Finding[] {
+  if (alarms === undefined) return []
+  const { otherEnsembles = [], discoveryFailure, unseen } = alarms
+  const others = { check: 'other ensembles', unit: 'count' } as const
+  if (unseen !== undefined) return [unmeasured({ ...others, max: 0, remedy: unseen })]
+  return [
+    atMost(0, {
+      ...others,
+      value: otherEnsembles.length,
+      remedy: rivalIn(alarms) ?? otherEnsembles.map(otherEnsembleText).join('; '),
+    }),
+    atMost(0, {
+      check: 'failing discovery',
+      value: discoveryFailure === undefined ? 0 : 1,
+      unit: 'count',
+      remedy: `${discoveryFailure ?? ''}; until it works, new replicas and a second ensemble can go unnoticed`,
+    }),
+  ]
+}
+
+/** Returns a warning if other machines can use a port without credentials. It is no failure: the network may be trusted. */
+export function accessFindings(facts: EnsembleFacts | undefined): readonly Finding[] {
+  const remedy = exposureText(facts?.zookeeper)
+  if (remedy === undefined) return []
+  const check = 'peers with an unprotected port'
+  return [{ check, value: 1, unit: 'count', max: 0, ok: true, isWarning: true, remedy }]
+}
+
+const attemptCount = 5
+/** With more, an election may not end before peers seem to be silent. */
+const maxTripMs = 100
+
+/** Measures the time to open a TCP connection, which is one round trip. The fastest of a few attempts counts, because other work can only add to it. */
+export async function roundTripTo(address: Address, timeoutMs: number): Promise<Finding> {
+  const times: number[] = []
+  try {
+    for (let count = 0; count < attemptCount; count += 1)
+      times.push(await openMs(address, timeoutMs))
+  } catch {
+    times.length = 0
+  }
+  const isReached = times.length > 0
+  return atMost(maxTripMs, {
+    check: `round trip to ${addressText(address)}`,
+    value: isReached ? tenths(Math.min(...times)) : null,
+    unit: 'ms',
+    remedy: isReached
+      ? 'each write waits for a quorum: run most voters in one region'
+      : 'start the peer, correct its address, or open its port in the firewall',
+  })
+}
+
+function openMs({ host, port }: Address, timeoutMs: number): Promise<number> {
+  const beginMs = nowMs()
+  return new Promise((resolve, reject: (error: Error) => void) => {
+    const socket = connect({ host, port, timeout: timeoutMs })
+    socket.once('connect', () => {
+      socket.destroy()
+      resolve(nowMs() - beginMs)
+    })
+    socket.once('timeout', () => socket.destroy(new Error('no answer')))
+    socket.once('error', reject)
+  })
+}
+
+const writeCount = 20
+const maxWriteMs = 100
+const writes = { check: 'write, 50 % within', unit: 'ms' } as const
+/** Znodes with a TTL, and jobs with a schedule, depend on it. */
+const maxDifferenceMs = 1_000
+
+/** Writes to an ephemeral znode, and deletes it. */
+export async function writeFindings(session: Session, limits: Limits): Promise<readonly Finding[]> {
+  const path = `/conclave-doctor-${randomBytes(4).toString('hex')}`
+  const times: number[] = []
+  const differences: number[] = []
+  await session.create(path, '', { ...limits, mode: 'ephemeral' })
+  try {
+    for (let count = 0; count < writeCount; count += 1) {
+      const [beginMs, sentMs] = [nowMs(), wallMs()]
+      const { mtime } = await session.set(path, '', limits)
+      const tookMs = nowMs() - beginMs
+      times.push(tookMs)
+      // The leader has read its clock at some time between both.
+      differences.push(Math.max(sentMs - mtime, mtime - sentMs - tookMs, 0))
+    }
+  } finally {
+    await session.delete(path, limits)
+  }
+  times.sort((a, b) => a - b)
+  return [
+    atMost(maxWriteMs, {
+      ...writes,
+      value: tenths(times[writeCount / 2] ?? 0),
+      remedy: 'see fsync and round trips at each voter: conclave doctor --dir',
+    }),
+    atMost(maxDifferenceMs, {
+      check: 'difference from the leader’s clock',
+      value: Math.round(Math.min(...differences)),
+      unit: 'ms',
+      remedy: 'synchronize the clocks of all machines with NTP, for example with chrony',
+    }),
+  ]
+}
+
+/** Returns the finding for an ensemble that cannot write. */
+export function noWrites(reason: string): Finding {
+  return atMost(maxWriteMs, { ...writes, value: null, remedy: reason })
+}
+
+/** Returns the finding for a session that may not write. */
+export function forbiddenWrites(): Finding {
+  const remedy =
+    'not measured: this session may not create a znode; see --jaas-file and --auth-file'
+  return unmeasured({ ...writes, max: maxWriteMs, remedy })
+}

@@ -1,0 +1,63 @@
+/**
+ * Reads a subtree that is too large for a scan, or changes too fast for one. It keeps only the paths that it has not read
+ * yet, and its znodes are not of one zxid.
+ */
+import type { ReadOptions, ScannedZnode, Session, ZnodeSource } from '@conclave/core'
+import { childPath } from '@conclave/core/internal'
+import { codeOf } from '../support/error-codes.ts'
+import { isPlan } from './schedules.ts'
+
+type Reader = Pick<Session, 'exists' | 'find' | 'children'>
+
+/** A znode, or the path of one that the session may not read. */
+export type Walked = Omit<ScannedZnode, 'zxid'> | string
+
+/** So many reads are outstanding. Each can bring 1 MiB. */
+const batchSize = 64
+const noData = new Uint8Array()
+
+/** Returns true for a session. The data of a stopped peer is in memory, so its scans have no limit. */
+export function canWalk(source: ZnodeSource): source is ZnodeSource & Reader {
+  return 'find' in source && 'children' in source
+}
+
+/** Goes level by level, so that jobs and locks come before the depths of a large subtree. */
+export async function* walk(
+  reader: Reader,
+  root: string,
+  options: ReadOptions,
+): AsyncGenerator<Walked> {
+  for (let level = [root]; level.length > 0;) {
+    const below: (readonly string[])[] = []
+    for (let from = 0; from < level.length; from += batchSize) {
+      const batch = level.slice(from, from + batchSize).map((path) => read(reader, path, options))
+      for (const found of await Promise.all(batch)) {
+        if (found === undefined) continue
+        below.push(found.children)
+        yield found.znode
+      }
+    }
+    level = below.flat()
+  }
+}
+
+/** Returns `undefined` for a znode that was deleted meanwhile. */
+async function read(
+  reader: Reader,
+  path: string,
+  options: ReadOptions,
+): Promise<{ readonly znode: Walked; readonly children: readonly string[] } | undefined> {
+  try {
+    // Plans are only counted, and their data is most of such a tree.
+    const found = isPlan(path) ? undefined : await reader.find(path, options)
+    const stat = isPlan(path) ? await reader.exists(path, options) : found?.stat
+    if (stat === undefined) return undefined
+    const names = stat.numChildren === 0 ? [] : await reader.children(path, options)
+    const znode = { path, stat, data: found?.data ?? noData }
+    return { znode, children: names.map((name) => childPath(path, name)) }
+  } catch (error) {
+    if (codeOf(error) === 'NO_AUTH') return { znode: path, children: [] }
+    if (codeOf(error) === 'NO_NODE') return undefined
+    throw error
+  }
+}
