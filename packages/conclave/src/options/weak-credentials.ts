@@ -48,6 +48,7 @@ export function checkSecret(secret: Uint8Array, isExposed: boolean): void {
   warnOnce(
     'CONCLAVE_WEAK_SECRET',
     `option secret ${flaw ?? `has fewer than ${String(minSecretLength)} bytes`}, and whoever guesses it gets all data: give every peer the same 32 random bytes, as from openssl rand -hex 32. To change it while they run, restart one peer at a time with secret: [old, next], then again with only the next one`,
+    secret,
   )
 }
 
@@ -57,6 +58,7 @@ export function checkPassword(password: string, what: string): void {
   warnOnce(
     'CONCLAVE_WEAK_SECRET',
     `${what} ${placeholder}, which anybody can guess: set a long random password`,
+    password,
   )
 }
 
@@ -75,14 +77,15 @@ export function checkSuperDigest(digest: string): void {
   if (guessed !== undefined) checkPassword(guessed, 'the password of zookeeper.superDigest')
 }
 
-/** Has a few entries for each user in the options. */
+/** Has a hash for each weak value that the application has passed. */
 const warnings = new Set<string>()
 /** A peer's thread checks the options again, after the thread that has opened it. */
 const peerThreads: readonly unknown[] = ['peer', 'spare'] satisfies ThreadJob[]
 
-/** Emits a warning about the options once in a process. */
-export function warnOnce(code: string, message: string): void {
-  if (warnings.has(message) || peerThreads.includes(workerData)) return
-  warnings.add(message)
+/** Emits a warning about the options, once in a process for each value. */
+export function warnOnce(code: string, message: string, value: string | Uint8Array = ''): void {
+  const key = message + hash('sha256', value)
+  if (warnings.has(key) || peerThreads.includes(workerData)) return
+  warnings.add(key)
   emitWarning(message, { type: 'ConclaveWarning', code })
 }

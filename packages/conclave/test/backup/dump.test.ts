@@ -165,6 +165,35 @@ test('a dump that PowerShell has saved in UTF-16 is loaded, however its bytes ar
   await expect(load(session, byByte(saved.subarray(2)))).rejects.toThrow('not text in UTF-8')
 })
 
+test('over the wire, a tree that is too large for a scan is dumped whole, with a warning', async () => {
+  const { session, remote } = await newSession()
+  const codes: unknown[] = []
+  const note = ({ code }: NodeJS.ErrnoException): void => void codes.push(code)
+  process.on('warning', note)
+  onTestFinished(() => void process.off('warning', note))
+  for (let at = 0; at < 40; at += 1) {
+    await session.create(`/large/${at % 2}/${at}`, 'x'.repeat(1_000_000), { parents: true })
+  }
+  await session.create('/large/keys', '', {
+    acl: [{ permissions: 'all', scheme: 'digest', id: 'app:hash' }],
+  })
+  const reported: unknown[] = []
+  const sizes = new Map<string, number>()
+  for await (const piece of dump(remote, '/large', { onUnreadable: (one) => reported.push(one) })) {
+    for (const line of Buffer.from(piece).toString().trimEnd().split('\n')) {
+      const { path, text } = JSON.parse(line) as { path: string; text: string }
+      // A znode that is deleted meanwhile is not taken for an unreadable one.
+      if (sizes.size === 0) await remote.delete('/large/1/39')
+      sizes.set(path, text.length)
+    }
+  }
+
+  expect([...sizes.values()].filter((size) => size === 1_000_000)).toHaveLength(39)
+  expect(sizes.size).toBe(42)
+  expect(reported).toEqual([{ path: '/large', count: 1 }])
+  expect(codes).toContain('CONCLAVE_DUMP_NOT_ATOMIC')
+}, 60_000)
+
 test('a dump that lacks unreadable znodes fails, unless onUnreadable allows it', async () => {
   const { session, remote } = await newSession()
   const secret = [{ permissions: 'all', scheme: 'digest', id: 'app:hash' }]

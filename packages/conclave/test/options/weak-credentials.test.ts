@@ -64,6 +64,10 @@ test.each([
   ])
 })
 
+test('each weak secret gets a warning of its own', async () => {
+  expect(await ofSecret(['undefined', '${NEXT}'])).toHaveLength(2)
+})
+
 test('a short secret gets a warning, which does not show it, if other machines reach the peer', async () => {
   const warnings = await ofSecret([randomBytes(32), 'hunter2'])
 

@@ -14,8 +14,9 @@ export const dump = defineCommand({
   flags: {
     'skip-unreadable': { about: 'leave out what this session may not read; default: fail' },
   },
-  details: `All lines are from the same moment. Versions, times and TTLs are not in them; a backup has everything. --timeout limits how long
-the servers may be silent, not the whole dump. If it fails after its first line, its last line makes load fail too.`,
+  details: `All lines are from the same moment, up to 32 MiB. Versions, times and TTLs are not in them; a backup has everything.
+--timeout limits how long the servers may be silent, not the whole dump. If it fails after its first line, its last line
+makes load fail too.`,
   examples: ['dump > all.jsonl', 'dump /app --to old:2181 | conclave load - --to new:2181'],
   async run({ values: [given = '/'], flags, ensemble, limits, screen }) {
     const reader = await ensemble.reader()

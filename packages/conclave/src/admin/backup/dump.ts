@@ -3,11 +3,12 @@
  * ensembles. Unlike a backup, it has no versions and zxids.
  */
 import { CoordinationError, parseQuota } from '@conclave/core/internal'
-import type { AclLine, Call, ScannedZnode, ZnodeSource } from '@conclave/core'
+import type { AclLine, Call, ZnodeSource } from '@conclave/core'
 import { refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { resolveCall } from '../../options/options.ts'
 import { quotaReading } from '../../session/session-quotas.ts'
 import { DumpedParents, type Unreadable } from './dumped-parents.ts'
+import { znodesBelow, type FoundZnode } from './dumped-tree.ts'
 import { dumpedData, type DumpedZnode } from './dumped-znode.ts'
 
 /** How far a `dump` or a `load` is. */
@@ -36,6 +37,7 @@ const maxBatchBytes = 1024 * 1024
 /**
  * Yields a znode and all znodes below it, as they are at one zxid, with a line of JSON for each: `path`, the data as
  * `text` or as `base64`, the `acl` unless it is open, and `ephemeralOwner`. Sequence numbers and quotas follow at the end.
+ * Over the wire, a tree above 32 MiB is read znode by znode, with a warning, and so is not of one zxid.
  *
  * Leaves out the znodes below `/zookeeper`, and those that are deleted meanwhile. Rejects with `NO_NODE`, and with
  * `NO_AUTH` if the session may not read a znode, or a password hash in an ACL. Then the lines so far are incomplete.
@@ -50,7 +52,7 @@ export async function* dump(
   refuseUnknownKeys(bag, ['onProgress', 'onUnreadable', 'signal', 'timeoutMs'])
   resolveCall(call)
   const parents = new DumpedParents()
-  let batch: ScannedZnode[] = []
+  let batch: FoundZnode[] = []
   let batchBytes = 0
   let progress: Progress = { znodes: 0, bytes: 0 }
   const take = async (): Promise<Uint8Array> => {
@@ -62,8 +64,7 @@ export async function* dump(
     onProgress?.(progress)
     return Buffer.from(found.join(''))
   }
-  for await (const znode of session.scan(path, { depth: 'subtree', ...call })) {
-    parents.add(znode)
+  for await (const znode of znodesBelow(session, path, call, parents)) {
     if (isSystem(znode.path)) continue
     batch.push(znode)
     batchBytes += znode.data.length
@@ -93,7 +94,7 @@ export function isSystem(path: string): boolean {
 /** Returns `undefined` for a znode that was deleted after the scan had read it. */
 async function lineOf(
   session: ZnodeSource,
-  { path, data, stat }: ScannedZnode,
+  { path, data, stat }: FoundZnode,
   call: Call,
 ): Promise<string | undefined> {
   let acl: readonly AclLine[]

@@ -28,7 +28,7 @@ export class DumpedParents {
   readonly #parents = new Map<string, Parent>()
 
   /** Notes a znode of the scan, after its parent. */
-  add({ path, stat }: ScannedZnode): void {
+  add({ path, stat }: Pick<ScannedZnode, 'path' | 'stat'>): void {
     const parent = path === '/' ? undefined : this.#parents.get(parentOf(path))
     if (parent !== undefined) {
       parent.unseenCount -= 1
@@ -44,6 +44,12 @@ export class DumpedParents {
       lastingCount: 0,
       hasSequential: false,
     })
+  }
+
+  /** Notes that a parent has gained or lost children since its metadata was read. */
+  recount(path: string, change: number): void {
+    const parent = this.#parents.get(path)
+    if (parent !== undefined) parent.unseenCount += change
   }
 
   /** Yields the parents of which the scan has left out children. */
