@@ -1,5 +1,5 @@
 /** Opens a peer, in its own thread or on the application's event loop. */
-import { emitWarning, env } from 'node:process'
+import { env } from 'node:process'
 import type { Worker } from 'node:worker_threads'
 import type { CoordinationError } from '@conclave/core'
 import { systemClock, withCaller } from '@conclave/runtime'
@@ -9,6 +9,7 @@ import {
   onCancelled,
   type Cancellation,
 } from './platform/cancellation.ts'
+import { warn } from './platform/warning.ts'
 import { WaitReports } from './platform/wait-reports.ts'
 import { recoverIfOrdered } from './admin/backup/recover.ts'
 import { adminHandler } from './admin/http/routing.ts'
@@ -43,9 +44,9 @@ export function warningIfAlone(options: OpenOptions | ReplicaOptions): <T>(opene
     const isAlone = options.ensemble === 'standalone' && options.id === undefined
     if (!isAlone || env['NODE_ENV'] !== 'production' || hasWarned) return opened
     hasWarned = true
-    emitWarning(
+    warn(
+      'CONCLAVE_STANDALONE',
       "ensemble is 'standalone' in production: other machines have their own locks, and run their own jobs. Pass discovery, such as 'dns://name:7000', or id: 1 if there is only this machine",
-      { type: 'ConclaveWarning', code: 'CONCLAVE_STANDALONE' },
     )
     return opened
   }
@@ -56,9 +57,9 @@ const exposuresWarnedOf = new Set<string>()
 function warnOfExposure(exposure: string | undefined): void {
   if (exposure === undefined || exposuresWarnedOf.has(exposure)) return
   exposuresWarnedOf.add(exposure)
-  emitWarning(
+  warn(
+    'CONCLAVE_OPEN_PORT',
     `${exposure}. Set zookeeper.requireAuth (docs/security.md): to true, or to false on a network that you trust`,
-    { type: 'ConclaveWarning', code: 'CONCLAVE_OPEN_PORT' },
   )
 }
 

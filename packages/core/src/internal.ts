@@ -54,7 +54,16 @@ export {
   quorumOf,
   type Quorum,
 } from './ensemble/quorum.ts'
-export type { Announcement, DirectoryMark, ProbeResult } from './step/announcement.ts'
+export {
+  maxNameLength,
+  maxSightings,
+  type Announcement,
+  type DirectoryMark,
+  type ProbeResult,
+  type Sighting,
+} from './step/announcement.ts'
+export { defaultVoterCount } from './formation/policy.ts'
+export { defaultCloseMs } from './formation/departure.ts'
 export type { FormationView } from './formation/formation.ts'
 export {
   maxSuperseded,

@@ -39,7 +39,11 @@ async function lookingPeer(
   const { recovered } = await store.open({ onSynced: ignore, onFailed: ignore, onPurged: ignore })
   const policy = {
     voters: 3,
-    bootstrap: true,
+    founderCount: 3,
+    shrink: true,
+    name: undefined,
+    isListFixed: false,
+    isSuperseded: false,
     address: undefined,
     zone: undefined,
     replaceAfterMs: 15_000,

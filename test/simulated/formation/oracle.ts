@@ -1,6 +1,7 @@
-/** Checks the invariants of formation, F1 to F5 of docs/internals/PROTOCOL.md, and that no acknowledged write is lost. */
+/** Checks the invariants of formation, those of docs/internals/PROTOCOL.md that begin with F, that no acknowledged write is lost, and that tokens rise. */
 import { isDeepStrictEqual } from 'node:util'
-import { votersOf, type Configuration, type CoreView } from '@conclave/core/internal'
+import { quorumOf, votersOf, type Configuration, type CoreView } from '@conclave/core/internal'
+import type { Session } from 'conclave'
 import type { Replica, World } from './world.ts'
 
 /** After this time, every replica that discovery returns has been probed. */
@@ -18,6 +19,10 @@ export class Oracle {
   /** The acknowledged writes, with their ensembles. */
   readonly #written = new Map<string, number>()
   #pathCount = 0
+  /** The highest zxid of an acknowledged write, for each ensemble. Fencing tokens are such zxids. */
+  readonly #tokens = new Map<number, number>()
+  /** The first write whose token was not above all earlier ones. */
+  #fallen: string | undefined
   /** What must be the same on every replica, by what it is about. */
   readonly #facts = new Map<string, unknown>()
   readonly #directories = new Map<string, string | undefined>()
@@ -42,14 +47,18 @@ export class Oracle {
   }
 
   /** Makes a write of a new path, and notes its result. */
-  async record(replica: Replica, create: (path: string) => Promise<unknown>): Promise<void> {
+  async record(replica: Replica, session: Session): Promise<void> {
     this.#pathCount += 1
     const [path, sentMs] = [`/w-${this.#pathCount}`, this.#world.nowMs]
-    await create(path).catch((error: unknown) => {
+    const tokensBefore = new Map(this.#tokens)
+    const { stat } = await session.create(path).catch((error: unknown) => {
       this.failures.set(replica, error)
       throw error
     })
-    this.#written.set(path, viewOf(replica).ensembleId)
+    const { ensembleId } = viewOf(replica)
+    this.#written.set(path, ensembleId)
+    if (stat.czxid <= (tokensBefore.get(ensembleId) ?? 0)) this.#fallen ??= path
+    this.#tokens.set(ensembleId, Math.max(stat.czxid, this.#tokens.get(ensembleId) ?? 0))
     const longestMs = Math.max(this.#world.nowMs - sentMs, this.longestWriteMs.get(replica) ?? 0)
     this.longestWriteMs.set(replica, longestMs)
   }
@@ -68,6 +77,7 @@ export class Oracle {
 
   /** Throws if an invariant is broken. */
   look(): void {
+    if (this.#fallen !== undefined) throw new Error(`the token of ${this.#fallen} has not risen`)
     for (const replica of this.#world.replicas) {
       if (!replica.isRunning) this.#checkEnd(replica)
     }
@@ -75,6 +85,8 @@ export class Oracle {
       const view = viewOf(replica)
       const { ensembleId, standing, lastApplied, digest, formation } = view
       this.#trace(replica, view)
+      if (ensembleId !== 0)
+        this.#agree(`F9: the service of ${ensembleId}`, this.#world.serviceOf(replica))
       if (ensembleId !== 0) this.#checkBeginning(replica, view)
       else if (replica.inside.started.core.announce().hasSeenData) this.#witnesses.add(replica)
       if (lastApplied > 0) this.#agree(`D1: the digest at ${ensembleId} ${lastApplied}`, digest)
@@ -114,7 +126,8 @@ export class Oracle {
     const ports = this.#discovered.get(replica) ?? []
     const known = this.#world.running.find((other) => {
       const sinceMs = this.#members.get(other)?.sinceMs ?? nowMs
-      return ports.includes(other.place) && nowMs - sinceMs > probedWithinMs
+      const isOurs = this.#world.serviceOf(other) === this.#world.serviceOf(replica)
+      return isOurs && ports.includes(other.place) && nowMs - sinceMs > probedWithinMs
     })
     if (known === undefined) return
     throw new Error(`F3: ${name} bootstraps, but discovers ${this.#world.nameOf(known)}`)
@@ -143,9 +156,13 @@ export class Oracle {
       if ((this.#directories.get(key) ?? directoryId) !== directoryId) this.reusedCount += 1
       this.#directories.set(key, directoryId)
     }
-    const hasShrunk = votersOf(members).length < votersOf(before?.members ?? []).length
-    if (hasShrunk && !cause.includes('becomes an observer')) {
+    const [count, countBefore] = [votersOf(members).length, votersOf(before?.members ?? []).length]
+    const isSurplus = cause.includes('becomes an observer')
+    if (count < countBefore && !isSurplus && !cause.includes('the voters shrink')) {
       throw new Error(`F4: version ${version} has fewer voters`)
+    }
+    if (count !== countBefore && before !== undefined && count % 2 === 0 && !isSurplus) {
+      throw new Error(`F4: version ${version} has an even number of voters`)
     }
   }
 
@@ -158,4 +175,22 @@ export class Oracle {
 
 export function viewOf(replica: Replica): CoreView {
   return replica.inside.started.core.inspect()
+}
+
+/** Returns true if the disks of these replicas are a quorum of every configuration that may count. */
+export function hasQuorum(replicas: readonly Replica[]): boolean {
+  const views = replicas.map(viewOf).filter(({ ensembleId }) => ensembleId !== 0)
+  const newest = Math.max(
+    ...views.map((one) => (one.configurationBefore ?? one.configuration)?.version ?? 0),
+  )
+  const counting = views.flatMap((one) => [one.configuration, one.configurationBefore])
+  const left = replicas.map((one) => viewOf(one).formation?.directoryId)
+  const isQuorum = ({ members }: Configuration): boolean =>
+    quorumOf(members).includes(
+      members.filter((one) => left.includes(one.directoryId)).map(({ id }) => id),
+    )
+  return (
+    views.length > 0 &&
+    counting.every((one) => one === null || one.version < newest || isQuorum(one))
+  )
 }

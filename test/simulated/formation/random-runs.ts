@@ -1,13 +1,13 @@
 /** Runs of formation under random faults. The seed decides the kind of run, and everything in it. */
-import { quorumOf, type Configuration } from '@conclave/core/internal'
-import { viewOf } from './oracle.ts'
+import { operations, type Loss } from './operations.ts'
+import { hasQuorum } from './oracle.ts'
 import { replaceAfterMs, World, type Replica } from './world.ts'
 
 /**
  * How a run has ended: with one ensemble that has all writes; without a quorum of disks, and with that advice; or with two
  * ensembles of replicas that could not discover each other, which all report it.
  */
-export type Ending = 'settled' | 'quorum lost' | 'two ensembles'
+export type Ending = 'settled' | 'quorum lost' | 'two ensembles' | Loss
 
 export interface Result {
   readonly ending: Ending | undefined
@@ -15,14 +15,20 @@ export interface Result {
   readonly world: World
 }
 
-const kinds = [bootstrapUnderFaults, churn, rollouts, returningReplicas]
+const faultKinds = [bootstrapUnderFaults, churn, rollouts, returningReplicas]
 
-export async function runSeed(seed: number): Promise<Result> {
+/** `faults`: disks, networks and discovery fail in any way. `operations`: what happens to a service without volumes. */
+export const runKinds = ['faults', 'operations'] as const
+export type RunKind = (typeof runKinds)[number]
+
+export async function runSeed(seed: number, kind: RunKind = 'faults'): Promise<Result> {
   // Few numbers, so that they are reused.
-  const world = new World(seed, 9)
-  const run = kinds[seed % kinds.length] ?? churn
+  const world = new World(seed, kind === 'faults' ? 9 : 20)
+  const run = kind === 'faults' ? (faultKinds[seed % faultKinds.length] ?? churn) : operations
   try {
-    return { ending: await run(world), failure: undefined, world }
+    const ending = await run(world)
+    world.checkHistories()
+    return { ending, failure: undefined, world }
   } catch (error) {
     return { ending: undefined, failure: (error as Error).stack, world }
   } finally {
@@ -35,7 +41,7 @@ async function bootstrapUnderFaults(world: World): Promise<Ending> {
   const { random } = world
   spoilDiscovery(world)
   for (let count = random.integer(3, 6); count > 0; count -= 1) {
-    await world.add({ zone: pick(world, ['a', 'b', 'c']) })
+    await world.add({ zone: world.pick(['a', 'b', 'c']) })
     await world.advance(random.integer(0, 1_500))
   }
   for (let count = random.integer(0, 4); count > 0; count -= 1) {
@@ -72,14 +78,11 @@ async function rollouts(world: World): Promise<Ending> {
   }
   for (let count = random.integer(2, 4); count > 0; count -= 1) {
     const isStopFirst = random.integer(0, 2) === 0
-    if (isStopFirst) await retire(pick(world, world.running))
+    if (isStopFirst) await retire(world.pick(world.running))
     const added = await world.addMany(isStopFirst ? 1 : random.integer(1, 4))
     await world.until('newcomers are ready', () => added.every(({ peer }) => peer.status().ready))
     const spared = random.integer(0, 1) === 0 ? added.slice(-3) : []
-    const others = shuffled(
-      world,
-      world.running.filter((one) => !spared.includes(one)),
-    )
+    const others = world.shuffled(world.running.filter((one) => !spared.includes(one)))
     await Promise.all(others.slice(0, world.running.length - 3).map(retire))
   }
   await world.settle()
@@ -100,7 +103,7 @@ async function returningReplicas(world: World): Promise<Ending> {
   const away: Replica[] = []
   for (let count = random.integer(2, 4); count > 0; count -= 1) {
     await world.until('a leader', () => world.voters.length > 0)
-    const replica = pick(world, world.voters)
+    const replica = world.pick(world.voters)
     away.push(replica)
     world.crash(replica)
     for (let more = random.integer(1, 3); more > 0; more -= 1) {
@@ -110,7 +113,7 @@ async function returningReplicas(world: World): Promise<Ending> {
     }
     await world.until('a voter is replaced', () => world.isSettled())
   }
-  const stale = [...away, ...shuffled(world, world.running).slice(0, random.integer(0, 1))]
+  const stale = [...away, ...world.shuffled(world.running).slice(0, random.integer(0, 1))]
   world.cutOff(stale)
   for (const replica of away) await world.start(replica)
   await world.advance(random.integer(500, 2 * replaceAfterMs))
@@ -125,15 +128,15 @@ async function fault(world: World): Promise<void> {
   const victim =
     running.length === 0
       ? undefined
-      : pick(world, random.integer(0, 1) === 0 && world.voters.length > 0 ? world.voters : running)
+      : world.pick(random.integer(0, 1) === 0 && world.voters.length > 0 ? world.voters : running)
   const faults: (() => unknown)[] = [() => world.heal()]
   if (victim !== undefined) {
     faults.push(
       () => world.crash(victim),
       () => world.lose(victim),
       () => world.close(victim),
-      () => world.cutOff(shuffled(world, running).slice(0, random.integer(1, 2))),
-      () => world.cutOff([victim], [pick(world, running)]),
+      () => world.cutOff(world.shuffled(running).slice(0, random.integer(1, 2))),
+      () => world.cutOff([victim], [world.pick(running)]),
       async () => {
         victim.pause()
         await world.advance(random.integer(100, 2 * replaceAfterMs))
@@ -143,14 +146,14 @@ async function fault(world: World): Promise<void> {
   }
   // Addresses are reused: by new disks, and by old ones that had another.
   if (freePorts.length > 0 && world.replicas.length < 7) {
-    const add = (): unknown => world.add({}, pick(world, freePorts))
+    const add = (): unknown => world.add({}, world.pick(freePorts))
     faults.push(add, add)
   }
   if (freePorts.length > 0 && stopped.length > 0) {
-    const start = (): unknown => world.start(pick(world, stopped), pick(world, freePorts))
+    const start = (): unknown => world.start(world.pick(stopped), world.pick(freePorts))
     faults.push(start, start)
   }
-  await pick(world, faults)()
+  await world.pick(faults)()
 }
 
 /** From now on, a replica's answers may be partial, stale, slow or failing, each for some seconds. */
@@ -160,7 +163,7 @@ function spoilDiscovery(world: World): void {
   const choose = (): (() => Promise<readonly number[]>) => {
     const then = world.ports
     const hidden = then.filter(() => random.integer(0, 1) === 0)
-    return pick(world, [
+    return world.pick([
       async () => world.ports,
       async () => world.ports,
       async () => world.ports,
@@ -196,7 +199,7 @@ async function recoverFromFaults(world: World): Promise<Ending> {
   const isSplit = (): boolean => world.oracle.ensembles.size > 1
   const namesRecover = (): boolean =>
     world.statuses.every(({ waitsFor }) => waitsFor?.includes('conclave recover') === true)
-  const isLost = (): boolean => !hasQuorum(world) && namesRecover()
+  const isLost = (): boolean => !hasQuorum(world.replicas) && namesRecover()
   await world.until('an end', () => world.isSettled() || isSplit() || isLost())
   // The advice must last: nobody bootstraps later.
   if (isLost() && !(await world.reaches(() => !isLost(), 8_000))) return 'quorum lost'
@@ -209,31 +212,4 @@ async function recoverFromFaults(world: World): Promise<Ending> {
   await world.advance(8_000)
   await world.until('the second ensemble is reported', isReported)
   return 'two ensembles'
-}
-
-/** Returns true if the disks that are left are a quorum of every configuration that may count. */
-function hasQuorum(world: World): boolean {
-  const views = world.replicas.map(viewOf).filter(({ ensembleId }) => ensembleId !== 0)
-  const newest = Math.max(
-    ...views.map((one) => (one.configurationBefore ?? one.configuration)?.version ?? 0),
-  )
-  const counting = views.flatMap((one) => [one.configuration, one.configurationBefore])
-  const left = world.statuses.map(({ directoryId }) => directoryId)
-  const isQuorum = ({ members }: Configuration): boolean =>
-    quorumOf(members).includes(
-      members.filter((one) => left.includes(one.directoryId)).map(({ id }) => id),
-    )
-  return (
-    views.length > 0 &&
-    counting.every((one) => one === null || one.version < newest || isQuorum(one))
-  )
-}
-
-function pick<T>({ random }: World, choices: readonly T[]): T {
-  return choices[random.integer(0, choices.length - 1)] as T
-}
-
-function shuffled<T>({ random }: World, all: readonly T[]): T[] {
-  const keyed = all.map((one) => ({ one, key: random.integer(0, 1_000_000) }))
-  return keyed.sort((a, b) => a.key - b.key).map(({ one }) => one)
 }

@@ -1,35 +1,43 @@
 /**
- * `npm run sim:formation -- --seeds 2000 --first 1`: replicas with discovery under random faults, in virtual time. With
+ * `npm run sim:formation -- --seeds 2000 --first 1 --kind operations`: replicas with discovery, in virtual time.
+ * Without `--kind`, each seed runs both kinds of random-runs.ts. With
  * `--trace`, prints all that happened. Exits with 1 if a run fails.
  */
 import { parseArgs } from 'node:util'
-import { runSeed } from './random-runs.ts'
+import { runKinds, runSeed } from './random-runs.ts'
 
 const { values } = parseArgs({
   options: {
     seeds: { type: 'string', default: '100' },
     first: { type: 'string', default: '1' },
+    kind: { type: 'string' },
     trace: { type: 'boolean', default: false },
   },
 })
 const [first, seeds] = [Number(values.first), Number(values.seeds)]
 if (!Number.isSafeInteger(first + seeds))
   throw new Error('--first and --seeds must be whole numbers')
+const kinds = runKinds.filter((kind) => (values.kind ?? kind) === kind)
+if (kinds.length === 0) throw new Error(`--kind must be ${runKinds.join(' or ')}`)
 
 const counts = new Map<string, number>()
 const count = (what: string, more: number): unknown =>
   counts.set(what, (counts.get(what) ?? 0) + more)
 const startMs = performance.now()
 for (let seed = first; seed < first + seeds; seed += 1) {
-  const { ending = 'failed', failure, world } = await runSeed(seed)
-  count(ending, 1)
-  count('acknowledged writes', world.oracle.writeCount)
-  count('reused numbers', world.oracle.reusedCount)
-  if (values.trace) console.log(world.trace.join('\n'))
-  if (failure === undefined) continue
-  console.log(`seed ${seed} failed: ${failure}`)
-  console.log(`repeat with: npm run sim:formation -- --first ${seed} --seeds 1 --trace`)
-  process.exitCode = 1
+  for (const kind of kinds) {
+    const { ending = 'failed', failure, world } = await runSeed(seed, kind)
+    count(ending, 1)
+    count('acknowledged writes', world.oracle.writeCount)
+    count('reused numbers', world.oracle.reusedCount)
+    if (values.trace) console.log(world.trace.join('\n'))
+    if (failure === undefined) continue
+    console.log(`seed ${seed} failed: ${failure}`)
+    console.log(
+      `repeat with: npm run sim:formation -- --first ${seed} --seeds 1 --kind ${kind} --trace`,
+    )
+    process.exitCode = 1
+  }
 }
 const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)
 console.log(

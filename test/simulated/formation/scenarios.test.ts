@@ -1,40 +1,20 @@
 /** The ways in which other systems have formed two clusters or lost a quorum, and the scenarios of docs/discovery.md. */
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { inspected } from '../../../packages/conclave/src/peer/inspection.ts'
 import { viewOf } from './oracle.ts'
-import { runSeed } from './random-runs.ts'
-import { replaceAfterMs, World, type Policy, type Replica } from './world.ts'
-
-function newWorld(seed = 1, maxId?: number): World {
-  const world = new World(seed, maxId)
-  onTestFinished(() => world.end())
-  return world
-}
-
-async function settled(count: number, policy?: Policy, seed = 1): Promise<World> {
-  const world = newWorld(seed)
-  await world.addMany(count, policy)
-  await world.settle(policy?.voters)
-  return world
-}
-
-const statusOf = (replica: Replica): ReturnType<Replica['peer']['status']> => replica.peer.status()
-const ensemblesIn = (world: World): number[] => [
-  ...new Set(world.statuses.map((one) => one.ensembleId)),
-]
-const waitsIn = (world: World): unknown[] => [...new Set(world.statuses.map((one) => one.waitsFor))]
-const portsOf = (replicas: readonly Replica[]): number[] => replicas.map(({ place }) => place)
-const followersIn = (world: World): Replica[] => world.voters.filter((one) => one !== world.leader)
-
-async function retire(world: World, replicas: readonly Replica[]): Promise<void> {
-  await Promise.all(replicas.map((one) => world.close(one).then(() => world.lose(one))))
-}
-
-async function addReady(world: World, policy?: Policy): Promise<Replica> {
-  const replica = await world.add(policy)
-  await world.until('the newcomer is ready', () => statusOf(replica).ready)
-  return replica
-}
+import { runKinds, runSeed } from './random-runs.ts'
+import {
+  addReady,
+  ensemblesIn,
+  followersIn,
+  newWorld,
+  portsOf,
+  retire,
+  settled,
+  statusOf,
+  waitsIn,
+} from './steps.ts'
+import { replaceAfterMs, type Policy, type Replica } from './world.ts'
 
 describe('bootstrap', () => {
   test.each([1, 2, 3])(
@@ -53,7 +33,7 @@ describe('bootstrap', () => {
     for (const replica of lost) world.lose(replica)
     const empty = await world.addMany(3)
     await world.advance(6_000)
-    expect(waitsIn(world)).toEqual(Array(2).fill(expect.stringContaining('conclave recover --dir')))
+    expect(waitsIn(world)).toEqual([expect.stringContaining('conclave recover --dir')])
 
     world.crash(survivor!)
     for (const replica of empty) world.crash(replica)
@@ -74,14 +54,14 @@ describe('bootstrap', () => {
     expect(waitsIn(world)).toEqual(['no ensemble answers, and bootstrap is false'])
   })
 
-  test('F3: replicas that find different others wait until discovery is complete (cluster-operator#662)', async () => {
+  test('F3: replicas that find different others wait until they agree (cluster-operator#662)', async () => {
     const world = newWorld()
-    const all = await world.addMany(5)
-    // Each half finds three, and one replica is in both.
-    world.dns = (asker) =>
-      portsOf(
-        all.indexOf(asker) < 2 ? all.slice(0, 3) : all.indexOf(asker) > 2 ? all.slice(2) : all,
-      )
+    const all = await world.addMany(7)
+    // Each finds its neighbours in a row. The two ends have no replica in common, also with what they are told.
+    world.dns = (asker) => {
+      const from = Math.min(Math.max(all.indexOf(asker) - 1, 0), all.length - 3)
+      return portsOf(all.slice(from, from + 3))
+    }
     await world.advance(10_000)
     expect(ensemblesIn(world)).toEqual([0])
     expect(waitsIn(world)).toContainEqual(
@@ -199,7 +179,7 @@ describe('members', () => {
     const world = await settled(4)
     const [victim] = followersIn(world)
     const version = statusOf(world.leader!).configurationVersion
-    world.lose(victim!)
+    world.vanish(victim!)
     await world.advance(replaceAfterMs - 200)
     expect(statusOf(world.leader!)).toMatchObject({
       configurationVersion: version,
@@ -212,8 +192,8 @@ describe('members', () => {
     expect(statusOf(world.leader!).changes[0]?.cause).toMatch('which was silent for 3000 ms')
   })
 
-  test('F4: scaling to one replica stops writes and says so, and two do not survive a crash (rqlite#1133)', async () => {
-    const world = await settled(3)
+  test('F4: without shrink, scaling to one replica stops writes and says so, and two tolerate no crash (rqlite#1133)', async () => {
+    const world = await settled(3, { shrink: false })
     const [last, second, first] = world.running
     await world.close(first!)
     await world.advance(2 * replaceAfterMs)
@@ -295,7 +275,9 @@ describe('members', () => {
 
   test('F6: a newcomer is not ready while a voter is silent, until it has that vote; then it stays ready', async () => {
     const world = await settled(3)
-    world.lose(followersIn(world)[0]!)
+    world.vanish(followersIn(world)[0]!)
+    await world.until('the leader misses it', () => statusOf(world.leader!).failuresTolerated === 0)
+    await world.advance(500)
     const newcomer = await world.add()
     await world.until('it is synced', () => statusOf(newcomer).role === 'observer')
     await world.advance(1_000)
@@ -305,8 +287,8 @@ describe('members', () => {
     expect(statusOf(newcomer).membership).toBe('voter')
 
     const observer = await addReady(world)
-    world.crash(followersIn(world)[0]!)
-    await world.advance(1_500)
+    world.vanish(followersIn(world)[0]!)
+    await world.advance(2_500)
     expect(statusOf(observer)).toMatchObject({ ready: true, membership: 'observer' })
   })
 
@@ -351,16 +333,6 @@ describe('members', () => {
     expect(world.oracle.reusedCount).toBeGreaterThan(0)
   })
 
-  test('F4: a vote moves to an observer in a zone without one', async () => {
-    const world = await settled(3, { zone: 'a' })
-    await addReady(world, { zone: 'b' })
-    await addReady(world, { zone: 'c' })
-    await world.settle()
-
-    const voters = statusOf(world.leader!).members.filter(({ role }) => role === 'voter')
-    expect(voters.map(({ zone }) => zone).sort()).toEqual(['a', 'b', 'c'])
-  })
-
   test('F4: five voters stay five under the default, and become three only by the option', async () => {
     const world = await settled(5, { voters: 5 })
     const roll = async (policy: Policy): Promise<void> => {
@@ -397,8 +369,15 @@ describe('random runs', () => {
     expect((await runSeed(seed)).failure).toBeUndefined()
   })
 
-  test('two runs of one seed are equal', async () => {
-    expect((await runSeed(5)).world.trace).toEqual((await runSeed(5)).world.trace)
+  test.each([1, 2, 3, 4, 5, 6, 7, 8, 28, 42])(
+    'the operations of seed %i need no person without a reason',
+    async (seed) => {
+      expect((await runSeed(seed, 'operations')).failure).toBeUndefined()
+    },
+  )
+
+  test.each(runKinds)('two runs of one seed are equal: %s', async (kind) => {
+    expect((await runSeed(5, kind)).world.trace).toEqual((await runSeed(5, kind)).world.trace)
   })
 })
 

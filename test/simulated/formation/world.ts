@@ -5,7 +5,8 @@
 import type { MemberAddress } from '@conclave/core/internal'
 import { MemoryNetwork } from '@conclave/net'
 import { Random } from '@conclave/sim'
-import type { EnsembleDiscovery, Status } from 'conclave'
+import type { CoordinationError, EnsembleDiscovery, Session, Status } from 'conclave'
+import { checkHistory } from '../../../packages/conclave/src/testing/check-history.ts'
 import {
   memoryHost,
   replicaOptions,
@@ -13,12 +14,15 @@ import {
 import { Recorder } from '../../../packages/conclave/src/testing/recorder.ts'
 import { TestMember } from '../../../packages/conclave/src/testing/test-member.ts'
 import { VirtualTime } from '../../../packages/conclave/src/testing/virtual-time.ts'
-import { Oracle } from './oracle.ts'
+import { Oracle, viewOf } from './oracle.ts'
 
 /** One disk, and the peers that run on it one after the other. */
 export type Replica = TestMember
 
-export type Policy = Omit<EnsembleDiscovery, 'discover'>
+export interface Policy extends Omit<EnsembleDiscovery, 'discover'> {
+  /** Replicas of different services share the network, and must never mix. Default: `shop`. */
+  readonly service?: string
+}
 
 /** Fewer heartbeats than by default, which makes a run faster. */
 const timing = { heartbeatMs: 300, silentPeerMs: 1_000 }
@@ -30,6 +34,8 @@ export class World {
   readonly random: Random
   readonly oracle = new Oracle(this)
   readonly trace: string[] = []
+  /** The codes of the warnings of each replica. */
+  readonly warnings = new Map<Replica, readonly string[]>()
   /** The replicas whose disks exist. */
   replicas: readonly Replica[] = []
   /** Returns the ports that discovery returns to a replica. */
@@ -38,10 +44,13 @@ export class World {
   readonly #maxId: number
   readonly #time = new VirtualTime(() => undefined)
   readonly #network: MemoryNetwork
-  readonly #recorder = new Recorder(this.#time)
+  /** The history of each service. */
+  readonly #recorders = new Map<string, Recorder>()
+  readonly #services = new Map<Replica, string>()
   readonly #names = new Map<Replica, string>()
   readonly #silenced: [number, number][] = []
   #isWriting = true
+  #callCount = 0
 
   /** `maxId` is the highest number that leaders give out. */
   constructor(seed: number, maxId = 255) {
@@ -82,8 +91,25 @@ export class World {
     return this.running.map(({ peer }) => peer.status())
   }
 
+  serviceOf(replica: Replica): string {
+    return this.#services.get(replica) ?? ''
+  }
+
+  runningOf(service: string): readonly Replica[] {
+    return this.running.filter((one) => this.serviceOf(one) === service)
+  }
+
   nameOf(replica: Replica): string {
     return `${this.#names.get(replica) ?? '?'} (port ${replica.place}, id ${replica.id})`
+  }
+
+  pick<T>(choices: readonly T[]): T {
+    return choices[this.random.integer(0, choices.length - 1)] as T
+  }
+
+  shuffled<T>(all: readonly T[]): T[] {
+    const keyed = all.map((one) => ({ one, key: this.random.integer(0, 1_000_000) }))
+    return keyed.sort((a, b) => a.key - b.key).map(({ one }) => one)
   }
 
   note(text: string): void {
@@ -91,26 +117,36 @@ export class World {
   }
 
   /** Starts a replica with an empty disk, by default at a port that none has had. */
-  async add(policy: Policy = {}, port = this.#names.size + 1): Promise<Replica> {
+  async add(
+    { service = 'shop', ...policy }: Policy = {},
+    port = this.#names.size + 1,
+  ): Promise<Replica> {
+    const recorder = this.#recorders.get(service) ?? new Recorder(this.#time)
+    this.#recorders.set(service, recorder)
     const options = replicaOptions({ replaceAfterMs, ...policy }, { timing })
     const discovery = options.discovery && { ...options.discovery, maxId: this.#maxId }
     const parts = {
       seed: this.#seed,
       time: this.#time,
       network: this.#network,
-      recorder: this.#recorder,
+      recorder,
     }
     const discover = async (asker: Replica): Promise<readonly MemberAddress[]> => {
       const ports = await this.dns(asker)
       this.oracle.onDiscovered(asker, ports)
       return ports.map((one) => ({ host: memoryHost, port: one }))
     }
-    const replica = new TestMember(
+    const replica: Replica = new TestMember(
       this.#names.size + 1,
       { ...options, discovery },
-      { ...parts, discover },
+      {
+        ...parts,
+        discover,
+        warn: (code) => this.warnings.set(replica, [...(this.warnings.get(replica) ?? []), code]),
+      },
     )
     this.#names.set(replica, `r${this.#names.size + 1}`)
+    this.#services.set(replica, service)
     await this.start(replica, port)
     this.replicas = [...this.replicas, replica]
     return replica
@@ -135,9 +171,9 @@ export class World {
     replica.crash()
   }
 
-  async close(replica: Replica): Promise<void> {
+  async close(replica: Replica, timeoutMs?: number): Promise<void> {
     this.note(`${this.nameOf(replica)} closes`)
-    await replica.peer.close()
+    await replica.peer.close({ timeoutMs })
     await replica.peer.closed
     this.note(`${this.nameOf(replica)} is closed`)
   }
@@ -147,6 +183,13 @@ export class World {
     if (replica.isRunning) this.crash(replica)
     this.note(`${this.nameOf(replica)} loses its disk`)
     this.replicas = this.replicas.filter((one) => one !== replica)
+  }
+
+  /** The same for a replica whose machine is gone: its address answers nothing, and refuses nothing. */
+  vanish(replica: Replica): void {
+    this.lose(replica)
+    const later = Array.from({ length: 10 }, (_, index) => this.#names.size + index + 1)
+    for (const port of [...this.ports, ...later]) this.#network.silence(replica.place, port)
   }
 
   /** Holds back all data between these replicas and the others. */
@@ -195,36 +238,61 @@ export class World {
     throw new Error(`not within ${withinMs} ms: ${what}\n${states.join('\n')}`)
   }
 
-  /** True if all running replicas are ready, are the only members, and tolerate what their voters can. */
+  /** True if all running replicas are ready, are the only members besides voters without a successor, and tolerate what their voters can. */
   isSettled(voterCount = 3): boolean {
-    const { statuses } = this
-    const tolerated = Math.floor((Math.min(voterCount, statuses.length) - 1) / 2)
-    return statuses.every(
-      ({ ready, members, failuresTolerated, ensembleId }) =>
-        ready &&
-        members.length === statuses.length &&
-        failuresTolerated === tolerated &&
-        ensembleId === statuses[0]?.ensembleId,
-    )
+    return [...this.#recorders.keys()].every((service) => {
+      const statuses = this.runningOf(service).map(({ peer }) => peer.status())
+      const tolerated = Math.floor((Math.min(voterCount, statuses.length) - 1) / 2)
+      return statuses.every(
+        ({ id, ready, members, failuresTolerated, ensembleId }) =>
+          ready &&
+          members.some((one) => one.id === id && !one.hasLeft) &&
+          members.length <= Math.max(statuses.length, voterCount) &&
+          failuresTolerated === tolerated &&
+          ensembleId === statuses[0]?.ensembleId,
+      )
+    })
   }
 
-  /** Waits until the replicas have settled, and checks that each of them has every acknowledged write. */
+  /** Waits until the replicas have settled. Checks the history, and that each of them has every acknowledged write. */
   async settle(voterCount = 3): Promise<void> {
     await this.until('one ensemble of all replicas', () => this.isSettled(voterCount))
     const count = this.oracle.writeCount
     await this.until('a write', () => this.oracle.writeCount > count)
     this.#isWriting = false
-    await this.until(
-      'equal states',
-      () => new Set(this.statuses.map((one) => one.lastApplied)).size === 1,
-    )
+    const isEqual = (service: string): boolean =>
+      new Set(this.runningOf(service).map((one) => viewOf(one).lastApplied)).size <= 1
+    await this.until('equal states', () => [...this.#recorders.keys()].every(isEqual))
     this.oracle.checkWrites()
+    this.checkHistories()
     this.#isWriting = true
+  }
+
+  /** Throws unless one tree explains all results of each service. That needs no quorum, but one ensemble for each. */
+  checkHistories(): void {
+    if (this.oracle.ensembles.size > this.#recorders.size) return
+    for (const { entries } of this.#recorders.values()) checkHistory(entries)
   }
 
   end(): void {
     for (const replica of this.running) replica.crash()
     this.#time.end(new Error('the run is over') as never)
+  }
+
+  /** Makes a new znode, or takes a turn at one that all replicas read and change. */
+  async #call(replica: Replica, session: Session): Promise<void> {
+    this.#callCount += 1
+    if (this.#callCount % 3 !== 0) return this.oracle.record(replica, session)
+    const data = String(this.#callCount)
+    try {
+      const found = await session.exists('/shared', { read: 'linearizable' })
+      if (found) await session.set('/shared', data, { version: found.version })
+      else await session.create('/shared', data)
+    } catch (error) {
+      if (/^(BAD_VERSION|NODE_EXISTS)$/.test((error as CoordinationError).code)) return
+      this.oracle.failures.set(replica, error)
+      throw error
+    }
   }
 
   /** Writes as long as this peer runs, with a new session after each failure. */
@@ -235,7 +303,7 @@ export class World {
         try {
           const session = await peer.session({ sessionTimeoutMs: 3_000 })
           for (;;) {
-            if (this.#isWriting) await this.oracle.record(replica, (path) => session.create(path))
+            if (this.#isWriting) await this.#call(replica, session)
             await this.sleep(writeMs)
           }
         } catch {

@@ -72,7 +72,8 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
 
 /** Only a list of members has ids. `open` checks the other forms. */
 function ensembleIn(text: string): ServeOptions['ensemble'] {
-  if (text.includes('=')) return membersIn(text, '--ensemble')
+  // Settings of discovery follow a question mark.
+  if (/^[^?]*=/.test(text)) return membersIn(text, '--ensemble')
   if (text === 'standalone' || text.includes(':')) return text
   throw new UsageError(
     `--ensemble: ${text} is not a peer; write dns://name:7000, srv://name or a:7000,b:7000,c:7000 for discovery, or 1=host:port,… for a list of members`,

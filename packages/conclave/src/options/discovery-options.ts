@@ -1,10 +1,13 @@
 /** Checks the forms of the option `ensemble` that discover the peers instead of listing them. */
 import { isIP } from 'node:net'
 import {
+  defaultVoterCount,
   isWildcard,
   maxHostLength,
+  maxNameLength,
   maxPeerId,
   maxZoneLength,
+  type DirectoryMark,
   type FormationOptions,
   type MemberAddress,
 } from '@conclave/core/internal'
@@ -23,22 +26,33 @@ export interface EnsembleDiscovery {
    * Where the replicas are. `'dns://shop.internal:7000'`: at the A and AAAA records of this name. `'srv://name'`: at its SRV
    * records. Both can name a DNS server first: `'srv://127.0.0.1:8600/name'`. `'a:7000,b:7000,c:7000'`, or an array: at
    * these addresses. A function returns `'host:port'` strings, and is called every few seconds. Replicas that are not ready
-   * must be included.
+   * must be included. A string can end with the other settings: `'dns://shop.internal:7000?name=shop-prod&bootstrap=2'`.
    */
   readonly discover:
     | string
     | readonly string[]
     | (() => readonly string[] | PromiseLike<readonly string[]>)
   /**
-   * How many replicas vote: 1, 3, 5, 7 or 9. A new ensemble needs that many. The others are observers. Default: 3, or as
-   * many as the ensemble has if that is more.
+   * The name of this service and environment, such as `'shop-prod'`. Replicas with different names never mix, even if stale
+   * DNS lists one for the other. A replica without a name matches any. Default: none.
+   */
+  readonly name?: string | undefined
+  /**
+   * How many replicas vote, if there are that many: 1, 3, 5, 7 or 9. The others are observers. Default: 3, or as many as the
+   * ensemble has if that is more.
    */
   readonly voters?: number | undefined
   /**
-   * Whether empty replicas may begin a new ensemble. Turn it off after the first deploy: then a loss of all data, or a
-   * split of discovery, stops the replicas instead of going unnoticed. Default: true.
+   * How many empty replicas may begin a new ensemble; `true` means `voters`. A number at or below half of the replicas can
+   * make two ensembles. Set `false` after the first deploy: then a loss of all data, or a split of discovery, stops the
+   * replicas instead of starting them empty. Default: true.
    */
-  readonly bootstrap?: boolean | undefined
+  readonly bootstrap?: boolean | number | undefined
+  /**
+   * Whether the replicas that stay take over all votes when too many voters close. Turn it off if replicas return with their
+   * directories: then any majority can start again after a staggered stop. Default: true.
+   */
+  readonly shrink?: boolean | undefined
   /**
    * The `'host:port'` at which the others reach this peer. Default: the discovered address at which it finds itself.
    */
@@ -64,9 +78,10 @@ export interface Discovery extends PolicyOptions {
   readonly source: AddressSource
 }
 
-type PolicyOptions = Omit<FormationOptions, 'directoryId' | 'listedId' | 'hasSeenData' | 'mayBind'>
+type PolicyOptions = Omit<FormationOptions, 'directoryId' | 'listedId' | DirectoryMark>
 
-const keys = ['discover', 'voters', 'bootstrap', 'address', 'zone', 'replaceAfterMs']
+const textKeys = ['name', 'zone', 'address']
+const settingKeys = [...textKeys, 'voters', 'bootstrap', 'shrink', 'replaceAfterMs']
 const defaultReplaceAfterMs = 15_000
 const forms = "'dns://name:7000', 'srv://name' or 'a:7000,b:7000,c:7000'"
 
@@ -80,18 +95,50 @@ export function usesDiscovery(value: unknown): boolean {
 /** Checks the option `ensemble`, for which `usesDiscovery` is true. Throws `BAD_OPTION`. */
 export function discoveryOption(value: unknown): Discovery {
   const isShort = typeof value === 'string' || Array.isArray(value)
-  const bag = isShort ? { discover: value } : (value as Bag)
-  refuseUnknownKeys(bag, keys, 'ensemble.')
-  const { discover, bootstrap, address } = bag
+  const given = isShort ? { discover: value } : (value as Bag)
+  refuseUnknownKeys(given, ['discover', ...settingKeys], 'ensemble.')
+  const bag = withQuery(given)
+  const { discover, shrink, address } = bag
+  const source = sourceOption(discover, isShort ? 'ensemble' : 'ensemble.discover')
+  const voters = votersOption(bag)
   return {
-    source: sourceOption(discover, isShort ? 'ensemble' : 'ensemble.discover'),
-    voters: votersOption(bag),
-    bootstrap: bootstrap === undefined || flagOption(bootstrap, 'ensemble.bootstrap'),
+    source,
+    isListFixed: source.type === 'list',
+    name: nameOption(bag),
+    voters,
+    founderCount: founderCountOption(bag, voters ?? defaultVoterCount),
+    shrink: shrink === undefined || flagOption(shrink, 'ensemble.shrink'),
     address: address === undefined ? undefined : addressOption(address, 'ensemble.address'),
     zone: zoneOption(bag),
     replaceAfterMs: replaceAfterOption(bag),
     maxId: maxPeerId,
   }
+}
+
+/** Returns the options with the settings that follow a `?` in `discover`, so that one variable can hold them all. */
+function withQuery(given: Bag): Bag {
+  const { discover } = given
+  if (typeof discover !== 'string' || !discover.includes('?')) return given
+  const at = discover.indexOf('?')
+  const query = [...new URLSearchParams(discover.slice(at + 1).trim())]
+  refuseUnknownKeys(Object.fromEntries(query), settingKeys, 'ensemble.')
+  const bag: Record<string, unknown> = { ...given, discover: discover.slice(0, at) }
+  for (const [key, text] of query) {
+    if (text.includes('?')) throw badOption(`ensemble.${key}`, text, 'separate settings with &')
+    const value = textKeys.includes(key) ? text : typed(text)
+    const other = bag[key]
+    // A variable that is not set often leaves an empty zone.
+    if (key === 'zone' && (value === '' || other === '')) bag[key] = other || value
+    else if (other === undefined || other === value) bag[key] = value
+    else throw badOption(`ensemble.${key}`, other, `it is also given as ${key}=${text}; keep one`)
+  }
+  return bag
+}
+
+/** Returns the number or flag that a text spells. Any other text stays, and is refused with its setting's name. */
+function typed(text: string): unknown {
+  if (/^\d+$/.test(text)) return Number(text)
+  return /^(true|false)$/i.test(text) ? text.toLowerCase() === 'true' : text
 }
 
 /** Checks a `'host:port'`. Throws `BAD_OPTION`. */
@@ -163,6 +210,19 @@ function votersOption({ voters }: Bag): number | undefined {
   if (count % 2 === 1) return count
   const hint = `they tolerate no more failures than ${String(count - 1)}; pass an odd number`
   throw badOption('ensemble.voters', count, hint)
+}
+
+function founderCountOption({ bootstrap = true }: Bag, voterCount: number): number {
+  if (typeof bootstrap === 'boolean') return bootstrap ? voterCount : 0
+  const what = 'true, false, or the number of replicas that begin an ensemble'
+  return integerOption(bootstrap, 'ensemble.bootstrap', { min: 1, max: maxPeerId, what })
+}
+
+function nameOption({ name }: Bag): string | undefined {
+  if (name === undefined) return undefined
+  if (typeof name === 'string' && /^\S+$/.test(name) && name.length <= maxNameLength) return name
+  const hint = `expected 1 to ${String(maxNameLength)} characters without spaces, such as 'shop-prod'`
+  throw badOption('ensemble.name', name, hint)
 }
 
 /** Checks the zone in these options. */

@@ -358,6 +358,9 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     if (call.signal?.aborted === true) return Promise.resolve()
     const { driver } = this.#started()
     const timeoutMs = call.timeoutMs ?? closeTimeoutMs(this.#options)
+    // Discovery may list a successor that never comes, so a departure always has an end.
+    const endMs =
+      this.#clock.nowMs() + (timeoutMs === Infinity ? closeTimeoutMs(this.#options) : timeoutMs)
     return new Promise((resolve) => {
       const release = onCancelled({ signal: call.signal, timeoutMs }, this.#clock, () => resolve())
       // Without a leader, sessions cannot be closed. They expire, as after a crash.
@@ -366,7 +369,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
       const handOver = async (): Promise<void> => {
         const stays = this.#options.discovery !== null && (await this.#isInherited())
         await Promise.allSettled([...closing, isSynced && driver.clients.dismissLocal?.()])
-        await driver.handOver(stays)
+        await driver.handOver(stays, Math.max(0, endMs - this.#clock.nowMs()))
         release?.()
         resolve()
       }

@@ -1,79 +1,111 @@
-/** One lookup of discovery: asks DNS, the list or the application's function for the addresses of the replicas. */
+/**
+ * One lookup of discovery: asks DNS, the list or the application's function for the addresses of the replicas.
+ *
+ * A lookup of the system cannot be cancelled, and takes one of the two threads that Node.js has for all lookups of the
+ * process. So it has no deadline here: the next one begins only when it has ended, and its answer counts however late.
+ */
 import dns from 'node:dns'
+import { readFile } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { formatAddress, messageOf, show, type MemberAddress } from '@conclave/core/internal'
-import { systemClock } from '@conclave/runtime'
+import { onAbort, systemClock } from '@conclave/runtime'
 import { addressOption, type AddressSource } from '../options/discovery-options.ts'
 import type { PeerOptions } from '../options/options.ts'
 
-const lookupDeadlineMs = 5_000
+/** The application's function may never settle. It is called again after this time. */
+const functionDeadlineMs = 30_000
+/** The pause before a query is repeated doubles, so a server has 14 s in all. */
+const queryOptions = { timeout: 2_000, tries: 3 }
 /** Each address is probed again and again. An ensemble has at most 255 members. */
 const maxAddresses = 1_000
 
-type Resolver = Pick<dns.promises.Resolver, 'resolve4' | 'resolve6' | 'resolveSrv'>
+/** What all queries of one lookup have in common. */
+interface Lookup {
+  /** 4 or 6, or 0 for both. */
+  readonly family: number
+  readonly resolver: dns.promises.Resolver
+  readonly signal: AbortSignal
+}
 
-/** Returns each address once. Rejects within five seconds, with a message that names the source. */
-export async function lookUp({
-  discovery,
-  network,
-}: Pick<PeerOptions, 'discovery' | 'network'>): Promise<readonly MemberAddress[]> {
+/**
+ * Returns each address once, or rejects with a message that names the source. After `signal` has aborted, only a lookup
+ * of the system that has begun keeps the process running.
+ */
+export async function lookUp(
+  { discovery, network }: Pick<PeerOptions, 'discovery' | 'network'>,
+  signal: AbortSignal = new AbortController().signal,
+): Promise<readonly MemberAddress[]> {
   if (discovery === null) return []
   const { source } = discovery
   // A peer that listens on one family cannot find itself, or be probed, at the addresses of the other.
   const host = network?.listen.host ?? '::'
-  let cancel = (): void => undefined
-  const deadline = new Promise<never>((_, reject) => {
-    const late = (): void => reject(new Error(`no answer within ${String(lookupDeadlineMs)} ms`))
-    cancel = systemClock.after(lookupDeadlineMs, late)
-  })
   try {
-    const found = await Promise.race([ask(source, host === '::' ? 0 : isIP(host)), deadline])
+    signal.throwIfAborted()
+    const found = await ask(source, host === '::' ? 0 : isIP(host), signal)
     const unique = [...new Map(found.map((one) => [formatAddress(one), one])).values()]
     if (unique.length <= maxAddresses) return unique
     throw new Error(`${String(unique.length)} addresses, the limit is ${String(maxAddresses)}`)
   } catch (error) {
     const name = 'name' in source ? `the lookup of ${source.name}` : 'ensemble.discover'
-    throw new Error(`${name}: ${reasonOf(error)}`, { cause: error })
+    const reason = isUnknown(error)
+      ? 'the name is not in DNS yet, or is misspelt'
+      : messageOf(error)
+    throw new Error(`${name}: ${reason}`, { cause: error })
+  }
+}
+
+async function ask(
+  source: AddressSource,
+  family: number,
+  signal: AbortSignal,
+): Promise<readonly MemberAddress[]> {
+  if (source.type === 'list') return source.addresses
+  if (source.type === 'function') return call(source.call, signal)
+  if (source.type === 'dns' && source.server === undefined) {
+    const hosts = await askSystem(source.name, family)
+    if (hosts !== null) return hosts.map((host) => ({ host, port: source.port }))
+  }
+  // A resolver of its own can be cancelled, without the queries of the application.
+  const resolver = new dns.promises.Resolver(queryOptions)
+  resolver.setServers(source.server === undefined ? dns.promises.getServers() : [source.server])
+  const forget = onAbort(signal, () => resolver.cancel())
+  try {
+    const lookup = { family, resolver, signal }
+    if (source.type === 'srv') return await servicesOf(source, lookup)
+    const hosts = await hostsOf(source.name, lookup)
+    return hosts.map((host) => ({ host, port: source.port }))
+  } finally {
+    forget()
+  }
+}
+
+async function call(discover: () => unknown, signal: AbortSignal): Promise<MemberAddress[]> {
+  let giveUp: (error: Error) => void = () => undefined
+  const givenUp = new Promise<never>((_, reject) => (giveUp = reject))
+  const cancel = systemClock.after(functionDeadlineMs, () =>
+    giveUp(new Error(`no answer within ${String(functionDeadlineMs)} ms`)),
+  )
+  const forget = onAbort(signal, () => giveUp(new Error('the peer is closed')))
+  try {
+    const found = await Promise.race([discover(), givenUp])
+    if (Array.isArray(found)) return found.map((one) => addressOption(one, 'ensemble.discover()'))
+    throw new Error(`it has returned ${show(found)}; expected an array of 'host:port' strings`)
   } finally {
     cancel()
+    forget()
   }
 }
 
-async function ask(source: AddressSource, family: number): Promise<readonly MemberAddress[]> {
-  switch (source.type) {
-    case 'list':
-      return source.addresses
-    case 'dns': {
-      const hosts = await hostsOf(source.name, family, source.server)
-      return hosts.map((host) => ({ host, port: source.port }))
-    }
-    case 'srv': {
-      const { server } = source
-      const records = await resolverAt(server).resolveSrv(source.name)
-      // Connections resolve names with the system, which does not know those of another server.
-      const targets = records.map(async ({ name, port }) => {
-        // A target without an address is like a replica that does not answer.
-        const [host = name] =
-          server === undefined ? [] : await hostsOf(name, family, server).catch(() => [])
-        return { host, port }
-      })
-      return Promise.all(targets)
-    }
-    case 'function': {
-      const found = await source.call()
-      if (Array.isArray(found)) return found.map((one) => addressOption(one, 'ensemble.discover()'))
-      throw new Error(`it has returned ${show(found)}; expected an array of 'host:port' strings`)
-    }
-  }
+/** The system knows its hosts file and search domains. Returns `null` if it fails: it does not know `dns.setServers`. */
+function askSystem(name: string, family: number): Promise<readonly string[] | null> {
+  return dns.promises.lookup(name, { all: true, family }).then(
+    (found) => found.map(({ address }) => address),
+    () => null,
+  )
 }
 
-/** Asks the system first, which knows its hosts file and search domains, and then the servers of `dns.setServers`. */
-async function hostsOf(name: string, family: number, server?: string): Promise<readonly string[]> {
-  if (server === undefined) {
-    const found = await dns.promises.lookup(name, { all: true, family }).catch(() => null)
-    if (found !== null) return found.map(({ address }) => address)
-  }
-  const resolver = resolverAt(server)
+async function hostsOf(name: string, { family, resolver, signal }: Lookup): Promise<string[]> {
+  signal.throwIfAborted()
   const answers = await Promise.allSettled([
     family === 6 ? [] : resolver.resolve4(name),
     family === 4 ? [] : resolver.resolve6(name),
@@ -84,15 +116,45 @@ async function hostsOf(name: string, family: number, server?: string): Promise<r
   return hosts
 }
 
-function resolverAt(server: string | undefined): Resolver {
-  if (server === undefined) return dns.promises
-  const resolver = new dns.promises.Resolver({ timeout: 1_000, tries: 2 })
-  resolver.setServers([server])
-  return resolver
+async function servicesOf(
+  { name, server }: AddressSource & { readonly type: 'srv' },
+  lookup: Lookup,
+): Promise<readonly MemberAddress[]> {
+  const settings =
+    server === undefined ? await readFile('/etc/resolv.conf', 'utf8').catch(() => '') : ''
+  const records = await firstRecords(searchNames(name, settings), lookup)
+  // Connections resolve names with the system, which does not know those of another server.
+  const targets = records.map(async ({ name: target, port }) => {
+    // A target without an address is like a replica that does not answer.
+    const [host = target] =
+      server === undefined ? [] : await hostsOf(target, lookup).catch(() => [])
+    return { host, port }
+  })
+  return Promise.all(targets)
 }
 
-function reasonOf(error: unknown): string {
+/** Returns the SRV records of the first name that exists. Any other failure ends the search: a later name may be another service. */
+async function firstRecords(names: readonly string[], lookup: Lookup): Promise<dns.SrvRecord[]> {
+  const [name = '', ...later] = names
+  lookup.signal.throwIfAborted()
+  return lookup.resolver.resolveSrv(name).catch((error: unknown) => {
+    if (later.length === 0 || !isUnknown(error)) throw error
+    return firstRecords(later, lookup)
+  })
+}
+
+/** Returns the names to ask for, in the order of resolv.conf(5). Node.js uses the search domains only for addresses. */
+export function searchNames(name: string, resolvConf: string): readonly string[] {
+  if (name.endsWith('.')) return [name]
+  const last = (pattern: RegExp): string | undefined =>
+    [...resolvConf.matchAll(pattern)].at(-1)?.[1]
+  const domains = last(/^(?:search|domain)[ \t]+([^#;\n]*)/gm)?.match(/\S*[^\s.]/g) ?? []
+  const minDots = Number(last(/^options\b.*\bndots:(\d+)/gm) ?? 1)
+  const searched = domains.map((domain) => `${name}.${domain}`)
+  return name.split('.').length > minDots ? [name, ...searched] : [...searched, name]
+}
+
+function isUnknown(error: unknown): boolean {
   const { code } = Object(error) as { readonly code?: unknown }
-  const isUnknown = code === dns.NOTFOUND || code === dns.NODATA
-  return isUnknown ? 'the name is not in DNS yet, or is misspelt' : messageOf(error)
+  return code === dns.NOTFOUND || code === dns.NODATA
 }

@@ -7,6 +7,8 @@ import { systemClock } from '@conclave/runtime'
 import { storeChannel } from '../platform/diagnostics.ts'
 import { systemEntropy } from '../platform/entropy.ts'
 import { startProgramThread } from '../platform/program-thread.ts'
+import { warn } from '../platform/warning.ts'
+import type { Warn } from './driver/formation-work.ts'
 import type { GuestSessions } from './driver/guest-sessions.ts'
 import { listenCandidates } from '../options/network-options.ts'
 import type { PeerOptions } from '../options/options.ts'
@@ -24,7 +26,7 @@ const largeSnapshotBytes = 16 * 1024 * 1024
 /**
  * Opens a peer, with its socket files and its port for ZooKeeper clients. `adminHandler` answers on
  * `admin.address`. `application` is for a peer in a thread of its own: the sessions of the other thread, which also runs
- * discovery.
+ * discovery and emits warnings.
  */
 export async function openHere(
   options: PeerOptions,
@@ -32,9 +34,11 @@ export async function openHere(
   application?: {
     readonly guests: GuestSessions
     readonly lookUp: () => Promise<readonly MemberAddress[]>
+    readonly warn: Warn
   },
 ): Promise<StartedPeer> {
   const { dir, id } = options
+  const ended = new AbortController()
   const started = await startPeer(options, {
     clock: systemClock,
     entropy: systemEntropy,
@@ -55,9 +59,11 @@ export async function openHere(
             storeChannel.publish({ type: 'snapshot-files-unused', reason }),
         },
       }),
-    ...networkOf(options, application?.lookUp ?? (() => lookUp(options))),
+    ...networkOf(options, application?.lookUp ?? (() => lookUp(options, ended.signal))),
+    warn: application?.warn ?? warn,
     guests: application?.guests,
   })
+  void started.peer.closed.then(() => ended.abort())
   watchHeap(started, systemClock)
   try {
     const endpoint = await openZooKeeperPort(started, systemEntropy, options)

@@ -1,5 +1,6 @@
 /** What the calls of a peer have in common in both thread modes: their checks, and the reports of long waits. */
 import type { Call, CoordinationError } from '@conclave/core'
+import { defaultCloseMs } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import { resolveCall, type PeerOptions } from '../options/options.ts'
 import { refuseAborted } from '../platform/cancellation.ts'
@@ -7,12 +8,9 @@ import { WaitReports, type WaitHandler } from '../platform/wait-reports.ts'
 import type { InspectedPeer } from './inspection.ts'
 import { waitReasonsOf } from './wait-reasons.ts'
 
-/** With discovery, a closing voter may have to wait until its successor has caught up. */
-const leavingMs = 10_000
-
 /** Returns how long `close()` takes at most by default, before the peer stops in any case. */
 export function closeTimeoutMs({ timing, discovery }: PeerOptions): number {
-  return Math.max(2 * timing.silentPeerMs, discovery === null ? 0 : leavingMs)
+  return Math.max(2 * timing.silentPeerMs, discovery === null ? 0 : defaultCloseMs)
 }
 
 export class PeerCalls {

@@ -24,7 +24,7 @@ import type { Clock } from '@conclave/runtime'
 import { Driver } from './driver/driver.ts'
 import { endEarlierSessions } from './driver/earlier-sessions.ts'
 import { newDirectoryId, type Entropy } from '../platform/entropy.ts'
-import { formationWork } from './driver/formation-work.ts'
+import { formationWork, type Warn } from './driver/formation-work.ts'
 import type { GuestSessions } from './driver/guest-sessions.ts'
 import { LocalPeer } from './local-peer.ts'
 import type { PeerOptions } from '../options/options.ts'
@@ -54,6 +54,7 @@ export interface Dependencies {
   ): Promise<Transport | null>
   /** With discovery: returns the addresses of the replicas. */
   discover(): Promise<readonly MemberAddress[]>
+  readonly warn?: Warn | undefined
   /** Sessions of another thread, which the peer hosts. */
   readonly guests?: GuestSessions | undefined
 }
@@ -79,6 +80,7 @@ export async function startPeer(
   try {
     const { log, snapshot, recovered } = store
     const { ensembleId, configuration } = recovered
+    refuseSuperseded(store, options)
     refuseOtherMembers(configuration, options)
     const formation = formationOptions(options, store)
     const core = new PeerCore(
@@ -90,7 +92,12 @@ export async function startPeer(
     const transport = await dependencies.openTransport(identity, driver.transportListener, announce)
     peer.start({ driver, core, transport, snapshot, closeStore: () => store.close() })
     if (store.followsCrash) peer.once('ready', () => endEarlierSessions(driver, core.id))
-    const form = formationWork({ transport, store, discover: () => dependencies.discover() })
+    const form = formationWork({
+      transport,
+      store,
+      discover: () => dependencies.discover(),
+      warn: dependencies.warn,
+    })
     driver.start({ core, log, snapshot, transport, form })
     return { peer, driver, core }
   } catch (error) {
@@ -98,6 +105,13 @@ export async function startPeer(
     await store.close().catch(() => undefined)
     throw error
   }
+}
+
+/** Throws `CONFIG_MISMATCH` for a directory whose ensemble was replaced, also while its successor does not answer (F13). */
+function refuseSuperseded({ identity, recovered }: Store<Replica>, { dir }: PeerOptions): void {
+  if (identity?.isSuperseded !== true) return
+  const message = `${dir} belongs to ensemble ${String(recovered.ensembleId)}, which \`conclave recover\` has replaced: start this replica on an empty directory`
+  throw new CoordinationError('CONFIG_MISMATCH', message, { path: dir })
 }
 
 /**

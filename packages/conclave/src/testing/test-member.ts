@@ -38,6 +38,8 @@ export interface MemberDependencies {
   readonly recorder: Recorder
   /** With discovery: returns the addresses that this member finds. */
   readonly discover: (member: TestMember) => Promise<readonly MemberAddress[]>
+  /** Default: a test causes its bootstraps and stops on purpose, so nobody is warned. */
+  readonly warn?: Dependencies['warn']
 }
 
 /** The parts of a member, with which Conclave's own tests give it an endpoint. */
@@ -193,6 +195,7 @@ export class TestMember {
         return this.#store.open(listener, newDirectoryId)
       },
       discover: () => this.#dependencies.discover(this),
+      warn: this.#dependencies.warn,
       openTransport: async (identity, listener, announce) =>
         network.open(
           {

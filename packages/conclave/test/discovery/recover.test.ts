@@ -69,6 +69,23 @@ test('after the loss of a quorum nobody bootstraps, and a recovered survivor is 
   expect((await returned.closed)?.message).toMatch('`conclave recover` has replaced')
 })
 
+test('F13: a directory that has met its successor stays stopped without it, and can be recovered', async () => {
+  const replicas = new Replicas()
+  const [all] = await withData(replicas)
+  const [survivor, returning] = all
+  await Promise.all(all.map(({ peer }) => peer.close(atOnce)))
+  await recover({ dir: survivor!.options.dir, secret })
+  const seed = await openReplica(survivor!.options)
+  const returned = await openReplica(returning!.options)
+  expect(await returned.closed).toMatchObject({ code: 'CONFIG_MISMATCH' })
+  await seed.close(atOnce)
+
+  await expect(openReplica(returning!.options)).rejects.toThrow('`conclave recover` has replaced')
+
+  await recover({ dir: returning!.options.dir, secret })
+  expect(await textAt(await openReplica(returning!.options), '/a')).toBe('kept')
+})
+
 test('F8: recover refuses while a leader, a quorum or a newer log answers, or if it cannot ask', async () => {
   const replicas = new Replicas()
   const [[stale, second, third]] = await withData(replicas)

@@ -1,8 +1,10 @@
 /** The forms of `ensemble` that use discovery, and the lookups that they lead to. */
-import { describe, expect, test } from 'vitest'
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { listenCandidates } from '../../src/options/network-options.ts'
 import { resolveOptions, type PeerOptions } from '../../src/options/options.ts'
-import { lookUp } from '../../src/peer/look-up.ts'
+import { lookUp, searchNames } from '../../src/peer/look-up.ts'
 import { authority, certificate } from '../certificates.ts'
 
 const resolved = (ensemble: unknown, more: object = {}): PeerOptions =>
@@ -20,6 +22,38 @@ describe('the option ensemble', () => {
   ])('%j is discovery', (ensemble, source) => {
     expect(resolved(ensemble).discovery?.source).toEqual(source)
     expect(resolved({ discover: ensemble }).discovery?.source).toEqual(source)
+  })
+
+  test.each(['dns://shop:7000', 'srv://127.0.0.1:8600/shop', 'a:7000,b:7000'])(
+    '%s can hold every setting',
+    (discover) => {
+      const query =
+        'name=shop-prod&bootstrap=2&voters=5&zone=1&shrink=false&address=[::1]:1&replaceAfterMs=2000'
+      const settings = { name: 'shop-prod', bootstrap: 2, voters: 5, zone: '1', shrink: false }
+      const { discovery } = resolved({
+        discover,
+        ...settings,
+        address: '[::1]:1',
+        replaceAfterMs: 2_000,
+      })
+
+      expect(resolved(`${discover}?${query}\n`).discovery).toEqual(discovery)
+      expect(resolved({ discover: `${discover}?${query}`, voters: 5, zone: '' }).discovery).toEqual(
+        discovery,
+      )
+      expect(discovery).toMatchObject({ name: 'shop-prod', founderCount: 2, shrink: false })
+    },
+  )
+
+  test.each([
+    ['', 3],
+    ['voters=5&zone=', 5],
+    ['bootstrap=False', 0],
+  ])('with ?%s, %i replicas begin an ensemble', (query, founderCount) => {
+    expect(resolved(`dns://shop:7000?${query}`).discovery).toMatchObject({
+      founderCount,
+      zone: undefined,
+    })
   })
 
   test('a standalone peer needs no id, and ignores a secret', () => {
@@ -42,6 +76,20 @@ describe('the option ensemble', () => {
     [{ discover, voters: 4 }, {}, 'odd number'],
     [{ discover, voters: '3' }, {}, 'ensemble.voters'],
     [{ discover, bootstrap: 'false' }, {}, 'ensemble.bootstrap'],
+    [`${discover}?boostrap=2`, {}, 'did you mean ensemble.bootstrap?'],
+    [`${discover}?__proto__=2`, {}, 'ensemble.__proto__'],
+    [`${discover}?bootstrap=0`, {}, 'ensemble.bootstrap is 0'],
+    [`${discover}?bootstrap`, {}, 'ensemble.bootstrap is ""'],
+    [`${discover}?shrink=no`, {}, 'ensemble.shrink is "no"'],
+    [`${discover}?voters=2`, {}, 'odd number'],
+    [`${discover}?name=`, {}, 'ensemble.name is ""'],
+    [`${discover}?name=a?bootstrap=false`, {}, 'separate settings with &'],
+    [`${discover}?name=a&name=b`, {}, 'also given as name=b'],
+    [
+      { discover: `${discover}?bootstrap=false`, bootstrap: true },
+      {},
+      'also given as bootstrap=false',
+    ],
     [{ discover, address: '10.0.0.1' }, {}, 'ensemble.address'],
     [{ discover, zone: 'z'.repeat(256) }, {}, 'at most 255'],
     [{ discover, replaceAfterMs: 15 }, {}, 'ensemble.replaceAfterMs'],
@@ -74,7 +122,42 @@ test.each([
   expect(listenCandidates(listen, discovered)).toEqual(expected)
 })
 
+test.each([
+  [
+    '_p._tcp.shop',
+    'search a.b b. # c\noptions timeout:1 ndots:5\n',
+    ['_p._tcp.shop.a.b', '_p._tcp.shop.b', '_p._tcp.shop'],
+  ],
+  ['_p._tcp.shop', 'domain x\r\nsearch\ty\r\n', ['_p._tcp.shop', '_p._tcp.shop.y']],
+  ['shop', '# search x\nsearch .\n', ['shop']],
+  ['shop.', 'search x\n', ['shop.']],
+])('the SRV records of %s, with the settings %j, are asked for as %j', (name, settings, names) => {
+  expect(searchNames(name, settings)).toEqual(names)
+})
+
 describe('a lookup', () => {
+  test('of a silent server, or of a function that hangs, ends when its peer does', async () => {
+    const silent = createSocket('udp4').bind(0, '127.0.0.1')
+    onTestFinished(() => void silent.close())
+    await once(silent, 'listening')
+    const ended = new AbortController()
+    const sources = [
+      `srv://127.0.0.1:${silent.address().port}/shop`,
+      () => new Promise(() => undefined),
+    ]
+    const lookups = sources.map((discover) =>
+      lookUp(resolved({ discover }), ended.signal).catch(String),
+    )
+    await once(silent, 'message')
+
+    ended.abort()
+
+    expect(await Promise.all(lookups)).toEqual([
+      expect.stringContaining('ECANCELLED'),
+      expect.stringContaining('the peer is closed'),
+    ])
+  })
+
   test('returns each address once', async () => {
     const discover = async (): Promise<string[]> => ['a:7000', 'b:7000', 'a:7000']
 

@@ -3,36 +3,45 @@
  *
  * Invariant F3: a bootstrap needs enough empty peers that all answer, all see each other, and know of no ensemble.
  */
-import { formatAddress, type Member, type MemberAddress } from '../ensemble/configuration.ts'
+import type { Member, MemberAddress } from '../ensemble/configuration.ts'
 import type { EnsembleId } from '../ids.ts'
 import type { Announcement } from '../step/announcement.ts'
-import { placed, takeFromEmptiestZone } from './policy.ts'
+import type { Gap, SearchObstacle } from './obstacle.ts'
+import { oddUpTo, placed, takeFromEmptiestZone } from './policy.ts'
 import type { Roster } from './roster.ts'
 
 /** A probe that began earlier says nothing about the present. */
 const freshProbeMs = 4_000
-/** The same for a lookup, which may be slow. */
-const freshLookupMs = 10_000
 
 /** A peer that has answered at a discovered address. */
 export type Answer = Announcement & { readonly address: MemberAddress }
 
-/** Returns the peers at the discovered addresses, each once and ordered by directory; or why some are unknown. */
-export function survey(roster: Roster, nowMs: number): readonly Answer[] | string {
-  if (roster.failure !== null) return `discovery fails: ${roster.failure}`
-  if (nowMs - roster.discoveredMs > freshLookupMs) return 'waits for discovery'
+/** Returns true if both have a name, and not the same one (F9). */
+export function hasOtherName(own: string | undefined, { name }: Announcement): boolean {
+  return own !== undefined && name !== undefined && name !== own
+}
+
+/**
+ * Returns the peers that discovery has listed lately, each once and ordered by directory; or why some are unknown. Only
+ * the addresses of the last lookup must answer.
+ */
+export function survey(own: Announcement, roster: Roster, nowMs: number): Answer[] | Gap {
+  if (roster.failure !== null) return { type: 'lookup-failed', failure: roster.failure }
+  if (roster.answerCount === 0) return { type: 'no-lookup' }
   const answers = new Map<string, Answer>()
-  for (const address of roster.discovered) {
+  for (const address of roster.recent) {
+    const mustAnswer = roster.isDiscovered(address)
     const last = roster.contactAt(address)?.last ?? null
     if (last !== null && 'failure' in last.result) {
-      return `every discovered address must answer, but ${last.result.failure}`
+      if (mustAnswer) return { type: 'probe-failed', failure: last.result.failure }
+    } else if (last === null || 'failure' in last.result || nowMs - last.askedMs > freshProbeMs) {
+      if (mustAnswer) return { type: 'no-answer', address }
+    } else if (mustAnswer || roster.isListed(last.result.announcement.directoryId)) {
+      const { announcement } = last.result
+      const answer = { ...announcement, address: announcement.address ?? address }
+      if (!hasOtherName(own.name, answer)) answers.set(answer.directoryId, answer)
+      else if (answer.hasData) return { type: 'other-name', address, name: answer.name ?? '' }
     }
-    if (last === null || 'failure' in last.result || nowMs - last.askedMs > freshProbeMs) {
-      return `waits for an answer of ${formatAddress(address)}`
-    }
-    const { announcement } = last.result
-    const answer = { ...announcement, address: announcement.address ?? address }
-    answers.set(answer.directoryId, answer)
   }
   return [...answers.values()].sort((a, b) => (a.directoryId < b.directoryId ? -1 : 1))
 }
@@ -44,39 +53,22 @@ export function viewOf(answers: readonly Answer[]): number {
   return answers.reduce(add, 0) + 1
 }
 
-/** Returns why `own` must not bootstrap with these peers now, or `null`. `answers` is from `survey`; `heard` are all other peers that it knows of. */
-export function bootstrapObstacle(
-  own: Announcement,
-  answers: readonly Answer[] | string,
-  heard: readonly Announcement[],
-): string | null {
-  if (own.founderCount === 0) return 'no ensemble answers, and bootstrap is false'
-  if (own.hasSeenData || heard.some(({ hasSeenData }) => hasSeenData)) {
-    return (
-      'an ensemble with data has answered earlier, so no new one is begun: start its peers again, or run ' +
-      '`conclave recover --dir` on a survivor; to begin without that data, stop all replicas and empty their directories'
-    )
-  }
-  if (typeof answers === 'string') return answers
+/** Returns why `own` must not bootstrap with the peers of its survey now, or `null`. */
+export function disagreement(own: Announcement, answers: readonly Answer[]): SearchObstacle | null {
   if (answers.length < own.founderCount) {
-    const found = `${String(answers.length)} of ${String(own.founderCount)}`
-    return `a new ensemble needs more replicas, discovery finds ${found} (voters): start more, and let discovery also return those that are not ready`
+    return { type: 'too-few', found: answers.length, needed: own.founderCount }
   }
-  if (!answers.some(({ boot }) => boot === own.boot)) {
-    return 'discovery does not return this peer, so it waits for an ensemble of the others'
-  }
+  if (!answers.some(({ boot }) => boot === own.boot)) return { type: 'unlisted' }
   const odd = answers.find(({ founderCount }) => founderCount !== own.founderCount)
-  if (odd !== undefined) {
-    return `${formatAddress(odd.address)} has other settings: give every replica the same voters and bootstrap`
-  }
+  if (odd !== undefined) return { type: 'other-settings', address: odd.address }
   const view = viewOf(answers)
   const apart = answers.find((answer) => answer.view !== view && answer.boot !== own.boot)
-  if (apart === undefined) return null
-  return `${formatAddress(apart.address)} does not find the same replicas as this peer yet`
+  return apart === undefined ? null : { type: 'other-view', address: apart.address }
 }
 
 /** Returns the first voters: the first peer, and others from as many zones as possible. */
-export function foundersAmong(answers: readonly Answer[], count: number): readonly Member[] {
+export function foundersAmong(answers: readonly Answer[], voterCount: number): readonly Member[] {
+  const count = oddUpTo(Math.min(voterCount, answers.length))
   const left = [...answers]
   const founders: Member[] = []
   while (founders.length < count) {
@@ -92,13 +84,15 @@ export function foundersAmong(answers: readonly Answer[], count: number): readon
  * Returns the ensembles that a peer without data could join: those with a leader, or else those with data, or else the
  * bootstrap with the lowest id. It must not guess among several.
  */
-export function bestEnsembles(
-  own: Announcement,
-  heard: readonly Announcement[],
-): readonly EnsembleId[] {
-  const known = [own, ...heard]
+export function bestEnsembles(own: Announcement, roster: Roster): readonly EnsembleId[] {
+  const known = [own, ...roster.introduced]
   const superseded = new Set(known.flatMap(({ configuration }) => configuration?.supersedes ?? []))
-  const live = known.filter(({ ensembleId }) => ensembleId !== 0 && !superseded.has(ensembleId))
+  const all = known.filter(({ ensembleId }) => ensembleId !== 0 && !superseded.has(ensembleId))
+  // The stale discovery of another service may list this peer. What its own discovery says comes first.
+  const listed = all.filter(({ directoryId, hasData }) => hasData && roster.isListed(directoryId))
+  const live = all.filter(
+    (one) => listed.length === 0 || listed.some(({ ensembleId }) => ensembleId === one.ensembleId),
+  )
   const idsOf = (some: readonly Announcement[]): EnsembleId[] =>
     [...new Set(some.map(({ ensembleId }) => ensembleId))].sort((a, b) => a - b)
   const led = idsOf(live.filter(({ leader }) => leader !== 0))

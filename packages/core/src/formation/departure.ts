@@ -8,21 +8,38 @@ import { memberWith, type Configuration } from '../ensemble/configuration.ts'
 import { quorumOf } from '../ensemble/quorum.ts'
 import type { Announcement } from '../step/announcement.ts'
 
-/** Leaves time for a handover within the 10 s of `close()`. */
-const maxLeavingMs = 8_000
+/** The time of `close()`, unless its caller gives another. A voter may have to wait until its successor has caught up. */
+export const defaultCloseMs = 10_000
+
+/** The last fifth of that time, but at most this much, is for handing over the leadership. The one before is for haste. */
+const maxReserveMs = 2_000
+
+/**
+ * How a member goes. `released`: the others have a quorum without it. `last`: it keeps its vote, and so do too many others
+ * that have left. `unconfirmed`: it keeps its vote, and the others may not know that it is gone.
+ */
+export type Farewell = 'released' | 'last' | 'unconfirmed'
 
 export class Departure {
+  readonly #pressedMs: number
   readonly #untilMs: number
   /** The first version that is known to need this member no more. */
   #version = Infinity
 
-  constructor(nowMs: number) {
-    this.#untilMs = nowMs + maxLeavingMs
+  constructor(nowMs: number, withinMs = defaultCloseMs) {
+    const reserveMs = Math.min(withinMs / 5, maxReserveMs)
+    this.#untilMs = nowMs + withinMs - reserveMs
+    this.#pressedMs = this.#untilMs - reserveMs
   }
 
   /** True once the departure is committed. Then only the voters' knowledge of it is missing. */
   get isCommitted(): boolean {
     return this.#version < Infinity
+  }
+
+  /** Returns true if the leader should wait no longer for something better than what it can do now. */
+  isPressed(nowMs: number): boolean {
+    return nowMs >= this.#pressedMs
   }
 
   /** `fellows` are the announcements of this ensemble, `own` included; `newest` is their newest configuration. */
@@ -40,4 +57,13 @@ export class Departure {
       .flatMap(({ directoryId }) => memberWith(newest, directoryId)?.id ?? [])
     return quorumOf(newest.members).includes(knowing) || nowMs >= this.#untilMs
   }
+}
+
+/** Returns how the member with this announcement goes, if `newest` is the last configuration that it knows. */
+export function farewellOf({ directoryId }: Announcement, newest: Configuration): Farewell {
+  const member = memberWith(newest, directoryId)
+  if (member?.role !== 'voter') return 'released'
+  if (member.hasLeft === undefined) return 'unconfirmed'
+  const staying = newest.members.filter(({ hasLeft }) => hasLeft === undefined)
+  return quorumOf(newest.members).includes(staying.map(({ id }) => id)) ? 'released' : 'last'
 }

@@ -2,13 +2,19 @@
  * Formation: how a peer with discovery finds or begins its ensemble, gets its number, and leaves. It only chooses
  * configurations; agreement (zab/) commits them like any other.
  *
- *   roster.ts      lookups and probes, and what they have found
- *   neighbours.ts  whom a peer probes, and keeps links to
- *   search.ts      which ensemble a peer without data joins, and when it begins one
- *   steward.ts     the leader proposes what policy.ts plans
- *   departure.ts   when a closing member may go
+ *   searching ──► joining ──► serving      it has data; then it is ready for the first time
+ *   any of these ──► leaving ──► left      `close()`; then it may go
+ *   any of these ──► failed                it must not run
  *
- * A peer's number is that of its directory in the committed configuration. Invariants F1 to F8: docs/internals/PROTOCOL.md.
+ *   roster.ts       lookups and probes, and what they have found
+ *   neighbours.ts   whom a peer probes, and keeps links to
+ *   own-address.ts  where the others reach it
+ *   search.ts       which ensemble a peer without data joins, and when it begins one
+ *   readiness.ts    why a peer that has chosen its ensemble is not ready
+ *   steward.ts      the leader proposes what policy.ts plans
+ *   departure.ts    when a closing member may go
+ *
+ * A peer's number is that of its directory in the committed configuration. Invariants F1 to F13: docs/internals/PROTOCOL.md.
  */
 import {
   formatAddress,
@@ -29,11 +35,17 @@ import type { FormationOptions } from '../step/recovered-state.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Zab } from '../zab/zab.ts'
 import type { Announcement, DirectoryMark, ProbeResult } from '../step/announcement.ts'
-import { Departure } from './departure.ts'
+import { hasOtherName } from './bootstrap.ts'
+import { Departure, farewellOf } from './departure.ts'
 import { Neighbours } from './neighbours.ts'
+import { bootstrapWarning, copyDetail, farewellWarning, supersededDetail } from './notices.ts'
+import { describe, type Obstacle } from './obstacle.ts'
+import { OwnAddress } from './own-address.ts'
+import { defaultVoterCount } from './policy.ts'
+import { joiningObstacle, leaderObstacle } from './readiness.ts'
 import { Roster, type Heard } from './roster.ts'
-import { Search } from './search.ts'
-import { defaultVoterCount, Steward } from './steward.ts'
+import { bootstrapCause, Search } from './search.ts'
+import { Steward } from './steward.ts'
 
 export interface FormationParts {
   readonly state: ZabState
@@ -45,7 +57,6 @@ export interface FormationParts {
 /** What `status()` shows of formation. */
 export interface FormationView {
   readonly directoryId: DirectoryId
-  readonly waitsFor: string | null
   readonly discoveryFailure: string | null
   /** The latest first. */
   readonly changes: readonly {
@@ -60,10 +71,14 @@ export interface FormationView {
   }[]
 }
 
+type Phase =
+  | { readonly type: 'searching'; readonly search: Search }
+  | { readonly type: 'joining' | 'serving' }
+  | { readonly type: 'leaving'; readonly departure: Departure; readonly hasJoined: boolean }
+  | { readonly type: 'left' | 'failed'; readonly hasJoined: boolean }
+
 /** Time between two rounds of decisions, unless something happens. */
 const decideMs = 100
-/** After this time without a leader, the status names `recover`. */
-const leaderlessMs = 3_000
 const maxChanges = 20
 
 export class Formation {
@@ -72,18 +87,17 @@ export class Formation {
   readonly #state: ZabState
   readonly #roster: Roster
   readonly #neighbours: Neighbours
-  readonly #search: Search
   readonly #boot: number
-  readonly #marks: Record<DirectoryMark, boolean>
-  readonly #askedMarks = new Set<DirectoryMark>()
+  readonly #address: OwnAddress
+  /** The marks of the directory: `true` once they are durable. */
+  readonly #marks = new Map<DirectoryMark, boolean>()
+  #phase: Phase
+  #obstacle: Obstacle | null = { type: 'no-lookup' }
   #changes: FormationView['changes'] = []
   #wallMs = 0
   #nextDecisionMs = 0
   /** The committed configuration in the last round of decisions. */
   #known: Configuration | null
-  /** The discovered address at which this peer has found itself, and one that only a connection suggests. */
-  #foundAddress: MemberAddress | undefined
-  #guessedAddress: MemberAddress | undefined
   /** Where a copy of this directory would run. The peer takes its number only after it has looked there (F2). */
   #unchecked: MemberAddress | undefined
   /** The ensemble that this peer belongs to or wants to, or 0. */
@@ -91,35 +105,41 @@ export class Formation {
   /** When the peer was last synced with a leader or had links to a quorum, and since when it is synced or not. */
   #quorumMs = -Infinity
   #synced = { is: false, sinceMs: Infinity }
-  #hasJoined = false
-  #hasFailed = false
-  #waitsFor: string | null = 'waits for discovery'
   #steward: Steward | null = null
-  #departure: Departure | null = null
 
   constructor(options: FormationOptions, parts: FormationParts) {
+    const { state, random } = parts
+    const roster = new Roster(state.outbox, options.directoryId)
+    const neighbours = new Neighbours(state, roster)
     this.#options = options
     this.#parts = parts
-    this.#state = parts.state
-    this.#roster = new Roster(parts.state.outbox)
-    this.#neighbours = new Neighbours(parts.state, this.#roster)
-    this.#search = new Search(this.#roster, parts.random)
-    this.#boot = parts.random.identifier()
-    this.#marks = { hasSeenData: options.hasSeenData, mayBind: options.mayBind }
-    this.#known = parts.state.configurations.committed
+    this.#state = state
+    this.#roster = roster
+    this.#neighbours = neighbours
+    this.#boot = random.identifier()
+    this.#address = new OwnAddress(options.address, this.#boot)
+    for (const mark of ['hasSeenData', 'mayBind'] as const) {
+      if (options[mark]) this.#marks.set(mark, true)
+    }
+    const voterCount = options.voters ?? defaultVoterCount
+    this.#phase = this.#hasData
+      ? { type: 'joining' }
+      : { type: 'searching', search: new Search({ roster, neighbours, random, voterCount }) }
+    this.#known = state.configurations.committed
     this.#unchecked = this.#member?.address
   }
 
   get announcement(): Announcement {
-    const { id, ensembleId, configurations, currentEpoch, history } = this.#state
-    const { directoryId, zone, bootstrap, voters = defaultVoterCount } = this.#options
+    const { id, ensembleId, configurations, currentEpoch, history, nowMs } = this.#state
+    const { directoryId, zone, name, founderCount } = this.#options
+    const phase = this.#phase
     const { ready, leader } = this.#parts.zab.standing
     const isApplying = this.#member === undefined || this.#chosen !== ensembleId
     return {
       directoryId,
       boot: this.#boot,
       id,
-      address: this.#address,
+      address: this.#address.value,
       zone,
       ensembleId,
       configuration: configurations.committed,
@@ -130,17 +150,21 @@ export class Formation {
       leader: ready ? leader : 0,
       isStable: this.#steward?.isStable ?? false,
       joins: isApplying && id === 0 ? this.#chosen : 0,
-      isLeaving: this.#departure !== null,
-      mayBind: this.#marks.mayBind,
-      hasSeenData: this.#marks.hasSeenData || this.#askedMarks.has('hasSeenData'),
-      founderCount: bootstrap ? voters : 0,
-      view: this.#search.view,
+      isLeaving: phase.type === 'leaving' || phase.type === 'left',
+      mayBind: this.#marks.get('mayBind') === true,
+      hasSeenData: this.#marks.has('hasSeenData'),
+      founderCount,
+      view: phase.type === 'searching' ? phase.search.view : 0,
+      name,
+      sightings: this.#roster.sightings,
+      reached: this.#steward?.reached ?? [],
+      isPressed: phase.type === 'leaving' && phase.departure.isPressed(nowMs),
     }
   }
 
   get view(): FormationView {
     const { ensembleId } = this.#state
-    const others = this.#roster.heard
+    const others = this.#roster.introduced
       .filter((one) => one.hasData && ensembleId !== 0 && one.ensembleId !== ensembleId)
       .sort((a, b) => a.leader - b.leader)
       .map(({ ensembleId: other, address, leader }) => ({
@@ -150,8 +174,7 @@ export class Formation {
       }))
     return {
       directoryId: this.#options.directoryId,
-      waitsFor: this.#waitsFor,
-      discoveryFailure: this.#roster.failure,
+      discoveryFailure: this.#roster.trouble,
       changes: this.#changes,
       otherEnsembles: [...new Map(others.map((one) => [one.ensembleId, one])).values()],
     }
@@ -161,7 +184,11 @@ export class Formation {
   amend(standing: Standing): Standing {
     const hasJoined = this.#hasJoined
     if (hasJoined && standing.ready) return standing
-    return { ...standing, hasJoined, reason: this.#waitsFor ?? standing.reason }
+    return {
+      ...standing,
+      hasJoined,
+      reason: this.#obstacle === null ? standing.reason : describe(this.#obstacle),
+    }
   }
 
   tick(wallMs: number): void {
@@ -174,50 +201,54 @@ export class Formation {
       case 'discovered':
         return this.#roster.onDiscovered(event.addresses, this.#state.nowMs)
       case 'discovery-failed':
-        return this.#roster.onDiscoveryFailed(event.reason)
+        return this.#roster.onDiscoveryFailed(event.reason, this.#state.nowMs)
       case 'probed':
         return this.#onProbed(event.address, event.result)
       case 'announced':
         return this.#hear(event.announcement, undefined)
       case 'directory-marked':
-        this.#marks[event.mark] = true
+        this.#marks.set(event.mark, true)
     }
   }
 
   /** Leaves the ensemble, and then closes agreement. */
-  leave(): void {
-    this.#departure ??= new Departure(this.#state.nowMs)
+  leave(withinMs: number | undefined): void {
+    if ('hasJoined' in this.#phase) return
+    const departure = new Departure(this.#state.nowMs, withinMs)
+    this.#phase = { type: 'leaving', departure, hasJoined: this.#hasJoined }
     this.#nextDecisionMs = 0
   }
 
   /** True if decisions can wait for the steps of heartbeats. */
   get isSettled(): boolean {
-    return this.#waitsFor === null && this.#departure === null
+    return this.#phase.type === 'serving' && this.#obstacle === null
   }
 
   /** Makes all decisions, if it is time or something has happened. */
   step(): void {
     const { nowMs, configurations } = this.#state
-    if (this.#hasFailed) return
     if (nowMs < this.#nextDecisionMs && configurations.committed === this.#known) return
     this.#nextDecisionMs = nowMs + decideMs
-    this.#roster.forgetOld(nowMs)
-    this.#waitsFor = this.#departure === null ? this.#choose() : null
+    this.#roster.update(nowMs, this.#phase.type === 'searching')
+    this.#heed()
+    const phase = this.#phase
+    if (phase.type === 'left' || phase.type === 'failed') return
+    if (phase.type === 'searching') this.#obstacle = this.#search(phase.search)
+    else this.#obstacle = null
+    if (phase.type === 'joining' || phase.type === 'serving') this.#chosen = this.#state.ensembleId
     this.#learn()
-    this.#takeNumber()
-    const { ready, leader } = this.#parts.zab.standing
-    if (ready !== this.#synced.is || this.#synced.sinceMs === Infinity) {
-      this.#synced = { is: ready, sinceMs: nowMs }
-    }
-    const leading = ready ? this.#state.members.find(({ id }) => id === leader) : undefined
+    // A member that leaves keeps its number: the sessions of its clients move on, and must not end here.
+    if (phase.type !== 'leaving') this.#takeNumber()
+    const leading = this.#findLeader()
     this.#lead()
-    this.#waitsFor ??= ready ? this.#joiningObstacle(leading) : this.#leaderObstacle()
-    this.#hasJoined ||= ready && this.#waitsFor === null
-    this.#depart(ready)
+    this.#obstacle ??= this.#synced.is ? this.#join(leading) : this.#leaderObstacle()
+    if (phase.type === 'leaving') this.#depart(phase.departure)
     this.#neighbours.connect()
-    const asked = this.#neighbours.addressesOf(this.#askedOf(leading))
-    const urgent = this.#unchecked === undefined ? asked : [this.#unchecked, ...asked]
-    this.#neighbours.probe(urgent, leading === undefined || !this.#state.isBound)
+    this.#probe(leading)
+  }
+
+  get #hasJoined(): boolean {
+    return 'hasJoined' in this.#phase ? this.#phase.hasJoined : this.#phase.type === 'serving'
   }
 
   get #hasData(): boolean {
@@ -228,10 +259,6 @@ export class Formation {
   /** This peer in the committed configuration. */
   get #member(): Member | undefined {
     return memberWith(this.#state.configurations.committed, this.#options.directoryId)
-  }
-
-  get #address(): MemberAddress | undefined {
-    return this.#options.address ?? this.#foundAddress ?? this.#guessedAddress
   }
 
   /** The announcements of the chosen ensemble's other peers. */
@@ -253,57 +280,68 @@ export class Formation {
 
   #onProbed(address: MemberAddress, result: ProbeResult): void {
     this.#roster.onProbed(address, result)
+    this.#address.onProbed(address, result, this.#roster.isRecent(address))
     if (sameAddress(address, this.#unchecked)) this.#unchecked = undefined
-    const isOwn = 'announcement' in result && result.announcement.boot === this.#boot
-    if (isOwn) this.#foundAddress ??= address
-    if (isOwn || 'failure' in result) return
-    if (sameAddress(address, this.#foundAddress)) this.#foundAddress = undefined
-    this.#guessedAddress ??= result.ownAddress
-    this.#hear(result.announcement, address)
+    if ('announcement' in result) this.#hear(result.announcement, address)
   }
 
   #hear(other: Announcement, reachedAt: MemberAddress | undefined): void {
     const { id, ensembleId, nowMs } = this.#state
     if (other.boot === this.#boot) return
-    const address = other.address ?? reachedAt
-    const where = address === undefined ? 'another replica' : formatAddress(address)
     if (other.directoryId === this.#options.directoryId) {
       // The one that is a member stays. Otherwise the boots decide, the same way on both sides.
       if ((Math.sign(id) - Math.sign(other.id) || other.boot - this.#boot) > 0) return
-      const detail = `${where} runs on a copy of this peer's directory: start this replica on an empty one, and put no directory into an image`
-      return this.#fail('DIR_FOREIGN', detail)
+      return this.#fail('DIR_FOREIGN', copyDetail(other.address ?? reachedAt))
     }
-    if (this.#hasData && other.configuration?.supersedes?.includes(ensembleId) === true) {
-      const detail = `this peer belongs to ensemble ${String(ensembleId)}, which \`conclave recover\` has replaced, as ${where} says: start this replica on an empty directory`
-      return this.#fail('CONFIG_MISMATCH', detail)
+    // The members of one ensemble have two names while a rolling restart changes it.
+    const isFellow = ensembleId !== 0 && other.ensembleId === ensembleId
+    if (isFellow || !hasOtherName(this.#options.name, other)) {
+      this.#roster.hear(other, reachedAt, nowMs)
     }
-    if (other.hasData && !this.#hasData) this.#mark('hasSeenData')
-    this.#roster.hear(other, reachedAt, nowMs)
+  }
+
+  /** Writes down what introduced peers prove: that there is data (F3), or that this peer's ensemble is replaced (F13). */
+  #heed(): void {
+    const { ensembleId } = this.#state
+    for (const { hasData, configuration, address } of this.#roster.introduced) {
+      if (!this.#hasData) {
+        if (hasData) this.#mark('hasSeenData')
+      } else if (configuration?.supersedes?.includes(ensembleId) === true) {
+        this.#mark('isSuperseded')
+        return this.#fail('CONFIG_MISMATCH', supersededDetail(ensembleId, address))
+      }
+    }
   }
 
   #fail(code: ErrorCode, detail: string): void {
-    this.#hasFailed = true
+    if (this.#phase.type === 'failed') return
+    this.#phase = { type: 'failed', hasJoined: this.#hasJoined }
     this.#state.fail(code, detail)
   }
 
   #mark(mark: DirectoryMark): void {
-    if (this.#marks[mark] || this.#askedMarks.has(mark)) return
-    this.#askedMarks.add(mark)
+    if (this.#marks.has(mark)) return
+    this.#marks.set(mark, false)
     this.#state.outbox.add({ type: 'mark-directory', mark })
   }
 
   /** Chooses the ensemble, or begins one. Returns what prevents that. */
-  #choose(): string | null {
-    const { ensembleId, nowMs } = this.#state
+  #search(search: Search): Obstacle | null {
+    const { ensembleId, nowMs, outbox } = this.#state
     const before = this.#chosen
     this.#chosen = ensembleId
-    if (this.#hasData || this.#parts.zab.role !== 'looking') return null
-    const choice = this.#search.choose(this.announcement, nowMs)
+    if (this.#hasData) {
+      this.#phase = { type: 'joining' }
+      if (this.#known?.cause === bootstrapCause) outbox.add(bootstrapWarning(ensembleId))
+      return null
+    }
+    if (this.#parts.zab.role !== 'looking') return null
+    const choice = search.choose(this.announcement, nowMs)
     if (choice.type === 'found') this.#enter(choice.configuration)
     else this.#chosen = choice.type === 'join' ? choice.ensembleId : 0
     // The ensemble gets its time to elect a leader, however long this peer has searched.
     if (this.#chosen !== before) this.#synced = { is: false, sinceMs: nowMs }
-    return choice.type === 'wait' ? choice.reason : null
+    return choice.type === 'wait' ? choice.obstacle : null
   }
 
   /** Takes over the newest configuration: of its own ensemble, or of one that has made this peer a member. */
@@ -332,14 +370,23 @@ export class Formation {
   }
 
   #takeNumber(): void {
-    // A member that leaves keeps its number: the sessions of its clients move on, and must not end here.
-    if (this.#departure !== null) return
     const { ensembleId, configurations } = this.#state
     const { committed } = configurations
     const isListed = committed !== null && !isBound(committed)
     const isWithheld = this.#unchecked !== undefined || this.#chosen !== ensembleId
     const bound = isWithheld ? 0 : (this.#member?.id ?? 0)
     this.#parts.zab.renumber(isListed ? this.#options.listedId : bound)
+  }
+
+  /** Notes whether the peer is synced, and returns its leader if it is. */
+  #findLeader(): Member | undefined {
+    const { id, nowMs, quorum, links, members } = this.#state
+    const { ready, leader } = this.#parts.zab.standing
+    if (ready !== this.#synced.is || this.#synced.sinceMs === Infinity) {
+      this.#synced = { is: ready, sinceMs: nowMs }
+    }
+    if (ready || quorum.includes([id, ...links])) this.#quorumMs = nowMs
+    return ready ? members.find((one) => one.id === leader) : undefined
   }
 
   #lead(): void {
@@ -349,57 +396,71 @@ export class Formation {
       return
     }
     if (this.#steward?.epoch !== this.#state.currentEpoch) {
-      this.#steward = new Steward({ ...this.#parts, ...this.#options, roster: this.#roster })
+      const eyes = { roster: this.#roster, neighbours: this.#neighbours }
+      this.#steward = new Steward({ ...this.#parts, ...this.#options, ...eyes })
     }
     this.#steward.step(this.announcement, learners)
   }
 
-  /** Returns why the next replica must not be stopped yet, although this peer is synced (F6). */
-  #joiningObstacle(leading: Member | undefined): string | null {
-    if (!this.#state.isBound) {
-      const ids = new Set([this.#state.id, ...this.#fellows.map(({ id }) => id)])
-      if (this.#state.members.every(({ id }) => ids.has(id))) this.#mark('mayBind')
-      return null
+  /** Lets a peer that is synced serve. Returns what prevents that. */
+  #join(leading: Member | undefined): Obstacle | null {
+    const { id, members, isBound: areBound } = this.#state
+    if (!areBound) {
+      const ids = new Set([id, ...this.#fellows.map((one) => one.id)])
+      if (members.every((one) => ids.has(one.id))) this.#mark('mayBind')
     }
-    const member = this.#member
-    if (this.#hasJoined || (member?.role === 'voter' && member.hasLeft === undefined)) return null
-    const heard = this.#roster.heardOf(leading?.directoryId)
-    if (heard?.isStable === true && heard.atMs > this.#synced.sinceMs) return null
-    return 'is synced, and waits until it votes, or all voters are synced'
+    if (this.#phase.type !== 'joining') return null
+    const leader = {
+      id: this.#parts.zab.standing.leader,
+      heard: this.#roster.heardOf(leading?.directoryId),
+    }
+    const obstacle = areBound
+      ? joiningObstacle(this.announcement, leader, this.#synced.sinceMs)
+      : null
+    if (obstacle === null) this.#phase = { type: 'serving' }
+    return obstacle
   }
 
-  /** Returns why this peer has no leader, if there is more to say than an election does. */
-  #leaderObstacle(): string | null {
-    const { id, nowMs, voters } = this.#state
+  #leaderObstacle(): Obstacle | null {
     // A quorum has promised this epoch. Before that, elections can repeat for ever although the quorum is lost.
     if (this.#parts.zab.standing.phase === 'synchronization') return null
-    const name = `ensemble ${String(this.#chosen)}`
-    if (this.#fellows.some(({ leader, atMs }) => leader !== 0 && nowMs - atMs < leaderlessMs)) {
-      if (id !== 0) return null
-      if (isBound(this.#newest)) return `asks the leader of ${name} to admit this peer`
-      return `${name} admits newcomers once all its listed members use discovery`
-    }
-    if (nowMs - this.#synced.sinceMs < leaderlessMs) return id === 0 ? `joins ${name}` : null
-    const missing = voters.filter((voter) => voter !== id && !this.#state.isLinked(voter))
-    const silent =
-      id === 0 || missing.length === 0 ? '' : `, and voters ${missing.join(', ')} do not answer`
-    return (
-      `${name} has no leader${silent}: start a quorum of its voters on their directories; if their disks are gone for ` +
-      'good, run `conclave recover --dir` on the survivor with the newest data'
-    )
+    const chosen = { ensembleId: this.#chosen, newest: this.#newest, fellows: this.#fellows }
+    return leaderObstacle(this.#state, this.#neighbours, chosen, this.#synced.sinceMs)
   }
 
-  #depart(isSynced: boolean): void {
-    const { id, nowMs, quorum, links, options } = this.#state
-    if (isSynced || quorum.includes([id, ...links])) this.#quorumMs = nowMs
-    if (this.#departure === null) return
+  #depart(departure: Departure): void {
+    const { id, nowMs, options, outbox } = this.#state
     const own = this.announcement
     const newest = this.#newest
-    // Links break in every election, and return slowly on a busy machine. To go then could cost the quorum.
-    const isAlone = nowMs - this.#quorumMs > 3 * options.timing.silentPeerMs
-    const mustWait = id !== 0 && !isAlone && newest !== null && isBound(newest)
-    if (mustWait && !this.#departure.isOver(own, [own, ...this.#fellows], newest, nowMs)) return
+    if (id !== 0 && newest !== null && isBound(newest)) {
+      // Links break in every election, and return slowly on a busy machine. To go then could cost the quorum.
+      const isAlone = nowMs - this.#quorumMs > 3 * options.timing.silentPeerMs
+      if (!isAlone && !departure.isOver(own, [own, ...this.#fellows], newest, nowMs)) return
+      const farewell = farewellOf(own, newest)
+      // Without `shrink` the replicas have volumes, and a full stop is nothing special.
+      if (farewell === 'unconfirmed' || (farewell === 'last' && this.#options.shrink)) {
+        outbox.add(farewellWarning(farewell))
+      }
+    }
+    this.#phase = { type: 'left', hasJoined: this.#hasJoined }
     this.#parts.zab.close()
+  }
+
+  #probe(leading: Member | undefined): void {
+    const { isBound: areBound, members, ensembleId } = this.#state
+    const neighbours = this.#neighbours
+    const { watched } = this.#address
+    const isUnlisted = watched !== undefined && !this.#roster.isDiscovered(watched)
+    const asked = neighbours.addressesOf(this.#askedOf(leading))
+    neighbours.probe({
+      urgent: this.#unchecked === undefined ? asked : [this.#unchecked, ...asked],
+      doubtful: neighbours.addressesOf(this.#steward?.doubtful ?? []),
+      own: isUnlisted ? watched : undefined,
+      // Some platforms unlist a replica that stops. Its probes must still keep newcomers from a bootstrap.
+      isSearching: leading === undefined || !areBound || this.#phase.type === 'leaving',
+      probesLinked: this.#steward !== null,
+      members: this.#chosen === ensembleId ? members : (this.#newest?.members ?? []),
+    })
   }
 
   /** Returns the members that this peer wants something of. */
@@ -407,7 +468,9 @@ export class Formation {
     const members = this.#newest?.members ?? []
     const { id } = this.#state
     const others = members.filter(({ directoryId }) => directoryId !== this.#options.directoryId)
-    if (this.#departure?.isCommitted === true) return others.filter(({ role }) => role === 'voter')
+    const phase = this.#phase
+    const hasLeft = phase.type === 'leaving' && phase.departure.isCommitted
+    if (hasLeft) return others.filter(({ role }) => role === 'voter')
     if (id === 0) {
       const leaders = this.#fellows.map(({ leader }) => leader)
       return isBound(this.#newest) ? others.filter((one) => leaders.includes(one.id)) : []
@@ -415,9 +478,9 @@ export class Formation {
     const member = this.#member
     if (member === undefined || leading === undefined || leading.id === id) return []
     const isKnown =
-      sameAddress(member.address, this.#address ?? member.address) &&
+      sameAddress(member.address, this.#address.value ?? member.address) &&
       member.zone === this.#options.zone &&
       member.hasLeft === undefined
-    return this.#hasJoined && isKnown && this.#departure === null ? [] : [leading]
+    return phase.type === 'serving' && isKnown ? [] : [leading]
   }
 }

@@ -1,4 +1,4 @@
-/** Where the other members are, whom a peer keeps links to, and whom it probes how often. */
+/** Where the other members are, whom a peer keeps links to, whom it probes how often, and what its probes show. */
 import {
   isWildcard,
   sameAddress,
@@ -9,11 +9,32 @@ import type { FormationEffect } from '../step/effects.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Roster } from './roster.ts'
 
-/** Time between two probes of an address: while something is asked of that peer, during a search, and otherwise. */
+/** Time between two probes of an address: while something is asked of that peer, during a search or a doubt, and otherwise. */
 const probeMs = { urgent: 100, searching: 500, slowestSearch: 3_000, settled: 5_000 }
 /** A search slows down by this for each replica, so that many that start together do not spend all time on probes. */
 const searchMsPerReplica = 50
 const lookupMs = { searching: 1_000, settled: 5_000 }
+
+/**
+ * What the last probe of a member's address has shown. `vacant`: nothing listens there, or another directory does.
+ * `failed`: the member may still run there.
+ */
+export type Reach = 'answered' | 'pending' | 'failed' | 'vacant'
+
+/** Whom a peer wants probed, besides the addresses that discovery has listed. */
+export interface Wishes {
+  /** It asks something of these. */
+  readonly urgent: readonly MemberAddress[]
+  /** It does not know whether these answer. */
+  readonly doubtful: readonly MemberAddress[]
+  /** Its own address, if discovery does not list that. */
+  readonly own: MemberAddress | undefined
+  /** It has no leader, or leaves. */
+  readonly isSearching: boolean
+  /** It leads, and so must know whom it can reach. */
+  readonly probesLinked: boolean
+  readonly members: readonly Member[]
+}
 
 export class Neighbours {
   readonly #state: ZabState
@@ -48,18 +69,53 @@ export class Neighbours {
    * Begins the lookups and probes that are due. A peer that is not searching leaves out the members that it has links
    * to: it only looks for peers that have moved, and for a second ensemble.
    */
-  probe(urgent: readonly MemberAddress[], isSearching: boolean): void {
-    const { id, nowMs, members } = this.#state
+  probe({ urgent, doubtful, own, isSearching, probesLinked, members }: Wishes): void {
+    const { id, nowMs } = this.#state
     const roster = this.#roster
     roster.lookUp(nowMs, isSearching ? lookupMs.searching : lookupMs.settled)
     for (const address of urgent) roster.probe(address, nowMs, probeMs.urgent)
-    const slowedMs = Math.min(searchMsPerReplica * roster.discovered.length, probeMs.slowestSearch)
+    for (const address of doubtful) roster.probe(address, nowMs, probeMs.searching)
+    const { recent } = roster
+    const slowedMs = Math.min(searchMsPerReplica * recent.length, probeMs.slowestSearch)
     const everyMs = isSearching ? Math.max(probeMs.searching, slowedMs) : probeMs.settled
-    const near = members.filter((one) => one.id === id || this.#state.isLinked(one.id))
+    if (own !== undefined) roster.probe(own, nowMs, everyMs)
+    const near = members.filter(
+      (one) => one.id === id || (!probesLinked && this.#state.isLinked(one.id)),
+    )
     const skipped = isSearching ? [] : this.addressesOf(near)
-    for (const address of [...roster.discovered, ...this.addressesOf(members)]) {
+    for (const address of [...recent, ...this.addressesOf(members)]) {
       if (!skipped.some((one) => sameAddress(one, address))) roster.probe(address, nowMs, everyMs)
     }
+  }
+
+  /** Returns what is known of a member's address from probes that began at `sinceMs` or later. */
+  reachOf(member: Member, sinceMs = -Infinity): Reach {
+    const [address] = this.addressesOf([member])
+    const last = address && this.#roster.contactAt(address)?.last
+    if (address === undefined) return 'failed'
+    if (last === undefined || last === null || last.askedMs < sinceMs) return 'pending'
+    const { result } = last
+    const heard = this.#roster.heardOf(member.directoryId)
+    if ('announcement' in result && result.announcement.directoryId === member.directoryId) {
+      return result.announcement.boot === heard?.boot ? 'answered' : 'pending'
+    }
+    // Discovery lists a replica before it listens.
+    if (heard !== undefined && last.askedMs < heard.firstMs) return 'pending'
+    return 'failure' in result && !result.isVacant ? 'failed' : 'vacant'
+  }
+
+  /**
+   * Returns a failure behind which replicas may still run, or `null`. An address that is listed and silent suggests a
+   * firewall. One that is not listed any more suggests that its machine is gone.
+   */
+  hindranceAmong(members: readonly Member[]): string | null {
+    const roster = this.#roster
+    for (const address of [...roster.discovered, ...this.addressesOf(members)]) {
+      const result = roster.contactAt(address)?.last?.result
+      if (result === undefined || !('failure' in result) || result.isVacant) continue
+      if (result.isRefused || roster.isDiscovered(address)) return result.failure
+    }
+    return null
   }
 
   /** Returns where these members are: where each has last said, or else where the configuration has it. */

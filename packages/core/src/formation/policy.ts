@@ -3,8 +3,9 @@
  * newcomers as observers, keeps the number of voters, spreads them over zones, and gives the vote of a replica that has
  * gone to an observer in the same step.
  *
- * Invariant F4: only an observer that has caught up and stays gets a vote, and there are fewer voters only if the option
- * asks for that.
+ * Invariants: F4, only an observer that has caught up, stays and is reached gets a vote; F10, a departure never ends the
+ * quorum of those who stay; F11, if nobody stays, the voters wait for a successor that is on its way; F12, a voter that
+ * does not leave loses its vote only on evidence, or with patience.
  */
 import {
   maxCauseLength,
@@ -14,6 +15,9 @@ import {
   type MemberAddress,
 } from '../ensemble/configuration.ts'
 import type { DirectoryId, PeerId } from '../ids.ts'
+import type { Reach } from './neighbours.ts'
+
+export const defaultVoterCount = 3
 
 /** What a replica has recently said of itself. */
 export interface Claims {
@@ -27,9 +31,15 @@ export interface Claims {
 export interface Condition {
   /** For how long it has been no learner of this leader; 0 if it is one. */
   readonly silentMs: number
+  /** For how long it has been synced with this leader; `null` if it is not. */
+  readonly syncedMs: number | null
   /** True if it is synced, and has what was committed a moment ago. */
   readonly isCaughtUp: boolean
+  /** For a silent member, only probes since it fell silent count. */
+  readonly reach: Reach
   readonly claims: Claims | undefined
+  /** If it leaves: for how long this leader has known that, and whether its time is nearly over. */
+  readonly leaving: { readonly forMs: number; readonly isPressed: boolean } | null
 }
 
 export interface Situation {
@@ -42,22 +52,48 @@ export interface Situation {
   readonly hasSessions: (id: PeerId) => boolean
   /** How many voters there should be. */
   readonly voterCount: number
+  /** Whether departures may lower their number. */
+  readonly shrink: boolean
+  /** Whether a replica that is no member yet is on its way. `unknown` until discovery has answered afresh. */
+  readonly successor: 'coming' | 'unknown' | 'none'
+  /** Time since this leader has last moved a vote to another zone. */
+  readonly sinceSpreadMs: number
   readonly replaceAfterMs: number
   /** The highest number to give out. */
   readonly maxId: PeerId
 }
 
-/** A voter that leaves waits for an observer that has been silent for less than this. */
+/** A voter that leaves waits for a member that has been silent for less than this. */
 const awaitedMs = 2_000
+/** A voter whose address is vacant is dead after this time. Within it, another process that shares it usually takes over. */
+const deadMs = 1_000
+/** Replicas that begin to close within this time of each other are a full stop, and no reason to shrink. */
+const togetherMs = 1_000
+/** A vote moves to another zone only when the observer has been synced this long, and as long after the last such move. */
+const patienceMs = 60_000
+
+export interface Planned {
+  readonly configuration: Configuration
+  /** True if it only moves a vote to another zone. */
+  readonly spreads: boolean
+}
 
 /** Returns the next configuration, or `null` if the present one should stay. */
-export function planMembers(situation: Situation): Configuration | null {
+export function planMembers(situation: Situation): Planned | null {
   const plan = new Plan(situation)
   plan.updateMembers()
   plan.admitApplicants()
   plan.replaceVoters()
+  plan.releaseVoters()
   plan.adjustVoters()
-  return plan.configuration
+  const spreads = plan.spreadVoters()
+  const { configuration } = plan
+  return configuration && { configuration, spreads }
+}
+
+/** Returns the most voters that make sense among so many replicas: an even number tolerates no more failures. */
+export function oddUpTo(count: number): number {
+  return count % 2 === 1 ? count : count - 1
 }
 
 /** Removes and returns the first of the candidates whose zones have the fewest voters. */
@@ -71,6 +107,16 @@ export function takeFromEmptiestZone<T extends { readonly zone?: string | undefi
 
 function countIn(zone: string | undefined, voters: readonly Member[]): number {
   return voters.filter((voter) => voter.zone === zone).length
+}
+
+/** Returns a voter of the zone with the most voters, but never the leader. */
+function mostCrowded(voters: readonly Member[], leader: PeerId): Member | undefined {
+  const others = voters.filter(({ id }) => id !== leader)
+  return others.sort((a, b) => countIn(b.zone, voters) - countIn(a.zone, voters))[0]
+}
+
+function asObserver(voter: Member): Member {
+  return placed({ ...voter, role: 'observer' }, voter.address, voter.zone)
 }
 
 class Plan {
@@ -102,14 +148,14 @@ class Plan {
   /** Takes over what members say of themselves, and removes the observers that have gone. */
   updateMembers(): void {
     for (const listed of [...this.#members.values()]) {
-      const { silentMs, isCaughtUp, claims } = this.#situation.conditionOf(listed)
+      const { silentMs, isCaughtUp, reach, claims } = this.#situation.conditionOf(listed)
       const member = claims === undefined || silentMs > 0 ? listed : this.#updated(listed, claims)
       this.#members.set(member.id, member)
       if (member.role === 'voter') continue
       const absence = this.#absenceOf(member)
       if (absence !== null) this.#remove(member, `observer ${String(member.id)} ${absence}`)
-      else if (isCaughtUp) this.#spares.push(member)
-      else if (silentMs < awaitedMs) this.#awaitsObserver = true
+      else if (isCaughtUp && reach === 'answered') this.#spares.push(member)
+      else this.#awaitsObserver ||= this.#isAwaited(member)
     }
   }
 
@@ -125,46 +171,109 @@ class Plan {
 
   /** Gives the votes of those that have gone to observers. Silent voters are first: those that leave still count. */
   replaceVoters(): void {
-    const silenceOf = (voter: Member): number => this.#situation.conditionOf(voter).silentMs
+    const { conditionOf } = this.#situation
+    const silenceOf = (voter: Member): number => conditionOf(voter).silentMs
     for (const voter of this.#voters.sort((a, b) => silenceOf(b) - silenceOf(a))) {
+      if (this.#spares.length === 0) return
       const absence = this.#absenceOf(voter)
-      if (absence === null) continue
       const name = `voter ${String(voter.id)}`
-      const isLeaving = this.#situation.conditionOf(voter).claims?.isLeaving === true
-      if (this.#spares.length > 0) {
+      if (absence !== null) {
         this.#members.delete(voter.id)
         this.#promote(`instead of ${name}, which ${absence}`)
-      } else if (isLeaving && voter.hasLeft === undefined && !this.#awaitsObserver) {
-        this.#set({ ...voter, hasLeft: true }, `${name} has left without a successor`)
+      } else if (silenceOf(voter) >= deadMs && conditionOf(voter).reach === 'vacant') {
+        // It stays a member: a removal would end its sessions, and its process may only be restarting.
+        this.#members.set(voter.id, asObserver(voter))
+        this.#promote(`instead of ${name}, which no longer runs at its address`)
       }
     }
   }
 
-  /** Brings the voters to their number, and moves one vote out of a crowded zone. */
+  /** Lets the voters go that leave and have no successor, or makes them wait. Shrinks if fewer voters tolerate more. */
+  releaseVoters(): void {
+    const { conditionOf, shrink, successor } = this.#situation
+    const voters = this.#voters
+    const present = voters.filter(({ hasLeft }) => hasLeft === undefined)
+    const departures = present.flatMap((voter) => conditionOf(voter).leaving ?? [])
+    const isPressed = departures.some((one) => one.isPressed)
+    if (departures.length === 0 || (this.#awaitsObserver && !isPressed)) return
+    const others = present.filter((voter) => conditionOf(voter).leaving === null)
+    const staying = others.filter((voter) => conditionOf(voter).syncedMs !== null)
+    // How many more of them may fail; below 0 they are no quorum.
+    const margin = staying.length - Math.floor(voters.length / 2) - 1
+    if (shrink && staying.length > 0 && margin < (oddUpTo(staying.length) - 1) / 2) {
+      const isStaggered = departures.every(({ forMs }) => forMs >= togetherMs)
+      if (isStaggered || isPressed) this.#shrinkTo(staying)
+      return
+    }
+    if (margin < 0) {
+      const isComing =
+        successor === 'coming' ||
+        this.#awaitsObserver ||
+        others.some((voter) => !staying.includes(voter) && this.#isAwaited(voter))
+      // The last voters wait to their end: to be marked as left would gain them nothing.
+      if (isPressed ? isComing && staying.length === 0 : isComing || successor === 'unknown') return
+    }
+    for (const voter of present.filter((one) => !others.includes(one))) {
+      const cause = `voter ${String(voter.id)} has left without a successor`
+      this.#set({ ...voter, hasLeft: true }, cause)
+    }
+  }
+
+  /** Brings the voters to their number, or to the highest odd one that the replicas allow. */
   adjustVoters(): void {
     const { voterCount, leader, conditionOf } = this.#situation
-    while (this.#voters.length < voterCount && this.#spares.length > 0) {
-      this.#promote(`to make ${String(voterCount)} voters`)
-    }
-    if (this.#causes.length > 0) return
+    const count = oddUpTo(Math.min(voterCount, this.#voters.length + this.#spares.length))
+    while (this.#voters.length < count) this.#promote(`to make ${String(count)} voters`)
     const voters = this.#voters
-    const surplus = voters.length > voterCount
-    const crowding = (voter: Member): number =>
-      surplus && !conditionOf(voter).isCaughtUp ? voters.length + 1 : countIn(voter.zone, voters)
-    const [worst] = voters
-      .filter(({ id }) => id !== leader)
-      .sort((a, b) => crowding(b) - crowding(a))
+    if (this.#causes.length > 0 || voters.length <= voterCount) return
+    const behind = voters.find((voter) => !conditionOf(voter).isCaughtUp)
+    const worst = behind ?? mostCrowded(voters, leader)
     if (worst === undefined) return
-    const demoted = placed({ ...worst, role: 'observer' }, worst.address, worst.zone)
-    const name = `voter ${String(worst.id)}`
-    const isRoomier = ({ zone }: Member): boolean =>
-      countIn(zone, voters) + 1 < countIn(worst.zone, voters)
-    if (surplus) {
-      this.#set(demoted, `${name} becomes an observer, to make ${String(voterCount)} voters`)
-    } else if (this.#spares.some(isRoomier)) {
-      this.#members.set(worst.id, demoted)
-      this.#promote(`instead of ${name}, to spread the voters over the zones`)
+    const cause = `voter ${String(worst.id)} becomes an observer, to make ${String(voterCount)} voters`
+    this.#set(asObserver(worst), cause)
+  }
+
+  /** Moves one vote out of a crowded zone, if nothing else changes. Returns true if it does. */
+  spreadVoters(): boolean {
+    const { leader, conditionOf, sinceSpreadMs } = this.#situation
+    const voters = this.#voters
+    const worst = mostCrowded(voters, leader)
+    if (this.#causes.length > 0 || worst === undefined || sinceSpreadMs < patienceMs) return false
+    const proven = this.#spares.filter(
+      (spare) =>
+        (conditionOf(spare).syncedMs ?? 0) >= patienceMs &&
+        countIn(spare.zone, voters) + 1 < countIn(worst.zone, voters),
+    )
+    if (proven.length === 0) return false
+    this.#members.set(worst.id, asObserver(worst))
+    this.#promote(
+      `instead of voter ${String(worst.id)}, to spread the voters over the zones`,
+      proven,
+    )
+    return true
+  }
+
+  /** Takes the votes of all but an odd number of those that stay, in one step. */
+  #shrinkTo(staying: readonly Member[]): void {
+    const { leader, conditionOf } = this.#situation
+    const kept = staying.filter(({ id }) => id === leader)
+    const rest = staying.filter(({ id }) => id !== leader)
+    while (kept.length < oddUpTo(staying.length)) {
+      kept.push(takeFromEmptiestZone(rest, kept) as Member)
     }
+    for (const voter of this.#voters.filter((one) => !kept.includes(one))) {
+      const isGone = voter.hasLeft === true || conditionOf(voter).leaving !== null
+      if (isGone) this.#members.delete(voter.id)
+      else this.#members.set(voter.id, asObserver(voter))
+    }
+    const ids = kept.map(({ id }) => id).join(', ')
+    this.#causes.push(`the voters shrink to ${ids}, because too many replicas leave`)
+  }
+
+  /** Returns true if a member that cannot help now may soon. */
+  #isAwaited(member: Member): boolean {
+    const { silentMs, reach } = this.#situation.conditionOf(member)
+    return silentMs < awaitedMs && (reach === 'answered' || reach === 'pending')
   }
 
   #updated(member: Member, { address = member.address, zone, isLeaving }: Claims): Member {
@@ -181,14 +290,14 @@ class Plan {
   /** Returns why a member has gone, or `null` if it has not. */
   #absenceOf(member: Member): string | null {
     const { conditionOf, replaceAfterMs } = this.#situation
-    const { silentMs, claims } = conditionOf(member)
-    if (claims?.isLeaving === true) return 'leaves'
+    const { silentMs, leaving } = conditionOf(member)
+    if (leaving !== null) return 'leaves'
     if (member.hasLeft === true && silentMs > 0) return 'has left'
     return silentMs >= replaceAfterMs ? `was silent for ${String(replaceAfterMs)} ms` : null
   }
 
-  #promote(why: string): void {
-    const spare = takeFromEmptiestZone(this.#spares, this.#voters)
+  #promote(why: string, among = this.#spares): void {
+    const spare = takeFromEmptiestZone(among, this.#voters)
     if (spare === undefined) return
     this.#set({ ...spare, role: 'voter' }, `peer ${String(spare.id)} votes ${why}`)
   }

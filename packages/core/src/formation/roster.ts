@@ -1,50 +1,107 @@
 /**
  * What a peer has heard from outside its links: the addresses that discovery returns, the result of the last probe of
  * each, and the last announcement of each directory. It issues lookups and probes, at most one at a time for each
- * address. `formation.ts` decides whom to probe, and how often.
+ * address. `neighbours.ts` decides whom to probe, and how often.
+ *
+ * Invariant F9: a stored address is no introduction. Addresses are reused, so discovery introduces the directory that
+ * answers at an address while that is listed, and never the address itself.
  */
-import { formatAddress, type MemberAddress } from '../ensemble/configuration.ts'
+import { formatAddress, sameAddress, type MemberAddress } from '../ensemble/configuration.ts'
 import type { DirectoryId } from '../ids.ts'
 import type { Outbox } from '../step/outbox.ts'
-import type { Announcement, ProbeResult } from '../step/announcement.ts'
+import {
+  maxSightings,
+  type Announcement,
+  type ProbeResult,
+  type Sighting,
+} from '../step/announcement.ts'
 
 /** An announcement, with the address at which its sender is reached. */
 export interface Heard extends Announcement {
   readonly atMs: number
+  /** When this start of it was first heard. */
+  readonly firstMs: number
+  /** When it has last said that its discovery lists this peer. */
+  readonly listsUsMs: number
 }
 
-/** An address that is probed. */
+/** An address that is listed or probed. */
 export interface Contact {
   readonly address: MemberAddress
+  /** When the last lookup that listed it has ended. */
+  listedMs: number
   /** When the last probe began. */
   askedMs: number
   isAsked: boolean
   /** The result of the last probe that has ended, and when that began. */
   last: { readonly result: ProbeResult; readonly askedMs: number } | null
+  /** The last directory that has answered here. */
+  directoryId: DirectoryId | undefined
 }
 
 /** An announcement is forgotten after this time. It is longer than two pauses between probes. */
 const rememberMs = 12_000
+/** An answer of discovery may be a sample, so what it has listed counts this long. */
+const listingMs = 10_000
+/** A lookup and a probe that are further apart may concern different replicas at one address. */
+const togetherMs = 1_000
+/** The status reports a lookup that takes longer. Its answer still counts. */
+const slowLookupMs = 5_000
 
 export class Roster {
   /** The last addresses that discovery has returned. They stay while it fails. */
   discovered: readonly MemberAddress[] = []
   discoveredMs = -Infinity
+  /** When the last lookup has ended, with an answer or without. */
+  lookupEndedMs = -Infinity
+  /** The number of lookups that were answered. */
+  answerCount = 0
   /** Why the last lookup has failed, or `null`. */
   failure: string | null = null
   readonly #outbox: Outbox
+  readonly #own: DirectoryId
   readonly #contacts = new Map<string, Contact>()
   readonly #heard = new Map<DirectoryId, Heard>()
+  /** The directories that this peer's discovery has listed, and when. */
+  readonly #sightings = new Map<DirectoryId, Sighting & { readonly atMs: number }>()
+  /** Those that the discovery of introduced peers without an ensemble has listed. */
+  #told = new Map<DirectoryId, Sighting>()
+  #nowMs = 0
   #lookedUpMs = -Infinity
   #isLookingUp = false
 
-  constructor(outbox: Outbox) {
+  constructor(outbox: Outbox, own: DirectoryId) {
     this.#outbox = outbox
+    this.#own = own
   }
 
   /** The last announcement of each other peer. */
   get heard(): readonly Heard[] {
     return [...this.#heard.values()]
+  }
+
+  /** The same for the peers that discovery lists, and for those whose discovery lists this one. */
+  get introduced(): readonly Heard[] {
+    return this.heard.filter((one) => this.isListed(one.directoryId) || this.#listsUs(one))
+  }
+
+  /** What this peer tells others of its discovery. */
+  get sightings(): readonly Sighting[] {
+    const latest = [...this.#sightings.values()].slice(-maxSightings)
+    return latest.map(({ directoryId, address }) => ({ directoryId, address }))
+  }
+
+  /** The addresses that discovery has listed lately, to this peer or to one that has told it. */
+  get recent(): readonly MemberAddress[] {
+    const own = [...this.#contacts.values()].filter((one) => this.#counts(one.listedMs))
+    const all = [...own, ...this.#told.values()].map(({ address }) => address)
+    return [...new Map(all.map((one) => [formatAddress(one), one])).values()]
+  }
+
+  /** Why there is no current answer of discovery, or `null`. */
+  get trouble(): string | null {
+    const isSlow = this.#isLookingUp && this.#nowMs - this.#lookedUpMs > slowLookupMs
+    return this.failure ?? (isSlow ? `no answer within ${String(slowLookupMs)} ms` : null)
   }
 
   heardOf(directoryId: DirectoryId | undefined): Heard | undefined {
@@ -53,6 +110,21 @@ export class Roster {
 
   contactAt(address: MemberAddress): Readonly<Contact> | undefined {
     return this.#contacts.get(formatAddress(address))
+  }
+
+  /** Returns true if the last answer of discovery has this address. */
+  isDiscovered(address: MemberAddress): boolean {
+    return this.answerCount > 0 && this.contactAt(address)?.listedMs === this.discoveredMs
+  }
+
+  /** Returns true if the address is among the `recent` ones. */
+  isRecent(address: MemberAddress): boolean {
+    return this.recent.some((one) => sameAddress(one, address))
+  }
+
+  /** Returns true if discovery has listed this directory lately, to this peer or to one that has told it. */
+  isListed(directoryId: DirectoryId): boolean {
+    return this.#sightings.has(directoryId) || this.#told.has(directoryId)
   }
 
   /** Begins a lookup, unless one is running or has begun within `everyMs`. */
@@ -65,17 +137,11 @@ export class Roster {
 
   /** Begins a probe, unless one of this address is running or has begun within `everyMs`. */
   probe(address: MemberAddress, nowMs: number, everyMs: number): void {
-    const key = formatAddress(address)
-    const contact = this.#contacts.get(key) ?? {
-      address,
-      askedMs: -Infinity,
-      isAsked: false,
-      last: null,
-    }
-    if (contact.isAsked || nowMs - contact.askedMs < everyMs) return
+    const contact = this.#contactFor(address)
+    const followsLookup = contact.listedMs - contact.askedMs > Math.min(everyMs, togetherMs)
+    if (contact.isAsked || (nowMs - contact.askedMs < everyMs && !followsLookup)) return
     contact.isAsked = true
     contact.askedMs = nowMs
-    this.#contacts.set(key, contact)
     this.#outbox.add({ type: 'probe', address })
   }
 
@@ -83,35 +149,94 @@ export class Roster {
     this.#isLookingUp = false
     this.discovered = addresses
     this.discoveredMs = nowMs
+    this.lookupEndedMs = nowMs
+    this.answerCount += 1
     this.failure = null
+    for (const address of addresses) {
+      const contact = this.#contactFor(address)
+      contact.listedMs = nowMs
+      this.#noteSighting(contact)
+    }
   }
 
-  onDiscoveryFailed(reason: string): void {
+  onDiscoveryFailed(reason: string, nowMs: number): void {
     this.#isLookingUp = false
+    this.lookupEndedMs = nowMs
     this.failure = reason
   }
 
   onProbed(address: MemberAddress, result: ProbeResult): void {
-    const contact = this.#contacts.get(formatAddress(address))
-    if (contact === undefined) return
+    const contact = this.#contactFor(address)
     contact.isAsked = false
     contact.last = { result, askedMs: contact.askedMs }
+    if ('announcement' in result) contact.directoryId = result.announcement.directoryId
+    this.#noteSighting(contact)
   }
 
-  /** Notes the announcement of another peer. `reachedAt` stands in for an address that it does not know. */
+  /** Notes the announcement of another peer. `reachedAt` is where this peer has probed it, if it was not the other way. */
   hear(announcement: Announcement, reachedAt: MemberAddress | undefined, nowMs: number): void {
-    const { directoryId } = announcement
-    const address = announcement.address ?? reachedAt ?? this.#heard.get(directoryId)?.address
-    this.#heard.set(directoryId, { ...announcement, address, atMs: nowMs })
+    const { directoryId, sightings } = announcement
+    const before = this.#heard.get(directoryId)
+    const address = announcement.address ?? reachedAt ?? before?.address
+    // An older version does not say why it probes. It may be the last one with data, and must prevent a bootstrap.
+    const listsUs =
+      sightings?.some((one) => one.directoryId === this.#own) ?? reachedAt === undefined
+    const formerMs = sightings === undefined ? before?.listsUsMs : undefined
+    const listsUsMs = listsUs ? nowMs : (formerMs ?? -Infinity)
+    const firstMs = before?.boot === announcement.boot ? before.firstMs : nowMs
+    this.#heard.set(directoryId, { ...announcement, address, atMs: nowMs, firstMs, listsUsMs })
   }
 
-  /** Forgets old announcements and addresses, so that replicas that are gone take no memory. */
-  forgetOld(nowMs: number): void {
+  /** Forgets what is old, so that replicas that are gone take no memory. `listens` takes over what others have found. */
+  update(nowMs: number, listens: boolean): void {
+    this.#nowMs = nowMs
     for (const [directoryId, { atMs }] of this.#heard) {
       if (nowMs - atMs > rememberMs) this.#heard.delete(directoryId)
     }
-    for (const [key, { askedMs, isAsked }] of this.#contacts) {
-      if (!isAsked && nowMs - askedMs > rememberMs) this.#contacts.delete(key)
+    for (const [directoryId, { atMs }] of this.#sightings) {
+      if (!this.#counts(atMs)) this.#sightings.delete(directoryId)
     }
+    for (const [key, { askedMs, isAsked, listedMs }] of this.#contacts) {
+      const isUsed = isAsked || nowMs - askedMs <= rememberMs || this.#counts(listedMs)
+      if (!isUsed) this.#contacts.delete(key)
+    }
+    // Only at first hand. Otherwise two peers that discovery lists no longer would keep introducing each other.
+    const tellers = (listens ? this.heard : []).filter(
+      (one) => one.ensembleId === 0 && (this.#sightings.has(one.directoryId) || this.#listsUs(one)),
+    )
+    const told = tellers.flatMap(({ sightings = [] }) => sightings)
+    this.#told = new Map(told.map((one) => [one.directoryId, one]))
+  }
+
+  /** Counts from the last answer, so that nothing expires while discovery is slow or fails. */
+  #counts(listedMs: number): boolean {
+    return this.discoveredMs - listedMs <= listingMs
+  }
+
+  #listsUs({ listsUsMs }: Heard): boolean {
+    return this.#nowMs - listsUsMs <= rememberMs
+  }
+
+  #contactFor(address: MemberAddress): Contact {
+    const key = formatAddress(address)
+    const contact = this.#contacts.get(key) ?? {
+      address,
+      listedMs: -Infinity,
+      askedMs: -Infinity,
+      isAsked: false,
+      last: null,
+      directoryId: undefined,
+    }
+    this.#contacts.set(key, contact)
+    return contact
+  }
+
+  #noteSighting({ address, listedMs, last }: Contact): void {
+    if (last === null || 'failure' in last.result) return
+    if (Math.abs(listedMs - last.askedMs) > togetherMs) return
+    const { directoryId } = last.result.announcement
+    // The latest is last.
+    this.#sightings.delete(directoryId)
+    this.#sightings.set(directoryId, { directoryId, address, atMs: listedMs })
   }
 }

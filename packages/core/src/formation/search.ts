@@ -3,55 +3,91 @@ import type { Configuration } from '../ensemble/configuration.ts'
 import type { EnsembleId } from '../ids.ts'
 import type { Random } from '../random.ts'
 import type { Announcement } from '../step/announcement.ts'
-import { bestEnsembles, bootstrapObstacle, foundersAmong, survey, viewOf } from './bootstrap.ts'
+import { bestEnsembles, disagreement, foundersAmong, survey, viewOf } from './bootstrap.ts'
+import type { Neighbours } from './neighbours.ts'
+import type { SearchObstacle } from './obstacle.ts'
 import type { Roster } from './roster.ts'
 
 export type Choice =
   | { readonly type: 'join'; readonly ensembleId: EnsembleId }
   | { readonly type: 'found'; readonly configuration: Configuration }
-  | { readonly type: 'wait'; readonly reason: string }
+  | { readonly type: 'wait'; readonly obstacle: SearchObstacle }
+
+export interface SearchParts {
+  readonly roster: Roster
+  readonly neighbours: Neighbours
+  readonly random: Random
+  readonly voterCount: number
+}
 
 /** All peers must agree for this long before a bootstrap, so that discovery can catch up with replicas that start. */
 const agreementMs = 2_000
+/** So many lookups must confirm the agreement: more if fewer replicas than the voters may begin. */
+const confirmations = { usual: 1, ofFew: 4 }
+
+/** Since when the peers have agreed on a view, and how many lookups were answered before. */
+interface Agreement {
+  readonly view: number
+  readonly sinceMs: number
+  readonly answerCount: number
+}
 
 export class Search {
   /** See `Announcement`. */
   view = 0
-  readonly #roster: Roster
-  readonly #random: Random
-  #agreedSinceMs = Infinity
+  readonly #parts: SearchParts
+  #agreement: Agreement | null = null
 
-  constructor(roster: Roster, random: Random) {
-    this.#roster = roster
-    this.#random = random
+  constructor(parts: SearchParts) {
+    this.#parts = parts
   }
 
   /** Chooses an ensemble, which may be the one that the peer has entered already, or begins one. */
   choose(own: Announcement, nowMs: number): Choice {
-    const [viewBefore, agreedSinceMs] = [this.view, this.#agreedSinceMs]
+    const before = this.#agreement
     this.view = 0
-    this.#agreedSinceMs = Infinity
-    const { heard } = this.#roster
-    const best = bestEnsembles(own, heard)
+    this.#agreement = null
+    const best = bestEnsembles(own, this.#parts.roster)
     const [first] = best
     if (best.includes(own.ensembleId)) return { type: 'join', ensembleId: own.ensembleId }
-    if (first !== undefined && best.length === 1) return { type: 'join', ensembleId: first }
-    if (first !== undefined) {
-      const remedy = 'stop the replicas of all but one, and empty their directories'
-      const reason = `the ensembles ${best.join(' and ')} answer under one name: ${remedy}`
-      return { type: 'wait', reason }
-    }
-    const answers = survey(this.#roster, nowMs)
-    if (typeof answers !== 'string') this.view = viewOf(answers)
-    const reason = bootstrapObstacle(own, answers, heard)
-    if (reason !== null || typeof answers === 'string')
-      return { type: 'wait', reason: reason ?? '' }
-    this.#agreedSinceMs = this.view === viewBefore ? Math.min(agreedSinceMs, nowMs) : nowMs
-    if (nowMs - this.#agreedSinceMs < agreementMs || answers[0]?.boot !== own.boot) {
-      return { type: 'wait', reason: `bootstrap: ${String(answers.length)} replicas agree` }
-    }
-    const members = foundersAmong(answers, own.founderCount)
-    const founding = { version: 1, members, cause: 'bootstrap', supersedes: [] }
-    return { type: 'found', configuration: { ensembleId: this.#random.identifier(), ...founding } }
+    if (first === undefined) return this.#bootstrap(own, before, nowMs)
+    if (best.length === 1) return { type: 'join', ensembleId: first }
+    return waitFor({ type: 'several-ensembles', ensembleIds: best })
   }
+
+  #bootstrap(own: Announcement, before: Agreement | null, nowMs: number): Choice {
+    const { roster, neighbours, random, voterCount } = this.#parts
+    const answers = survey(own, roster, nowMs)
+    const isWhole = Array.isArray(answers)
+    if (isWhole) this.view = viewOf(answers)
+    if (own.founderCount === 0) {
+      return waitFor({ type: 'bootstrap-off', gap: isWhole ? null : answers })
+    }
+    if ([own, ...roster.introduced].some(({ hasSeenData }) => hasSeenData)) {
+      return waitFor({ type: 'seen-data', hindrance: neighbours.hindranceAmong([]) })
+    }
+    if (!isWhole) return waitFor(answers)
+    const obstacle = disagreement(own, answers)
+    if (obstacle !== null) return waitFor(obstacle)
+    const { view } = this
+    const { answerCount } = roster
+    const agreement = before?.view === view ? before : { view, sinceMs: nowMs, answerCount }
+    this.#agreement = agreement
+    const needed = own.founderCount < voterCount ? confirmations.ofFew : confirmations.usual
+    const hasLasted =
+      nowMs - agreement.sinceMs >= agreementMs && answerCount - agreement.answerCount >= needed
+    if (!hasLasted || answers[0]?.boot !== own.boot) {
+      return waitFor({ type: 'agreeing', count: answers.length })
+    }
+    const members = foundersAmong(answers, voterCount)
+    const founding = { version: 1, members, cause: bootstrapCause, supersedes: [] }
+    return { type: 'found', configuration: { ensembleId: random.identifier(), ...founding } }
+  }
+}
+
+/** The cause of the first configuration, unless that comes from a recovery. */
+export const bootstrapCause = 'bootstrap'
+
+function waitFor(obstacle: SearchObstacle): Choice {
+  return { type: 'wait', obstacle }
 }

@@ -2,18 +2,17 @@
  * The leader's part of formation: observes the members, and proposes what the policy plans. Every leadership has its own
  * object, so a new leader gives each member the whole `replaceAfterMs`.
  */
-import { isBound, memberWith, votersOf } from '../ensemble/configuration.ts'
-import type { Configuration, Member } from '../ensemble/configuration.ts'
+import { isBound, memberWith, sameAddress, votersOf } from '../ensemble/configuration.ts'
+import type { Configuration, Member, MemberAddress } from '../ensemble/configuration.ts'
 import type { PeerId } from '../ids.ts'
 import type { Replica } from '../state/replica.ts'
 import type { Learner } from '../zab/learner.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Zab } from '../zab/zab.ts'
 import type { Announcement } from '../step/announcement.ts'
-import { planMembers, type Condition } from './policy.ts'
+import type { Neighbours } from './neighbours.ts'
+import { defaultVoterCount, planMembers, type Condition, type Situation } from './policy.ts'
 import type { Roster } from './roster.ts'
-
-export const defaultVoterCount = 3
 
 /** A learner has caught up if it has what was committed this long ago, at most twice as long. */
 const lagMs = 500
@@ -24,29 +23,61 @@ const freshMs = 2_000
  * slightly different times, and a successor that leaves too would cost a second election.
  */
 const lingerMs = 500
+/** After a departure, the leader looks for successors this long and this often: one answer may be a sample. */
+const successorLookups = { forMs: 400, everyMs: 100 }
+/** An older version leaves within 8 s, and does not say when its time is nearly over. */
+const olderPressedMs = 6_000
 
 export interface StewardParts {
   readonly state: ZabState
   readonly zab: Zab
   readonly roster: Roster
+  readonly neighbours: Neighbours
   readonly replica: () => Replica
   /** `undefined` keeps more than the default if there are more. */
   readonly voters: number | undefined
+  readonly shrink: boolean
+  readonly isListFixed: boolean
   readonly replaceAfterMs: number
   readonly maxId: PeerId
 }
 
 type Learners = ReadonlyMap<PeerId, Readonly<Learner>>
 
+/** Since when something has been true of each member, without a break. */
+class Spells {
+  #sinceMs = new Map<PeerId, number>()
+
+  /** When the last of the present spells began. */
+  get latestMs(): number {
+    return Math.max(...this.#sinceMs.values())
+  }
+
+  sinceMsOf(id: PeerId): number | undefined {
+    return this.#sinceMs.get(id)
+  }
+
+  /** Notes that it is true of these members now, and of no others. */
+  note(members: readonly Member[], nowMs: number): void {
+    this.#sinceMs = new Map(members.map(({ id }) => [id, this.#sinceMs.get(id) ?? nowMs]))
+  }
+}
+
 export class Steward {
   readonly epoch: number
   /** True if all voters are synced, and no change is pending. */
   isStable = false
+  /** See `Announcement`. */
+  reached: readonly number[] = []
+  /** The members of which a probe should soon show whether they run, and can be reached. */
+  doubtful: readonly Member[] = []
   readonly #parts: StewardParts
-  /** Since when each member that is no learner has been none. */
-  readonly #silentSinceMs = new Map<PeerId, number>()
+  /** The members that are no learners, those that are synced, and those that say that they leave. */
+  readonly #silent = new Spells()
+  readonly #synced = new Spells()
+  readonly #leaving = new Spells()
   readonly #leadsSinceMs: number
-  #leavingSinceMs = Infinity
+  #spreadMs = -Infinity
   /** The commits at the last two marks in time. */
   #commits: { readonly older: number; readonly newer: number; readonly atMs: number }
 
@@ -64,37 +95,38 @@ export class Steward {
     const { configuration, isReconfiguring } = state.machine
     this.isStable = false
     if (configuration === null || isReconfiguring) return
-    this.#observe(configuration, learners)
+    this.#observe(configuration, own, learners)
     const next = isBound(configuration)
       ? this.#plan(configuration, own, learners)
       : this.#binding(configuration, own)
     if (next !== null && zab.hasSyncedQuorum(next.members)) state.machine.configure(next)
   }
 
-  #observe({ members }: Configuration, learners: Learners): void {
-    const { id, nowMs, lastCommitted } = this.#parts.state
-    const silent = members.map((one) => one.id).filter((one) => one !== id && !learners.has(one))
-    for (const known of this.#silentSinceMs.keys()) {
-      if (!silent.includes(known)) this.#silentSinceMs.delete(known)
-    }
-    for (const one of silent) if (!this.#silentSinceMs.has(one)) this.#silentSinceMs.set(one, nowMs)
+  #observe({ members }: Configuration, own: Announcement, learners: Learners): void {
+    const { state, roster } = this.#parts
+    const { nowMs, lastCommitted } = state
+    const isOwn = ({ id }: Member): boolean => id === state.id
+    const isSilent = (one: Member): boolean => !isOwn(one) && !learners.has(one.id)
+    const isSynced = (one: Member): boolean =>
+      isOwn(one) || learners.get(one.id)?.stage === 'synced'
+    const isLeaving = (one: Member): boolean =>
+      (isOwn(one) ? own : roster.heardOf(one.directoryId))?.isLeaving === true
+    this.#silent.note(members.filter(isSilent), nowMs)
+    this.#synced.note(members.filter(isSynced), nowMs)
+    this.#leaving.note(members.filter(isLeaving), nowMs)
     if (nowMs - this.#commits.atMs < lagMs) return
     this.#commits = { older: this.#commits.newer, newer: lastCommitted, atMs: nowMs }
   }
 
   #plan(configuration: Configuration, own: Announcement, learners: Learners): Configuration | null {
-    const { state, roster, replica, replaceAfterMs, maxId } = this.#parts
+    const { state, roster, replica, shrink, replaceAfterMs, maxId } = this.#parts
     const { members, ensembleId } = configuration
     const voters = members.filter(({ role }) => role === 'voter')
     const voterCount = this.#parts.voters ?? Math.max(defaultVoterCount, votersOf(members).length)
-    const conditionOf = (member: Member): Condition =>
-      member.id === state.id
-        ? {
-            silentMs: 0,
-            isCaughtUp: true,
-            claims: this.#ownClaims(member, own, members.length > voters.length),
-          }
-        : this.#conditionOf(member, learners.get(member.id))
+    const ownCondition = this.#ownCondition(configuration, own)
+    const others = members.filter(({ id }) => id !== state.id)
+    const conditions = new Map(others.map((one) => [one.id, this.#conditionOf(one, learners)]))
+    const conditionOf = ({ id }: Member): Condition => conditions.get(id) ?? ownCondition
     const applicants = roster.heard.filter(
       ({ joins, directoryId, atMs }) =>
         joins === ensembleId &&
@@ -106,31 +138,89 @@ export class Steward {
     let hosts: ReadonlySet<PeerId> | undefined
     const hasSessions = (id: PeerId): boolean =>
       (hosts ??= new Set(Array.from(replica().sessions.sessions(), ({ host }) => host))).has(id)
-    const known = { configuration, leader: state.id, conditionOf, applicants, hasSessions }
-    const next = planMembers({ ...known, voterCount, replaceAfterMs, maxId })
+    const next = planMembers({
+      ...{ configuration, leader: state.id, conditionOf, applicants, hasSessions },
+      ...{ voterCount, shrink, replaceAfterMs, maxId },
+      successor: this.#successor(configuration),
+      sinceSpreadMs: state.nowMs - this.#spreadMs,
+    })
+    if (next?.spreads === true) this.#spreadMs = state.nowMs
+    const isReached = (one: Member): boolean => conditionOf(one).reach === 'answered'
+    this.reached = others
+      .filter(isReached)
+      .flatMap((one) => roster.heardOf(one.directoryId)?.boot ?? [])
+    this.doubtful = others.filter(
+      (one) => !isReached(one) && (one.hasLeft === undefined || learners.has(one.id)),
+    )
     this.isStable =
       next === null &&
       !own.isLeaving &&
-      voters.length >= voterCount &&
-      voters.map(conditionOf).every((one) => one.isCaughtUp && one.claims?.isLeaving !== true)
-    return next
+      voters.map(conditionOf).every((one) => one.isCaughtUp && one.leaving === null)
+    return next?.configuration ?? null
   }
 
-  #ownClaims({ hasLeft }: Member, own: Announcement, hasObservers: boolean): Announcement {
-    if (!own.isLeaving || hasLeft === true || !hasObservers) return own
-    const { nowMs } = this.#parts.state
-    this.#leavingSinceMs = Math.min(this.#leavingSinceMs, nowMs)
-    return nowMs - this.#leavingSinceMs < lingerMs ? { ...own, isLeaving: false } : own
+  #ownCondition(configuration: Configuration, own: Announcement): Condition {
+    const { id, nowMs } = this.#parts.state
+    const leaving = this.#leavingOf(id, own)
+    const lingers =
+      leaving !== null &&
+      leaving.forMs < lingerMs &&
+      !leaving.isPressed &&
+      memberWith(configuration, own.directoryId)?.hasLeft === undefined &&
+      configuration.members.some(({ role }) => role === 'observer')
+    const well = { silentMs: 0, syncedMs: nowMs - this.#leadsSinceMs, isCaughtUp: true }
+    return { ...well, reach: 'answered', claims: own, leaving: lingers ? null : leaving }
   }
 
-  #conditionOf({ id, directoryId }: Member, learner: Readonly<Learner> | undefined): Condition {
-    const { state, roster } = this.#parts
-    const sinceMs = this.#silentSinceMs.get(id)
+  #conditionOf(member: Member, learners: Learners): Condition {
+    const { state, roster, neighbours } = this.#parts
+    const { id, directoryId } = member
+    const [silentSinceMs, syncedSinceMs] = [this.#silent.sinceMsOf(id), this.#synced.sinceMsOf(id)]
+    const learner = learners.get(id)
+    const claims = roster.heardOf(directoryId)
+    const reach = neighbours.reachOf(member, silentSinceMs)
     return {
-      silentMs: sinceMs === undefined ? 0 : Math.max(1, state.nowMs - sinceMs),
+      silentMs: silentSinceMs === undefined ? 0 : Math.max(1, state.nowMs - silentSinceMs),
+      syncedMs: syncedSinceMs === undefined ? null : state.nowMs - syncedSinceMs,
       isCaughtUp: learner?.stage === 'synced' && learner.ackedUpTo >= this.#commits.older,
-      claims: roster.heardOf(directoryId),
+      // A member with a link runs, whatever is at its address.
+      reach: reach === 'vacant' && state.isLinked(id) ? 'failed' : reach,
+      claims,
+      leaving: this.#leavingOf(id, claims),
     }
+  }
+
+  #leavingOf(id: PeerId, claims: Announcement | undefined): Condition['leaving'] {
+    const sinceMs = this.#leaving.sinceMsOf(id)
+    if (sinceMs === undefined) return null
+    const forMs = this.#parts.state.nowMs - sinceMs
+    return { forMs, isPressed: claims?.isPressed ?? forMs >= olderPressedMs }
+  }
+
+  /** Returns whether a successor is on its way (F11). Begins lookups after a departure. */
+  #successor(configuration: Configuration): Situation['successor'] {
+    const { state, roster, isListFixed } = this.#parts
+    const sinceMs = this.#leaving.latestMs
+    if (sinceMs === -Infinity) return 'none'
+    const isFresh = roster.lookupEndedMs >= sinceMs + successorLookups.forMs
+    if (!isFresh) roster.lookUp(state.nowMs, successorLookups.everyMs)
+    const hasAnswered = roster.introduced.some(
+      (one) =>
+        !one.isLeaving &&
+        (!one.hasData || one.ensembleId === configuration.ensembleId) &&
+        state.nowMs - one.atMs < freshMs &&
+        memberWith(configuration, one.directoryId) === undefined,
+    )
+    const isStarting = (address: MemberAddress): boolean => {
+      const { last = null, directoryId, listedMs = -Infinity } = roster.contactAt(address) ?? {}
+      if (listedMs < sinceMs && !roster.isDiscovered(address)) return false
+      if (last !== null && 'announcement' in last.result && last.askedMs >= sinceMs) return false
+      return !configuration.members.some(
+        (one) => sameAddress(one.address, address) || one.directoryId === directoryId,
+      )
+    }
+    if (hasAnswered || (!isListFixed && roster.recent.some(isStarting))) return 'coming'
+    return isFresh ? 'none' : 'unknown'
   }
 
   /** Returns the listed members, bound to their directories; `null` until each of them can read that (F7). */

@@ -229,7 +229,7 @@ export class PeerCore {
         return this.#zab.handOver(event.to)
       case 'close-requested':
         if (this.#formation === null || event.stays === true) this.#zab.close()
-        else this.#formation.leave()
+        else this.#formation.leave(event.withinMs)
         return
       case 'discovered':
       case 'discovery-failed':

@@ -6,6 +6,18 @@ import type { Configuration, MemberAddress } from '../ensemble/configuration.ts'
 import type { DirectoryId, EnsembleId, PeerId } from '../ids.ts'
 import type { Zxid } from '../zxid.ts'
 
+/** A directory that has answered at an address while discovery listed that. */
+export interface Sighting {
+  readonly directoryId: DirectoryId
+  readonly address: MemberAddress
+}
+
+/** An announcement has at most this many sightings. Discovery that lists more replicas at once needs none. */
+export const maxSightings = 64
+/** The longest name of an ensemble. */
+export const maxNameLength = 255
+
+/** The fields from `name` on are `undefined` if the sender has an older version. */
 export interface Announcement {
   readonly directoryId: DirectoryId
   /** Random for each start. A peer recognizes itself by it, and a copy of its directory. */
@@ -37,10 +49,18 @@ export interface Announcement {
   readonly mayBind: boolean
   /** True if it has ever seen a peer with data. */
   readonly hasSeenData: boolean
-  /** The number of voters that it would bootstrap with; 0 if it only joins. */
+  /** The number of replicas that it needs for a bootstrap; 0 if it only joins. */
   readonly founderCount: number
   /** A hash of the directories that answer at the addresses it has discovered; 0 unless all of these answer. */
   readonly view: number
+  /** The option `name`, if it has one. */
+  readonly name: string | undefined
+  /** What its own discovery has listed lately. */
+  readonly sightings: readonly Sighting[] | undefined
+  /** From a leader: the boots of the members that answer its probes at their addresses. */
+  readonly reached: readonly number[] | undefined
+  /** True if it leaves, and its time for that is nearly over. */
+  readonly isPressed: boolean | undefined
 }
 
 export type ProbeResult =
@@ -54,7 +74,12 @@ export type ProbeResult =
       readonly failure: string
       /** True if something has answered, but the handshake has failed. */
       readonly isRefused: boolean
+      /** True if the machine has said that nothing listens there. */
+      readonly isVacant: boolean
     }
 
-/** A durable fact about a directory that stays true. Both are explained in `Announcement`. */
-export type DirectoryMark = 'hasSeenData' | 'mayBind'
+/**
+ * A durable fact about a directory that stays true. `isSuperseded`: its peer has met an ensemble that was recovered from
+ * its own. The others are explained in `Announcement`.
+ */
+export type DirectoryMark = 'hasSeenData' | 'mayBind' | 'isSuperseded'

@@ -182,6 +182,8 @@ export type FormationEffect =
   | { readonly type: 'probe'; readonly address: MemberAddress }
   /** Set the mark durably. Answered by `directory-marked`. */
   | { readonly type: 'mark-directory'; readonly mark: DirectoryMark }
+  /** Tell the operator of something that is no error. Not answered. */
+  | { readonly type: 'warn'; readonly code: string; readonly message: string }
   /** From now on, keep links to these peers, as the peer `id` of this ensemble. Not answered. */
   | {
       readonly type: 'connect'

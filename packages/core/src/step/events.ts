@@ -163,10 +163,10 @@ export type Event =
   /** The application asks this peer to hand over its leadership, to any voter or to this one. */
   | { readonly type: 'hand-over-requested'; readonly to?: PeerId | undefined }
   /**
-   * The application closes the peer. With discovery it leaves the ensemble first, unless it `stays`. It hands over its
-   * leadership, and then emits `finish-close`.
+   * The application closes the peer. With discovery it leaves the ensemble first, unless it `stays`, and has
+   * `withinMs` for all that. It hands over its leadership, and then emits `finish-close`.
    */
-  | { readonly type: 'close-requested'; readonly stays?: boolean }
+  | { readonly type: 'close-requested'; readonly stays?: boolean; readonly withinMs?: number }
   | FormationEvent
 
 /** The events of a peer with discovery. */

@@ -56,7 +56,13 @@ export interface FormationOptions extends Readonly<Record<DirectoryMark, boolean
   /** The number that the directory had in a listed ensemble, or 0. */
   readonly listedId: PeerId
   readonly voters: number | undefined
-  readonly bootstrap: boolean
+  /** How many replicas begin an ensemble; 0 if this one only joins. */
+  readonly founderCount: number
+  /** Whether departures may lower the number of voters. */
+  readonly shrink: boolean
+  readonly name: string | undefined
+  /** True if discovery always returns the same addresses, whether replicas run there or not. */
+  readonly isListFixed: boolean
   readonly address: MemberAddress | undefined
   readonly zone: string | undefined
   readonly replaceAfterMs: number

@@ -1,6 +1,19 @@
 /** Reads and writes announcements. A later version may add fields at the end: this one ignores them. */
-import { addressFields, maxZoneLength, type Announcement } from '@conclave/core/internal'
-import { readAddress, readConfigurationOrNull, writeConfiguration } from '@conclave/runtime'
+import {
+  addressFields,
+  maxNameLength,
+  maxPeerId,
+  maxSightings,
+  maxZoneLength,
+  type Announcement,
+  type Sighting,
+} from '@conclave/core/internal'
+import {
+  readAddress,
+  readConfigurationOrNull,
+  writeConfiguration,
+  type Tuple,
+} from '@conclave/runtime'
 import { Packr } from 'msgpackr/index-no-eval'
 import { maxFrameElements } from '../limits.ts'
 import { readTokens, wire, wireTuple } from './token-reader.ts'
@@ -19,7 +32,15 @@ export function encodeAnnouncement(one: Announcement): Uint8Array {
   const store = [one.ensembleId, configuration, one.isDurable, one.hasData, one.epoch, one.last]
   const wishes = [one.leader, one.isStable, one.joins, one.isLeaving, one.mayBind]
   const bootstrap = [one.hasSeenData, one.founderCount, one.view]
-  return Buffer.from(packr.pack([...identity, ...store, ...wishes, ...bootstrap]))
+  return Buffer.from(
+    packr.pack([...identity, ...store, ...wishes, ...bootstrap, ...laterFields(one)]),
+  )
+}
+
+function laterFields({ name, sightings, reached, isPressed }: Announcement): unknown[] {
+  if (sightings === undefined) return []
+  const sighted = sightings.map((one) => [one.directoryId, ...addressFields(one.address)])
+  return [name ?? null, sighted, reached ?? [], isPressed === true]
 }
 
 /** Throws `ProtocolError`. */
@@ -45,5 +66,26 @@ export function decodeAnnouncement(body: Uint8Array): Announcement {
     hasSeenData: tuple.boolean('hasSeenData'),
     founderCount: tuple.peer('founderCount'),
     view: tuple.count('view'),
+    ...readLaterFields(tuple),
   }
+}
+
+function readLaterFields(
+  tuple: Tuple,
+): Pick<Announcement, 'name' | 'sightings' | 'reached' | 'isPressed'> {
+  if (!tuple.more)
+    return { name: undefined, sightings: undefined, reached: undefined, isPressed: undefined }
+  return {
+    name: tuple.stringOrNull('name', maxNameLength) ?? undefined,
+    sightings: tuple.each('sightings', (list) => readSighting(list.tuple('one')), maxSightings),
+    reached: tuple.each('reached', (list) => list.count('a boot'), maxPeerId),
+    isPressed: tuple.boolean('isPressed'),
+  }
+}
+
+function readSighting(tuple: Tuple): Sighting {
+  const directoryId = tuple.directoryId('directoryId')
+  const address = readAddress(tuple)
+  if (address === null) throw wire.errorOf('a sighting has no address')
+  return { directoryId, address }
 }

@@ -156,13 +156,13 @@ export class MemoryTransport implements Transport {
     const own = this.#announcement()
     const failure = `${formatAddress(address)} cannot be reached`
     return new Promise((resolve) => {
-      const fail = (): void => resolve({ failure, isRefused: false })
+      const fail = (isVacant: boolean): void => resolve({ failure, isRefused: false, isVacant })
       this.#network.schedule(() => {
         const other = this.#network.at(address.port)
         if (this.#network.isCut(this.place, address.port)) {
-          this.#clock.after(this.#limits.connectDeadlineMs, fail)
+          this.#clock.after(this.#limits.connectDeadlineMs, () => fail(false))
         } else if (other === undefined || other.#discovery === undefined || this.#closed) {
-          fail()
+          fail(other === undefined)
         } else {
           other.#notices.add((listener) => listener.onAnnounced?.(own))
           const announcement = other.#announcement()

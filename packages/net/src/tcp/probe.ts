@@ -64,14 +64,17 @@ export class Prober {
     }
     const at = formatAddress(address)
     if ('code' in reached) {
-      return { failure: describeRefusal(reached, at), isRefused: reached.code !== 'UNREACHABLE' }
+      const isRefused = reached.code !== 'UNREACHABLE'
+      const isVacant = !isRefused && reached.systemError === 'ECONNREFUSED'
+      return { failure: describeRefusal(reached, at), isRefused, isVacant }
     }
     const { connection, localHost } = reached
     const theirs = await this.#run<Announcement | string>((resolve) => {
       exchange(connection, own, this.#time, resolve)
       return () => connection.destroy()
     })
-    if (typeof theirs === 'string') return { failure: `${at}: ${theirs}`, isRefused: true }
+    if (typeof theirs === 'string')
+      return { failure: `${at}: ${theirs}`, isRefused: true, isVacant: false }
     const host = isWildcard(listening?.address ?? '::') ? localHost : listening?.address
     const isKnown = listening !== undefined && host !== undefined
     return {

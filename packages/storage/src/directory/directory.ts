@@ -55,6 +55,8 @@ export interface DirectoryIdentity {
   readonly directoryId: DirectoryId | null
   /** True if its peer has seen one with data, and so never bootstraps. */
   readonly hasSeenData: boolean
+  /** True if its peer has met an ensemble that was recovered from its own, and so never runs again. */
+  readonly isSuperseded: boolean
   /** The folder that receives the store, while a recovered one takes its place. The next start finishes that. */
   readonly switchingFrom: string | null
   /** True if this store replaces one that was quarantined, and no leader has healed it yet. */
@@ -185,7 +187,13 @@ async function assertSyncable(path: string): Promise<void> {
 }
 
 function newIdentity(peerId: PeerId): DirectoryIdentity {
-  const marks = { hasSeenData: false, unhealed: false, settingAside: null, switchingFrom: null }
+  const marks = {
+    hasSeenData: false,
+    isSuperseded: false,
+    unhealed: false,
+    settingAside: null,
+    switchingFrom: null,
+  }
   const formatVersion = directoryFormats.listed
   return { formatVersion, peerId, ensembleId: 0, directoryId: null, ...marks }
 }
@@ -255,13 +263,14 @@ async function assertOursOrEmpty(path: string): Promise<void> {
 
 function format(identity: DirectoryIdentity): string {
   const { formatVersion, peerId, ensembleId, unhealed, settingAside } = identity
-  const { directoryId, hasSeenData, switchingFrom } = identity
+  const { directoryId, hasSeenData, isSuperseded, switchingFrom } = identity
   const shown = {
     formatVersion,
     peerId,
     ...(ensembleId === 0 ? {} : { ensembleId }),
     ...(directoryId === null ? {} : { directoryId }),
     ...(hasSeenData ? { hasSeenData } : {}),
+    ...(isSuperseded ? { isSuperseded } : {}),
     ...(switchingFrom === null ? {} : { switchingFrom }),
     ...(unhealed ? { unhealed } : {}),
     ...(settingAside === null ? {} : { settingAside }),
@@ -280,7 +289,7 @@ export async function readIdentity(path: string): Promise<DirectoryIdentity | nu
   }
   const found = parseObject(text)
   const { formatVersion, peerId, ensembleId = 0 } = found ?? {}
-  const { unhealed = false, settingAside = null } = found ?? {}
+  const { isSuperseded = false, unhealed = false, settingAside = null } = found ?? {}
   const { directoryId = null, hasSeenData = false, switchingFrom = null } = found ?? {}
   const formats: readonly unknown[] = Object.values(directoryFormats)
   if (Number.isSafeInteger(formatVersion) && !formats.includes(formatVersion)) {
@@ -295,6 +304,7 @@ export async function readIdentity(path: string): Promise<DirectoryIdentity | nu
     Number.isSafeInteger(peerId) &&
     Number.isSafeInteger(ensembleId) &&
     typeof unhealed === 'boolean' &&
+    typeof isSuperseded === 'boolean' &&
     typeof hasSeenData === 'boolean' &&
     isNullOrLike(directoryId, /^[0-9a-f]{32}$/) &&
     isNullOrLike(switchingFrom, /^recovered-[\w.-]+$/) &&
@@ -312,6 +322,7 @@ export async function readIdentity(path: string): Promise<DirectoryIdentity | nu
     ensembleId: ensembleId as number,
     directoryId,
     hasSeenData,
+    isSuperseded,
     switchingFrom,
     unhealed,
     settingAside: settingAside as SettingAside | null,

@@ -38,7 +38,7 @@ export class MemoryStore<T> {
   /** Opens the store. A store that was open is cut off, as after a crash. `newDirectoryId` is for discovery. */
   async open(listener: LogListener, newDirectoryId?: DirectoryId): Promise<Store<T>> {
     if (newDirectoryId !== undefined) {
-      const marks = { hasSeenData: false, mayBind: true }
+      const marks = { hasSeenData: false, mayBind: true, isSuperseded: false }
       this.#identity ??= { directoryId: newDirectoryId, listedId: 0, ...marks }
     }
     const mark = async (one: DirectoryMark): Promise<void> => {

@@ -240,14 +240,17 @@ class OpenStore<T> implements Store<T> {
   }
 
   get identity(): StoredIdentity | null {
-    const { directoryId, peerId, hasSeenData, formatVersion } = this.#directory.identity
+    const { directoryId, peerId, hasSeenData, isSuperseded, formatVersion } =
+      this.#directory.identity
     const mayBind = formatVersion === directoryFormats.bound
-    return directoryId === null ? null : { directoryId, listedId: peerId, hasSeenData, mayBind }
+    return directoryId === null
+      ? null
+      : { directoryId, listedId: peerId, hasSeenData, mayBind, isSuperseded }
   }
 
   mark(mark: DirectoryMark): Promise<void> {
     const formatVersion = directoryFormats.bound
-    return this.#directory.change(mark === 'mayBind' ? { formatVersion } : { hasSeenData: true })
+    return this.#directory.change(mark === 'mayBind' ? { formatVersion } : { [mark]: true })
   }
 
   close(): Promise<void> {

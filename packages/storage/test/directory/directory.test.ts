@@ -24,7 +24,12 @@ async function refusal(result: Promise<unknown>): Promise<CoordinationError> {
   return error as CoordinationError
 }
 
-const withoutDiscovery = { directoryId: null, hasSeenData: false, switchingFrom: null }
+const withoutDiscovery = {
+  directoryId: null,
+  hasSeenData: false,
+  isSuperseded: false,
+  switchingFrom: null,
+}
 
 describe('directory', () => {
   test('is created with its parents, and stores its identity', async () => {

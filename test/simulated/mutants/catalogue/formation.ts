@@ -4,6 +4,9 @@ import { failing, type Mutant } from '../mutant.ts'
 const core = 'packages/core/src'
 const scenarios = 'test/simulated/formation/scenarios.test.ts'
 const numbers = 'test/simulated/formation/numbers.test.ts'
+const votes = 'test/simulated/formation/votes.test.ts'
+const introductions = 'test/simulated/formation/introductions.test.ts'
+const recover = 'packages/conclave/test/discovery/recover.test.ts'
 const policy = 'packages/core/test/formation/policy.test.ts'
 
 export const formationMutants: readonly Mutant[] = [
@@ -15,8 +18,8 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/bootstrap.ts`,
-        from: 'if (apart === undefined) return null',
-        to: 'if (apart === undefined || view > 0) return null',
+        from: 'return apart === undefined ? null',
+        to: 'return apart === undefined || view > 0 ? null',
       },
     ],
     found: failing(scenarios, 'replicas that find different others wait'),
@@ -29,7 +32,7 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/bootstrap.ts`,
-        from: 'return `every discovered address must answer, but ${last.result.failure}`',
+        from: "if (mustAnswer) return { type: 'probe-failed', failure: last.result.failure }",
         to: 'continue',
       },
     ],
@@ -60,6 +63,7 @@ export const formationMutants: readonly Mutant[] = [
         from: 'const agreementMs = 2_000',
         to: 'const agreementMs = 0',
       },
+      { file: `${core}/formation/search.ts`, from: 'usual: 1', to: 'usual: 0' },
     ],
     found: failing(scenarios, 'an agreement must last'),
   },
@@ -71,8 +75,8 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/bootstrap.ts`,
-        from: 'if (odd !== undefined) {',
-        to: 'if (odd !== undefined && odd.founderCount === 0) {',
+        from: 'if (odd !== undefined) return',
+        to: 'if (odd !== undefined && odd.founderCount === 0) return',
       },
     ],
     found: failing(scenarios, 'replicas with different counts of voters'),
@@ -141,8 +145,8 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/policy.ts`,
-        from: 'else if (isCaughtUp) this',
-        to: 'else if (silentMs === 0) this',
+        from: 'else if (isCaughtUp &&',
+        to: 'else if (silentMs === 0 &&',
       },
     ],
     found: failing(policy, 'gives a vote only to an observer that has caught up'),
@@ -155,8 +159,8 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/policy.ts`,
-        from: 'if (this.#spares.length > 0) {\n        this.#members.delete(voter.id)',
-        to: "if (this.#spares.length > 0 || !isLeaving) {\n        this.#remove(voter, 'gone')",
+        from: 'if (this.#spares.length === 0) return',
+        to: "if (this.#spares.length === 0 && silenceOf(voter) > 0) return this.#remove(voter, 'gone')",
       },
     ],
     found: failing(policy, 'keeps a voter that is gone'),
@@ -169,8 +173,8 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/departure.ts`,
-        from: 'const maxLeavingMs = 8_000',
-        to: 'const maxLeavingMs = 0',
+        from: 'this.#untilMs = nowMs + withinMs - reserveMs',
+        to: 'this.#untilMs = nowMs',
       },
     ],
     found: failing(scenarios, 'three old replicas stop at once'),
@@ -197,10 +201,256 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/formation.ts`,
-        from: 'this.#hasJoined ||= ready && this.#waitsFor === null',
-        to: 'this.#hasJoined ||= ready',
+        from: "if (obstacle === null) this.#phase = { type: 'serving' }",
+        to: "this.#phase = { type: 'serving' }",
       },
     ],
     found: failing(scenarios, 'a newcomer is not ready while a voter is silent'),
+  },
+  {
+    id: 'X240',
+    bug: 'the voters never shrink',
+    origin: '',
+    expects: ['F10'],
+    edits: [
+      {
+        file: `${core}/formation/policy.ts`,
+        from: 'if (shrink && staying.length > 0 &&',
+        to: 'if (shrink && staying.length > 9 &&',
+      },
+    ],
+    found: failing(votes, 'two of three are evicted together'),
+  },
+  {
+    id: 'X241',
+    bug: 'replicas that close together shrink the voters',
+    origin: '',
+    expects: ['F11'],
+    edits: [
+      {
+        file: `${core}/formation/policy.ts`,
+        from: 'const togetherMs = 1_000',
+        to: 'const togetherMs = 0',
+      },
+    ],
+    found: failing(votes, 'after a full stop within a second'),
+  },
+  {
+    id: 'X242',
+    bug: 'the voters shrink although the option forbids it',
+    origin: '',
+    expects: ['F10'],
+    edits: [
+      {
+        file: `${core}/formation/policy.ts`,
+        from: 'if (shrink && staying.length > 0 &&',
+        to: 'if (staying.length > 0 &&',
+      },
+    ],
+    found: failing(votes, 'without shrink, any two start again'),
+  },
+  {
+    id: 'X243',
+    bug: 'the last voters do not wait for a successor that is listed',
+    origin: '',
+    expects: ['F11'],
+    edits: [
+      {
+        file: `${core}/formation/steward.ts`,
+        from: '(!isListFixed && roster.recent.some(isStarting))',
+        to: '(isListFixed && roster.recent.some(isStarting))',
+      },
+    ],
+    found: failing(votes, 'old replicas stop every'),
+  },
+  {
+    id: 'X244',
+    bug: 'the last voters trust a lookup from before their departure',
+    origin: '',
+    expects: ['F11'],
+    edits: [
+      {
+        file: `${core}/formation/steward.ts`,
+        from: "return isFresh ? 'none' : 'unknown'",
+        to: "return 'none'",
+      },
+    ],
+    found: failing(votes, 'old replicas stop every'),
+  },
+  {
+    id: 'X245',
+    bug: 'a failed probe from before a replica has started counts against it',
+    origin: '',
+    expects: ['F11'],
+    edits: [
+      {
+        file: `${core}/formation/neighbours.ts`,
+        from: 'last.askedMs < heard.firstMs',
+        to: 'last.askedMs < 0',
+      },
+    ],
+    found: failing(scenarios, 'need no person without a reason'),
+  },
+  {
+    id: 'X246',
+    bug: 'a voter whose address is vacant keeps its vote',
+    origin: '',
+    expects: ['F12'],
+    edits: [
+      {
+        file: `${core}/formation/policy.ts`,
+        from: 'const deadMs = 1_000',
+        to: 'const deadMs = Infinity',
+      },
+    ],
+    found: failing(votes, 'loses its vote within two seconds'),
+  },
+  {
+    id: 'X247',
+    bug: 'a vote moves to another zone at once',
+    origin: '',
+    expects: ['F12'],
+    edits: [
+      {
+        file: `${core}/formation/policy.ts`,
+        from: '(conditionOf(spare).syncedMs ?? 0) >= patienceMs',
+        to: '(conditionOf(spare).syncedMs ?? 0) >= 0',
+      },
+    ],
+    found: failing(votes, 'votes spread over the zones'),
+  },
+  {
+    id: 'X248',
+    bug: 'two votes move to other zones together',
+    origin: '',
+    expects: ['F12'],
+    edits: [
+      {
+        file: `${core}/formation/policy.ts`,
+        from: 'sinceSpreadMs < patienceMs',
+        to: 'sinceSpreadMs < 0',
+      },
+    ],
+    found: failing(votes, 'votes spread over the zones'),
+  },
+  {
+    id: 'X249',
+    bug: 'an observer that cannot be reached gets a vote',
+    origin: '',
+    expects: ['F4'],
+    edits: [
+      {
+        file: `${core}/formation/policy.ts`,
+        from: "isCaughtUp && reach === 'answered'",
+        to: 'isCaughtUp',
+      },
+    ],
+    found: failing(votes, 'the leader cannot reach'),
+  },
+  {
+    id: 'X250',
+    bug: 'a replica that cannot be reached is ready',
+    origin: '',
+    expects: ['F6'],
+    edits: [
+      {
+        file: `${core}/formation/readiness.ts`,
+        from: 'heard.reached?.includes(own.boot) === false',
+        to: 'heard.reached?.includes(0) === true',
+      },
+    ],
+    found: failing(votes, 'the leader cannot reach'),
+  },
+  {
+    id: 'X251',
+    bug: 'a replica that may begin alone does so as early as three',
+    origin: '',
+    expects: ['F3'],
+    edits: [{ file: `${core}/formation/search.ts`, from: 'ofFew: 4', to: 'ofFew: 1' }],
+    found: failing(votes, 'waits for several lookups'),
+  },
+  {
+    id: 'X252',
+    bug: 'a stored address introduces whoever answers there',
+    origin: '',
+    expects: ['F9'],
+    edits: [
+      {
+        file: `${core}/formation/roster.ts`,
+        from: 'if (Math.abs(listedMs - last.askedMs) > togetherMs) return',
+        to: 'if (listedMs === -Infinity) return',
+      },
+    ],
+    found: failing(introductions, 'empty replicas at such an address'),
+  },
+  {
+    id: 'X253',
+    bug: 'every peer that is heard is introduced',
+    origin: '',
+    expects: ['F9'],
+    edits: [
+      {
+        file: `${core}/formation/roster.ts`,
+        from: 'this.isListed(one.directoryId) || this.#listsUs(one))',
+        to: 'one.atMs >= 0)',
+      },
+    ],
+    found: failing(introductions, 'is no second ensemble'),
+  },
+  {
+    id: 'X254',
+    bug: 'only its own discovery introduces others to a peer',
+    origin: '',
+    expects: ['F3'],
+    edits: [
+      {
+        file: `${core}/formation/roster.ts`,
+        from: 'this.isListed(one.directoryId) || this.#listsUs(one))',
+        to: 'this.isListed(one.directoryId))',
+      },
+    ],
+    found: failing(introductions, 'a replica that is unlisted'),
+  },
+  {
+    id: 'X255',
+    bug: 'replicas with different names mix',
+    origin: '',
+    expects: ['F9'],
+    edits: [
+      {
+        file: `${core}/formation/bootstrap.ts`,
+        from: 'name !== undefined && name !== own',
+        to: "name === ''",
+      },
+    ],
+    found: failing(introductions, 'names keep them apart'),
+  },
+  {
+    id: 'X256',
+    bug: 'data under another name does not prevent a bootstrap',
+    origin: '',
+    expects: ['F3'],
+    edits: [
+      {
+        file: `${core}/formation/bootstrap.ts`,
+        from: 'else if (answer.hasData) return',
+        to: 'else if (answer.isLeaving) return',
+      },
+    ],
+    found: failing(introductions, 'a misspelt name'),
+  },
+  {
+    id: 'X257',
+    bug: 'a peer forgets that its ensemble was replaced',
+    origin: '',
+    expects: ['F13'],
+    edits: [
+      {
+        file: `${core}/formation/formation.ts`,
+        from: "this.#mark('isSuperseded')",
+        to: "this.#mark('hasSeenData')",
+      },
+    ],
+    found: failing(recover, 'stays stopped'),
   },
 ]

@@ -1,4 +1,4 @@
-/** Performs the effects of a peer with discovery: lookups, probes, marks in its directory, and whom it keeps links to. */
+/** Performs the effects of a peer with discovery: lookups, probes, marks in its directory, warnings, and whom it keeps links to. */
 import {
   messageOf,
   type Event,
@@ -12,13 +12,17 @@ import { storageError } from './failures.ts'
 /** Returns the event that answers the effect, if it has one. Rejects if the directory cannot be written. */
 export type FormationWork = (effect: FormationEffect) => Promise<Event | null>
 
+/** Tells the operator of something that is no error. */
+export type Warn = (code: string, message: string) => void
+
 export interface FormationParts {
   readonly transport: Transport | null
   readonly store: Pick<Store<unknown>, 'identity' | 'mark'>
   readonly discover: () => Promise<readonly MemberAddress[]>
+  readonly warn: Warn | undefined
 }
 
-export function formationWork({ transport, store, discover }: FormationParts): FormationWork {
+export function formationWork({ transport, store, discover, warn }: FormationParts): FormationWork {
   return async (effect) => {
     if (transport === null) return null
     switch (effect.type) {
@@ -38,6 +42,9 @@ export function formationWork({ transport, store, discover }: FormationParts): F
           throw storageError('conclave.json', error)
         })
         return { type: 'directory-marked', mark: effect.mark }
+      case 'warn':
+        warn?.(effect.code, effect.message)
+        return null
       case 'connect': {
         const { id, ensembleId, configuration, peers } = effect
         transport.setIdentity({

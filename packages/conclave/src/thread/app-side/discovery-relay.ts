@@ -8,7 +8,7 @@ import { lookUp } from '../../peer/look-up.ts'
 import type { WorkerChannel } from './worker-channel.ts'
 
 export function answerDiscovery(thread: WorkerChannel, options: PeerOptions): void {
-  void lookUp(options)
+  void lookUp(options, thread.ended)
     .catch(messageOf)
     .then((found) => thread.send({ type: 'discovered', found }))
 }

@@ -5,6 +5,7 @@ import { loadLevel } from '@conclave/storage'
 import { systemClock } from '@conclave/runtime'
 import { systemEntropy } from '../../platform/entropy.ts'
 import { adviceOnFullHeap } from '../../platform/heap-capacity.ts'
+import { warn } from '../../platform/warning.ts'
 import { startProgramThread } from '../../platform/program-thread.ts'
 import type { OpenOptions, ReplicaOptions, PeerOptions } from '../../options/options.ts'
 import type { Peer } from '../../peer/peer.ts'
@@ -55,6 +56,8 @@ export async function openInThread(
         publishRelayed(message.channel, message.message)
       } else if (message.type === 'discover') {
         answerDiscovery(thread, options)
+      } else if (message.type === 'warning') {
+        warn(message.code, message.message)
       } else if (message.type === 'opened') {
         const dependencies = { clock: systemClock, entropy: systemEntropy, status: message.status }
         const peer = new ThreadPeer(options, thread, dependencies)

@@ -3,6 +3,7 @@ import { CoordinationError, isError } from '@conclave/core/internal'
 import type { Call, Session, Zxid } from '@conclave/core'
 import type { Clock } from '@conclave/runtime'
 import { createEmitter } from '../../platform/emitter.ts'
+import { warn } from '../../platform/warning.ts'
 import { peerChannel } from '../../platform/diagnostics.ts'
 import { adviceOnFullHeap } from '../../platform/heap-capacity.ts'
 import type { Entropy } from '../../platform/entropy.ts'
@@ -252,6 +253,8 @@ export class ThreadPeer implements Peer, InspectedPeer {
         return publishRelayed(message.channel, message.message)
       case 'discover':
         return answerDiscovery(this.#thread, this.#options)
+      case 'warning':
+        return warn(message.code, message.message)
       case 'sessions-gone':
         // Set this first: an application that loses a session may open another one at once.
         this.#gone = unpackOwnError(message.error)

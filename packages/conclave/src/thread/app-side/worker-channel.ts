@@ -57,6 +57,9 @@ export interface ThreadParts {
 
 export class WorkerChannel {
   readonly sharedState: SharedPeerState
+  readonly #ending = new AbortController()
+  /** Aborts when the thread is ended. */
+  readonly ended: AbortSignal = this.#ending.signal
   readonly #parts: ThreadParts
   readonly #clock: Clock
   readonly #outbox: Outbox<ToPeer>
@@ -233,6 +236,7 @@ export class WorkerChannel {
   async end(error: Error): Promise<void> {
     if (this.#over === undefined) {
       this.#over = error
+      this.#ending.abort()
       for (const { reject, release } of this.#asked.values()) {
         release?.()
         reject(error)

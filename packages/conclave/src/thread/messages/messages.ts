@@ -113,6 +113,8 @@ export type ToApplication =
   | { readonly type: 'deliver'; readonly to: SessionId; readonly items: readonly Delivery[] }
   /** Asks for a lookup of discovery. There is one at a time. */
   | { readonly type: 'discover' }
+  /** A warning for the process. */
+  | { readonly type: 'warning'; readonly code: string; readonly message: string }
   /** The deadline of a session has passed. */
   | { readonly type: 'lapsed' }
   | { readonly type: 'applied'; readonly zxid: Zxid }

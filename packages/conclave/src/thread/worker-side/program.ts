@@ -244,7 +244,11 @@ async function serve(data: ProgramData): Promise<void> {
   const lookups = new LookupRelay(tell)
   let started: StartedPeer
   try {
-    started = await openHere(optionsOf(data), adminHandler, { guests, lookUp: lookups.lookUp })
+    started = await openHere(optionsOf(data), adminHandler, {
+      guests,
+      lookUp: lookups.lookUp,
+      warn: (code, message) => tell({ type: 'warning', code, message }),
+    })
   } catch (error) {
     tell({ type: 'refused', error: packError(error) })
     // Keep the thread running until the application ends it. Otherwise `exit` could arrive before the error.

@@ -1,0 +1,6 @@
+/** Warnings of the process. Listeners of `process.on('warning')` only see those of their own thread. */
+import { emitWarning } from 'node:process'
+
+export function warn(code: string, message: string): void {
+  emitWarning(message, { type: 'ConclaveWarning', code })
+}

@@ -1,0 +1,36 @@
+/** The warnings and errors of formation. What a peer waits for is in obstacle.ts. */
+import { formatAddress, type MemberAddress } from '../ensemble/configuration.ts'
+import type { EnsembleId } from '../ids.ts'
+import type { FormationEffect } from '../step/effects.ts'
+import type { Farewell } from './departure.ts'
+
+type Warning = Extract<FormationEffect, { readonly type: 'warn' }>
+
+export function bootstrapWarning(ensembleId: EnsembleId): Warning {
+  const message = `the replicas have begun a new ensemble, ${String(ensembleId)}, without data. That is right for a first deploy. Otherwise the former data is lost, and fencing tokens start low again: bootstrap=false makes the replicas wait instead`
+  return { type: 'warn', code: 'CONCLAVE_BOOTSTRAP', message }
+}
+
+export function farewellWarning(farewell: Exclude<Farewell, 'released'>): Warning {
+  const why =
+    farewell === 'last'
+      ? 'no replica stays that could take it'
+      : 'no successor has caught up in time, or there is no quorum'
+  const message = `this replica closes without having handed over its vote, because ${why}. Keep its directory: the ensemble may need it to start again`
+  return { type: 'warn', code: 'CONCLAVE_NO_HANDOVER', message }
+}
+
+export function copyDetail(address: MemberAddress | undefined): string {
+  return `${nameOf(address)} runs on a copy of this peer's directory: start this replica on an empty one, and put no directory into an image`
+}
+
+export function supersededDetail(
+  ensembleId: EnsembleId,
+  address: MemberAddress | undefined,
+): string {
+  return `this peer belongs to ensemble ${String(ensembleId)}, which \`conclave recover\` has replaced, as ${nameOf(address)} says: start this replica on an empty directory`
+}
+
+function nameOf(address: MemberAddress | undefined): string {
+  return address === undefined ? 'another replica' : formatAddress(address)
+}

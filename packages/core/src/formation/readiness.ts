@@ -1,0 +1,68 @@
+/**
+ * Why a peer that has chosen its ensemble is not ready.
+ *
+ * Invariant F6: a newcomer is ready once its leader has reached it, and either it votes or all voters are synced.
+ */
+import { isBound, memberWith, votersOf, type Configuration } from '../ensemble/configuration.ts'
+import { quorumOf } from '../ensemble/quorum.ts'
+import type { EnsembleId, PeerId } from '../ids.ts'
+import type { Announcement } from '../step/announcement.ts'
+import type { ZabState } from '../zab/state.ts'
+import type { Neighbours } from './neighbours.ts'
+import type { Obstacle } from './obstacle.ts'
+import type { Heard } from './roster.ts'
+
+/** An election may take this long. An announcement that is older says nothing about the present. */
+const leaderlessMs = 3_000
+/** A leader usually reaches a newcomer within this time. */
+const reachMs = 1_500
+
+/** What a peer knows of the ensemble that it has chosen. */
+export interface Chosen {
+  readonly ensembleId: EnsembleId
+  readonly newest: Configuration | null
+  readonly fellows: readonly Heard[]
+}
+
+/** Returns why the next replica must not be stopped yet, although this peer has been synced since `syncedMs`. */
+export function joiningObstacle(
+  own: Announcement,
+  { id, heard }: { readonly id: PeerId; readonly heard: Heard | undefined },
+  syncedMs: number,
+): Obstacle | null {
+  if (id === own.id) return null
+  if (heard === undefined || heard.atMs <= syncedMs) return { type: 'unstable' }
+  if (heard.reached?.includes(own.boot) === false) {
+    const isLate = heard.atMs - syncedMs > reachMs
+    return isLate ? { type: 'unreached', leader: id, at: own.address } : { type: 'unstable' }
+  }
+  const member = memberWith(own.configuration, own.directoryId)
+  const votes = member?.role === 'voter' && member.hasLeft === undefined
+  return votes || heard.isStable ? null : { type: 'unstable' }
+}
+
+/** Returns why the peer has had no leader since `sinceMs`, if there is more to say than an election does. */
+export function leaderObstacle(
+  state: ZabState,
+  neighbours: Neighbours,
+  { ensembleId, newest, fellows }: Chosen,
+  sinceMs: number,
+): Obstacle | null {
+  const { id, nowMs } = state
+  const running = fellows.filter(({ atMs }) => nowMs - atMs < leaderlessMs)
+  if (running.some(({ leader }) => leader !== 0)) {
+    return id === 0 ? { type: isBound(newest) ? 'applying' : 'unbound', ensembleId } : null
+  }
+  if (nowMs - sinceMs < leaderlessMs) return id === 0 ? { type: 'joining', ensembleId } : null
+  const members = id === 0 ? (newest?.members ?? []) : state.members
+  const present = [id, ...state.links, ...running.map((one) => one.id)]
+  const voters = id === 0 ? votersOf(members) : state.voters
+  const missing = voters.filter((voter) => !present.includes(voter))
+  return {
+    type: 'leaderless',
+    ensembleId,
+    missing,
+    hasQuorum: (id === 0 ? quorumOf(members) : state.quorum).includes(present),
+    hindrance: neighbours.hindranceAmong(members.filter((one) => missing.includes(one.id))),
+  }
+}

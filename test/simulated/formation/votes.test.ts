@@ -1,0 +1,242 @@
+/** The votes follow the replicas: down to one and up again, through rollouts, and away from the dead. */
+import { describe, expect, test } from 'vitest'
+import { Platform, plainHabits } from './platform.ts'
+import {
+  addReady,
+  ensemblesIn,
+  followersIn,
+  newWorld,
+  retire,
+  settled,
+  statusOf,
+  waitsIn,
+} from './steps.ts'
+import { replaceAfterMs, type Replica, type World } from './world.ts'
+
+const voterCountIn = (world: World): number =>
+  statusOf(world.leader!).members.filter(({ role }) => role === 'voter').length
+
+async function timeOf(world: World, task: Promise<unknown>): Promise<number> {
+  const fromMs = world.nowMs
+  await task
+  return world.nowMs - fromMs
+}
+
+describe('departures', () => {
+  test.each([0, 1, 2])(
+    'F10: three replicas become one and three again, and replica %i stays',
+    async (index) => {
+      const world = await settled(3)
+      const others = world.running.filter((_, at) => at !== index)
+
+      for (const replica of others) await retire(world, [replica])
+      await world.settle()
+      expect(voterCountIn(world)).toBe(1)
+      await addReady(world)
+      expect(voterCountIn(world)).toBe(1)
+      await addReady(world)
+
+      await world.settle()
+      expect(voterCountIn(world)).toBe(3)
+      expect(others.flatMap((one) => world.warnings.get(one) ?? [])).not.toContain(
+        'CONCLAVE_NO_HANDOVER',
+      )
+    },
+  )
+
+  test.each([1, 2, 3])('F10: two of three are evicted together, seed %i', async (seed) => {
+    const world = await settled(3, {}, seed)
+
+    await retire(world, world.running.slice(0, 2))
+
+    await world.settle()
+  })
+
+  test('F10: a replica closes while another one is dead', async () => {
+    const world = await settled(3)
+    const [dead, closing] = world.running
+    world.vanish(dead!)
+
+    await retire(world, [closing!])
+
+    await world.settle()
+  })
+
+  test('F10: a close with little time shrinks without the wait', async () => {
+    const world = await settled(3)
+    await retire(world, [followersIn(world)[0]!])
+    const [closing] = followersIn(world)
+
+    await world.close(closing!, 900)
+    world.lose(closing!)
+
+    await world.settle()
+  })
+
+  test('F10: five voters become three when three close and an observer stays', async () => {
+    const world = await settled(6, { voters: 5 })
+
+    await retire(world, world.voters.slice(0, 3))
+
+    await world.settle(5)
+    expect(world.voters).toHaveLength(3)
+  })
+
+  test.each([0, 1, 2])(
+    'F11: after a full stop within a second, any two start again: without %i',
+    async (index) => {
+      const world = await settled(3)
+      const all = world.running
+
+      const tookMs = await Promise.all(
+        all.map((one, at) => world.sleep(400 * at).then(() => timeOf(world, world.close(one)))),
+      )
+      world.lose(all[index]!)
+      for (const replica of world.replicas) await world.start(replica)
+
+      await world.settle()
+      expect(tookMs.at(-1)).toBeLessThan(1_000)
+      expect(world.warnings.get(all[2]!)).toContain('CONCLAVE_NO_HANDOVER')
+    },
+  )
+
+  test('after a staggered stop, the replicas start again in any order, and wait for the last voter', async () => {
+    const world = await settled(3)
+    const [first, second, last] = world.running as [Replica, Replica, Replica]
+    for (const replica of [first, second, last]) await world.close(replica)
+
+    for (const replica of [first, second]) await world.start(replica)
+    await world.advance(6_000)
+    expect(waitsIn(world)).toEqual([expect.stringContaining(`voters ${last.id} do not answer`)])
+    await world.start(last)
+
+    await world.settle()
+  })
+
+  test.each([0, 1, 2])(
+    'without shrink, any two start again after a staggered stop: without %i',
+    async (index) => {
+      const world = await settled(3, { shrink: false })
+      const all = world.running
+      for (const replica of all) await world.close(replica)
+
+      world.lose(all[index]!)
+      for (const replica of world.replicas) await world.start(replica)
+
+      await world.settle()
+    },
+  )
+})
+
+describe('rollouts', () => {
+  test.each([
+    [0, plainHabits],
+    [1_000, plainHabits],
+    [300, { ...plainHabits, unlistsStopping: true, maxRecords: 2 }],
+    [300, { ...plainHabits, lookupMs: 2_000 }],
+  ])(
+    'F11: old replicas stop every %i ms, and new ones need 3 s to start: %j',
+    async (paceMs, habits) => {
+      const world = newWorld()
+      const platform = new Platform(world, habits)
+      const old = [0, 0, 0].map((ms) => platform.create(ms))
+      await platform.idle()
+      await world.settle()
+
+      for (const pod of old) {
+        platform.create(3_000)
+        platform.stop(pod)
+        await world.advance(paceMs)
+      }
+      await platform.idle()
+
+      await world.settle()
+      expect(world.oracle.ensembles.size).toBe(1)
+    },
+  )
+
+  test('F11: the last voter waits for a listed successor as long as close() allows, and says that none came', async () => {
+    const world = await settled(1, { bootstrap: 1 })
+    const [last] = world.running
+    world.dns = () => [...world.ports, 99]
+
+    const tookMs = await timeOf(world, world.close(last!, 20_000))
+
+    expect(Math.round(tookMs / 1_000)).toBe(18)
+    expect(world.warnings.get(last!)).toEqual(['CONCLAVE_BOOTSTRAP', 'CONCLAVE_NO_HANDOVER'])
+  })
+})
+
+describe('voters that do not leave', () => {
+  test.each(['is vacant', 'has another directory'])(
+    'F12: a voter whose address %s loses its vote within two seconds, and its number later',
+    async (evidence) => {
+      const world = await settled(evidence === 'is vacant' ? 4 : 3)
+      const [victim] = followersIn(world)
+      const roleOf = (): unknown =>
+        statusOf(world.leader!).members.find(({ id }) => id === victim!.id)?.role
+      world.lose(victim!)
+      if (evidence !== 'is vacant') await world.add({}, victim!.place)
+
+      await world.advance(2_000)
+      expect([roleOf(), statusOf(world.leader!).failuresTolerated]).toEqual(['observer', 1])
+      await world.advance(replaceAfterMs)
+      expect(roleOf()).toBeUndefined()
+    },
+  )
+
+  test('F12: votes spread over the zones one at a time, each after a minute', async () => {
+    const world = await settled(3, { zone: 'a' })
+    const zones = (): string => {
+      const voters = statusOf(world.leader!).members.filter(({ role }) => role === 'voter')
+      return [...new Set(voters.map(({ zone }) => zone))].sort().join('')
+    }
+    for (const zone of ['b', 'c']) await addReady(world, { zone })
+
+    const seen = []
+    for (const ms of [55_000, 55_000, 15_000]) seen.push(await world.advance(ms).then(zones))
+
+    expect(seen).toEqual(['a', 'ab', 'abc'])
+  })
+
+  test('F4: a replica that the leader cannot reach gets no vote, is not ready, and says why', async () => {
+    const world = await settled(3)
+    const hidden = await world.add({ address: 'memory:99' })
+    await world.advance(4_000)
+    const { id } = world.leader!
+    expect(statusOf(hidden).waitsFor).toMatch(`peer ${id}, has not reached it at memory:99`)
+
+    await retire(world, [followersIn(world)[0]!])
+    await world.advance(1_000)
+
+    expect(statusOf(hidden)).toMatchObject({ ready: false, membership: 'observer' })
+  })
+})
+
+describe('few replicas', () => {
+  test.each([1, 2])(
+    '%i begin an ensemble with one voter, announce that, and grow to five',
+    async (count) => {
+      const world = await settled(count, { bootstrap: count, voters: 5 })
+      const counts = [voterCountIn(world)]
+      while (world.running.length < 5) {
+        await addReady(world, { bootstrap: count, voters: 5 })
+        await world.settle(5)
+        counts.push(voterCountIn(world))
+      }
+
+      expect(counts).toEqual([1, 1, 3, 3, 5].slice(count - 1))
+      expect([...world.warnings.values()]).toEqual([['CONCLAVE_BOOTSTRAP']])
+    },
+  )
+
+  test('F3: a replica that may begin alone waits for several lookups first', async () => {
+    const world = await settled(1, { bootstrap: 1 })
+    const listedMs = world.nowMs + 2_800
+    world.dns = ({ place }) => (world.nowMs < listedMs ? [place] : world.ports)
+
+    await addReady(world, { bootstrap: 1 })
+
+    expect(ensemblesIn(world)).toHaveLength(1)
+  })
+})
