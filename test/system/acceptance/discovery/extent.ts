@@ -7,6 +7,8 @@ export interface Extent {
   /** The number of replicas of a large service. */
   readonly largeCount: number
   readonly replacementCount: number
+  /** How often each ordinary operation is repeated. */
+  readonly operationCount: number
   /** For programs that wait for a silent replica's removal. `undefined` is the default of Conclave. */
   readonly replaceAfterMs: number | undefined
   /** Whether a program runs all its variants, or only the first. */
@@ -19,6 +21,7 @@ export const fullExtent: Extent = {
   bootstrapCount: 20,
   largeCount: 10,
   replacementCount: 300,
+  operationCount: 10,
   replaceAfterMs: undefined,
   hasVariants: true,
   checksTime: true,
@@ -28,6 +31,7 @@ export const shortExtent: Extent = {
   bootstrapCount: 1,
   largeCount: 6,
   replacementCount: 3,
+  operationCount: 1,
   replaceAfterMs: 2_000,
   hasVariants: false,
   checksTime: false,

@@ -2,7 +2,7 @@
  * One replica of a service. It takes a lock, counts, writes and runs a job, and tells its parent process about each call.
  * ledger.ts checks that. The upgrade also runs this file on the release, so it only uses what the release has.
  */
-import { open, type ReplicaOptions } from 'conclave'
+import { open, share, type ReplicaOptions, type Status } from 'conclave'
 import { join, type App, type Missed } from 'conclave/recipes'
 import { answerRequests, tell } from '../../../support/processes/ipc.ts'
 import { nowMs, sleep } from '../../../support/processes/waiting.ts'
@@ -13,6 +13,8 @@ export interface ReplicaSettings {
   readonly job: { readonly everyMs: number; readonly missed: Missed }
   /** If not, it ignores SIGTERM, as the first process of a container does without a handler. */
   readonly closes: boolean
+  /** Whether it calls `share()`, as the README does, instead of `open()`. */
+  readonly shares: boolean
 }
 
 /** `finish` ends the calls, and answers when the last one has returned. */
@@ -27,14 +29,14 @@ export type Notice =
   | { readonly type: 'wrote'; readonly tookMs: number }
   | { readonly type: 'failed' | 'close-failed'; readonly why: string }
 
-const { options, job, closes } = JSON.parse(process.argv[2] ?? '{}') as ReplicaSettings
+const { options, job, closes, shares } = JSON.parse(process.argv[2] ?? '{}') as ReplicaSettings
 const say = (notice: Notice): void => tell(notice)
 let app: App | undefined
 let loops: readonly Promise<void>[] = []
 let isCalling = true
 let isClosing = false
 
-const peer = await open(options)
+const peer = await (shares ? share(options) : open(options))
 void peer.closed.then((error) => error && fail('the peer', error))
 process.on('SIGTERM', () => closes && void close())
 answerRequests(answer)
@@ -73,15 +75,24 @@ async function work(): Promise<void> {
       say({ type: 'wrote', tookMs: nowMs() - begunMs })
     }),
   ]
-  say({ type: 'ready', ensembleId: peer.status().ensembleId })
+  say({ type: 'ready', ensembleId: status().ensembleId })
 }
 
 /** All replicas together call about once in `everyMs`, because each of them logs every write on the same machine. */
 async function repeat(what: string, everyMs: number, call: () => Promise<void>): Promise<void> {
   while (isCalling) {
     await call().catch((error: unknown) => fail(what, error))
-    await sleep(everyMs * Math.max(3, peer.status().members.length) * (0.5 + Math.random()))
+    const count = isClosing ? 0 : status().members.length
+    await sleep(everyMs * Math.max(3, count) * (0.5 + Math.random()))
   }
+}
+
+/** No other process has the directory, so a shared peer runs in this one. */
+function status(): Status {
+  const found = peer.status()
+  const own = 'place' in found ? found.peer : found
+  if (own === undefined) throw new Error('the shared peer does not run')
+  return own
 }
 
 function fail(what: string, error: unknown): void {
@@ -91,7 +102,7 @@ function fail(what: string, error: unknown): void {
 async function answer(request: ReplicaRequest): Promise<unknown> {
   switch (request) {
     case 'status':
-      return peer.status()
+      return status()
     case 'memory':
       return liveBytes()
     case 'finish':

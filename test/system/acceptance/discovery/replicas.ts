@@ -18,6 +18,7 @@ import type { Notice, ReplicaRequest } from './replica-process.ts'
 export const replicaProgram = 'test/system/acceptance/discovery/replica-process.ts'
 export const secret = 'the secret of the acceptance programs'
 export const voterCount = 3
+const expectedWarnings = ['WAITING', 'BOOTSTRAP', 'NO_HANDOVER']
 
 /** How the next process of a replica starts, and how far the present one is. */
 interface ReplicaState {
@@ -36,6 +37,10 @@ export interface Setup extends Pick<Extent, 'checksTime'> {
   readonly scheme?: Scheme
   /** Whether replicas call `close()` on SIGTERM. Default: true. */
   readonly closes?: boolean
+  /** Whether replicas use `share()`. Default: false. */
+  readonly shares?: boolean
+  /** The settings at the end of the variable, such as `?bootstrap=1`. Default: none. */
+  readonly query?: string
   /** Default: that of Conclave. */
   readonly replaceAfterMs?: number | undefined
 }
@@ -195,17 +200,25 @@ export class Replicas {
   }
 
   async #launch({ id, dir, state }: Replica): Promise<Launch> {
-    const { checksTime, closes = true, replaceAfterMs } = this.#setup
+    const { checksTime, closes = true, shares = false, query = '', replaceAfterMs } = this.#setup
     const { host, port } = state.address
-    const ensemble = { discover: this.discover, replaceAfterMs }
+    const ensemble = { discover: this.discover + query, replaceAfterMs }
     const options: ReplicaOptions = { dir, ensemble, secret, listen: { host, port } }
     // A busy machine can delay a run beyond the next scheduled time. With `all`, that one still runs.
     const job = { everyMs: jobEveryMs, missed: checksTime ? 'skip' : 'all' }
-    const settings = JSON.stringify({ options: { ...options, ...state.options }, job, closes })
+    const settings = JSON.stringify({
+      options: { ...options, ...state.options },
+      job,
+      closes,
+      shares,
+    })
     // Without source maps, which each of hundreds of processes would parse.
     const program = state.program ?? (await bundled(replicaProgram))
     // Only the first replica is asked for its memory.
-    const flags = ['--disable-warning=CONCLAVE_WAITING', ...(id === 1 ? ['--expose-gc'] : [])]
+    const flags = [
+      ...expectedWarnings.map((code) => `--disable-warning=CONCLAVE_${code}`),
+      ...(id === 1 ? ['--expose-gc'] : []),
+    ]
     state.isReady = false
     return {
       command: [process.execPath, ...flags, program, settings],

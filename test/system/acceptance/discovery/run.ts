@@ -6,6 +6,7 @@ import { Runner } from '../runner.ts'
 import * as deploys from './deploys.ts'
 import { fullExtent, shortExtent } from './extent.ts'
 import { lostQuorum, lostVoter, swappedAddresses } from './losses.ts'
+import * as operations from './operations.ts'
 import { bootstrap, upgrade } from './starts.ts'
 
 /** These mostly wait, so they run side by side. */
@@ -15,6 +16,13 @@ const waiting = {
   'lost-voter': lostVoter,
   'swapped-addresses': swappedAddresses,
   upgrade,
+  'down-to-one': operations.downToOne,
+  evictions: operations.evictions,
+  'default-rollout': operations.defaultRollout,
+  'killed-beside-new': operations.killedBesideNew,
+  growth: operations.growth,
+  stops: operations.stops,
+  'former-release': operations.formerRelease,
 }
 /** These limit the time of a write, or keep the cores busy. */
 const busy = {
@@ -28,7 +36,16 @@ const busy = {
 }
 const runner = new Runner({ ...waiting, ...busy }, fullExtent, shortExtent)
 /** The short form leaves these out unless they are named. Its other programs take the same steps. */
-const longOnly = ['deployment', 'bootstrap', 'start-first', 'blue-green']
+const longOnly = [
+  'deployment',
+  'bootstrap',
+  'start-first',
+  'blue-green',
+  'down-to-one',
+  'killed-beside-new',
+  'growth',
+  'stops',
+]
 const isChosen = (name: string): boolean =>
   runner.named.length > 0
     ? runner.named.includes(name)
