@@ -55,8 +55,6 @@ export async function openHere(
           start: () => startProgramThread('reader', id),
           fromBytes: largeSnapshotBytes,
           onMissing: (reason) => storeChannel.publish({ type: 'reader-thread-missing', reason }),
-          onFilesUnused: (reason) =>
-            storeChannel.publish({ type: 'snapshot-files-unused', reason }),
         },
       }),
     ...networkOf(options, application?.lookUp ?? (() => lookUp(options, ended.signal))),

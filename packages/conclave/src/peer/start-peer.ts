@@ -180,10 +180,6 @@ function reportingSink(driver: Driver): SnapshotSink<Replica> {
       builder.add(records)
       driver.onStoreProgress()
     },
-    addHashed(znodes) {
-      builder.addHashed(znodes)
-      driver.onStoreProgress()
-    },
     finish: (summary) => builder.finish(summary),
   }
 }

@@ -9,8 +9,7 @@
  *   conclave:quota     exceeded, kept: a subtree is over its soft limit, or within it again
  *   conclave:store     appended and synced (the log, by sequence number), checkpoint, purge-failed;
  *                      log-thread-missing: why libuv's pool writes the log, not a thread of its own;
- *                      reader-thread-missing: why the peer's own thread reads a large snapshot;
- *                      snapshot-files-unused: why LevelDB loads it, which takes longer
+ *                      reader-thread-missing: why the peer's own thread reads a large snapshot
  */
 import { channel } from 'node:diagnostics_channel'
 
