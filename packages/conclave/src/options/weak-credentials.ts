@@ -3,9 +3,9 @@
  * secret takes a rolling restart. No warning shows a value.
  */
 import { hash } from 'node:crypto'
-import { emitWarning } from 'node:process'
 import { workerData } from 'node:worker_threads'
 import type { ThreadJob } from '../platform/program-thread.ts'
+import { warn } from '../platform/warning.ts'
 import { savedText } from './saved-text.ts'
 
 /** As for the files of `conclave serve`. */
@@ -87,5 +87,5 @@ export function warnOnce(code: string, message: string, value: string | Uint8Arr
   const key = message + hash('sha256', value)
   if (warnings.has(key) || peerThreads.includes(workerData)) return
   warnings.add(key)
-  emitWarning(message, { type: 'ConclaveWarning', code })
+  warn(code, message)
 }

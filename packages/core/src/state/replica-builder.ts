@@ -15,7 +15,6 @@ import type {
   ZnodeRecord,
 } from '../tree/snapshot.ts'
 import { Tree } from '../tree/tree.ts'
-import type { Znode } from '../tree/znode.ts'
 import { Replica } from './replica.ts'
 
 /** Accepts the records of a snapshot in any order. Parents before children is fastest. */
@@ -31,7 +30,7 @@ export class ReplicaBuilder {
     for (const record of records) {
       switch (record.type) {
         case 'znode':
-          this.#addZnode(record.znode, null)
+          this.#addZnode(record.znode)
           break
         case 'session':
           this.#addSession(record.session)
@@ -48,20 +47,13 @@ export class ReplicaBuilder {
     this.#sessions.settle()
   }
 
-  /** Adds znodes that another thread has read and hashed, and keeps them. */
-  addHashed(znodes: readonly Znode[]): void {
-    for (const znode of znodes) this.#addZnode(znode, znode)
-  }
-
-  /** Keeps the `hashed` znode if there is one, and otherwise copies the record. */
-  #addZnode(record: ZnodeRecord, hashed: Znode | null): void {
+  #addZnode(record: ZnodeRecord): void {
     const { path, ephemeralOwner } = record
     if (!path.startsWith('/')) {
       throw new Error(`the snapshot contains a znode with the invalid path ${JSON.stringify(path)}`)
     }
     const { size } = this.#tree
-    const isLinked = hashed === null ? this.#tree.load(record) : this.#tree.keep(hashed)
-    if (!isLinked) this.#orphans.push(path)
+    if (!this.#tree.load(record)) this.#orphans.push(path)
     if (this.#tree.size === size) {
       throw new Error(`the snapshot contains the znode ${JSON.stringify(path)} twice`)
     }

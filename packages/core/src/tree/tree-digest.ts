@@ -44,14 +44,9 @@ export class TreeDigest {
     this.#staleBytes += znode.path.length + znode.dataLength
   }
 
-  /** Hashes a new znode, which has this data, and returns it. */
-  hashed(znode: Znode, data: Uint8Array | null): Znode {
+  /** Adds a znode from a snapshot, which has this data, and hashes it at once. */
+  addLoaded(znode: Znode, data: Uint8Array | null): void {
     znode.hash(this.#hasher, data)
-    return znode
-  }
-
-  /** Adds a znode that is hashed already. */
-  addHashed(znode: Znode): void {
     znode.addTo(this.#sum)
   }
 

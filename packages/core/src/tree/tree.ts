@@ -254,14 +254,10 @@ export class Tree {
    * Returns false if its parent is not loaded yet: then call `link` later.
    */
   load(record: ZnodeRecord): boolean {
-    return this.keep(this.#digest.hashed(Znode.of(record, this.#rows), record.data))
-  }
-
-  /** Like `load`, but takes a new znode that is hashed already, and keeps it. */
-  keep(znode: Znode): boolean {
+    const znode = Znode.of(record, this.#rows)
     const { path } = znode
     this.#enter(znode)
-    this.#digest.addHashed(znode)
+    this.#digest.addLoaded(znode, record.data)
     this.quotas.load(znode)
     if (path.length === 1) return true
     const parent = this.#parentOf(path)

@@ -2,14 +2,12 @@
  * The Snapshot port: the replicated state at one page end, updated by checkpoints. `level-snapshot.ts`
  * keeps it in LevelDB, `memory-snapshot.ts` in memory; `test/suite.ts` tests both.
  */
-import type { Checkpoint, SnapshotRecord, SnapshotSummary, Znode } from '@conclave/core/internal'
+import type { Checkpoint, SnapshotRecord, SnapshotSummary } from '@conclave/core/internal'
 
 /** Receives the records of a snapshot, then checks the whole. The core's `ReplicaBuilder` is one. */
 export interface SnapshotSink<T> {
   /** A record, and its data, may be overwritten as soon as the next one is taken. */
   add(records: Iterable<SnapshotRecord>): void
-  /** Adds znodes that another thread has read and hashed, and keeps them. */
-  addHashed?(znodes: readonly Znode[]): void
   /** Throws if the digest or the counts of the added records differ from `summary`: corruption. */
   finish(summary: SnapshotSummary): T
 }

@@ -18,8 +18,6 @@ export interface ReaderThreads {
   readonly fromBytes: number
   /** Called with the reason when there is no thread, and this one reads. */
   readonly onMissing?: (reason: string) => void
-  /** Called with the reason when LevelDB must load a large snapshot, which takes longer than reading its files. */
-  readonly onFilesUnused?: (reason: string) => void
 }
 
 /**

@@ -2,9 +2,9 @@
  * Reads the znodes of a dump. A scan has them at one zxid, but over the wire it holds all of them in memory, and refuses a
  * large tree. Such a tree is read a few znodes at a time, with a warning.
  */
-import { emitWarning } from 'node:process'
 import { CoordinationError } from '@conclave/core/internal'
 import type { Call, ScannedZnode, Session, ZnodeSource } from '@conclave/core'
+import { warn } from '../../platform/warning.ts'
 import type { DumpedParents } from './dumped-parents.ts'
 
 export type FoundZnode = Pick<ScannedZnode, 'path' | 'data' | 'stat'>
@@ -30,9 +30,9 @@ export async function* znodesBelow(
     }
   } catch (error) {
     if (isBegun || codeOf(error) !== 'LIMIT_EXCEEDED' || !isWalkable(source)) throw error
-    emitWarning(
+    warn(
+      'CONCLAVE_DUMP_NOT_ATOMIC',
       `${path} is too large to be read at one zxid over the wire, so the dump can have a part of the writes that happen meanwhile: stop the writers for an exact copy`,
-      { type: 'ConclaveWarning', code: 'CONCLAVE_DUMP_NOT_ATOMIC' },
     )
     yield* walk(source, { path, ...(await source.get(path, call)) }, call, parents)
   }

@@ -2,9 +2,9 @@
  * Keeps queues of sequential znodes working after a load. A parent numbers its sequential children by its count of
  * creates, which no request can set: `load` raises it by creating and deleting a child.
  */
-import { emitWarning } from 'node:process'
 import { CoordinationError, parentOf } from '@conclave/core/internal'
 import type { Stat } from '@conclave/core'
+import { warn } from '../../platform/warning.ts'
 
 /** Each skipped number costs a create and a delete. */
 const maxSkipped = 10_000_000
@@ -79,9 +79,9 @@ export class NextSequences {
     this.#stated.clear()
     this.#guessed.clear()
     if (left.length === 0) return
-    emitWarning(
+    warn(
+      'CONCLAVE_SEQUENCE_NOT_RAISED',
       `load() has not raised the sequence numbers of ${String(left.length)} of the parents, because that is refused, or would take long for names that may just end in digits. If one is a queue, new sequential children can sort before the loaded ones: load a line such as ${left[0] ?? ''}, with a session that may create and delete its children, and room in its quota`,
-      { type: 'ConclaveWarning', code: 'CONCLAVE_SEQUENCE_NOT_RAISED' },
     )
   }
 
