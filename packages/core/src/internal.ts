@@ -176,7 +176,14 @@ export {
 } from './tree/quota-text.ts'
 export { configPath, systemRecords } from './tree/system-znodes.ts'
 export { canHaveQuota, quotaPaths, Quotas, type CountedTree, type Quota } from './tree/quotas.ts'
-export { maxTtlMs, neverReaped, reapedWhenEmptied, Reapables, type Reap } from './tree/reapables.ts'
+export {
+  dueAt,
+  maxTtlMs,
+  neverReaped,
+  reapedWhenEmptied,
+  Reapables,
+  type Reap,
+} from './tree/reapables.ts'
 export { TreeScan, type ScanDepth, type ScannedZnode } from './tree/scan.ts'
 export type {
   Checkpoint,

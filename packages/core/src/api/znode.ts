@@ -51,7 +51,8 @@ export type Consistency = 'local' | 'linearizable'
  * - `container`: until its last child is deleted. A container that never had a child stays.
  * - `{ ttlMs }`: until it has no children and was not set for `ttlMs`, from 1 to 2^40 - 1 ms.
  *
- * The leader looks for containers and TTL znodes to delete every 6 s (`limits.reapMs`).
+ * The leader deletes a znode when its TTL ends, and looks for containers every 6 s (`limits.reapMs`). A new leader first
+ * waits that long.
  */
 export type Mode =
   | 'persistent'

@@ -1,13 +1,18 @@
 /**
  * Finds the znodes that the leader deletes without a request: empty containers, and znodes whose TTL is
  * over. It looks every `reapMs` and takes up to `maxReaped` znodes, alternating between the two kinds. If
- * there were that many, it looks again as soon as their deletion is applied. prepare.ts checks again whether each may be deleted.
+ * there were that many, it looks again as soon as their deletion is applied. In between, it takes a znode
+ * when its TTL ends. Containers wait, since a lock's is often used again. prepare.ts checks again whether each may be deleted.
  *
  * Invariant: D6 no znode is deleted too early. A new leader first waits for one interval, in case its wall
  * clock is being corrected.
  */
 import type { Limits } from '../limits.ts'
+import { dueAt } from '../tree/reapables.ts'
 import type { Tree } from '../tree/tree.ts'
+import type { Znode } from '../tree/znode.ts'
+
+const none: readonly string[] = []
 
 export class Reaper {
   readonly #tree: Tree
@@ -15,7 +20,11 @@ export class Reaper {
   #nextMs: number
   #looks = 0
   /** The paths of the last search, if it may have left some out. */
-  #full: readonly string[] = []
+  #full: readonly string[] = none
+  /** What the last search has taken, with the `mzxid` at that time. Their deletions may be outstanding. */
+  #taken = new Map<Znode, number>()
+  /** The wall clock minus the monotonic one. */
+  #wallOffsetMs = 0
 
   constructor(tree: Tree, limits: Limits, nowMs: number) {
     this.#tree = tree
@@ -23,20 +32,36 @@ export class Reaper {
     this.#nextMs = nowMs + limits.reapMs
   }
 
-  /** When the next regular search is due. */
+  /** When the next search is due. */
   get nextMs(): number {
-    return this.#nextMs
+    return Math.min(this.#nextMs, this.#expiresAt + 1 - this.#wallOffsetMs)
   }
 
   /** Returns the paths of znodes to delete, or none before the next search is due. */
   tick(nowMs: number, wallMs: number): readonly string[] {
+    const { reapables } = this.#tree
+    const { maxReaped, reapMs } = this.#limits
+    this.#wallOffsetMs = wallMs - nowMs
     const goesOn = this.#full.some((path) => this.#tree.get(path) === undefined)
-    if (nowMs < this.#nextMs && !goesOn) return []
-    this.#nextMs = nowMs + this.#limits.reapMs
-    const due = this.#tree.reapables.due(wallMs, this.#limits.maxReaped, this.#looks)
+    if (nowMs < this.#nextMs && !goesOn) {
+      return this.#expiresAt < wallMs ? this.#take(reapables.expired(wallMs, maxReaped)) : none
+    }
+    this.#nextMs = nowMs + reapMs
+    const paths = this.#take(reapables.due(wallMs, maxReaped, this.#looks))
     this.#looks += 1
-    const paths = due.map(({ path }) => path)
-    this.#full = paths.length === this.#limits.maxReaped ? paths : []
+    this.#full = paths.length === maxReaped ? paths : none
     return paths
+  }
+
+  /** When the next TTL ends, by the wall clock. Never while the deletion of that znode is on its way. */
+  get #expiresAt(): number {
+    const next = this.#tree.reapables.nextExpiring
+    const waits = next === undefined || this.#looks === 0 || this.#taken.get(next) === next.mzxid
+    return waits || this.#full.length > 0 ? Infinity : dueAt(next)
+  }
+
+  #take(due: readonly Znode[]): readonly string[] {
+    this.#taken = new Map(due.map((znode) => [znode, znode.mzxid]))
+    return due.map(({ path }) => path)
   }
 }

@@ -38,7 +38,7 @@ export function isReapable(znode: Znode, wallMs: number): boolean {
 }
 
 /** Returns the last moment at which a znode with a TTL must still exist. */
-function dueAt(znode: Znode): number {
+export function dueAt(znode: Znode): number {
   return znode.mtime + znode.reap
 }
 
@@ -54,6 +54,15 @@ export class Reapables {
   /** Number of znodes that will be reaped, now or later, if they do not change. */
   get size(): number {
     return this.#emptied.size + this.#heap.length
+  }
+
+  /** The childless znode whose TTL ends first. */
+  get nextExpiring(): Znode | undefined {
+    return this.#heap[0]
+  }
+
+  get hasEmptied(): boolean {
+    return this.#emptied.size > 0
   }
 
   /**
@@ -107,6 +116,13 @@ export class Reapables {
       if (found.done === true) kinds.splice(kind, 1)
       else due.push(found.value)
     }
+    return due
+  }
+
+  /** Returns up to `max` znodes whose TTL is over by this wall clock. */
+  expired(wallMs: number, max: number): Znode[] {
+    const due: Znode[] = []
+    for (const znode of this.#expired(wallMs)) if (due.push(znode) === max) break
     return due
   }
 

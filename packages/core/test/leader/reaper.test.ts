@@ -47,6 +47,27 @@ describe('the reaper', () => {
     expect(after(leader, 2_000, 1_501)).toEqual(['delete /t'])
   })
 
+  test('a znode is deleted when its TTL ends, without waiting for the next look, and only once', () => {
+    const leader = leading({ reapMs: 6_000 })
+    const session = leader.session()
+    expect(after(leader, 6_000)).toEqual([])
+    leader.write(session, create('/c', { mode: 'container' }), create('/c/1'), remove('/c/1'))
+    leader.write(
+      session,
+      create('/a', { mode: { ttlMs: 500 } }),
+      create('/b', { mode: { ttlMs: 700 } }),
+    )
+
+    expect(leader.processor.restsUntilMs).toBe(6_501)
+    expect(after(leader, 6_500)).toEqual([])
+    expect(after(leader, 6_501)).toEqual(['delete /a'])
+    leader.processor.tick(6_502, 7_502)
+    expect(leader.processor.waitingCount).toBe(0)
+    leader.applyAll()
+    expect(leader.processor.restsUntilMs).toBe(6_701)
+    expect(after(leader, 6_701)).toEqual(['delete /b'])
+  })
+
   test('D6: a set renews the TTL; a child keeps the znode, but does not renew it', () => {
     const leader = leading()
     const session = leader.session()
