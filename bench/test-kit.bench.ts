@@ -1,4 +1,5 @@
 /** The cost of `conclave/testing` for a test: to start an ensemble, and to advance its virtual time. */
+import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { median, medianRun, type Bench, type Figures } from './harness.ts'
 
@@ -31,6 +32,15 @@ async function measure(seconds: number): Promise<readonly Figures[]> {
     name: 'a minute of virtual time',
     conditions: '3 peers, idle',
     figures: await cost(() => group.advance(60_000)),
+  })
+  for (const peer of group.peers) {
+    const app = await join(peer, '/shop', { clock: group.clock })
+    app.schedule('report', '0 3 * * *', () => undefined)
+  }
+  results.push({
+    name: 'a day of virtual time',
+    conditions: '3 peers, a nightly job',
+    figures: await cost(() => group.advance(86_400_000)),
   })
   await group.close()
   return results

@@ -10,6 +10,8 @@ export interface Clock {
   nowMs(): number
   /** Milliseconds since 1970 on the wall clock, which can jump. */
   wallMs(): number
+  /** Idle time that a test has skipped. `wallMs` lacks it, since a jump there means that the machine has slept. */
+  readonly skippedMs?: number
   /** Calls back once, after `ms` or a little later. The returned function cancels that. */
   after(ms: number, callback: () => void): CancelTimer
   /** Calls back once, in the next turn of the event loop, after the I/O that is ready by then. */

@@ -17,7 +17,7 @@ const explanations: Readonly<Record<string, Explain>> = {
   NOT_EMPTY: (path) => `${path} has children; --recursive deletes them, too`,
   NO_AUTH: (path, command) =>
     command === 'dump'
-      ? `the dump is incomplete: this session may not read ${path}, its whole ACL, or some of its children; prove an identity with --auth-file. --skip-unreadable leaves out children that it may not read`
+      ? `the dump is incomplete: this session may not read ${path}, its whole ACL, or some of its children; prove an identity with --auth-file, --jaas-file or --tls-cert. --skip-unreadable leaves out children that it may not read`
       : `this session may not do that to ${path}; prove an identity with --auth-file, --jaas-file or --tls-cert`,
   BAD_VERSION: (path) => `${path} has another version; conclave stat shows it`,
 }

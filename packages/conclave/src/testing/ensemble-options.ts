@@ -1,8 +1,10 @@
 /** Checks the options of `ensemble()`, and makes the options of each peer from them. */
+import { isDate } from 'node:util/types'
 import type { Limits, Timing } from '@conclave/core/internal'
-import { integerOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import { flagOption, integerOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import type { EnsembleDiscovery } from '../options/discovery-options.ts'
 import { resolveOptions, type PeerOptions } from '../options/options.ts'
+import { defaultStartMs } from './virtual-time.ts'
 
 /** Options of `ensemble`. */
 export interface EnsembleOptions {
@@ -18,6 +20,15 @@ export interface EnsembleOptions {
    * Default: 1.
    */
   readonly seed?: number | undefined
+  /**
+   * What the wall clock shows at the start: a date, or ms since 1970. Default: 2023-11-14T22:13:20Z.
+   */
+  readonly startsAt?: Date | number | undefined
+  /**
+   * Lets virtual time pass no faster than real time, for code that waits for a real database or timer while it has a lock.
+   * Default: false.
+   */
+  readonly realTime?: boolean | undefined
   /** The option `timing` of `open`, for every peer. Default: those of `Timing`. */
   readonly timing?: Partial<Timing> | undefined
   /** The option `limits` of `open`, for every peer. Default: those of `Limits`. */
@@ -27,6 +38,8 @@ export interface EnsembleOptions {
 /** The checked options of an ensemble. */
 export interface EnsembleSettings {
   readonly seed: number
+  readonly startMs: number
+  readonly isRealTime: boolean
   readonly peers: readonly PeerOptions[]
 }
 
@@ -34,11 +47,12 @@ export interface EnsembleSettings {
 export const memoryHost = 'memory'
 
 const maxPeers = 9
+const startBounds = { min: 0, max: Date.UTC(10_000, 0), what: 'a Date, or ms since 1970' }
 
 /** Checks the options of `ensemble()`. Throws `BAD_OPTION` for the first invalid one. */
 export function resolveEnsembleOptions(given: EnsembleOptions = {}): EnsembleSettings {
   const bag = requireBag(given, 'the argument of ensemble()')
-  refuseUnknownKeys(bag, ['peers', 'discovery', 'seed', 'timing', 'limits'])
+  refuseUnknownKeys(bag, ['peers', 'discovery', 'seed', 'startsAt', 'realTime', 'timing', 'limits'])
   const { peers = 3, discovery = false, seed = 1, timing, limits } = given
   const policy = typeof discovery === 'boolean' ? {} : requireBag(discovery, 'option discovery')
   refuseUnknownKeys(policy, ['voters', 'replaceAfterMs'], 'discovery.')
@@ -51,7 +65,17 @@ export function resolveEnsembleOptions(given: EnsembleOptions = {}): EnsembleSet
   integerOption(seed, 'seed', { min: 0, max: Number.MAX_SAFE_INTEGER, what: 'a seed' })
   const ids = Array.from({ length: count }, (_, index) => index + 1)
   const ensemble = ids.map((id) => ({ id, host: memoryHost, port: id }))
-  return { seed, peers: ids.map((id) => replica ?? inMemory({ id, ensemble, timing, limits })) }
+  const { startsAt = defaultStartMs } = given
+  return {
+    seed,
+    startMs: integerOption(
+      isDate(startsAt) ? startsAt.getTime() : startsAt,
+      'startsAt',
+      startBounds,
+    ),
+    isRealTime: flagOption(given.realTime, 'realTime'),
+    peers: ids.map((id) => replica ?? inMemory({ id, ensemble, timing, limits })),
+  }
 }
 
 /** Returns the options of a replica. Its test, not `discover`, says where the others are. */

@@ -22,11 +22,15 @@ export class PeerClock implements Clock {
   }
 
   nowMs(): number {
-    return this.#time.nowMs
+    return this.#time.peerMs
   }
 
   wallMs(): number {
-    return this.#time.wallMs
+    return this.#time.wallMs - this.skippedMs
+  }
+
+  get skippedMs(): number {
+    return this.#time.skippedMs
   }
 
   after(ms: number, callback: () => void): () => void {

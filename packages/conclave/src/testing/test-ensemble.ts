@@ -11,6 +11,7 @@ import type { Peer } from '../peer/peer.ts'
 import { ApplicationSession } from '../session/application-session.ts'
 import { checkHistory, type CheckOptions } from './check-history.ts'
 import { memoryHost, type EnsembleSettings } from './ensemble-options.ts'
+import { IdleWatch } from './idle-watch.ts'
 import { RecordedSession } from './recorded-session.ts'
 import { Recorder } from './recorder.ts'
 import { TestMember, type Inside, type MemberDependencies } from './test-member.ts'
@@ -21,6 +22,8 @@ const messageUs = { from: 50, upTo: 250 }
 /** Time between two checks of the condition in `until`. */
 const lookMs = 5
 const defaultWithinMs = 60_000
+const timeoutNote =
+  'The time of this test is virtual, and does not wait for real timers or I/O; ensemble({ realTime: true }) does'
 
 /**
  * An ensemble in this process, in virtual time. Create it with `ensemble()`.
@@ -36,6 +39,7 @@ export class TestEnsemble implements AsyncDisposable {
    */
   readonly clock: Clock
   readonly #time: VirtualTime
+  readonly #idle = new IdleWatch()
   readonly #network: MemoryNetwork
   readonly #recorder: Recorder
   readonly #dependencies: MemberDependencies
@@ -47,14 +51,16 @@ export class TestEnsemble implements AsyncDisposable {
   #hasWarned = false
 
   /** @internal Call `ensemble()`, which also starts it. */
-  constructor({ seed, peers }: EnsembleSettings) {
+  constructor({ seed, peers, startMs, isRealTime }: EnsembleSettings) {
     this.seed = seed
-    const time = new VirtualTime((calls) => this.#warn(calls))
+    const idleMs = (): number => this.#idle.idleMs(this.#members, time)
+    const time = new VirtualTime((calls) => this.#warn(calls), { startMs, isRealTime, idleMs })
     const random = new Random(seed, 'delay-data')
     this.#time = time
     this.clock = {
       now: () => time.wallMs,
       sleep: (ms, signal) => time.sleep(ms, signal),
+      ...(isRealTime ? {} : { timeoutNote }),
     }
     this.#network = new MemoryNetwork((task) => {
       time.after(random.integer(messageUs.from, messageUs.upTo) / 1_000, task)
@@ -128,6 +134,7 @@ export class TestEnsemble implements AsyncDisposable {
 
   /** @internal */
   inside(id: number): Inside {
+    this.#idle.disable()
     return this.#member(id).inside
   }
 
@@ -159,17 +166,26 @@ export class TestEnsemble implements AsyncDisposable {
     { withinMs = defaultWithinMs }: { readonly withinMs?: number | undefined } = {},
   ): Promise<Exclude<T, false | null | undefined | 0 | ''>> {
     this.#refuseClosed('until()')
-    const endMs = this.#time.nowMs + withinMs
-    for (;;) {
-      const value = condition()
-      if (Boolean(value)) return value as Exclude<T, false | null | undefined | 0 | ''>
-      if (this.#time.nowMs >= endMs) {
-        throw new CoordinationError(
-          'TIMEOUT',
-          `until() waited ${withinMs} ms for ${String(condition)}`,
-        )
+    const time = this.#time
+    const beganMs = time.nowMs
+    const over = new AbortController()
+    // Bounds the jumps of the time.
+    if (withinMs > quietMs) time.sleep(withinMs, over.signal).catch(() => undefined)
+    try {
+      for (;;) {
+        const value = condition()
+        if (Boolean(value)) return value as Exclude<T, false | null | undefined | 0 | ''>
+        if (time.nowMs >= beganMs + withinMs) {
+          throw new CoordinationError(
+            'TIMEOUT',
+            `until() waited ${withinMs} ms for ${String(condition)}`,
+          )
+        }
+        // A condition may depend on the time itself, so only a long wait lets it jump.
+        await time.sleep(lookMs, undefined, time.nowMs > beganMs + quietMs)
       }
-      await this.#time.sleep(lookMs)
+    } finally {
+      over.abort()
     }
   }
 
@@ -193,14 +209,14 @@ export class TestEnsemble implements AsyncDisposable {
       if (groupOf.get(a) === groupOf.get(b)) this.#network.heal(a, b)
       else this.#network.silence(a, b)
     })
-    this.#time.flow()
+    this.#onFault()
   }
 
   /** Ends the partition. Messages that were held back arrive, if their link still exists. */
   heal(): void {
     this.#refuseClosed('heal()')
     this.#forPairs((a, b) => this.#network.heal(a, b))
-    this.#time.flow()
+    this.#onFault()
   }
 
   /**
@@ -209,7 +225,7 @@ export class TestEnsemble implements AsyncDisposable {
    */
   crash(id: number): void {
     this.#running(id, 'crash').crash()
-    this.#time.flow()
+    this.#onFault()
   }
 
   /** Starts a crashed or closed peer again, with the data on its disk. Returns the new peer. */
@@ -227,7 +243,7 @@ export class TestEnsemble implements AsyncDisposable {
     const member = this.#running(id, 'pause')
     if (member.isPaused) throw misuse(`pause(${id}): peer ${id} is paused already`)
     member.pause()
-    this.#time.flow()
+    this.#onFault()
   }
 
   /** Ends a pause. The peer now does everything that was due during the pause. */
@@ -235,7 +251,7 @@ export class TestEnsemble implements AsyncDisposable {
     const member = this.#running(id, 'resume')
     if (!member.isPaused) throw misuse(`resume(${id}): peer ${id} is not paused`)
     member.resume()
-    this.#time.flow()
+    this.#onFault()
   }
 
   /**
@@ -255,6 +271,7 @@ export class TestEnsemble implements AsyncDisposable {
     const member = this.#member(recorded.host.id)
     const { sessionId, timeoutMs } = recorded.local
     if (member.peer === recorded.host && member.isRunning) member.abandon(sessionId)
+    this.#idle.disturb(this.#time)
     const isOver = (): boolean =>
       this.#leading !== undefined &&
       this.#members.every((one) => !one.isReady || one.isPaused || !one.knows(sessionId))
@@ -302,6 +319,11 @@ export class TestEnsemble implements AsyncDisposable {
     this.#time.end(over)
     const running = this.#members.filter((member) => member.isRunning)
     await Promise.all(running.map((member) => member.close(over)))
+  }
+
+  #onFault(): void {
+    this.#idle.disturb(this.#time)
+    this.#time.flow()
   }
 
   get #leading(): TestMember | undefined {

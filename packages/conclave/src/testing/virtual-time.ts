@@ -3,10 +3,13 @@
  * awaits something of the ensemble. Each turn of the event loop runs one scheduled callback. So the test's
  * code can react before the next one, and the same test with the same seed always runs the same way.
  *
+ * While the ensemble is idle, the time jumps to the end of the next `sleep`. Peers see that only in the times of txns,
+ * so they owe no heartbeats for it.
+ *
  * No global is replaced and no real clock is read, so this works together with a test runner's fake timers.
  */
 // Imported, because the globals may be the fakes of a test runner.
-import { clearImmediate, setImmediate } from 'node:timers'
+import { clearImmediate, clearTimeout, setImmediate, setTimeout } from 'node:timers'
 import type { CoordinationError } from '@conclave/core'
 import { Scheduler } from '@conclave/sim'
 
@@ -15,8 +18,24 @@ import { Scheduler } from '@conclave/sim'
  * happens earlier, because this is twice the longest session timeout.
  */
 export const quietMs = 120_000
-/** The wall clock at the start of virtual time. */
-const epochWallMs = 1_700_000_000_000
+/** The wall clock at the start of virtual time, unless a test chooses another. */
+export const defaultStartMs = 1_700_000_000_000
+/** A shorter wait is not worth a jump. */
+const minSkipUs = 1_000_000
+/** After this time, a commit has reached all watches, and the test has reacted. */
+const settleUs = 20_000
+/** In real time, a call of the test waits at most this long for its first turn. */
+const realStepUs = 5_000
+
+/** How the time passes. */
+export interface TimeOptions {
+  /** The wall clock at the start, in ms since 1970. */
+  readonly startMs?: number
+  /** True if it must not run faster than real time. */
+  readonly isRealTime?: boolean
+  /** Returns for how long the peers would do nothing but send heartbeats, in ms. Without it, time never jumps. */
+  readonly idleMs?: () => number
+}
 
 /** A promise that the test awaits. `call` names it, or is `null` if the promise may never settle. */
 interface Awaited {
@@ -25,32 +44,53 @@ interface Awaited {
 }
 
 export class VirtualTime {
+  /** What peers, links and disks do. Its time lacks the jumps. */
   readonly #scheduler = new Scheduler()
+  /** The ends of sleeps, in the time of the test. */
+  readonly #sleeps = new Scheduler()
+  readonly #options: TimeOptions
+  #skippedUs = 0
+  /** The time of the peers before which it does not jump. */
+  #settledUs = 0
+  /** In real time: the virtual time that has passed without a real wait. */
+  #owedUs = 0
   readonly #onStandstill: (calls: readonly string[]) => void
   readonly #awaited = new Set<Awaited>()
   /** Rejects each running `sleep` when the ensemble is closed. */
   readonly #sleepers = new Set<(error: unknown) => void>()
   #flowsUntilMs = 0
-  /** The next turn, while time advances. */
+  /** The last turn that was scheduled, while time advances. */
   #next: NodeJS.Immediate | undefined
+  #realWait: NodeJS.Timeout | undefined
   #over: CoordinationError | undefined
 
   /** `onStandstill` gets the names of the waiting calls when time stops although they have no answer. */
-  constructor(onStandstill: (calls: readonly string[]) => void) {
+  constructor(onStandstill: (calls: readonly string[]) => void, options: TimeOptions = {}) {
     this.#onStandstill = onStandstill
+    this.#options = options
   }
 
   /** Milliseconds since the ensemble was created. */
   get nowMs(): number {
+    return this.#nowUs / 1_000
+  }
+
+  /** The monotonic clock of the peers, which does not jump. */
+  get peerMs(): number {
     return this.#scheduler.now / 1_000
+  }
+
+  /** The sum of all jumps, which are whole milliseconds. */
+  get skippedMs(): number {
+    return this.#skippedUs / 1_000
   }
 
   /** The wall clock, in ms since 1970. */
   get wallMs(): number {
-    return epochWallMs + Math.floor(this.nowMs)
+    return (this.#options.startMs ?? defaultStartMs) + Math.floor(this.nowMs)
   }
 
-  /** Calls back once, after `ms`. */
+  /** Calls back once, after `ms` of the peers' time. */
   after(ms: number, callback: () => void): void {
     this.#scheduler.after(Math.ceil(ms * 1_000), callback)
   }
@@ -59,6 +99,7 @@ export class VirtualTime {
   whileAwaited<T>(call: string | null, promise: Promise<T>, timeoutMs?: number): Promise<T> {
     const settled = promise.finally(() => {
       this.#awaited.delete(awaited)
+      if (call !== null) this.#unsettle()
       this.flow()
     })
     const awaited: Awaited = { call, settled }
@@ -69,9 +110,9 @@ export class VirtualTime {
 
   /**
    * Resolves after `ms`. Rejects if the ensemble is closed first, and with the reason of the signal as soon as
-   * it aborts.
+   * it aborts. A poll counts the time of the peers, and so lets the time jump.
    */
-  sleep(ms: number, signal?: AbortSignal): Promise<void> {
+  sleep(ms: number, signal?: AbortSignal, isPoll = false): Promise<void> {
     const slept = new Promise<void>((resolve, reject) => {
       if (this.#over !== undefined) {
         reject(this.#over)
@@ -91,10 +132,13 @@ export class VirtualTime {
       const abort = (): void => fail(signal?.reason)
       this.#sleepers.add(fail)
       signal?.addEventListener('abort', abort, { once: true })
-      this.after(ms, () => {
+      const wake = (): void => {
+        if (!isPoll) this.#unsettle()
         settle()
         resolve()
-      })
+      }
+      if (isPoll) this.after(ms, wake)
+      else this.#sleeps.at(this.#nowUs + Math.ceil(ms * 1_000), wake)
     })
     return this.whileAwaited(null, slept, ms)
   }
@@ -109,10 +153,15 @@ export class VirtualTime {
   /** Stops the time permanently. Later rejections of awaited promises do not count as unhandled. */
   end(error: CoordinationError): void {
     this.#over = error
-    this.#stop()
+    clearImmediate(this.#next)
+    clearTimeout(this.#realWait)
     for (const { settled } of this.#awaited) settled.catch(() => undefined)
     for (const wake of this.#sleepers) wake(error)
     this.#sleepers.clear()
+  }
+
+  get #nowUs(): number {
+    return this.#scheduler.now + this.#skippedUs
   }
 
   readonly #turn = (): void => {
@@ -120,16 +169,46 @@ export class VirtualTime {
       this.#next = undefined
       return
     }
+    this.#maybeSkip()
+    const latestUs = this.#options.isRealTime === true ? this.#nowUs + realStepUs : Infinity
+    const nextUs = Math.min(this.#scheduler.nextAt + this.#skippedUs, this.#sleeps.nextAt, latestUs)
+    if (nextUs > this.#flowsUntilMs * 1_000) {
+      this.#next = undefined
+      const calls = this.#calls()
+      if (calls.length > 0) this.#onStandstill(calls)
+      return
+    }
     // Schedule the next turn first, so that an error in a listener of the test does not stop the time.
-    this.#next = setImmediate(this.#turn)
-    if (this.#scheduler.runNext(this.#flowsUntilMs * 1_000)) return
-    this.#stop()
-    const calls = [...this.#awaited].flatMap(({ call }) => (call === null ? [] : [call]))
-    if (calls.length > 0) this.#onStandstill(calls)
+    this.#turnAfter(nextUs - this.#nowUs)
+    if (this.#scheduler.runNext(nextUs - this.#skippedUs)) return
+    this.#scheduler.runUntil(nextUs - this.#skippedUs)
+    this.#sleeps.runNext(nextUs)
   }
 
-  #stop(): void {
-    clearImmediate(this.#next)
-    this.#next = undefined
+  /** Schedules the turn after one that takes `us` of virtual time. */
+  #turnAfter(us: number): void {
+    if (this.#options.isRealTime === true) this.#owedUs += us
+    const ms = Math.floor(this.#owedUs / 1_000)
+    this.#owedUs -= ms * 1_000
+    if (ms === 0) this.#next = setImmediate(this.#turn)
+    else this.#realWait = setTimeout(this.#turn, ms)
+  }
+
+  #maybeSkip(): void {
+    const { idleMs, isRealTime = false } = this.#options
+    if (idleMs === undefined || isRealTime || this.#scheduler.now < this.#settledUs) return
+    const gapUs = this.#sleeps.nextAt - this.#nowUs
+    if (gapUs < minSkipUs || this.#sleeps.nextAt > this.#flowsUntilMs * 1_000) return
+    this.#unsettle()
+    if (this.#calls().length > 0) return
+    this.#skippedUs += Math.floor(Math.min(gapUs / 1_000, idleMs())) * 1_000
+  }
+
+  #unsettle(): void {
+    this.#settledUs = this.#scheduler.now + settleUs
+  }
+
+  #calls(): string[] {
+    return [...this.#awaited].flatMap(({ call }) => (call === null ? [] : [call]))
   }
 }

@@ -191,7 +191,7 @@ export class PeerCore {
     switch (event.type) {
       case 'tick':
         this.#state.tick(event.nowMs, event.dueMs)
-        this.#router.tick(event.nowMs, event.wallMs, event.appAliveMs)
+        this.#router.tick(event.nowMs, event.wallMs, event.appAliveMs, event.skippedMs)
         this.#formation?.tick(event.wallMs)
         return
       case 'link-up':

@@ -126,11 +126,11 @@ export class RequestRouter implements StateMachine {
   }
 
   /** Sets the clocks, first in every step. See `tick` in events.ts. */
-  tick(nowMs: number, wallMs: number, appAliveMs: number): void {
+  tick(nowMs: number, wallMs: number, appAliveMs: number, skippedMs = 0): void {
     this.#nowMs = nowMs
-    this.#wallMs = wallMs
+    this.#wallMs = wallMs + skippedMs
     this.#hosting.deadlines.tick(nowMs, wallMs, appAliveMs)
-    this.#processor?.tick(nowMs, wallMs, this.memoryZnodes)
+    this.#processor?.tick(nowMs, this.#wallMs, this.memoryZnodes)
   }
 
   handle(event: SessionEvent): void {

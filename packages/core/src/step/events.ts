@@ -20,7 +20,7 @@ export type Event =
    * Time has passed. This is the first event of every batch. `nowMs` is monotonic. `wallMs` is used for
    * the times in txns, and to notice that the machine slept. `appAliveMs`, on the clock of `nowMs`, is
    * when the application was last seen running, which proves the life of its sessions. `dueMs` is until when
-   * the driver meant to sleep, if it lets the peer rest.
+   * the driver meant to sleep, if it lets the peer rest. `skippedMs` is added to the times in txns, and is no sleep.
    */
   | {
       readonly type: 'tick'
@@ -28,6 +28,7 @@ export type Event =
       readonly wallMs: number
       readonly appAliveMs: number
       readonly dueMs?: number
+      readonly skippedMs?: number | undefined
     }
   /** Both connections of a link are open, and the handshake is done. A peer with discovery has named its directory. */
   | {

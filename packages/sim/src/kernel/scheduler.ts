@@ -29,6 +29,11 @@ export class Scheduler {
     return this.#now
   }
 
+  /** The time of the next action; `Infinity` if there is none. */
+  get nextAt(): Microseconds {
+    return this.#heap[0]?.at ?? Infinity
+  }
+
   /** Schedules `action`, after all actions for the same time. A time in the past means now. */
   at(time: Microseconds, action: () => void): void {
     this.#order += 1

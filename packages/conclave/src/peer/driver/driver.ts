@@ -297,7 +297,15 @@ export class Driver implements SessionHost {
     const nowMs = this.clock.nowMs()
     const wallMs = this.clock.wallMs()
     const appAliveMs = this.#guests?.aliveMs(nowMs) ?? nowMs
-    const tick: Event = { type: 'tick', nowMs, wallMs, appAliveMs, dueMs: this.#alarm.dueMs }
+    const { dueMs } = this.#alarm
+    const tick: Event = {
+      type: 'tick',
+      nowMs,
+      wallMs,
+      appAliveMs,
+      dueMs,
+      skippedMs: this.clock.skippedMs,
+    }
     // Before the step, because it can extend deadlines: a session must notice one that has passed (S8).
     this.#sessions.onTime()
     this.#guests?.onTime(nowMs, wallMs)
