@@ -68,6 +68,8 @@ const chapters: Record<string, Record<string, string>> = {
     PlanOptions: 'For `set()` of stored plans.',
     PlanListOptions: 'For `list()` of stored plans, and for `listPlans()`.',
     LockCall: 'For `app.lock()`.',
+    HoldCall: 'For the other calls that take a lock or a permit.',
+    TimeLimits: 'For locks, `once`, jobs and stored plans.',
     OnceCall: 'For `app.once()`.',
     PartitionOptions: 'For `app.partitions()`.',
     DiscoveryOptions: 'For `app.discover()`.',
@@ -80,6 +82,7 @@ const chapters: Record<string, Record<string, string>> = {
   },
   'Recipes on a single session': {
     QueueOptions: 'For the classes of locks, semaphores and elections.',
+    HolderOptions: 'For the classes of locks and semaphores.',
     LockOptions: 'For `new Lock()`.',
     ElectionOptions: 'For `new Election()`.',
     ScheduleOptions: 'For `new Schedule()`.',

@@ -106,6 +106,8 @@ test('the jobs of an app have metrics in prom-client and OpenTelemetry, and a jo
     failures_total: 1,
     duration_seconds_total: expect.closeTo(0.5) as number,
     last_success_timestamp_seconds: expect.closeTo(1_700_000_001.25, 0) as number,
+    skipped_total: 0,
+    last_loss_timestamp_seconds: expect.closeTo(1_700_000_002.25, 0) as number,
     overdue: 1,
     paused: 0,
   })

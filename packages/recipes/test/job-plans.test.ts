@@ -82,7 +82,7 @@ test('a job that has run for a future time says why it waits, and runs again wit
   await group.advance(65_000)
 
   expect(runCount).toBe(0)
-  expect(errors.map(String)).toEqual([expect.stringContaining(`delete the znode ${path}`)])
+  expect(errors.map(String)).toEqual([expect.stringContaining(`remove the job at ${path}`)])
   expect(app.health()).toMatchObject({ ok: true, works: [{ problem: 'overdue' }] })
   await session.delete(path)
   await group.until(() => runCount > 0)

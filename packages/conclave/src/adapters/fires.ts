@@ -11,7 +11,7 @@
 import { randomUUID } from 'node:crypto'
 import { CoordinationError, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { encodeName, systemClock, type App } from '@conclave/recipes'
+import { Deadline, encodeName, systemClock, type App } from '@conclave/recipes'
 
 /** A fire that a process asks for. */
 export interface Fire {
@@ -39,40 +39,37 @@ export async function claimFire(source: App | Session, fire: Fire): Promise<bool
   const path = childPath(fire.parent, encodeName(key, 'a fire'))
   const owner = `${randomUUID()} keepMs=${String(fire.keepMs)}`
   const askedMs = systemClock.now()
-  const over = new AbortController()
   const timeout = (): CoordinationError =>
     new CoordinationError(
       'TIMEOUT',
       `no answer within ${String(timeoutMs)} ms (timeoutMs) on who runs ${key}: this process skips it`,
       { outcome: 'unknown' },
     )
-  try {
-    const isOwn = await new Promise<boolean>((resolve, reject: (error: Error) => void) => {
-      const ask = async (session: Session, signal: AbortSignal): Promise<void> => {
+  const isOwn = await new Deadline({ timeoutMs }, systemClock, `fire ${key}`).during(
+    async ({ signal }) => {
+      for (;;) {
+        let session: Session | undefined
         try {
-          resolve(await claimIn(session, AbortSignal.any([signal, over.signal]), path, owner, fire))
+          if (isClosed(source)) return false
+          session = 'eachSession' in source ? await source.session({ signal }) : source
+          return await claimIn(session, signal, path, owner, fire)
         } catch (error) {
-          if (!signal.aborted || !('eachSession' in source)) reject(error as Error)
-          // A process that leaves runs nothing. Otherwise the app asks again in its next session.
-          else if (source.health().state === 'closed') resolve(false)
+          if (signal.aborted) throw timeout()
+          // The app asks again in its next session.
+          const hasNext = 'eachSession' in source && session?.alive.aborted === true
+          if (!hasNext && !isClosed(source)) throw error
         }
       }
-      systemClock.sleep(timeoutMs, over.signal).then(
-        () => reject(timeout()),
-        () => undefined,
-      )
-      if (!('eachSession' in source)) void ask(source, source.alive)
-      else {
-        const work = source.eachSession(`fire ${key}`, ask)
-        over.signal.addEventListener('abort', () => void work.stop(), { once: true })
-      }
-    })
-    // A paused process can read the answer before its timers run. By now the znode of another one may be gone.
-    if (isOwn && systemClock.now() - askedMs > timeoutMs) throw timeout()
-    return isOwn
-  } finally {
-    over.abort()
-  }
+    },
+  )
+  // A paused process can read the answer before its timers run. By now the znode of another one may be gone.
+  if (isOwn && systemClock.now() - askedMs > timeoutMs) throw timeout()
+  return isOwn
+}
+
+/** A process that leaves runs nothing. */
+function isClosed(source: App | Session): boolean {
+  return 'eachSession' in source && source.health().state === 'closed'
 }
 
 /** Creates the znode, until it is known whose it is. */
@@ -99,7 +96,8 @@ async function claimIn(
         hasTtls = false
         continue
       }
-      if (signal.aborted || (outcome !== 'unknown' && code !== 'BUSY')) throw error
+      if (signal.aborted || session.alive.aborted || (outcome !== 'unknown' && code !== 'BUSY'))
+        throw error
     }
     await systemClock.sleep(repeatMs, signal)
   }

@@ -45,6 +45,21 @@ export const jobMetrics: readonly JobMetric[] = [
     read: ({ lastDoneMs }) => (lastDoneMs === undefined ? undefined : lastDoneMs / 1_000),
   },
   {
+    name: 'conclave.job.skipped',
+    kind: 'counter',
+    unit: '{time}',
+    description: 'Scheduled times that this process has recorded as skipped.',
+    read: ({ skippedCount }) => skippedCount,
+  },
+  {
+    name: 'conclave.job.last_loss.timestamp',
+    kind: 'gauge',
+    unit: 's',
+    description:
+      'When a scheduled time was skipped last, or not done after its last attempt. Missing before that.',
+    read: ({ lastLossMs }) => (lastLossMs === undefined ? undefined : lastLossMs / 1_000),
+  },
+  {
     name: 'conclave.job.overdue',
     kind: 'gauge',
     unit: '',

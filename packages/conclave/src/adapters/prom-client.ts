@@ -8,6 +8,7 @@ import { inspected, readingsOf, type MonitoredPeer } from '../peer/inspection.ts
 import type { Peer } from '../peer/peer.ts'
 import { isShared, type SharedPeer } from '../peer/shared-peer.ts'
 import {
+  lockTimeouts,
   lockWaits,
   metricDefinitions,
   type MetricDefinition,
@@ -71,7 +72,8 @@ function peersOf(registry: Registry): RegisteredPeers {
     for (const metric of metricDefinitions) {
       const values = async (): Promise<object[]> =>
         (await added.read()).flatMap((readings) => valuesOf(metric, readings))
-      const isRepeated = (): boolean => added.hasShared && metric !== lockWaits
+      const isRepeated = (): boolean =>
+        added.hasShared && metric !== lockWaits && metric !== lockTimeouts
       registry.registerMetric(metricOf(metric, ['peer'], values, isRepeated))
     }
     registered.set(registry, peers)

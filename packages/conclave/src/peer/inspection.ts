@@ -8,9 +8,9 @@ import type { Driver } from './driver/driver.ts'
 import { publicSessionId } from '../session/local/session-results.ts'
 import type { Peer, Status } from './peer.ts'
 import type { SharedPeer } from './shared-peer.ts'
-import { countLockWaits, readLockWaits } from './lock-waits.ts'
+import { countLockWaits, readLockTimeouts, readLockWaits } from './lock-waits.ts'
 import { missing } from './ready-waits.ts'
-import { lockWaits, readMetrics, type Readings } from './readings.ts'
+import { lockTimeouts, lockWaits, readMetrics, type Readings } from './readings.ts'
 
 /** What the probes of an orchestrator need. */
 export interface Health {
@@ -75,7 +75,8 @@ export async function readingsOf(
 ): Promise<Readings & { readonly failure?: CoordinationError }> {
   try {
     const { id, values } = await peer.inspect({ about: 'metrics' })
-    return { id, values: new Map([...values, [lockWaits.name, readLockWaits()]]) }
+    const all = new Map(values).set(lockWaits.name, readLockWaits())
+    return { id, values: all.set(lockTimeouts.name, readLockTimeouts()) }
   } catch (failure) {
     if (failure instanceof CoordinationError && failure.code === 'UNIMPLEMENTED') {
       return { id: peer.id, values: new Map(), failure }

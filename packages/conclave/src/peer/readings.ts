@@ -223,7 +223,7 @@ const ofClients: readonly ReadMetric[] = [
 
 const metrics: readonly ReadMetric[] = [...ofEnsemble, ...ofData, ...ofTime, ...ofClients]
 
-/** The only metric that the application's thread reads: see lock-waits.ts. */
+/** The application's thread reads this metric and the next one: see lock-waits.ts. */
 export const lockWaits: MetricDefinition = {
   name: 'conclave.lock.wait.duration',
   kind: 'histogram',
@@ -231,8 +231,15 @@ export const lockWaits: MetricDefinition = {
   description: 'How long the locks and semaphores that this process got had to be waited for.',
 }
 
+export const lockTimeouts: MetricDefinition = {
+  name: 'conclave.lock.timeouts',
+  kind: 'counter',
+  unit: '{call}',
+  description: 'Waits of this process for a lock or a semaphore that have timed out.',
+}
+
 /** All metrics, without their values. */
-export const metricDefinitions: readonly MetricDefinition[] = [...metrics, lockWaits]
+export const metricDefinitions: readonly MetricDefinition[] = [...metrics, lockWaits, lockTimeouts]
 
 /** The values of a peer's metrics, by their names. */
 export interface Readings {

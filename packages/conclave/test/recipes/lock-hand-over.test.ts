@@ -29,7 +29,7 @@ test.each(['inline', 'worker'] as const)(
 
     await (await next).release()
     // A read waits for the earlier writes of its session.
-    expect(calls.indexOf('children')).toBeLessThan(calls.indexOf('create'))
+    expect(calls.slice(calls.indexOf('delete'), calls.indexOf('create'))).toContain('exists')
     await (await again).release()
   },
 )

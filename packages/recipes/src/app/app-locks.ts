@@ -1,29 +1,74 @@
-/** The named locks of an `App`. It adds to the recipe `Lock`: several names, re-entry, and a report of a wait for oneself. */
-import { CoordinationError, type Call, type Session } from '@conclave/core'
+/**
+ * The locks and semaphores of an `App`. Each call takes its lock in as many sessions as that needs, runs one attempt, and
+ * releases it. A handle is such a call, whose function lasts until `release()`.
+ */
+import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { callKeys, checkCallOptions, flagOption } from '@conclave/runtime'
-import type { HeldLock } from '../lock/held-lock.ts'
-import { Lock } from '../lock/lock.ts'
-import type { QueueOptions } from '../lock/queue.ts'
-import { ReadWriteLock } from '../lock/read-write-lock.ts'
+import { flagOption } from '@conclave/runtime'
+import {
+  checkHoldCall,
+  contend,
+  holdKeys,
+  type HoldCall,
+  type LockRequest,
+} from '../lock/contend.ts'
+import type { HeldLock, Holding } from '../lock/held-lock.ts'
+import { publishTimedOut } from '../lock/lock-waits.ts'
+import { lockRequest } from '../lock/lock.ts'
+import { ContenderQueue, type Contender, type QueueOptions } from '../lock/queue.ts'
+import { readRequest } from '../lock/read-write-lock.ts'
+import { checkSize, permitRequest } from '../lock/semaphore.ts'
+import {
+  after,
+  follow,
+  listen,
+  whenAborted,
+  type Abortable,
+  type FollowingSignal,
+} from '../support/abort-signals.ts'
+import { attempt, resultOf, type Task } from '../support/attempt.ts'
+import { Deadline } from '../support/deadline.ts'
+import { codeOf } from '../support/error-codes.ts'
+import type { Holder } from '../support/long-waits.ts'
 import { encodeName } from '../support/names.ts'
 import { checkFunction } from '../support/option-checks.ts'
+import { inSession } from '../support/sessions.ts'
+import { isWaitTimeout } from '../support/wait-timeout.ts'
 import { OwnWaits, type LockFunction } from './own-waits.ts'
-import { acquireAcross, runAcross, tryAcross, type Ran } from './owned-work.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
-import { Reentry } from './reentry.ts'
-import { lockSeveral, type HeldLocks, type LockOne } from './several-locks.ts'
+import { Entry, Reentry, type Held } from './reentry.ts'
+import { heldLocksOf, releaseAll, signalOfAll, takeAll, type HeldLocks } from './several-locks.ts'
 
 /** Options of `App.lock`. */
-export interface LockCall extends Call {
+export interface LockCall extends HoldCall {
   /**
-   * Lets the function, and whatever it calls, take the same lock again with this option. Such a call runs at once. Before
-   * Node 24, all promises of the process are slower while such a function runs. Default: false.
+   * Lets the function, and whatever it calls, take the same lock again with this option. Such calls run one after the
+   * other. Before Node 24, all promises of the process are slower while such a function runs. Default: false.
    */
   readonly reentrant?: boolean | undefined
 }
 
-const lockKeys = [...callKeys, 'reentrant']
+/** The result of a function that ran. */
+export interface Ran<T> {
+  /** What the function returned. */
+  readonly result: T
+}
+
+/** One lock that a call wants. */
+export interface Wanted {
+  /** For errors and reports: `lock invoice/7`. */
+  readonly what: string
+  readonly path: string
+  readonly isShared: boolean
+  readonly requestIn: (session: Session) => LockRequest
+}
+
+/** `wait`: until it is free. `try`: not for others, and by default only briefly for the ensemble. */
+type Mode = 'wait' | 'try'
+
+const lockKeys = [...holdKeys, 'reentrant']
+/** The default `timeoutMs` of a try. An election takes less. */
+const briefTimeoutMs = 4_000
 
 export class AppLocks {
   readonly #reconnecting: ReconnectingSession
@@ -32,7 +77,7 @@ export class AppLocks {
   readonly #ownWaits: OwnWaits
   readonly #reentry = new Reentry()
 
-  /** `path` is the parent of all locks. */
+  /** `path` is the one that the app has joined. */
   constructor(reconnecting: ReconnectingSession, path: string, options: QueueOptions) {
     this.#reconnecting = reconnecting
     this.#path = path
@@ -40,89 +85,223 @@ export class AppLocks {
     this.#ownWaits = new OwnWaits(reconnecting.clock, reconnecting.onError)
   }
 
-  lock<T>(name: string, fn: LockFunction<T>, call?: LockCall): Promise<T> {
-    const path = this.#pathOf(name)
-    const what = `lock ${name}`
-    checkFunction(fn, what)
-    if (call === undefined) return this.#run(name, path, fn, call)
-    const { isReentrant, limits } = checked(call)
-    if (!isReentrant) return this.#run(name, path, fn, limits)
-    const begin = (held: HeldLock): Promise<T> => this.#reentry.begin(name, fn, held)
-    return this.#reentry.enter(name, fn) ?? this.#run(name, path, begin, limits)
+  /** Returns the lock with this name, for one owner or for readers. Throws `BAD_ARGUMENT` for an invalid name. */
+  named(name: string, isShared = false): Wanted {
+    const path = this.#pathOf('locks', name)
+    const what = `${isShared ? 'read ' : ''}lock ${name}`
+    const requestOf = isShared ? readRequest : lockRequest
+    const requestIn = (session: Session): LockRequest =>
+      requestOf(new ContenderQueue(session, path, this.#options), what)
+    return { what, path, isShared, requestIn }
   }
 
-  lockAll<T>(
+  /** Returns a permit of the semaphore with this name. */
+  permit(name: string, size: number): Wanted {
+    const path = this.#pathOf('semaphores', name)
+    const what = `semaphore ${name}`
+    checkSize(size)
+    const requestIn = (session: Session): LockRequest =>
+      permitRequest(session, path, size, this.#options, what)
+    return { what, path, isShared: true, requestIn }
+  }
+
+  /** Runs `fn` with the lock `names`, or with all of them. */
+  lock<T>(
+    names: string | readonly string[],
+    fn: (held: never) => T | PromiseLike<T>,
+    given: LockCall | undefined,
+    mode: Mode,
+  ): Promise<Ran<T> | undefined> {
+    const call = checkHoldCall(given, lockKeys)
+    const isReentrant = flagOption(given?.reentrant, 'reentrant')
+    if (Array.isArray(names))
+      return this.#runAll(
+        names as readonly string[],
+        fn as (held: HeldLocks) => T,
+        call,
+        mode,
+        isReentrant,
+      )
+    const [name, run] = [names as string, fn as LockFunction<T>]
+    if (!isReentrant) return this.run(this.named(name), run, call, mode)
+    checkFunction(fn, `lock ${name}`)
+    return this.#runAll([name], ({ owner }) => run(owner(name) as HeldLock), call, mode, true)
+  }
+
+  /** Runs `fn` with one lock. Returns `undefined` if a try finds it taken. `call` is checked. */
+  run<T>(
+    wanted: Wanted,
+    fn: LockFunction<T>,
+    call: HoldCall,
+    mode: Mode,
+  ): Promise<Ran<T> | undefined> {
+    const { what } = wanted
+    checkFunction(fn, what)
+    return this.#reconnecting.owning(what, async () => {
+      const held = await this.#take(wanted, this.#deadline(what, call, mode), mode)
+      if (held === undefined) return undefined
+      const task = this.#task(what, 'call', held.ending, call)
+      const ending = await attempt(this.#reconnecting.calls, task, () =>
+        this.#ownWaits.hold(wanted, fn, held),
+      )
+      await held.release()
+      return { result: resultOf(ending) }
+    })
+  }
+
+  /** Returns a lock that the caller releases; `undefined` if a try finds it taken. */
+  acquire(wanted: Wanted, given: HoldCall | undefined, mode: Mode): Promise<HeldLock | undefined> {
+    const { what } = wanted
+    const call = checkHoldCall(given)
+    return this.#reconnecting.owning(what, async () => {
+      const held = await this.#take(wanted, this.#deadline(what, call, mode), mode)
+      if (held !== undefined) this.#reconnecting.keepOwning(what, this.#keep(what, held, call))
+      return held
+    })
+  }
+
+  /** Reads who has the lock. */
+  async holder(name: string, options: ReadOptions | undefined): Promise<Contender | undefined> {
+    const { what, requestIn } = this.named(name)
+    return this.#reconnecting.during(what, options, (signal) =>
+      inSession(this.#reconnecting, signal, async (session) => {
+        const { queue } = requestIn(session)
+        return (await queue.describe(await queue.holders(1, { read: options?.read, signal })))[0]
+      }),
+    )
+  }
+
+  /** Takes the lock from those that have it. */
+  async forceRelease(name: string, call: Call | undefined): Promise<readonly Contender[]> {
+    const { what, requestIn } = this.named(name)
+    // In one session: a second try could remove the next owner.
+    return this.#reconnecting.during(what, call, async (signal) =>
+      requestIn(await this.#reconnecting.session(signal)).queue.removeHolders(signal),
+    )
+  }
+
+  #runAll<T>(
     names: readonly string[],
     fn: (held: HeldLocks) => T | PromiseLike<T>,
-    call: LockCall = {},
-  ): Promise<T> {
+    call: HoldCall,
+    mode: Mode,
+    isReentrant: boolean,
+  ): Promise<Ran<T> | undefined> {
     if (names.length === 0) {
       throw new CoordinationError('BAD_ARGUMENT', 'lock got an empty list: pass at least one name')
     }
-    for (const name of names) this.#pathOf(name)
-    const what = 'a lock of several names'
+    for (const name of names) this.#pathOf('locks', name)
+    const what = `lock ${names.slice(0, 3).join(', ')}${names.length > 3 ? ', …' : ''}`
     checkFunction(fn, what)
-    const { isReentrant: reentrant, limits } = checked(call)
-    const lockOne: LockOne = (name, run, rest) => this.lock(name, run, { ...rest, reentrant })
-    return lockSeveral(lockOne, this.#reconnecting.clock, names, fn, limits)
+    // Now: after a wait, the calling function may have ended.
+    const outer = new Map(isReentrant ? names.map((name) => [name, this.#reentry.find(name)]) : [])
+    return this.#reconnecting.owning(what, async () => {
+      const deadline = this.#deadline(what, call, mode)
+      const locks = await takeAll(names, (name, lost) => {
+        const entry = outer.get(name)
+        if (entry?.isOver === false) return deadline.during((signal) => entry.enter(signal))
+        return this.#take(this.named(name), deadline, mode, lost)
+      })
+      if (locks === undefined) return undefined
+      const signal = signalOfAll(locks)
+      const task = this.#task(what, 'call', signal, call)
+      const ending = await attempt(this.#reconnecting.calls, task, () =>
+        this.#callWith(locks, signal, fn, isReentrant),
+      )
+      signal.abort(new CoordinationError('ABORTED', 'the locks were released'))
+      await releaseAll(locks)
+      return { result: resultOf(ending) }
+    })
   }
 
-  acquire(name: string, call: Call | undefined): Promise<HeldLock> {
-    const ask = this.#asking(this.#pathOf(name))
-    const acquired = acquireAcross(this.#reconnecting, `lock ${name}`, ask, call)
-    return this.#ownWaits.watch(name, false, acquired)
-  }
-
-  async tryLock<T>(name: string, fn: LockFunction<T>, call?: Call): Promise<Ran<T> | undefined> {
-    const path = this.#pathOf(name)
-    const what = `lock ${name}`
-    checkFunction(fn, what)
-    return tryAcross(
-      this.#reconnecting,
-      what,
-      (session, limits) => new Lock(session, path, this.#options).tryAcquire(limits),
-      (held) => this.#ownWaits.hold(name, false, fn, held),
-      call,
+  #callWith<T>(
+    locks: ReadonlyMap<string, Held>,
+    signal: FollowingSignal,
+    fn: (held: HeldLocks) => T | PromiseLike<T>,
+    isReentrant: boolean,
+  ): Promise<T> {
+    const entries = isReentrant ? Array.from(locks, ([name, held]) => new Entry(name, held)) : []
+    const given = isReentrant ? new Map(entries.map(({ name, held }) => [name, held])) : locks
+    const call = (): T | PromiseLike<T> => fn(heldLocksOf(given, signal))
+    const all = Array.from(locks, ([name, held]) => [this.named(name), held] as const)
+    return this.#ownWaits.holdAll(all, () =>
+      isReentrant ? this.#reentry.run(entries, call) : call(),
     )
   }
 
-  readLock<T>(name: string, fn: LockFunction<T>, call: Call | undefined): Promise<T> {
-    const path = this.#pathOf(name)
-    const what = `read lock ${name}`
-    checkFunction(fn, what)
-    const running = runAcross<T, HeldLock>(
-      this.#reconnecting,
-      what,
-      (session, limits) => new ReadWriteLock(session, path, this.#options).read.acquire(limits),
-      (held) => this.#ownWaits.hold(name, true, fn, held),
-      call,
-    )
-    return this.#ownWaits.watch(name, true, running)
+  /** Takes one lock. If the session ends, the wait goes on in the next one, at the end of the queue. */
+  async #take(
+    wanted: Wanted,
+    deadline: Deadline,
+    mode: Mode,
+    lost?: Abortable,
+  ): Promise<Holding | undefined> {
+    const reconnecting = this.#reconnecting
+    const { what, path, requestIn } = wanted
+    const turn = { waits: mode === 'wait', timeoutMs: deadline.timeoutMs }
+    const taking = deadline.during((signal) => {
+      if (lost?.aborted === true) signal.abort(lost.reason)
+      else if (lost !== undefined) signal.onRelease(listen(lost, () => signal.abort(lost.reason)))
+      return inSession(reconnecting, signal, (session) => contend(requestIn(session), signal, turn))
+    })
+    const endWait = turn.waits
+      ? reconnecting.longWaits.begin(what, () => this.#holderOf(wanted))
+      : undefined
+    try {
+      const held = await (turn.waits ? this.#ownWaits.watch(wanted, taking) : taking)
+      endWait?.(true)
+      return held
+    } catch (error) {
+      endWait?.(false)
+      if (codeOf(error) !== 'TIMEOUT' || isWaitTimeout(error)) throw error
+      // It has timed out between two sessions.
+      publishTimedOut(path)
+      throw reconnecting.silenceError({ ...turn, what, path })
+    }
   }
 
-  #run<T>(name: string, path: string, fn: LockFunction<T>, call: Call | undefined): Promise<T> {
-    const running = runAcross<T, HeldLock>(
-      this.#reconnecting,
-      `lock ${name}`,
-      this.#asking(path),
-      (held) => this.#ownWaits.hold(name, false, fn, held),
-      call,
-    )
-    return this.#ownWaits.watch(name, false, running)
+  /** Holds an acquired lock until it is released, its session ends, or the app has waited for it long enough. */
+  async #keep(what: string, held: Holding, call: HoldCall): Promise<void> {
+    const { calls, clock, closing, onError } = this.#reconnecting
+    const over = follow(held.sessionAlive)
+    held.onRelease(() => over.abort(undefined))
+    const giveUp = (): void => {
+      const { handleMs } = this.#reconnecting
+      after(clock, handleMs, over, () => {
+        const message = `${what} was not released within ${String(handleMs)} ms after close() had aborted its signal, so close() has freed it; call release() when the signal aborts`
+        onError(new CoordinationError('TIMEOUT', message), what)
+        over.abort(undefined)
+      })
+    }
+    if (closing.aborted) giveUp()
+    else over.onRelease(closing.onAbort(giveUp))
+    await attempt(calls, this.#task(what, 'handle', held.ending, call), () => whenAborted(over))
+    over.abort(undefined)
+    await held.release()
   }
 
-  #asking(path: string): (session: Session, call: Call) => Promise<HeldLock> {
-    return (session, call) => new Lock(session, path, this.#options).acquire(call)
+  async #holderOf({ requestIn }: Wanted): Promise<Holder | undefined> {
+    const session = this.#reconnecting.present
+    if (session?.state !== 'connected') return undefined
+    const { queue, size } = requestIn(session)
+    const names = await queue.holders(size ?? 1)
+    const [first] = await queue.describe(names.slice(0, 1))
+    // A semaphore is only stuck if none of its permits moves.
+    return first && { key: names.at(-1)?.path ?? '', id: first.id }
   }
 
-  #pathOf(name: string): string {
-    return childPath(this.#path, encodeName(name, 'one of the locks'))
+  #task(name: string, kind: Task['kind'], signal: FollowingSignal, limits: HoldCall): Task {
+    return { name, kind, signal, stopping: this.#reconnecting.closing, limits }
   }
-}
 
-/** Returns the parts of a call. Throws `BAD_OPTION` if it is invalid. */
-function checked(call: LockCall): { isReentrant: boolean; limits: Call } {
-  checkCallOptions(call, lockKeys)
-  const { reentrant, signal, timeoutMs } = call
-  return { isReentrant: flagOption(reentrant, 'reentrant'), limits: { signal, timeoutMs } }
+  #deadline(what: string, call: Call, mode: Mode): Deadline {
+    const { clock, closing } = this.#reconnecting
+    const limits =
+      mode === 'try' ? { signal: call.signal, timeoutMs: call.timeoutMs ?? briefTimeoutMs } : call
+    return new Deadline(limits, clock, what, closing)
+  }
+
+  #pathOf(kind: string, name: string): string {
+    return childPath(childPath(this.#path, kind), encodeName(name, `one of the ${kind}`))
+  }
 }

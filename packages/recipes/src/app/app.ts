@@ -3,40 +3,46 @@
  * present session. What goes on for longer than a session is in reconnecting-session.ts.
  */
 import type { Call, ReadOptions, Session } from '@conclave/core'
-import { childPath } from '@conclave/core/internal'
+import { assert, childPath } from '@conclave/core/internal'
 import { callKeys, checkCallOptions, checkOptions, isBag } from '@conclave/runtime'
 import { Barrier } from '../barrier/barrier.ts'
 import { Cache, type CacheOptions } from '../cache/cache.ts'
-import type { Clock } from '../support/clock.ts'
 import { Election } from '../election/election.ts'
 import type { Leader } from '../election/leader-changes.ts'
 import type { Leadership } from '../election/leadership.ts'
-import type { Entropy } from '../support/entropy.ts'
 import type { Discovery, DiscoveryOptions } from '../group/discovery.ts'
 import { Group, type MemberChange } from '../group/group.ts'
 import type { Member, MemberDetails } from '../group/member.ts'
-import type { HeldLock } from '../lock/held-lock.ts'
-import type { QueueOptions } from '../lock/queue.ts'
-import { Semaphore } from '../lock/semaphore.ts'
-import { encodeName } from '../support/names.ts'
 import type { OnceCall } from '../jobs/once/once-call.ts'
 import type { OnceRecord } from '../jobs/once/once.ts'
+import type { JobFunction } from '../jobs/runs/perform-run.ts'
+import type { JobOptions } from '../jobs/schedule/schedule.ts'
+import type { When } from '../jobs/times/scheduled-times.ts'
+import { checkHoldCall, type HoldCall } from '../lock/contend.ts'
+import type { HeldLock } from '../lock/held-lock.ts'
+import type { Contender, QueueOptions } from '../lock/queue.ts'
+import type { PartitionWork } from '../partitions/partition-run.ts'
+import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
+import { follow } from '../support/abort-signals.ts'
+import { attempt } from '../support/attempt.ts'
+import type { Clock } from '../support/clock.ts'
+import type { Entropy } from '../support/entropy.ts'
+import { encodeName } from '../support/names.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import type { Owner } from '../support/owner.ts'
 import { certainty } from '../support/ownership.ts'
-import type { PartitionWork } from '../partitions/partition-run.ts'
-import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
 import type { Problem } from '../support/problem.ts'
-import type { JobFunction } from '../jobs/schedule/attempt.ts'
-import type { JobOptions } from '../jobs/schedule/schedule.ts'
-import type { When } from '../jobs/schedule/scheduled-times.ts'
 import { inSession } from '../support/sessions.ts'
 import { Counter } from '../value/counter.ts'
 import { Value, type ValueOptions } from '../value/value.ts'
-import { AppLocks, type LockCall } from './app-locks.ts'
+import { AppLocks, type LockCall, type Ran } from './app-locks.ts'
 import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
-import { leadOnce, runAcross, type Ran } from './owned-work.ts'
-import type { CloseOptions, ReconnectingSession } from './reconnecting-session.ts'
+import { Leading } from './leading.ts'
+import {
+  defaultCloseMs,
+  type CloseOptions,
+  type ReconnectingSession,
+} from './reconnecting-session.ts'
 import {
   beginSchedules,
   type PlanFunction,
@@ -53,9 +59,6 @@ import type {
   WorkOptions,
 } from './work.ts'
 
-/** The time that `close` gives to functions that still run, in ms. */
-const defaultCloseMs = 10_000
-
 /** The work that announces this process to the others. */
 const announcing = 'member'
 
@@ -70,7 +73,7 @@ export interface AppHealth {
   readonly state: 'connected' | 'suspended' | 'opening' | 'closed'
   /** Why the last attempt to open a session failed; `undefined` if it did not. */
   readonly error: unknown
-  /** The work that goes on, such as that of `lead`. Also `member`, if the others cannot see this process. */
+  /** The work that goes on, such as that of `lead`. Also locks that are stuck, and `member` if the others cannot see this process. */
   readonly works: readonly WorkHealth[]
 }
 
@@ -88,7 +91,7 @@ export class App implements AsyncDisposable {
     this.path = path
     this.id = id
     this.#reconnecting = reconnecting
-    this.#locks = new AppLocks(reconnecting, childPath(path, 'locks'), this.#queueOptions)
+    this.#locks = new AppLocks(reconnecting, path, this.#queueOptions)
     reconnecting.eachSession(announcing, async (session, signal) => {
       const membership = await new Group(session, this.#membersPath, this.#around).join({
         name: id,
@@ -109,9 +112,16 @@ export class App implements AsyncDisposable {
   eachSession(name: string, work: SessionWork, options?: WorkOptions): Work {
     checkFunction(work, name)
     checkOptions(options, ['isEndless'], name)
-    const supervised: SupervisedWork = (session, signal, supervisor) =>
-      supervisor.run(name, signal, () => work(session, signal))
-    return this.#reconnecting.eachSession(name, supervised, options)
+    const supervised: SupervisedWork = async (session, signal, supervisor) => {
+      const own = follow(session.alive)
+      const task = { name, kind: 'lasting', signal: own, stopping: signal } as const
+      const ending = await attempt(supervisor, task, () => work(session, own.signal))
+      own.release()
+      if (ending.state === 'failed') throw ending.error
+    }
+    return this.#reconnecting
+      .eachSession(name, supervised, { isEndless: options?.isEndless })
+      .handle()
   }
 
   /**
@@ -127,8 +137,8 @@ export class App implements AsyncDisposable {
    * Waits for the lock `name`, such as `invoice/7`, and runs `fn` with it. Releases the lock after `fn` has settled.
    * Returns what `fn` returns.
    *
-   * `fn` must end when its signal aborts: then another member can soon have the lock. `call` limits the wait. If the
-   * session ends during the wait, it goes on in the next one.
+   * `fn` must end when its signal aborts: then another member can soon have the lock. `timeoutMs` limits the wait, and
+   * `maxRunMs` the function. If the session ends during the wait, it goes on in the next one.
    */
   lock<T>(name: string, fn: (held: HeldLock) => T | PromiseLike<T>, call?: LockCall): Promise<T>
   /** For wrappers: `Parameters<App['lock']>` takes the last overload. `fn` gets what one of the others says. */
@@ -142,17 +152,15 @@ export class App implements AsyncDisposable {
     fn: (held: HeldLock & HeldLocks) => T | PromiseLike<T>,
     call?: LockCall,
   ): Promise<T> {
-    const run = fn as (held: HeldLock | HeldLocks) => T | PromiseLike<T>
-    if (Array.isArray(name)) return this.#locks.lockAll(name as readonly string[], run, call)
-    return this.#locks.lock(name as string, run, call)
+    return awaited(await this.#locks.lock(name, fn, call, 'wait')).result
   }
 
   /**
    * Waits for the lock `name` and returns it, for code that is no function: `await using held = await
-   * app.acquire('invoice/7')`. Release it, or leave the block. It ends with its session.
+   * app.acquire('invoice/7')`. Release it, or leave the block: also after its signal has aborted, others wait for that.
    */
-  async acquire(name: string, call?: Call): Promise<HeldLock> {
-    return this.#locks.acquire(name, call)
+  async acquire(name: string, call?: HoldCall): Promise<HeldLock> {
+    return awaited(await this.#locks.acquire(this.#locks.named(name), call, 'wait'))
   }
 
   /**
@@ -161,12 +169,26 @@ export class App implements AsyncDisposable {
    * Rejects with `TIMEOUT` and the reason if the ensemble does not answer within `timeoutMs`, for example because it has
    * no quorum. Default: 4,000.
    */
-  tryLock<T>(
+  async tryLock<T>(
     name: string,
     fn: (held: HeldLock) => T | PromiseLike<T>,
-    call?: Call,
+    call?: HoldCall,
   ): Promise<Ran<T> | undefined> {
-    return this.#locks.tryLock(name, fn, call)
+    return this.#locks.run(this.#locks.named(name), fn, checkHoldCall(call), 'try')
+  }
+
+  /** Runs `fn` with all of these locks if all are free. Otherwise like `tryLock()`. */
+  async tryLockAll<T>(
+    names: readonly string[],
+    fn: (held: HeldLocks) => T | PromiseLike<T>,
+    call?: HoldCall,
+  ): Promise<Ran<T> | undefined> {
+    return this.#locks.lock([names].flat(), fn, checkHoldCall(call), 'try')
+  }
+
+  /** Returns the lock `name` if it is free, as `acquire()` does. Otherwise like `tryLock()`. */
+  async tryAcquire(name: string, call?: HoldCall): Promise<HeldLock | undefined> {
+    return this.#locks.acquire(this.#locks.named(name), call, 'try')
   }
 
   /**
@@ -176,9 +198,20 @@ export class App implements AsyncDisposable {
   async readLock<T>(
     name: string,
     fn: (held: HeldLock) => T | PromiseLike<T>,
-    call?: Call,
+    call?: HoldCall,
   ): Promise<T> {
-    return this.#locks.readLock(name, fn, call)
+    return awaited(
+      await this.#locks.run(this.#locks.named(name, true), fn, checkHoldCall(call), 'wait'),
+    ).result
+  }
+
+  /** Runs `fn` as a reader if no writer has the lock or waits for it. Otherwise like `tryLock()`. */
+  async tryReadLock<T>(
+    name: string,
+    fn: (held: HeldLock) => T | PromiseLike<T>,
+    call?: HoldCall,
+  ): Promise<Ran<T> | undefined> {
+    return this.#locks.run(this.#locks.named(name, true), fn, checkHoldCall(call), 'try')
   }
 
   /** Runs `fn` with one of the `size` permits of the semaphore `name`. Otherwise like `lock()`. */
@@ -186,16 +219,31 @@ export class App implements AsyncDisposable {
     name: string,
     size: number,
     fn: (held: HeldLock) => T | PromiseLike<T>,
-    call?: Call,
+    call?: HoldCall,
   ): Promise<T> {
-    const path = this.#pathOf('semaphores', name)
-    return runAcross(
-      this.#reconnecting,
-      `semaphore ${name}`,
-      (session, limits) => new Semaphore(session, path, size, this.#queueOptions).acquire(limits),
-      fn,
-      call,
-    )
+    return awaited(
+      await this.#locks.run(this.#locks.permit(name, size), fn, checkHoldCall(call), 'wait'),
+    ).result
+  }
+
+  /** Runs `fn` with a permit if one is free. Otherwise like `tryLock()`. */
+  async trySemaphore<T>(
+    name: string,
+    size: number,
+    fn: (held: HeldLock) => T | PromiseLike<T>,
+    call?: HoldCall,
+  ): Promise<Ran<T> | undefined> {
+    return this.#locks.run(this.#locks.permit(name, size), fn, checkHoldCall(call), 'try')
+  }
+
+  /** Reads who has the lock `name`: of several readers, the first. Returns `undefined` if it is free. */
+  holder(name: string, options?: ReadOptions): Promise<Contender | undefined> {
+    return this.#locks.holder(name, options)
+  }
+
+  /** Takes the lock `name` from those that have it, in any process. See `Lock.forceRelease`. */
+  forceRelease(name: string, call?: Call): Promise<readonly Contender[]> {
+    return this.#locks.forceRelease(name, call)
   }
 
   /**
@@ -207,13 +255,11 @@ export class App implements AsyncDisposable {
     const path = this.#pathOf('leaders', name)
     const work = `lead ${name}`
     checkFunction(fn, work)
+    const leading = new Leading(work, fn, this.#reconnecting.clock)
     const lead: SupervisedWork = (session, signal, supervisor) =>
-      leadOnce(
-        new Election(session, path, this.#queueOptions),
-        (leadership) => supervisor.run(work, leadership.signal, () => fn(leadership)),
-        signal,
-      )
-    return this.#reconnecting.eachSession(work, lead, { isEndless: true })
+      leading.lead(new Election(session, path, this.#queueOptions), supervisor, signal)
+    const options = { isEndless: true, problem: () => leading.problem, identity: [fn] }
+    return this.#reconnecting.eachSession(work, lead, options).handle()
   }
 
   /** Returns the member that is the leader `name`, and what it has published. Returns `undefined` if there is none. */
@@ -239,18 +285,15 @@ export class App implements AsyncDisposable {
     checkPartitions(options)
     checkFunction(work, `partitions ${name}`)
     const nameOf = (partition: Partition): string => `partition ${String(partition)} of ${name}`
-    const onError = (error: unknown, partition: Partition): void =>
-      this.#reconnecting.onError(error, nameOf(partition))
     let partitioner: Partitioner<Partition> | undefined
     const share: SupervisedWork = (session, signal, supervisor) => {
-      partitioner = new Partitioner(session, path, { ...options, ...this.#around, onError })
-      return partitioner.run<Checkpoint>(
-        (owner) => supervisor.run(nameOf(owner.partition), owner.signal, () => work(owner)),
-        signal,
-      )
+      partitioner = new Partitioner(session, path, { ...options, ...this.#around })
+      return partitioner.runFor(supervisor, nameOf, work, signal)
     }
     const problem = (): Problem | undefined => partitioner?.problem
-    return this.#reconnecting.eachSession(`partitions ${name}`, share, { problem })
+    return this.#reconnecting
+      .eachSession(`partitions ${name}`, share, { problem, identity: [work] })
+      .handle()
   }
 
   /** Returns all processes that have joined and whose sessions live, the oldest first. */
@@ -303,7 +346,7 @@ export class App implements AsyncDisposable {
   /** Waits until `size` calls wait at the barrier `name`; then they go on together. See `Barrier.wait`. */
   async barrier(name: string, size: number, call?: Call): Promise<void> {
     const path = this.#pathOf('barriers', name)
-    await new Barrier(this.#reconnecting, path, size, this.#around).wait(call)
+    await new Barrier(this.#reconnecting, path, size, this.#queueOptions).wait(call)
   }
 
   /** Returns a number that all members count up and down. Each `add` counts once, whatever fails. */
@@ -344,7 +387,7 @@ export class App implements AsyncDisposable {
     return beginJob(this.#member, name, when, fn, options)
   }
 
-  /** Returns the figures of each job of `schedule`, for metrics. Asks nothing of the ensemble. */
+  /** Returns the figures of each job of `schedule` and each function of `schedules`, for metrics. Asks nothing of the ensemble. */
   jobStats(): readonly JobStats[] {
     return this.#reconnecting.jobStats
   }
@@ -399,11 +442,11 @@ export class App implements AsyncDisposable {
   }
 
   /**
-   * Aborts the signals of all functions and waits until they have ended, then frees what they owned, then closes the
-   * session. Calling it again has no effect. With `graceMs`, runs of jobs may finish first.
+   * Aborts the signals of all functions and handles, waits until they have ended, frees what they owned, and closes the
+   * session. Calling it again has no effect. With `graceMs`, locks, `once` and runs of jobs may finish first.
    *
    * Rejects with `TIMEOUT` if a function still runs after `timeoutMs`. Default: 10,000. Such a function keeps what it
-   * owns; the session is closed when it ends.
+   * owns; the session is closed when it ends. A handle that is not released by then is freed, and reported.
    */
   async close(call: CloseOptions = {}): Promise<void> {
     // A listener of a signal or an event passes something else.
@@ -446,4 +489,9 @@ export class App implements AsyncDisposable {
   #pathOf(kind: string, name: string): string {
     return childPath(childPath(this.path, kind), encodeName(name, `one of the ${kind}`))
   }
+}
+
+function awaited<T>(taken: T | undefined): T {
+  assert(taken !== undefined, 'a call that waits is never sent away')
+  return taken
 }

@@ -2,17 +2,14 @@
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { checkOptions } from '@conclave/runtime'
-import { orAborted } from '../support/abort-signals.ts'
-import { encodeName } from '../support/names.ts'
 import { checkOnceCall, type OnceCall } from '../jobs/once/once-call.ts'
-import { OnceRun, valueOf } from '../jobs/once/once-run.ts'
+import { OnceRun } from '../jobs/once/once-run.ts'
 import { Once, type OnceRecord } from '../jobs/once/once.ts'
-import { checkFunction } from '../support/option-checks.ts'
-import type { Owner } from '../support/owner.ts'
-import type { JobFunction } from '../jobs/schedule/attempt.ts'
-import type { JobRecord } from '../jobs/schedule/job-control.ts'
+import type { JobRecord } from '../jobs/runs/history.ts'
+import type { JobFunction } from '../jobs/runs/perform-run.ts'
+import type { Operation } from '../jobs/runs/requests.ts'
+import { checkRules } from '../jobs/runs/run-rules.ts'
 import { JobLoop, type JobDefinition } from '../jobs/schedule/job-loop.ts'
-import { checkRules } from '../jobs/schedule/run-rules.ts'
 import {
   checkPlan,
   controlOf,
@@ -20,7 +17,11 @@ import {
   operate,
   type JobOptions,
 } from '../jobs/schedule/schedule.ts'
-import type { When } from '../jobs/schedule/scheduled-times.ts'
+import type { When } from '../jobs/times/scheduled-times.ts'
+import { orAborted } from '../support/abort-signals.ts'
+import { encodeName } from '../support/names.ts'
+import { checkFunction } from '../support/option-checks.ts'
+import type { Owner } from '../support/owner.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 import type { Work } from './work.ts'
 
@@ -28,7 +29,7 @@ import type { Work } from './work.ts'
 export interface Job extends Work {
   /** Reads the last attempt, of any member, which may still last. Returns `undefined` if there was none. */
   lastRun(options?: ReadOptions): Promise<JobRecord | undefined>
-  /** Reads the last attempt and up to `historySize` before it, of all members, the newest first. */
+  /** Reads the last attempt and up to `historySize` records beside it, of all members, the newest first. Skipped times have a record, too. */
   history(options?: ReadOptions): Promise<readonly JobRecord[]>
   /**
    * Reads when the next attempt or run is due: the present time if one is due already. Returns `undefined` if the job is
@@ -65,17 +66,19 @@ export async function runOnce<T>(
   checkFunction(fn, what)
   const call = checkOnceCall(given)
   const { clock, entropy } = reconnecting
-  const record = pathOf(path, 'once', key)
-  return reconnecting.owning(what, { signal: call.signal }, async (signal) => {
-    const run = new OnceRun(fn, { ...call, signal }, record, { id, clock, entropy })
-    for (;;) {
-      const session = await run.nextSession(reconnecting.session)
-      const ending = await run.in(session).catch((error: unknown) => {
-        // The call goes on in the next session.
-        if (!session.alive.aborted || signal.aborted) throw error
-      })
-      if (ending !== undefined) return valueOf(ending)
-    }
+  const { calls: supervisor, closing, longWaits } = reconnecting
+  const context = {
+    name: what,
+    path: pathOf(path, 'once', key),
+    runner: { id, clock, entropy },
+    supervisor,
+    closing,
+    beginWait: longWaits.begin,
+  }
+  return reconnecting.owning(what, () => {
+    const { result, ended } = new OnceRun(fn, call, context).begin(reconnecting)
+    reconnecting.keepOwning(what, ended)
+    return result
   })
 }
 
@@ -87,7 +90,9 @@ export function readOnce(
 ): Promise<OnceRecord | undefined> {
   const record = pathOf(path, 'once', key)
   return reconnecting.during(`once ${key}`, options, async (signal) =>
-    new Once(await reconnecting.session(signal), record).record(options),
+    new Once(await reconnecting.session(signal), record, { clock: reconnecting.clock }).record(
+      options,
+    ),
   )
 }
 
@@ -104,6 +109,7 @@ export function beginJob(
   checkFunction(fn, what)
   checkOptions(given, jobKeys, what)
   const job: JobDefinition = {
+    name: what,
     plan: checkPlan(when, given, clock),
     rules: checkRules(given),
     grace: reconnecting.grace,
@@ -114,11 +120,11 @@ export function beginJob(
   const loop = new JobLoop(job)
   const work = reconnecting.eachSession(
     what,
-    (session, signal, supervisor) =>
-      loop.runIn(session, (run) => supervisor.run(what, run.signal, () => fn(run)), signal),
+    (session, signal, supervisor) => loop.runIn(session, fn, supervisor, signal),
     {
       problem: () => loop.monitor.problem,
       stats: () => ({ name, ...loop.monitor.figures }),
+      identity: [fn, JSON.stringify(when), given.timeZone],
     },
   )
   // Beside the work, so that it also reports while there is no session.
@@ -132,14 +138,12 @@ export function beginJob(
     reconnecting.during(what, call, async (signal) =>
       task(await reconnecting.session(signal), signal),
     )
-  const operation = (method: 'runNow' | 'pause' | 'resume') => (call?: Call) =>
+  const operation = (method: Operation) => (call?: Call) =>
     withSession(call, (session, signal) =>
       orAborted(operate(session, job, method, { signal }), signal),
     )
   return {
-    name: what,
-    stop: () => work.stop(),
-    [Symbol.asyncDispose]: () => work.stop(),
+    ...work.handle(),
     lastRun: (options) => withSession(options, (one) => controlOf(one, job).lastRun(options)),
     history: (options) => withSession(options, (one) => controlOf(one, job).history(options)),
     nextRun: (options) => withSession(options, (one) => loop.nextRun(one, options)),

@@ -1,12 +1,13 @@
 /** `join`: the entrance to all recipes of a group of processes. */
-import { emitWarning, pid } from 'node:process'
+import { pid } from 'node:process'
 import { hostname } from 'node:os'
 import type { Call } from '@conclave/core'
-import { messageOf, textPropertyOf, validatePath } from '@conclave/core/internal'
+import { validatePath } from '@conclave/core/internal'
 import { badOption, callKeys, checkCall, checkOptions, withCaller } from '@conclave/runtime'
+import { encodeMember, type MemberDetails } from '../group/member.ts'
+import { warnOfError } from '../support/application-callbacks.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
-import { encodeMember, type MemberDetails } from '../group/member.ts'
 import { App } from './app.ts'
 import { ReconnectingSession } from './reconnecting-session.ts'
 import { reportingOpener } from './reporting-opener.ts'
@@ -24,8 +25,8 @@ export interface AppOptions extends Call {
   /** Time without a heartbeat until a session expires, in ms. Default: that of the source. */
   readonly sessionTimeoutMs?: number | undefined
   /**
-   * Receives the errors of functions that go on, such as that of `lead`, with the name of the work. Default: a warning
-   * of the process.
+   * Receives what no caller can: errors of jobs and leaders, lost locks, runs that were lost, and work that is stuck. The
+   * second argument names the work. Default: a warning of the process.
    */
   readonly onError?: ((error: unknown, work: string) => void) | undefined
   /**
@@ -74,7 +75,7 @@ export async function join(
   checkOptions(options, joinKeys, 'join()')
   checkCall(options)
   const { signal, timeoutMs, sessionTimeoutMs, waitForSession = true } = options
-  const { clock = systemClock, entropy = systemEntropy, onError = warn } = options
+  const { clock = systemClock, entropy = systemEntropy, onError = warnOfError } = options
   const { onWait } = options
   if (onWait !== undefined && typeof onWait !== 'function') {
     throw badOption('onWait', onWait, 'expected a function that takes a message, or leave it out')
@@ -99,10 +100,4 @@ export async function join(
 /** Returns a name that people recognize, and that no other process has. */
 function defaultMemberId(entropy: Entropy): string {
   return `${hostname()}-${String(pid)}-${entropy.id().slice(0, 6)}`
-}
-
-/** Reports an error that no caller can receive. */
-function warn(error: unknown, work: string): void {
-  const text = textPropertyOf(error, 'stack') ?? messageOf(error)
-  emitWarning(`${work} failed: ${text}`, 'ConclaveWarning')
 }

@@ -1,13 +1,14 @@
 /**
  * Reports a function that has a lock, and awaits a call that waits for the same lock: it would wait for ever.
  *
- * It reads the async stack trace of the waiting call, as supervisor.ts does. That is only done for a call that began while
+ * It reads the async stack trace of the waiting call, on which nothing but the report depends. That is only done for a call that began while
  * this app had the lock, and only if the app still has it a moment later. Other calls pay for one entry in a map.
  */
 import { CoordinationError } from '@conclave/core'
 import { TransientMap } from '@conclave/core/internal'
-import type { Clock } from '../support/clock.ts'
 import type { HeldLock } from '../lock/held-lock.ts'
+import type { Clock } from '../support/clock.ts'
+import type { Wanted } from './app-locks.ts'
 
 /** The time between two inspections, and the number of calls in each: a stack trace takes some microseconds. */
 const inspectionMs = 250
@@ -45,27 +46,40 @@ export class OwnWaits {
     this.#onError = onError
   }
 
-  /** Calls the function of an owner of the lock `name`. */
-  hold<T>(name: string, isShared: boolean, fn: LockFunction<T>, owner: HeldLock): Promise<T> {
-    const held = this.#held.get(name) ?? this.#begin(name, isShared, owner)
+  /** Calls the function of an owner of the lock. */
+  hold<T>({ path, isShared }: Wanted, fn: LockFunction<T>, owner: HeldLock): Promise<T> {
+    const held = this.#held.get(path) ?? this.#begin(path, isShared, owner)
     held.latest = owner
     return held.frame(fn, owner)
   }
 
-  /** Settles like `call`, which has just begun to ask for the lock `name`. */
-  watch<T>(name: string, isShared: boolean, call: Promise<T>): Promise<T> {
-    const held = this.#held.get(name)
+  /** Calls the function of an owner of several locks. */
+  async holdAll<T>(
+    locks: readonly (readonly [Wanted, HeldLock])[],
+    fn: () => T | PromiseLike<T>,
+    from = 0,
+  ): Promise<T> {
+    const [wanted, owner] = locks[from] ?? []
+    if (wanted === undefined || owner === undefined) return fn()
+    // Many locks would exhaust the stack.
+    if (from % 100 === 99) await Promise.resolve()
+    return this.hold(wanted, () => this.holdAll(locks, fn, from + 1), owner)
+  }
+
+  /** Settles like `call`, which has just begun to ask for the lock. */
+  watch<T>({ what: name, path, isShared }: Wanted, call: Promise<T>): Promise<T> {
+    const held = this.#held.get(path)
     return held === undefined || (held.isShared && isShared) ? call : this.#watch(name, held, call)
   }
 
-  #begin(name: string, isShared: boolean, latest: HeldLock): Held {
+  #begin(path: string, isShared: boolean, latest: HeldLock): Held {
     const frame = async <T>(fn: LockFunction<T>, owner: HeldLock): Promise<T> => {
       held.count += 1
       try {
         return await fn(owner)
       } finally {
         held.count -= 1
-        if (held.count === 0) this.#end(name, held)
+        if (held.count === 0) this.#end(path, held)
       }
     }
     const held: Held = {
@@ -76,12 +90,12 @@ export class OwnWaits {
       suspects: undefined,
       frameName: undefined,
     }
-    this.#held.set(name, held)
+    this.#held.set(path, held)
     return held
   }
 
-  #end(name: string, held: Held): void {
-    this.#held.delete(name)
+  #end(path: string, held: Held): void {
+    this.#held.delete(path)
     if (held.suspects === undefined) return
     this.#contended.delete(held)
     for (const wake of held.suspects) wake()
@@ -140,9 +154,9 @@ export class OwnWaits {
   }
 
   #report(name: string): void {
-    const message = `a function that has lock ${name} waits for it again, and so for itself; pass { reentrant: true } to both calls of lock(), or ask for it only once`
+    const message = `a function that has ${name} waits for it again, and so for itself; pass { reentrant: true } to both calls of lock(), or ask for it only once`
     const error = new CoordinationError('BAD_ARGUMENT', message)
-    this.#onError(error, `lock ${name}`)
+    this.#onError(error, name)
   }
 }
 

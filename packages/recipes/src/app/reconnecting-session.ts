@@ -3,14 +3,24 @@
  * its recipes on the two functions here, `eachSession` and `inSession`.
  */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
-import { TransientMap } from '@conclave/core/internal'
+import { messageOf, TransientMap } from '@conclave/core/internal'
 import { checkCallOptions, integerOption, onAbort, readKeys, withCaller } from '@conclave/runtime'
-import { follow, limitCall, orAborted, type Abortable } from '../support/abort-signals.ts'
+import {
+  follow,
+  orAborted,
+  type Abortable,
+  type FollowingSignal,
+} from '../support/abort-signals.ts'
 import { safely } from '../support/application-callbacks.ts'
 import { Backoff } from '../support/backoff.ts'
 import type { Clock } from '../support/clock.ts'
+import { Deadline } from '../support/deadline.ts'
 import type { Entropy } from '../support/entropy.ts'
+import { codeOf } from '../support/error-codes.ts'
 import { Grace } from '../support/grace.ts'
+import { LongWaits } from '../support/long-waits.ts'
+import { Supervisor } from '../support/supervisor.ts'
+import { noQuorum, silenceError, type Wait, type WaitTimeout } from '../support/wait-timeout.ts'
 import type { OpeningOptions } from './session-source.ts'
 import {
   RepeatedWork,
@@ -22,6 +32,12 @@ import {
 
 /** A source can fail at once, for example while its peer restarts. */
 const openingBackoff = { fromMs: 100, upToMs: 10_000 }
+/** The time that `close` gives to functions and handles, in ms. */
+export const defaultCloseMs = 10_000
+/** The time that `close` gives to the release of handles that it has freed. */
+const freeingMs = 1_000
+/** So many works of one name are probably begun for each request. */
+const leakCount = 100
 const graceBounds = { min: 0, max: 2 ** 31 - 1, what: 'a time in ms' }
 
 /** What a `ReconnectingSession` needs. */
@@ -37,17 +53,22 @@ export interface KeepingOptions {
 /** Options of `close`. */
 export interface CloseOptions extends Call {
   /**
-   * The time that runs of jobs get to finish before their signals abort, in ms. No run begins here meanwhile, and
-   * everything else goes on. `timeoutMs` counts from its end. Default: 0.
+   * The time that locks, `once` and runs of jobs get to finish before their signals abort, in ms. No run of a job begins
+   * here meanwhile, and everything else goes on. `timeoutMs` counts from its end. Default: 0.
    */
   readonly graceMs?: number | undefined
 }
 
 export class ReconnectingSession {
   readonly grace: Grace
-  readonly #options: KeepingOptions
+  /** Supervises the functions of calls: locks and `once`. Each work has its own. */
+  readonly calls: Supervisor
+  readonly longWaits: LongWaits
   /** Aborts when the app closes. Then all work ends, and no other session is opened. */
-  readonly #closing = follow()
+  readonly closing = follow()
+  /** How long `close` waits for handles, from then on. */
+  handleMs = defaultCloseMs
+  readonly #options: KeepingOptions
   /** Aborts after that, when all work has ended. Until then, functions can use the session to finish. */
   readonly #drained = follow()
   /** The present session, or the next one. Rejects only when the app closes. */
@@ -56,7 +77,8 @@ export class ReconnectingSession {
   #openingError: unknown
   /** Everything that `close` waits for, with its name. */
   readonly #running = new TransientMap<Promise<unknown>, string>()
-  readonly #works = new Set<RepeatedWork>()
+  /** By their names. */
+  readonly #works = new Map<string, Set<RepeatedWork>>()
   #closed: Promise<void> | undefined
 
   /** Keeps `first`, and replaces it when it ends. Opens the first session itself if there is none yet. */
@@ -64,6 +86,8 @@ export class ReconnectingSession {
     this.#options = options
     this.grace = new Grace(options.clock)
     this.onError = safely('onError', options.onError)
+    this.calls = new Supervisor(options.clock, this.onError)
+    this.longWaits = new LongWaits(options.clock, this.onError, this.closing)
     if (first === undefined) {
       this.#session = this.#reopen()
       this.#session.catch(() => undefined)
@@ -92,17 +116,25 @@ export class ReconnectingSession {
   }
 
   get isClosing(): boolean {
-    return this.#closing.aborted
+    return this.closing.aborted
   }
 
-  /** The state of all work that goes on. */
+  /** The state of all work that goes on, and of the calls that are stuck. */
   get works(): readonly WorkHealth[] {
-    return [...this.#works].map((work) => work.health)
+    const stuck = [...this.calls.stuck, ...this.longWaits.stuck].map(
+      ({ name, problem }): WorkHealth => ({
+        name,
+        state: 'running',
+        error: problem.error,
+        problem: problem.type,
+      }),
+    )
+    return [...this.#allWorks().map((work) => work.health), ...stuck]
   }
 
   /** The figures of all jobs that go on. */
   get jobStats(): readonly JobStats[] {
-    return [...this.#works].flatMap((work) => work.stats?.() ?? [])
+    return this.#allWorks().flatMap((work) => work.stats?.() ?? [])
   }
 
   /** Reports an error that no caller can receive. */
@@ -114,7 +146,7 @@ export class ReconnectingSession {
       signal.throwIfAborted()
       return this.#present
     }
-    const either = follow(this.#closing, signal)
+    const either = follow(this.closing, signal)
     try {
       for (;;) {
         const session = await orAborted(this.#session, either)
@@ -133,9 +165,14 @@ export class ReconnectingSession {
    */
   eachSession(name: string, work: SupervisedWork, options?: RepeatedWorkOptions): RepeatedWork {
     this.refuseClosed(name)
-    const repeated = new RepeatedWork({ name, work, ...options }, this.#closing.signal, this)
-    this.#works.add(repeated)
-    void this.#track(name, repeated.ended).finally(() => this.#works.delete(repeated))
+    const repeated = new RepeatedWork({ name, work, ...options }, this.closing, this)
+    const named = this.#works.get(name) ?? new Set()
+    this.#reportIfRepeated(repeated, named)
+    this.#works.set(name, named.add(repeated))
+    void this.#track(name, repeated.ended).finally(() => {
+      named.delete(repeated)
+      if (named.size === 0) this.#works.delete(name)
+    })
     return repeated
   }
 
@@ -153,18 +190,32 @@ export class ReconnectingSession {
   ): Promise<T> {
     checkCallOptions(call, readKeys)
     const isDraining = this.isClosing && !this.#drained.aborted
-    if (!isDraining) return this.owning(name, call, task)
-    return withCaller(this.#limited(name, call, this.#drained.signal, task))
+    if (isDraining) return withCaller(this.#limited(name, call, this.#drained, task))
+    this.refuseClosed(name)
+    return withCaller(this.#track(name, this.#limited(name, call, this.closing, task)))
   }
 
-  /** Like `during`, for a task that becomes an owner: that is refused as soon as the app closes. */
-  async owning<T>(
-    name: string,
-    call: Call | undefined,
-    task: (signal: AbortSignal) => Promise<T>,
-  ): Promise<T> {
+  /** Runs a task that becomes an owner, and ends with `closing`. The grace covers it, and `close` waits for it. */
+  async owning<T>(name: string, task: () => Promise<T>): Promise<T> {
     this.refuseClosed(name)
-    return withCaller(this.#track(name, this.#limited(name, call, this.#closing.signal, task)))
+    return withCaller(this.#track(name, this.grace.during(task)))
+  }
+
+  /** The same for what such a task leaves behind when its caller goes on. Its error is reported. */
+  keepOwning(name: string, rest: Promise<unknown>): void {
+    this.#track(
+      name,
+      this.grace.during(() => rest),
+    ).catch((error: unknown) => this.onError(error, name))
+  }
+
+  /** Returns the error for a wait that has timed out without a session. */
+  silenceError(wait: Wait): WaitTimeout {
+    return silenceError(
+      wait,
+      { outcome: 'not-applied', cause: this.#openingError },
+      this.#whySilent(),
+    )
   }
 
   /** Throws `SESSION_CLOSED` if the app is closed or closing. */
@@ -174,8 +225,8 @@ export class ReconnectingSession {
   }
 
   /**
-   * Aborts all work and waits for it, then closes the session. Rejects with `TIMEOUT` if work still runs at the end of
-   * `call`. What it owns stays its own then, and the session is closed as soon as it ends.
+   * Aborts all work and waits for it, then closes the session. Rejects with `TIMEOUT` if a function still runs at the end
+   * of `call`. What it owns stays its own then, and the session is closed as soon as it ends.
    */
   async close({ graceMs = 0, ...call }: CloseOptions): Promise<void> {
     if (integerOption(graceMs, 'graceMs', graceBounds) > 0 && !this.isClosing) {
@@ -183,39 +234,100 @@ export class ReconnectingSession {
       // A caller that cancels the wait still closes the app.
       await (call.signal === undefined ? over : orAborted(over, call.signal)).catch(() => undefined)
     }
-    this.#closing.abort(new CoordinationError('SESSION_CLOSED', 'the app is closing'))
-    this.#closed ??= this.#close()
-    const limits = limitCall(call, this.clock, 'close')
-    try {
-      await orAborted(this.#closed, limits.signal)
-    } catch (error) {
-      if (!limits.signal.aborted || this.#running.size === 0) throw error
-      const names = [...new Set(this.#running.values())].join(', ')
-      const message = `the app is not closed yet: ${names} still runs although its signal aborted; let the function end when that happens, and do not await close() in it`
-      throw new CoordinationError('TIMEOUT', message, { outcome: 'unknown', cause: error })
-    } finally {
-      limits.release()
+    const { timeoutMs = Infinity } = call
+    if (!this.isClosing && timeoutMs !== Infinity) this.handleMs = timeoutMs
+    this.closing.abort(new CoordinationError('SESSION_CLOSED', 'the app is closing'))
+    const closed = (this.#closed ??= this.#close())
+    const hasHandles = this.calls.tasks.some(({ kind }) => kind === 'handle')
+    await new Deadline(call, this.clock, 'close').during(async (signal) => {
+      try {
+        await orAborted(closed, signal)
+      } catch (error) {
+        if (!signal.aborted) throw error
+        await this.#giveUp(error, hasHandles ? closed : undefined)
+      }
+    })
+  }
+
+  /** Decides how a `close` ends whose wait is over. `freeing` is its end if it has just freed handles. */
+  async #giveUp(cause: unknown, freeing: Promise<void> | undefined): Promise<void> {
+    const notClosed = (reason: string): CoordinationError =>
+      new CoordinationError('TIMEOUT', `the app is not closed yet: ${reason}`, {
+        outcome: 'unknown',
+        cause,
+      })
+    const listOf = (names: Iterable<string>): string => [...new Set(names)].slice(0, 20).join(', ')
+    const functions = [this.calls, ...this.#allWorks().map((work) => work.supervisor)]
+      .flatMap(({ tasks }) => tasks)
+      .filter(({ kind }) => kind !== 'handle')
+    if (functions.length > 0) {
+      throw notClosed(
+        `${listOf(functions.map(({ name }) => name))} still runs although its signal aborted; let the function end when that happens, and do not await close() in it`,
+      )
     }
+    if (codeOf(cause) !== 'TIMEOUT') throw cause
+    const deadline = new Deadline({ timeoutMs: freeingMs }, this.clock, 'close')
+    if (freeing !== undefined && (await deadline.awaitAtMost(freeing.then(() => true)))) return
+    const awaited = listOf(this.#running.values()) || 'the end of its session'
+    if (this.#present?.state === 'connected') {
+      throw notClosed(
+        `it waits for ${awaited}; ${noQuorum}, or a function that was passed to it has not ended`,
+      )
+    }
+    // No function runs, and the ensemble frees the rest when the session expires.
+    this.#drained.abort(this.closing.reason)
+    this.#present?.close().catch(() => undefined)
+    const message = `the app has closed without an answer for ${awaited}: ${this.#whySilent()}; others take over when its session expires`
+    this.onError(new CoordinationError('TIMEOUT', message, { outcome: 'unknown' }), 'close()')
   }
 
   async #close(): Promise<void> {
     while (this.#running.size > 0) await Promise.allSettled(this.#running.keys())
-    this.#drained.abort(this.#closing.signal.reason)
+    this.#drained.abort(this.closing.reason)
     await this.#present?.close()
+  }
+
+  #whySilent(): string {
+    const error = this.#openingError
+    if (error !== undefined) return `no session can be opened (${messageOf(error)})`
+    return `${this.#present === undefined ? 'there is no session' : 'the session is suspended'}, because ${noQuorum}`
+  }
+
+  #allWorks(): RepeatedWork[] {
+    return [...this.#works.values()].flatMap((named) => [...named])
+  }
+
+  /** Reports a name that is used for two different things, or again and again. */
+  #reportIfRepeated({ name, identity }: RepeatedWork, named: ReadonlySet<RepeatedWork>): void {
+    const report = (message: string): void =>
+      this.onError(new CoordinationError('BAD_ARGUMENT', message), name)
+    if (named.size === leakCount) {
+      report(
+        `${name} was begun more than ${String(leakCount)} times in this process, and each goes on until it is closed or stopped; begin it once, and keep it`,
+      )
+    }
+    const [first, ...others] =
+      named.size < 4 ? [...named].filter(({ isStopped }) => !isStopped) : []
+    if (
+      others.length === 0 &&
+      first?.identity?.some((part, at) => part !== identity?.[at]) === true
+    ) {
+      report(
+        `${name} was begun twice in this process, with different functions or plans. A name is one piece of work, so each of them gets only a part of it; give each its own name`,
+      )
+    }
   }
 
   #limited<T>(
     name: string,
     call: Call | undefined,
-    ending: AbortSignal,
+    ending: FollowingSignal,
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
-    if (call?.signal === undefined && call?.timeoutMs === undefined) return task(ending)
-    const limits = limitCall(call, this.clock, name)
-    const either = follow(ending, limits)
-    return task(either.signal).finally(() => {
-      either.release()
-      limits.release()
+    if (call?.signal === undefined && call?.timeoutMs === undefined) return task(ending.signal)
+    return new Deadline(call, this.clock, name).during((limits) => {
+      const either = follow(ending, limits)
+      return task(either.signal).finally(() => either.release())
     })
   }
 
@@ -240,7 +352,7 @@ export class ReconnectingSession {
 
   async #reopen(): Promise<Session> {
     const { open, sessionTimeoutMs, clock, entropy } = this.#options
-    const { signal } = this.#closing
+    const { signal } = this.closing
     const backoff = new Backoff(openingBackoff, clock, entropy)
     for (;;) {
       signal.throwIfAborted()

@@ -1,59 +1,88 @@
 /**
  * Lets a function that has a lock enter it again. `AsyncLocalStorage` tells which calls come from that function. Before
  * Node 24 it slows every promise of the process, so it is only on while a reentrant function runs.
+ *
+ * Invariant: of the calls that one function makes, one at a time is inside. Each of them is the outer function of its own calls.
  */
 import { AsyncLocalStorage } from 'node:async_hooks'
-import type { HeldLock } from '../lock/held-lock.ts'
-import type { LockFunction } from './own-waits.ts'
+import type { HeldLock, Holding } from '../lock/held-lock.ts'
+import { follow, orAborted, type Abortable } from '../support/abort-signals.ts'
+
+/** A lock as one function has it. */
+export type Held = HeldLock & Pick<Holding, 'ending'>
 
 /** A reentrant lock of the calling function, or of one that has called it. */
-interface Entry {
+export class Entry {
   readonly name: string
-  readonly held: HeldLock
-  /** The functions that have entered it again, and still run. */
-  readonly inner: Set<Promise<unknown>>
-  isOver: boolean
+  /** What the function gets. */
+  readonly held: Held
+  /** True once the function has ended, or has released the lock. Later calls queue as usual. */
+  isOver = false
+  /** Resolves when all calls that have entered so far have left. */
+  #left: Promise<unknown> = Promise.resolve()
+
+  constructor(name: string, held: Held) {
+    this.name = name
+    this.held = releasedBy(held, () => {
+      this.isOver = true
+      return held.release()
+    })
+  }
+
+  /** Waits for the earlier calls of the function. Rejects when `signal` aborts, or the lock is lost. */
+  async enter(signal: Abortable): Promise<Held> {
+    const earlier = this.#left
+    let leave = (): void => undefined
+    const left = new Promise<void>((resolve) => (leave = resolve))
+    this.#left = earlier.then(() => left)
+    const either = follow(this.held.ending, signal)
+    try {
+      await orAborted(earlier, either)
+    } catch (error) {
+      leave()
+      throw error
+    } finally {
+      either.release()
+    }
+    // The lock belongs to the outer function.
+    return releasedBy(this.held, () => {
+      leave()
+      return left
+    })
+  }
+
+  /** Resolves when the calls that have entered have left. No other one enters. */
+  async end(): Promise<void> {
+    this.isOver = true
+    await this.#left
+  }
 }
 
 export class Reentry {
   readonly #entries = new AsyncLocalStorage<readonly Entry[]>()
   #runningCount = 0
 
-  /** Calls the function that has taken the lock. Settles as it does, after all functions that have entered again. */
-  async begin<T>(name: string, fn: LockFunction<T>, held: HeldLock): Promise<T> {
-    const entry: Entry = { name, held, inner: new Set(), isOver: false }
-    const release = (): Promise<void> => {
-      entry.isOver = true
-      return held.release()
-    }
+  /** Returns the lock `name` of the calling function; `undefined` if it does not have it. */
+  find(name: string): Entry | undefined {
+    return this.#entries.getStore()?.findLast((one) => one.name === name && !one.isOver)
+  }
+
+  /** Calls a function that has these locks. Settles as it does, after all functions that have entered again. */
+  async run<T>(entries: readonly Entry[], fn: () => T | PromiseLike<T>): Promise<T> {
     const outer = this.#entries.getStore()?.filter(({ isOver }) => !isOver) ?? []
     this.#runningCount += 1
     try {
-      return await this.#entries.run([...outer, entry], fn, releasedBy(release, held))
+      return await this.#entries.run([...outer, ...entries], fn)
     } finally {
-      while (entry.inner.size > 0) await Promise.allSettled(entry.inner)
-      entry.isOver = true
+      await Promise.all(entries.map((one) => one.end()))
       this.#runningCount -= 1
       if (this.#runningCount === 0) this.#entries.disable()
     }
   }
-
-  /** Calls `fn` at once if the caller has the lock, and rejects if it has lost it. Returns `undefined` otherwise. */
-  enter<T>(name: string, fn: LockFunction<T>): Promise<T> | undefined {
-    const entry = this.#entries.getStore()?.find((one) => one.name === name && !one.isOver)
-    if (entry === undefined) return undefined
-    const run = async (): Promise<T> => {
-      entry.held.signal.throwIfAborted()
-      // The lock belongs to the outer function.
-      return fn(releasedBy(() => Promise.resolve(), entry.held))
-    }
-    const running = run().finally(() => entry.inner.delete(running))
-    entry.inner.add(running)
-    return running
-  }
 }
 
 /** Returns the lock with another `release`. */
-function releasedBy(release: () => Promise<void>, { signal, token, proof }: HeldLock): HeldLock {
-  return { signal, token, proof, release, [Symbol.asyncDispose]: release }
+function releasedBy({ signal, token, proof, ending }: Held, release: () => Promise<void>): Held {
+  const held = { signal, token, proof, release, [Symbol.asyncDispose]: release }
+  return Object.defineProperty(held, 'ending', { value: ending }) as Held
 }

@@ -1,8 +1,7 @@
 /** `schedules` of an `App`: plans that are stored in the ensemble. The folder plans/ has what happens in one session. */
 import type { Call, ReadOptions } from '@conclave/core'
 import { callKeys, checkCallOptions, checkOptions, integerOption } from '@conclave/runtime'
-import { jsonText } from '../support/json-text.ts'
-import { checkFunction } from '../support/option-checks.ts'
+import { PlanControl } from '../jobs/plans/plan-control.ts'
 import {
   describePlan,
   listPlans,
@@ -12,14 +11,19 @@ import {
 } from '../jobs/plans/plan-list.ts'
 import { PlanMember } from '../jobs/plans/plan-member.ts'
 import { PlanMonitor } from '../jobs/plans/plan-monitor.ts'
-import type { PlanRun, PlansDefinition } from '../jobs/plans/plan-runs.ts'
+import { RunningPlans, type PlanRun, type PlansDefinition } from '../jobs/plans/plan-runs.ts'
 import { checkTiming } from '../jobs/plans/plan-times.ts'
 import { deletePlan, setPlan } from '../jobs/plans/plan-writes.ts'
 import { planPath } from '../jobs/plans/plan-znodes.ts'
-import type { Dependencies } from '../support/repeated-write.ts'
-import { checkRules } from '../jobs/schedule/run-rules.ts'
+import type { JobRecord } from '../jobs/runs/history.ts'
+import type { Operation } from '../jobs/runs/requests.ts'
+import { checkRules, runKeys } from '../jobs/runs/run-rules.ts'
 import { checkPlan, type JobOptions } from '../jobs/schedule/schedule.ts'
-import type { When } from '../jobs/schedule/scheduled-times.ts'
+import type { When } from '../jobs/times/scheduled-times.ts'
+import { orAborted } from '../support/abort-signals.ts'
+import { jsonText } from '../support/json-text.ts'
+import { checkFunction } from '../support/option-checks.ts'
+import type { Dependencies } from '../support/repeated-write.ts'
 import { inSession } from '../support/sessions.ts'
 import type { JobMember } from './jobs.ts'
 import type { Work } from './work.ts'
@@ -29,9 +33,11 @@ export type PlanFunction<Data = unknown> = (run: PlanRun<Data>) => unknown
 
 /** Options of `schedules`. They hold for all of its plans, and mean the same as for `schedule`. */
 export interface SchedulesOptions extends Omit<JobOptions, 'timeZone' | 'historySize'> {
+  /** The number of earlier attempts that each plan keeps, from 0 to 100, within 8 KiB. Default: 3. */
+  readonly historySize?: number | undefined
   /**
-   * The maximum number of runs at a time in this process, from 1 to 1,000. Plans that are due wait, the oldest first, and
-   * that time counts for `maxLateMs`. Default: 10.
+   * The maximum number of runs at a time in this process, from 1 to 1,000. Plans that are due wait, the oldest first. That
+   * time does not count for `maxLateMs`. Default: 10.
    */
   readonly concurrency?: number | undefined
 }
@@ -47,8 +53,8 @@ export interface PlanOptions<Data = unknown> extends Call {
 /** The stored plans of one function. `stop()` ends only the runs in this process: the plans stay, and can be changed. */
 export interface Schedules<Data = unknown> extends Work {
   /**
-   * Stores the plan `key`, or replaces it. Its times count from now, unless it had them already. A run that lasts goes
-   * on. A key has at most 200 bytes. Rejects with `BAD_ARGUMENT` or `BAD_OPTION` if the plan is invalid.
+   * Stores the plan `key`, or replaces it. Only times after now run, unless it had them already. Other times end the
+   * retries of an earlier run; a run that lasts goes on. A key has at most 200 bytes. Rejects with `BAD_ARGUMENT` or `BAD_OPTION` if the plan is invalid.
    */
   set(key: string, when: When | Date, options?: PlanOptions<Data>): Promise<void>
   /** Deletes the plan with its last run, if it exists. No run begins after that, and the signal of one that lasts aborts. */
@@ -57,9 +63,19 @@ export interface Schedules<Data = unknown> extends Work {
   get(key: string, options?: ReadOptions): Promise<StoredPlan<Data> | undefined>
   /** Reads a page of the plans with their last runs. */
   list(options?: PlanListOptions): Promise<PlanPage<Data>>
+  /** Asks for a run of the plan, as `Job.runNow` does. Rejects with `NO_NODE` if there is no such plan. */
+  runNow(key: string, call?: Call): Promise<void>
+  /** Lets no scheduled time and no further attempt of the plan begin, until `resume`. Rejects like `runNow`. */
+  pause(key: string, call?: Call): Promise<void>
+  /** Ends the pause of the plan. Its scheduled times count as missed. Rejects like `runNow`. */
+  resume(key: string, call?: Call): Promise<void>
+  /** Reads `nextAt` of the plan. Returns `undefined` if there is no such plan. */
+  nextRun(key: string, options?: ReadOptions): Promise<Date | undefined>
+  /** Reads the last attempt of the plan and up to `historySize` records beside it, the newest first. */
+  history(key: string, options?: ReadOptions): Promise<readonly JobRecord[]>
 }
 
-const optionKeys = ['concurrency', 'missed', 'maxLateMs', 'retry', 'maxRunMs', 'abandonAfterMs']
+const optionKeys = ['concurrency', 'missed', 'maxLateMs', ...runKeys]
 const concurrencyBounds = { min: 1, max: 1_000, what: 'a number of runs' }
 const maxDataBytes = 16_384
 
@@ -89,6 +105,7 @@ export function beginSchedules<Data>(
     name: what,
     stop,
     [Symbol.asyncDispose]: stop,
+    ...controlsOf(member, what, path),
     async set(key, when, given = {}) {
       checkCallOptions(given, ['timeZone', 'data', ...callKeys])
       const { timeZone, data, signal, timeoutMs } = given
@@ -122,6 +139,32 @@ export function beginSchedules<Data>(
   }
 }
 
+/** Returns the methods that each plan has as a job. */
+function controlsOf(
+  { reconnecting }: JobMember,
+  what: string,
+  path: string,
+): Pick<Schedules, Operation | 'nextRun' | 'history'> {
+  const { clock, entropy } = reconnecting
+  // In one session: a second `runNow` could cause a second run.
+  const control = <T>(
+    key: string,
+    call: ReadOptions | undefined,
+    task: (one: PlanControl, call: ReadOptions) => Promise<T>,
+  ): Promise<T> =>
+    reconnecting.during(what, call, async (signal) => {
+      const one = new PlanControl(await reconnecting.session(signal), path, key, { clock, entropy })
+      return orAborted(task(one, { signal, read: call?.read }), signal)
+    })
+  return {
+    runNow: (key, call) => control(key, call, (one, rest) => one.runNow(rest)),
+    pause: (key, call) => control(key, call, (one, rest) => one.pause(rest)),
+    resume: (key, call) => control(key, call, (one, rest) => one.resume(rest)),
+    nextRun: (key, read) => control(key, read, async (one, rest) => (await one.get(rest))?.nextAt),
+    history: (key, read) => control(key, read, (one, rest) => one.history(rest)),
+  }
+}
+
 function beginRuns(
   { reconnecting, id }: JobMember,
   { name, path }: { readonly name: string; readonly path: string },
@@ -137,19 +180,28 @@ function beginRuns(
   const monitor = new PlanMonitor(clock, (error, key) => reconnecting.onError(error, nameOf(key)))
   const plans: PlansDefinition = {
     path,
-    rules: { ...checkRules(options), missed, maxLateMs },
+    rules: {
+      ...checkRules({ ...options, historySize: options.historySize ?? 3 }),
+      missed,
+      maxLateMs,
+    },
     concurrency: integerOption(options.concurrency ?? 10, 'concurrency', concurrencyBounds),
     runner: { id, clock, entropy },
     grace,
     monitor,
+    nameOf,
+    fn,
+    running: new RunningPlans(),
   }
-  return reconnecting.eachSession(
-    what,
-    (session, signal, supervisor) => {
-      const supervised: PlanFunction = (run) =>
-        supervisor.run(nameOf(run.key), run.signal, () => fn(run))
-      return new PlanMember(session, plans, supervised, signal).run()
-    },
-    { problem: () => monitor.problem },
-  )
+  return reconnecting
+    .eachSession(
+      what,
+      (session, signal, supervisor) => new PlanMember(session, plans, supervisor, signal).run(),
+      {
+        problem: () => monitor.problem,
+        stats: () => ({ name, ...monitor.figures }),
+        identity: [fn],
+      },
+    )
+    .handle()
 }

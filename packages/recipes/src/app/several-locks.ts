@@ -2,13 +2,11 @@
  * Takes several locks for one function. Every process takes them in the order of their names, so none waits for another
  * that waits for it. If a lock is lost during the wait for a later one, all are released, and the wait begins again.
  */
-import { CoordinationError, type Call } from '@conclave/core'
-import { follow, listen, restOfCall } from '../support/abort-signals.ts'
-import type { Clock } from '../support/clock.ts'
+import { CoordinationError } from '@conclave/core'
+import { follow, type Abortable, type FollowingSignal } from '../support/abort-signals.ts'
 import { codeOf } from '../support/error-codes.ts'
-import type { HeldLock } from '../lock/held-lock.ts'
 import type { Owner } from '../support/owner.ts'
-import type { LockFunction } from './own-waits.ts'
+import type { Held } from './reentry.ts'
 
 /** Several locks that this process holds together. */
 export interface HeldLocks {
@@ -18,74 +16,68 @@ export interface HeldLocks {
   readonly owner: (name: string) => Owner
 }
 
-/** Runs a function with one lock. */
-export type LockOne = <T>(name: string, fn: LockFunction<T>, call: Call) => Promise<T>
+/** Takes one lock, until `lost` aborts. Returns `undefined` if it is taken, and the caller does not wait. */
+type Take = (name: string, lost: Abortable) => Promise<Held | undefined>
 
-/** Stands for an attempt that has lost a lock before the function began. */
-const lost = Symbol('lost')
-/** Ends the wait of an attempt that has all locks. */
-const hasAll = Symbol('has all')
-
-/** Runs `fn` with all locks. `call` limits the whole wait. */
-export async function lockSeveral<T>(
-  lockOne: LockOne,
-  clock: Clock,
+/** Returns all locks by their names, or `undefined` if `take` does. Keeps none of them then, or if it rejects. */
+export async function takeAll(
   names: readonly string[],
-  fn: (held: HeldLocks) => T | PromiseLike<T>,
-  call: Call,
-): Promise<T> {
+  take: Take,
+): Promise<ReadonlyMap<string, Held> | undefined> {
   // By UTF-16 code units, which is the same everywhere. Other versions rely on this order.
   const sorted = [...new Set(names)].sort()
-  const beganMs = clock.now()
   for (;;) {
-    const waiting = call.signal === undefined ? follow() : follow(call.signal)
-    const rest = (): Call => restOfCall({ ...call, signal: waiting.signal }, clock, beganMs)
-    const owners = new Map<string, HeldLock>()
-    const takeRest = async (): Promise<T | typeof lost> => {
-      const name = sorted[owners.size]
-      if (name !== undefined) return lockOne(name, (held) => keep(name, held), rest())
-      // From here on, an error is that of the function, and no reason to begin again.
-      waiting.abort(hasAll)
-      return runWith(owners, fn)
-    }
-    const keep = async (name: string, held: HeldLock): Promise<T | typeof lost> => {
-      if (held.signal.aborted) return lost
-      owners.set(name, held)
-      const stopListening = listen(held.signal, () => waiting.abort(lost))
-      try {
-        // Entered locks call back at once: many of them would exhaust the stack.
-        await Promise.resolve()
-        return await takeRest()
-      } finally {
-        stopListening()
-      }
-    }
+    const locks = new Map<string, Held>()
+    const lost = follow()
     try {
-      const result = await takeRest()
-      if (result !== lost) return result
+      for (const name of sorted) {
+        const held = await take(name, lost)
+        if (held === undefined) break
+        locks.set(name, held)
+        if (held.ending.aborted) lost.abort(held.ending.reason)
+        else lost.onRelease(held.ending.onAbort(() => lost.abort(held.ending.reason)))
+      }
+      if (locks.size === sorted.length && !lost.aborted) return locks
     } catch (error) {
-      if (waiting.reason !== lost || codeOf(error) !== 'ABORTED') throw error
+      // If the caller has cancelled too, the next round rejects.
+      if (!lost.aborted) {
+        await releaseAll(locks)
+        throw error
+      }
     } finally {
-      waiting.release()
+      lost.release()
     }
+    await releaseAll(locks)
+    if (!lost.aborted) return undefined
   }
 }
 
-async function runWith<T>(
-  owners: ReadonlyMap<string, HeldLock>,
-  fn: (held: HeldLocks) => T | PromiseLike<T>,
-): Promise<T | typeof lost> {
-  const all = follow(...[...owners.values()].map(({ signal }) => signal))
+/** Releases the locks together, so that the call waits once for a quorum. */
+export async function releaseAll(locks: ReadonlyMap<string, Held>): Promise<void> {
+  await Promise.all(Array.from(locks.values(), (held) => held.release()))
+}
+
+/** Returns a signal that aborts with that of any lock. A time limit and the end of the app abort all of them. */
+export function signalOfAll(locks: ReadonlyMap<string, Held>): FollowingSignal {
+  const endings = Array.from(locks.values(), ({ ending }) => ending)
+  const all = follow(...endings)
+  all.onAbort(() => {
+    const isForAll = ['TIMEOUT', 'SESSION_CLOSED'].includes(codeOf(all.reason) ?? '')
+    if (isForAll) for (const ending of endings) ending.abort(all.reason)
+  })
+  return all
+}
+
+/** Returns what the function gets. */
+export function heldLocksOf(
+  locks: ReadonlyMap<string, Held>,
+  { signal }: FollowingSignal,
+): HeldLocks {
   const owner = (name: string): Owner => {
-    const held = owners.get(name)
+    const held = locks.get(name)
     if (held !== undefined) return held
     const message = `owner(${JSON.stringify(name)}): this call has no such lock; pass one of the names that lock() got`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
-  if (all.aborted) return lost
-  try {
-    return await fn({ signal: all.signal, owner })
-  } finally {
-    all.abort(new CoordinationError('ABORTED', 'the locks were released'))
-  }
+  return { signal, owner }
 }

@@ -1,13 +1,13 @@
 /** Work that an `App` does for as long as it lives: it runs again in each new session, and after each failure. */
 import type { Session } from '@conclave/core'
-import { follow } from '../support/abort-signals.ts'
+import type { JobFigures } from '../jobs/runs/reports.ts'
+import { follow, type Abortable } from '../support/abort-signals.ts'
+import { Backoff } from '../support/backoff.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { isEnding } from '../support/error-codes.ts'
-import { Backoff } from '../support/backoff.ts'
 import type { Problem, WorkProblem } from '../support/problem.ts'
-import type { JobFigures } from '../jobs/schedule/job-monitor.ts'
-import { Supervisor } from './supervisor.ts'
+import { Supervisor } from '../support/supervisor.ts'
 
 /** The backoff after a failure doubles up to a minute. */
 const failureBackoff = { fromMs: 1_000, upToMs: 60_000 }
@@ -29,8 +29,8 @@ export interface Work extends AsyncDisposable {
   /** What it is, such as `lead poller`. */
   readonly name: string
   /**
-   * Aborts the signal of the work, and resolves when it has ended. Calling it again has no effect. If the work's own
-   * function awaits it, it resolves at once, and the work ends with that function.
+   * Aborts the signal of the work, and resolves when it has ended. Calling it again has no effect. Called by the work's own
+   * function, or by what that has started, it resolves at once, and the work ends with that function.
    */
   stop(): Promise<void>
   /** The same as `stop()`. */
@@ -49,7 +49,7 @@ export interface WorkHealth {
   readonly problem?: WorkProblem | undefined
 }
 
-/** The figures of a job that was given to `schedule`. */
+/** The figures of a job of `schedule`, or of all stored plans of a function of `schedules`. */
 export interface JobStats extends JobFigures {
   /** The name of the job. */
   readonly name: string
@@ -68,6 +68,8 @@ export interface RepeatedWorkOptions extends WorkOptions {
   readonly problem?: () => Problem | undefined
   /** Returns the figures of a job. */
   readonly stats?: () => JobStats
+  /** What a second work of this name must have too, such as its function. Otherwise each would get only a part of the runs. */
+  readonly identity?: readonly unknown[]
 }
 
 /** What repeated work needs of its app. */
@@ -79,14 +81,18 @@ export interface WorkDependencies {
   readonly onError: (error: unknown, work: string) => void
 }
 
-export class RepeatedWork implements Work {
+/** No function can stop a work that the application has dropped, so its process need not pay for tracing them. */
+const unreachable = new FinalizationRegistry<Supervisor>((supervisor) => supervisor.trace(false))
+
+export class RepeatedWork {
   readonly name: string
   /** Resolves when the work has ended. Never rejects. */
   readonly ended: Promise<void>
   readonly stats: RepeatedWorkOptions['stats']
+  readonly identity: RepeatedWorkOptions['identity']
+  readonly supervisor: Supervisor
   readonly #dependencies: WorkDependencies
   readonly #stopping: ReturnType<typeof follow>
-  readonly #supervisor: Supervisor
   readonly #problem: RepeatedWorkOptions['problem']
   #state: WorkHealth['state'] = 'waiting'
   #error: unknown
@@ -99,17 +105,34 @@ export class RepeatedWork implements Work {
       isEndless = false,
       problem,
       stats,
+      identity,
     }: RepeatedWorkOptions & { name: string; work: SupervisedWork },
-    closing: AbortSignal,
+    closing: Abortable,
     dependencies: WorkDependencies,
   ) {
     this.name = name
     this.#dependencies = dependencies
     this.#stopping = follow(closing)
-    this.#supervisor = new Supervisor(dependencies.clock, dependencies.onError)
+    this.supervisor = new Supervisor(dependencies.clock, dependencies.onError)
     this.#problem = problem
     this.stats = stats
-    this.ended = this.#repeat(work, isEndless).finally(() => this.#stopping.release())
+    this.identity = identity
+    this.ended = this.#repeat(work, isEndless)
+      // A function can outlast its session.
+      .then(() => this.supervisor.ended())
+      .finally(() => this.#stopping.release())
+  }
+
+  get isStopped(): boolean {
+    return this.#stopping.aborted
+  }
+
+  /** Returns what the application gets. */
+  handle(): Work {
+    const stop = (): Promise<void> => this.stop()
+    this.supervisor.trace(true)
+    unreachable.register(stop, this.supervisor)
+    return { name: this.name, stop, [Symbol.asyncDispose]: stop }
   }
 
   get health(): WorkHealth {
@@ -118,17 +141,15 @@ export class RepeatedWork implements Work {
     const problem: Problem | undefined =
       state === 'failed'
         ? { type: 'failing', error: this.#error }
-        : (this.#supervisor.problem ?? this.#problem?.())
+        : (this.supervisor.stuck[0]?.problem ?? this.#problem?.())
     return { name, state, error: problem?.error, ...(problem && { problem: problem.type }) }
   }
 
   async stop(): Promise<void> {
+    const own = this.supervisor.callingAttempt()
+    own?.onAsked()
     this.#stopping.abort(new Error(`${this.name} was stopped`))
-    if (!(await this.#supervisor.isAwaitingCaller())) await this.ended
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.stop()
+    if (own === undefined) await this.ended
   }
 
   async #repeat(work: SupervisedWork, isEndless: boolean): Promise<void> {
@@ -158,7 +179,7 @@ export class RepeatedWork implements Work {
     this.#state = 'running'
     this.#error = undefined
     try {
-      await work(session, signal, this.#supervisor)
+      await work(session, signal, this.supervisor)
       return signal.aborted ? 'interrupted' : 'done'
     } catch (error) {
       // An interrupted function usually rejects with the reason of its signal: that is no failure.

@@ -2,8 +2,8 @@
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf, show, validatePath } from '@conclave/core/internal'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
-import { limitCall, orAborted } from '../support/abort-signals.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
+import { Deadline } from '../support/deadline.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { inSession, sessionsOf, type Sessions } from '../support/sessions.ts'
@@ -17,6 +17,8 @@ const withdrawalMs = 1_000
 
 /** Options of a barrier. */
 export interface BarrierOptions {
+  /** The name of this process. With it, a call replaces those that the process has made before a crash. Default: none. */
+  readonly id?: string | undefined
   /** The clock, for tests in virtual time. Default: the machine's. */
   readonly clock?: Clock | undefined
   /** The source of randomness, for deterministic tests. Default: the machine's. */
@@ -27,6 +29,7 @@ export interface BarrierOptions {
 export class Barrier {
   readonly #path: string
   readonly #size: number
+  readonly #id: string | undefined
   readonly #sessions: Sessions
   readonly #around: { readonly clock: Clock; readonly entropy: Entropy }
 
@@ -38,7 +41,7 @@ export class Barrier {
   constructor(session: Session | Sessions, path: string, size: number, options?: BarrierOptions)
   constructor(session: Session | Sessions, path: string, size: number, options?: BarrierOptions) {
     validatePath(path)
-    checkOptions(options, ['clock', 'entropy'], 'a barrier')
+    checkOptions(options, ['id', 'clock', 'entropy'], 'a barrier')
     if (!Number.isInteger(size) || size < 1 || size > maxSize) {
       const message = `the size of barrier ${path} is ${show(size)}: expected an integer from 1 to ${String(maxSize)}`
       throw new CoordinationError('BAD_ARGUMENT', message, { path })
@@ -46,6 +49,7 @@ export class Barrier {
     const { clock = systemClock, entropy = systemEntropy } = options ?? {}
     this.#path = path
     this.#size = size
+    this.#id = options?.id
     this.#sessions = sessionsOf(session, clock, entropy)
     this.#around = { clock, entropy }
   }
@@ -59,7 +63,7 @@ export class Barrier {
   async wait(call?: Call): Promise<void> {
     const name = `barrier ${this.#path}`
     checkCallOptions(call)
-    const waiter = new Waiter(this.#path, this.#size, this.#around)
+    const waiter = new Waiter(this.#path, this.#size, this.#around, this.#id)
     await this.#sessions.during(name, call, async (signal) => {
       try {
         await inSession(this.#sessions, signal, (session) => waiter.wait(session, signal))
@@ -80,13 +84,7 @@ export class Barrier {
 
   /** Returns whether the waiter has passed; `undefined` if the ensemble does not say so in time. */
   async #withdraw(waiter: Waiter): Promise<boolean | undefined> {
-    const limits = limitCall({ timeoutMs: withdrawalMs }, this.#around.clock, 'the withdrawal')
-    try {
-      return await orAborted(waiter.withdraw(), limits.signal)
-    } catch {
-      return undefined
-    } finally {
-      limits.release()
-    }
+    const deadline = new Deadline({ timeoutMs: withdrawalMs }, this.#around.clock, 'the withdrawal')
+    return deadline.awaitAtMost(waiter.withdraw()).catch(() => undefined)
   }
 }

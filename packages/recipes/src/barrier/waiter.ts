@@ -4,7 +4,11 @@
  * Whoever finds a whole group deletes its znodes and creates `passed-ID` for each, in one transaction. So a waiter either
  * withdraws or is counted, and only once. That receipt is persistent: a waiter whose session has just ended finds it in
  * the next one, and does not wait for a group that has left. Each waiter deletes its own, and watches no other znode.
+ *
+ * The id begins with a hash of the member's name. A new call deletes the znodes of that name from other sessions, so that a
+ * process that has crashed and started again does not count twice. If such a waiter lives, it enters again.
  */
+import { createHash } from 'node:crypto'
 import { CoordinationError, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { orAborted, whenAborted } from '../support/abort-signals.ts'
@@ -34,16 +38,27 @@ export class Waiter {
   readonly #size: number
   readonly #around: Omit<Dependencies, 'session'>
   readonly #id: string
+  /** What the ids of all calls of this member begin with; empty if it has no name. */
+  readonly #prefix: string
   /** The last session that was asked to create its znode. */
   #enteredIn: Session | undefined
   /** Settles with that request. */
   #created: Promise<unknown> = Promise.resolve()
 
-  constructor(path: string, size: number, around: Omit<Dependencies, 'session'>) {
+  constructor(
+    path: string,
+    size: number,
+    around: Omit<Dependencies, 'session'>,
+    member: string | undefined,
+  ) {
     this.#path = path
     this.#size = size
     this.#around = around
-    this.#id = around.entropy.id()
+    this.#prefix =
+      member === undefined
+        ? ''
+        : `${createHash('sha256').update(member).digest('hex').slice(0, 12)}_`
+    this.#id = this.#prefix + around.entropy.id()
   }
 
   /** Resolves when it has passed. If it rejects because the session has ended, call it with the next one. */
@@ -52,6 +67,8 @@ export class Waiter {
     // The ensemble can still have the znode of the last session, or the one whose creation was not answered.
     while (!(await this.#leave(session, signal))) {
       try {
+        if (this.#enteredIn === undefined && this.#prefix !== '')
+          await this.#removeFormerSelf(session, signal)
         await this.#stay(session, await this.#enter(session, signal), signal)
         if (await this.#takeReceipt(session, signal)) return
       } catch (error) {
@@ -67,6 +84,18 @@ export class Waiter {
   async withdraw(): Promise<boolean> {
     const session = this.#enteredIn
     return session !== undefined && this.#leave(session, session.alive)
+  }
+
+  async #removeFormerSelf(session: Session, signal: AbortSignal): Promise<void> {
+    await session.sync({ signal })
+    const names = (await this.#children(session, signal)).filter((one) =>
+      one.startsWith(`waiting-${this.#prefix}`),
+    )
+    const own = new Set(names.length === 0 ? [] : await session.ephemerals(this.#path, { signal }))
+    for (const name of names) {
+      const path = childPath(this.#path, name)
+      if (!own.has(path)) await session.delete(path, { signal }).catch(ignoring('NO_NODE'))
+    }
   }
 
   /** Creates its znode, and returns the name. */

@@ -6,11 +6,11 @@
  */
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
-import { limitCall, restOfCall } from '../support/abort-signals.ts'
-import { acquire, type LockRequest } from '../lock/held-lock.ts'
+import { acquire, type LockRequest } from '../lock/contend.ts'
 import { layoutOption, type Layout } from '../lock/layout.ts'
 import { oneAtATime } from '../lock/lock.ts'
 import { ContenderQueue, queueKeys, type QueueOptions } from '../lock/queue.ts'
+import { Deadline } from '../support/deadline.ts'
 import { changesOf, readLeader, type Leader } from './leader-changes.ts'
 import { HeldLeadership, type Leadership } from './leadership.ts'
 
@@ -55,11 +55,11 @@ export class Election {
       throw new CoordinationError('BAD_ARGUMENT', message)
     }
     this.#isCampaigning = true
-    const beganMs = clock.now()
+    const deadline = new Deadline(call, clock, what)
     try {
       this.#leadership =
-        (await this.#renew(call)) ??
-        new HeldLeadership(session, await acquire(this.#request, restOfCall(call, clock, beganMs)))
+        (await this.#renew(deadline)) ??
+        new HeldLeadership(session, await acquire(this.#request, deadline))
       return this.#leadership
     } finally {
       this.#isCampaigning = false
@@ -87,14 +87,9 @@ export class Election {
     return changesOf(this.#queue, options?.signal)
   }
 
-  async #renew(call: Call): Promise<HeldLeadership | undefined> {
+  async #renew(deadline: Deadline): Promise<HeldLeadership | undefined> {
     const leadership = this.#leadership
     if (leadership?.signal.aborted !== true) return leadership
-    const limits = limitCall(call, this.#queue.clock, this.#request.what)
-    try {
-      return await leadership.renew(limits.signal)
-    } finally {
-      limits.release()
-    }
+    return deadline.during((signal) => leadership.renew(signal))
   }
 }

@@ -1,7 +1,8 @@
 /** The leadership that `campaign` returns: a held lock whose znode can be written. */
 import type { Session } from '@conclave/core'
-import { isOutcomeUnknown } from '../support/error-codes.ts'
 import type { HeldLock, Holding } from '../lock/held-lock.ts'
+import type { Abortable, FollowingSignal } from '../support/abort-signals.ts'
+import { isOutcomeUnknown } from '../support/error-codes.ts'
 import type { OwnershipProof } from '../support/owner.ts'
 
 /** The leadership of this process. `release()` resigns. */
@@ -33,13 +34,13 @@ export class HeldLeadership implements Leadership {
     return { path: this.#holding.proof.path, version: this.#version }
   }
 
-  /** Aborts the signal, but leads on until `release`. */
-  interrupt(reason: unknown): void {
-    this.#holding.interrupt(reason)
+  /** See `Holding.ending`. */
+  get ending(): FollowingSignal {
+    return this.#holding.ending
   }
 
   /** Begins another leadership with the same place in the queue: see `Holding.renew`. */
-  async renew(signal: AbortSignal): Promise<HeldLeadership | undefined> {
+  async renew(signal: Abortable): Promise<HeldLeadership | undefined> {
     const holding = await this.#holding.renew(signal)
     return holding && new HeldLeadership(this.#session, holding)
   }

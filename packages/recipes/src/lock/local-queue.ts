@@ -7,7 +7,7 @@
 import type { Session } from '@conclave/core'
 import { TransientMap } from '@conclave/core/internal'
 import { Listing } from './listing.ts'
-import type { ContenderQueue } from './queue.ts'
+import type { Contender, ContenderQueue, QueuedName } from './queue.ts'
 
 /** Number of queues without a contender of the session of which it remembers that their znode was there. */
 const maxRemembered = 1_024
@@ -45,6 +45,9 @@ export class LocalQueue {
   /** Wakes each waiting contender, in their order. */
   #waiting: Set<() => void> | undefined
   #lastCzxid = 0
+  /** The contender that was first when `holder` listed the queue. It stays first for as long as it exists. */
+  #first: QueuedName | undefined
+  #readingHolder: Promise<Contender | undefined> | undefined
 
   /** Returns the one for this queue's session. Call `hold` at once. */
   static of({ session, layout, path }: ContenderQueue): LocalQueue {
@@ -116,6 +119,23 @@ export class LocalQueue {
       if (waiting.delete(wake)) waiting.values().next().value?.()
     }
     return { reached, pass }
+  }
+
+  /** Reads the first contender. Waiters that give up share the reading. Never rejects. */
+  holder(queue: ContenderQueue): Promise<Contender | undefined> {
+    const read = async (): Promise<Contender | undefined> => {
+      for (;;) {
+        this.#first ??= (await queue.names())[0]
+        if (this.#first === undefined) return undefined
+        const [first] = await queue.describe([this.#first])
+        if (first !== undefined) return first
+        this.#first = undefined
+      }
+    }
+    this.#readingHolder ??= read()
+      .catch(() => undefined)
+      .finally(() => (this.#readingHolder = undefined))
+    return this.#readingHolder
   }
 
   /** Lists the contenders, and keeps the result as `listing`. */

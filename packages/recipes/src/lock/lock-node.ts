@@ -9,8 +9,10 @@
 import { CoordinationError, type Stat } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { orAborted, type Abortable } from '../support/abort-signals.ts'
+import { Deadline } from '../support/deadline.ts'
 import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
 import { certainty, endWatch, Ownership } from '../support/ownership.ts'
+import { heldError, silenceError } from '../support/wait-timeout.ts'
 import { BlockerWatch, type FindBlocker } from './blocker.ts'
 import { enter, leave, type Entered } from './contender-writes.ts'
 import type { ContenderKind } from './layout.ts'
@@ -26,6 +28,10 @@ const leavingMs = 1_000
 
 /** How a contender behaves in its queue. */
 export interface Turn {
+  /** What it wants, for errors: `lock /a`. */
+  readonly what: string
+  /** That of its call. It limits the wait, and once more the release. */
+  readonly timeoutMs: number | undefined
   readonly findBlocker: FindBlocker
   /** Whether others watch for the moment in which it becomes an owner. */
   readonly isMarked: boolean
@@ -41,7 +47,7 @@ interface Look {
 }
 
 export class LockNode {
-  readonly #queue: ContenderQueue
+  readonly queue: ContenderQueue
   readonly #local: LocalQueue
   readonly #entered: Promise<Entered>
   /** Set while the ownership can begin without a look at the queue: `certain()` from before the znode's creation. */
@@ -49,10 +55,12 @@ export class LockNode {
   /** The list of contenders that the last look used. */
   #listing: Listing | undefined
   #leaving: Promise<void> | undefined
+  /** True once it is in a queue that it has not created. */
+  #hasWaited = false
 
   /** Enters the queue. The methods wait until the znode exists. End with `leave` or `cancel`. */
   constructor(queue: ContenderQueue, kind: ContenderKind) {
-    this.#queue = queue
+    this.queue = queue
     this.#local = LocalQueue.of(queue)
     this.#local.hold()
     this.#certainSinceEntry = queue.session.certain()
@@ -74,9 +82,10 @@ export class LockNode {
     this.#certainSinceEntry = undefined
     if (entered.isFirst && certain?.aborted === false) {
       const ownership = new Ownership(certain, entered.path, entered.stat)
-      void ownership.endWhenDeleted(this.#queue.session, this.#queue.path)
+      void ownership.endWhenDeleted(this.queue.session, this.queue.path)
       return ownership
     }
+    this.#hasWaited = true
     // Before `onEntered`, whose reads can overtake each other: a contender that lines up late lists the queue by itself.
     const place = turn.waits ? this.#local.lineUp(entered.stat.czxid) : undefined
     try {
@@ -100,7 +109,7 @@ export class LockNode {
     signal: Abortable,
     pass: () => void,
   ): Promise<Ownership | 'busy' | 'gone'> {
-    const { session } = this.#queue
+    const { session } = this.queue
     // Before the reads, so that no deletion slips between them and the ownership.
     const ownWatch = session.watch(path)
     const blocked = new BlockerWatch(session, signal, (gone) => this.#listing?.remove(gone))
@@ -132,7 +141,7 @@ export class LockNode {
           latest = look()
         } else if (!latest.certain.aborted) {
           ownership = new Ownership(certain, path, stat)
-          void ownership.endWhenDeleted(session, this.#queue.path, ownWatch)
+          void ownership.endWhenDeleted(session, this.queue.path, ownWatch)
           return ownership
         }
       }
@@ -144,7 +153,7 @@ export class LockNode {
 
   /** Reads what decides about the turn of the contender at `path`. */
   #look(path: string, findBlocker: FindBlocker, pass: () => void): Look {
-    const { session } = this.#queue
+    const { session } = this.queue
     // Before the reads, so that a suspension between them and the ownership is noticed.
     const certain = session.certain()
     this.#listing = this.#local.listing
@@ -164,10 +173,10 @@ export class LockNode {
   ): Promise<readonly QueuedName[] | undefined> {
     const listing = this.#listing
     if (known !== undefined && listing?.isWorthChecking(known) === true) {
-      await listing.check(this.#queue.session, known)
+      await listing.check(this.queue.session, known)
       return listing.before(path)
     }
-    this.#listing = await this.#local.list(this.#queue)
+    this.#listing = await this.#local.list(this.queue)
     return this.#listing.before(path)
   }
 
@@ -179,23 +188,25 @@ export class LockNode {
 
   /**
    * Leaves after an error, and returns the error for the caller. Its outcome is `unknown` if the znode could not be
-   * deleted soon; then the deletion continues in the background.
+   * deleted soon; then the deletion continues in the background. A `TIMEOUT` says who was in the way.
    */
-  async cancel(error: unknown): Promise<unknown> {
-    const { clock } = this.#queue
-    const timer = new AbortController()
-    const late = clock.sleep(leavingMs, timer.signal).then(
-      () => true,
-      () => false,
-    )
-    const left = this.leave().then(
-      () => false,
-      () => true,
-    )
-    const isLate = await Promise.race([left, late])
-    timer.abort()
+  async cancel(turn: Turn, error: unknown): Promise<unknown> {
+    const { clock, path } = this.queue
     const code = codeOf(error)
-    if (!isLate || code === undefined) return error
+    // Before the deletion, which a later read would wait for.
+    const holder =
+      code === 'TIMEOUT' && this.#hasWaited ? this.#local.holder(this.queue) : undefined
+    const left = Promise.all([holder, this.leave()]).catch(() => undefined)
+    // A try times out only because there is no answer.
+    const isHopeless = code === 'TIMEOUT' && !turn.waits
+    const deadline = new Deadline({ timeoutMs: leavingMs }, clock, turn.what)
+    const known = isHopeless ? undefined : await deadline.awaitAtMost(left)
+    if (code === 'TIMEOUT') {
+      const wait = { ...turn, path }
+      if (known?.[0] !== undefined) return heldError(wait, known[0].id)
+      return silenceError(wait, { outcome: known === undefined ? 'unknown' : 'not-applied' })
+    }
+    if (known !== undefined || code === undefined) return error
     const message = `${messageOf(error)}; its znode could not be deleted yet, so it may still block others until the session ends`
     return new CoordinationError(code, message, { outcome: 'unknown', cause: error })
   }
@@ -203,7 +214,7 @@ export class LockNode {
   async #leave(): Promise<void> {
     try {
       const entered = await this.#entered.catch(() => undefined)
-      if (entered !== undefined) await leave(this.#queue, this.#local, entered)
+      if (entered !== undefined) await leave(this.queue, this.#local, entered)
     } finally {
       this.#local.release()
     }
@@ -212,10 +223,10 @@ export class LockNode {
   /** Sets the data of the znode again, which wakes the contender after it. */
   async #mark(path: string): Promise<void> {
     try {
-      await this.#queue.session.set(path, this.#queue.id)
+      await this.queue.session.set(path, this.queue.id)
     } catch (error) {
       // The next read shows whether it is there, and marked.
-      const isLost = isOutcomeUnknown(error) && !this.#queue.session.alive.aborted
+      const isLost = isOutcomeUnknown(error) && !this.queue.session.alive.aborted
       if (codeOf(error) !== 'NO_NODE' && !isLost) throw error
     }
   }

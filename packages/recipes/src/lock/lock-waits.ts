@@ -1,6 +1,6 @@
 /**
- * Publishes how long members wait for locks, as `conclave:lock` on `node:diagnostics_channel`. `conclave/http` and
- * `conclave/metrics` make a metric of it. Without subscribers it costs nothing.
+ * Publishes how long members wait for locks, as `conclave:lock` on `node:diagnostics_channel`, and waits that time out
+ * as `conclave:lock-timeout`. `conclave/http` and `conclave/metrics` make metrics of them. Without subscribers it costs nothing.
  */
 import { channel } from 'node:diagnostics_channel'
 
@@ -12,6 +12,12 @@ export interface LockAcquired {
 }
 
 const lockChannel = channel('conclave:lock')
+const timeoutChannel = channel('conclave:lock-timeout')
+
+/** Reports that a wait for the lock at `path` has timed out. */
+export function publishTimedOut(path: string): void {
+  if (timeoutChannel.hasSubscribers) timeoutChannel.publish({ type: 'timed-out', path })
+}
 
 /** Reports a lock at `path` that was requested at `sinceMs`. */
 export function publishAcquired(path: string, sinceMs: number, nowMs: number): void {

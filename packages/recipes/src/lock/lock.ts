@@ -1,13 +1,21 @@
 /** `Lock`: one owner at a time, in the order in which they asked. */
 import type { Call, ReadOptions, Session } from '@conclave/core'
-import { checkOptions } from '@conclave/runtime'
+import { checkCallOptions, checkOptions } from '@conclave/runtime'
+import { Deadline } from '../support/deadline.ts'
 import type { FindBlocker } from './blocker.ts'
-import { acquire, runHolding, tryAcquire, type HeldLock, type LockRequest } from './held-lock.ts'
+import {
+  holderKeys,
+  LockSide,
+  type HoldCall,
+  type HolderOptions,
+  type LockRequest,
+} from './contend.ts'
+import type { HeldLock } from './held-lock.ts'
 import { layoutOption, type Layout } from './layout.ts'
-import { ContenderQueue, queueKeys, type Contender, type QueueOptions } from './queue.ts'
+import { ContenderQueue, type Contender } from './queue.ts'
 
 /** Options of `Lock`. */
-export interface LockOptions extends QueueOptions {
+export interface LockOptions extends HolderOptions {
   /**
    * Whose znodes the lock uses. All processes that use the lock need the same. `curator`: those of `InterProcessMutex`
    * in Java. `kazoo`: those of `Lock` in Python. Default: `native`.
@@ -21,6 +29,11 @@ export const oneAtATime: FindBlocker = (ahead) => {
   return last && { path: last.path, until: 'deleted' }
 }
 
+/** Returns the request of a contender that wants to be alone. */
+export function lockRequest(queue: ContenderQueue, what: string): LockRequest {
+  return { queue, kind: 'lock', findBlocker: oneAtATime, what }
+}
+
 /**
  * A lock at a path. The members get it in the order in which they asked.
  *
@@ -28,16 +41,15 @@ export const oneAtATime: FindBlocker = (ahead) => {
  */
 export class Lock {
   readonly #queue: ContenderQueue
-  readonly #request: LockRequest
+  readonly #side: LockSide
 
   /** Creates no znode yet. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
   constructor(session: Session, path: string, options?: LockOptions) {
-    checkOptions(options, [...queueKeys, 'layout'], 'Lock')
+    checkOptions(options, [...holderKeys, 'layout'], 'Lock')
     this.#queue = new ContenderQueue(session, path, options, {
       layout: layoutOption(options?.layout),
     })
-    const what = `lock ${path}`
-    this.#request = { queue: this.#queue, kind: 'lock', findBlocker: oneAtATime, what }
+    this.#side = new LockSide(lockRequest(this.#queue, `lock ${path}`), options)
   }
 
   /**
@@ -45,7 +57,7 @@ export class Lock {
    * queue then, unless the outcome is `unknown`.
    */
   acquire(call?: Call): Promise<HeldLock> {
-    return acquire(this.#request, call)
+    return this.#side.acquire(call)
   }
 
   /**
@@ -53,21 +65,31 @@ export class Lock {
    * quorum unless `call` limits that.
    */
   tryAcquire(call?: Call): Promise<HeldLock | undefined> {
-    return tryAcquire(this.#request, call)
+    return this.#side.tryAcquire(call)
   }
 
   /**
-   * Waits for the lock, runs `fn`, and releases the lock after `fn` has settled. Returns what `fn` returns. `call`
-   * limits the wait, not the function.
+   * Waits for the lock, runs `fn`, and releases the lock after `fn` has settled. Returns what `fn` returns. `timeoutMs`
+   * limits the wait, and `maxRunMs` the function.
    */
-  run<T>(fn: (held: HeldLock) => T | PromiseLike<T>, call?: Call): Promise<T> {
-    return runHolding(() => this.acquire(call), fn, this.#request.what)
+  run<T>(fn: (held: HeldLock) => T | PromiseLike<T>, call?: HoldCall): Promise<T> {
+    return this.#side.run(fn, call)
   }
 
   /** Returns the member that has the lock; `undefined` if it is free. */
   async holder(options?: ReadOptions): Promise<Contender | undefined> {
     const names = await this.#queue.names(options)
     return (await this.#queue.describe(names.slice(0, 1)))[0]
+  }
+
+  /**
+   * Takes the lock from its holder, or from all readers, and returns who they were. For operators: the signal of a holder
+   * aborts, but the next owner does not wait for its function.
+   */
+  async forceRelease(call?: Call): Promise<readonly Contender[]> {
+    const { clock, path } = this.#queue
+    const deadline = new Deadline(checkCallOptions(call), clock, `the release of lock ${path}`)
+    return deadline.during(({ signal }) => this.#queue.removeHolders(signal))
   }
 
   /** Returns the members that wait, in their order. */

@@ -5,10 +5,12 @@
 import { TextDecoder } from 'node:util'
 import type { ReadOptions, Session } from '@conclave/core'
 import { childPath, validatePath } from '@conclave/core/internal'
+import { orAborted } from '../support/abort-signals.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
-import { codeOf } from '../support/error-codes.ts'
+import { codeOf, ignoring } from '../support/error-codes.ts'
 import { tokenOf } from '../support/ownership.ts'
+import { repeatWrite } from '../support/repeated-write.ts'
 import { isBefore, isUnordered, parseName, type Layout, type ParsedName } from './layout.ts'
 
 /** A contender's znode, from its name alone. */
@@ -79,6 +81,23 @@ export class ContenderQueue {
       const id = new TextDecoder().decode(znode.data)
       return [{ id, token: tokenOf(znode.stat), sinceMs: znode.stat.ctime }]
     })
+  }
+
+  /** Reads those that have their turn: the first `size`, or else the readers at the front or the one writer. */
+  async holders(size: number | undefined, options?: ReadOptions): Promise<QueuedName[]> {
+    const names = await this.names(options)
+    const writerAt = names.findIndex(({ kind }) => kind !== 'read')
+    return names.slice(0, size ?? (writerAt < 0 ? Infinity : Math.max(1, writerAt)))
+  }
+
+  /** Deletes the znodes of the holders, which aborts their signals. Returns who they were. */
+  async removeHolders(signal: AbortSignal): Promise<Contender[]> {
+    const names = await this.holders(undefined, { read: 'linearizable', signal })
+    const holders = await this.describe(names)
+    const remove = ({ path }: QueuedName): Promise<void> =>
+      repeatWrite(this, () => this.session.delete(path).catch(ignoring('NO_NODE')))
+    await orAborted(Promise.all(names.map(remove)), signal)
+    return holders
   }
 
   async #children(options?: ReadOptions): Promise<readonly string[]> {

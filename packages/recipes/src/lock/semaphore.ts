@@ -4,8 +4,15 @@ import { CoordinationError, type Call, type ReadOptions, type Session } from '@c
 import { checkOptions, integerOption } from '@conclave/runtime'
 import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
 import type { FindBlocker } from './blocker.ts'
-import { acquire, runHolding, tryAcquire, type HeldLock, type LockRequest } from './held-lock.ts'
-import { ContenderQueue, queueKeys, type Contender, type QueueOptions } from './queue.ts'
+import {
+  holderKeys,
+  LockSide,
+  type HoldCall,
+  type HolderOptions,
+  type LockRequest,
+} from './contend.ts'
+import type { HeldLock } from './held-lock.ts'
+import { ContenderQueue, type Contender, type QueueOptions } from './queue.ts'
 
 const maxSize = 1_000_000
 
@@ -32,44 +39,35 @@ export class Semaphore {
   /** The number of permits. */
   readonly size: number
   readonly #queue: ContenderQueue
-  readonly #request: LockRequest
+  readonly #side: LockSide
 
   /** `size` is from 1 to 1,000,000. Creates no znode yet. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
-  constructor(session: Session, path: string, size: number, options?: QueueOptions) {
-    checkOptions(options, queueKeys, 'Semaphore')
-    const what = 'the number of permits'
-    this.size = integerOption(size, 'size', { min: 1, max: maxSize, what })
-    this.#queue = new ContenderQueue(session, path, options, { parentData: String(size) })
-    this.#request = {
-      queue: this.#queue,
-      kind: 'permit',
-      findBlocker: upTo(size, path),
-      what: `semaphore ${path}`,
-      isMarked: true,
-      onEntering: () => this.#dropOtherSize(),
-      onEntered: () => this.#checkSize(),
-    }
+  constructor(session: Session, path: string, size: number, options?: HolderOptions) {
+    checkOptions(options, holderKeys, 'Semaphore')
+    this.size = checkSize(size)
+    const request = permitRequest(session, path, size, options, `semaphore ${path}`)
+    this.#queue = request.queue
+    this.#side = new LockSide(request, options)
   }
 
   /** Waits for a permit. Rejects with `BAD_OPTION` if the other members use another size. */
   acquire(call?: Call): Promise<HeldLock> {
-    return acquire(this.#request, call)
+    return this.#side.acquire(call)
   }
 
   /** Takes a permit if one is free. Returns `undefined` otherwise. */
   tryAcquire(call?: Call): Promise<HeldLock | undefined> {
-    return tryAcquire(this.#request, call)
+    return this.#side.tryAcquire(call)
   }
 
   /** Waits for a permit, runs `fn`, and releases the permit after `fn` has settled. */
-  run<T>(fn: (held: HeldLock) => T | PromiseLike<T>, call?: Call): Promise<T> {
-    return runHolding(() => this.acquire(call), fn, this.#request.what)
+  run<T>(fn: (held: HeldLock) => T | PromiseLike<T>, call?: HoldCall): Promise<T> {
+    return this.#side.run(fn, call)
   }
 
   /** Returns the members that have a permit. */
   async holders(options?: ReadOptions): Promise<readonly Contender[]> {
-    const names = await this.#queue.names(options)
-    return this.#queue.describe(names.slice(0, this.size))
+    return this.#queue.describe(await this.#queue.holders(this.size, options))
   }
 
   /** Returns the members that wait, in their order. */
@@ -77,30 +75,53 @@ export class Semaphore {
     const names = await this.#queue.names(options)
     return this.#queue.describe(names.slice(this.size))
   }
+}
 
-  /** Deletes the znode of an unused semaphore with another size, which the ensemble has not cleaned up yet. */
-  async #dropOtherSize(): Promise<void> {
-    const { path, session } = this.#queue
-    const znode = await session.find(path)
-    if (znode === undefined || znode.stat.numChildren > 0) return
-    const stored = new TextDecoder().decode(znode.data)
-    if (stored === String(this.size) || !/^\d+$/.test(stored)) return
-    try {
-      await session.delete(path, { version: znode.stat.version })
-    } catch (error) {
-      // The check in the queue decides then.
-      const isRace = ['NO_NODE', 'NOT_EMPTY', 'BAD_VERSION'].includes(codeOf(error) ?? '')
-      if (!isRace && !isOutcomeUnknown(error)) throw error
-    }
-  }
+/** Returns the number of permits. Throws `BAD_OPTION` if it is invalid. */
+export function checkSize(size: number): number {
+  return integerOption(size, 'size', { min: 1, max: maxSize, what: 'the number of permits' })
+}
 
-  /** The znode cannot be replaced while it has a child. So this is checked when the own contender is there. */
-  async #checkSize(): Promise<void> {
-    const { path, session } = this.#queue
-    const { data } = await session.get(path)
-    const stored = new TextDecoder().decode(data)
-    if (stored === String(this.size)) return
-    const message = `semaphore ${path} has the size ${JSON.stringify(stored)}, but this member uses ${String(this.size)}: give all members the same size`
-    throw new CoordinationError('BAD_OPTION', message, { path })
+/** Returns the request for one of `size` permits. */
+export function permitRequest(
+  session: Session,
+  path: string,
+  size: number,
+  options: QueueOptions | undefined,
+  what: string,
+): LockRequest {
+  const queue = new ContenderQueue(session, path, options, { parentData: String(size) })
+  return {
+    queue,
+    kind: 'permit',
+    findBlocker: upTo(size, path),
+    what,
+    size,
+    onEntering: () => dropOtherSize(queue, size),
+    onEntered: () => refuseOtherSize(queue, size),
   }
+}
+
+/** Deletes the znode of an unused semaphore with another size, which the ensemble has not cleaned up yet. */
+async function dropOtherSize({ path, session }: ContenderQueue, size: number): Promise<void> {
+  const znode = await session.find(path)
+  if (znode === undefined || znode.stat.numChildren > 0) return
+  const stored = new TextDecoder().decode(znode.data)
+  if (stored === String(size) || !/^\d+$/.test(stored)) return
+  try {
+    await session.delete(path, { version: znode.stat.version })
+  } catch (error) {
+    // The check in the queue decides then.
+    const isRace = ['NO_NODE', 'NOT_EMPTY', 'BAD_VERSION'].includes(codeOf(error) ?? '')
+    if (!isRace && !isOutcomeUnknown(error)) throw error
+  }
+}
+
+/** The znode cannot be replaced while it has a child. So this is checked when the own contender is there. */
+async function refuseOtherSize({ path, session }: ContenderQueue, size: number): Promise<void> {
+  const { data } = await session.get(path)
+  const stored = new TextDecoder().decode(data)
+  if (stored === String(size)) return
+  const message = `semaphore ${path} has the size ${JSON.stringify(stored)}, but this member uses ${String(size)}: give all members the same size`
+  throw new CoordinationError('BAD_OPTION', message, { path })
 }

@@ -10,14 +10,15 @@
  */
 import type { CoordinationError, Session } from '@conclave/core'
 import { onAbort } from '@conclave/runtime'
+import { removedError, type Membership } from '../group/membership.ts'
 import { follow } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { codeOf } from '../support/error-codes.ts'
-import { removedError, type Membership } from '../group/membership.ts'
 import type { Owner } from '../support/owner.ts'
 import type { Problem } from '../support/problem.ts'
 import { isPassing } from '../support/repeated-write.ts'
+import type { Supervisor } from '../support/supervisor.ts'
 import { Wakeup } from '../support/wakeup.ts'
 import { ZnodeView } from '../support/znode-view.ts'
 import { Failures } from './failures.ts'
@@ -53,8 +54,9 @@ export interface PartitionMemberOptions {
   readonly partitions: ReadonlySet<string>
   /** Runs the function of a partition. */
   readonly work: (partition: string, owner: Owner) => Promise<void>
-  /** Receives the errors of the functions. */
-  readonly onError: (error: unknown, partition: string) => void
+  /** Receives the errors of the functions, with the names that `nameOf` gives them. */
+  readonly supervisor: Supervisor
+  readonly nameOf: (partition: string) => string
 }
 
 export class PartitionMember {
@@ -240,11 +242,15 @@ export class PartitionMember {
     this.#note(taken)
     // What was taken in vain is given back, or taken again, by the next step.
     if (this.#isLeaving || certain.aborted) return
-    const { work, onError, clock } = this.#options
+    const { work, supervisor, nameOf, clock } = this.#options
     for (const { partition, path, znode } of taken) {
       const beganMs = clock.now()
-      const run = new PartitionRun(certain, { path, stat: znode.stat }, (owner) =>
-        work(partition, owner),
+      const name = nameOf(partition)
+      const run = new PartitionRun(
+        certain,
+        { path, stat: znode.stat },
+        { supervisor, name },
+        (owner) => work(partition, owner),
       )
       this.#runs.set(partition, run)
       this.#failures.onBegun(partition)
@@ -253,7 +259,7 @@ export class PartitionMember {
         this.#failures.onEnded(partition, result)
         if (result.isEarly) this.#rests.begin(partition, beganMs)
         this.#wakeup.wake()
-        if (result.failure !== undefined) onError(result.failure.error, partition)
+        if (result.failure !== undefined) supervisor.onError(result.failure.error, name)
       })
     }
   }

@@ -1,7 +1,9 @@
 /** The function of one partition, while this member has it. */
 import { CoordinationError, type Session, type Stat } from '@conclave/core'
+import { attempt } from '../support/attempt.ts'
 import type { Owner } from '../support/owner.ts'
 import { Ownership } from '../support/ownership.ts'
+import type { Supervisor } from '../support/supervisor.ts'
 
 /** What the function of a partition gets. */
 export interface PartitionOwner<
@@ -51,11 +53,12 @@ export class PartitionRun {
   constructor(
     certain: ReturnType<Session['certain']>,
     { path, stat }: OwnerZnode,
+    { supervisor, name }: { readonly supervisor: Supervisor; readonly name: string },
     work: (owner: Owner) => Promise<void>,
   ) {
     // The znode stays from owner to owner, so its last set is the grant, not its creation.
     this.#ownership = new Ownership(certain, path, { ...stat, czxid: stat.mzxid })
-    this.ended = this.#run(work)
+    this.ended = this.#run(supervisor, name, work)
   }
 
   /** Aborts the signal of the function. */
@@ -63,17 +66,18 @@ export class PartitionRun {
     this.#ownership.end(new CoordinationError('ABORTED', reason))
   }
 
-  async #run(work: (owner: Owner) => Promise<void>): Promise<RunResult> {
-    const { signal, token, proof } = this.#ownership
-    let failure: RunResult['failure']
-    try {
-      await work({ signal, token, proof })
-    } catch (error) {
-      // A function usually ends with the reason of its signal: that is no failure.
-      if (!signal.aborted) failure = { error }
-    }
-    const isEarly = !signal.aborted
+  async #run(
+    supervisor: Supervisor,
+    name: string,
+    work: (owner: Owner) => Promise<void>,
+  ): Promise<RunResult> {
+    const { signal, token, proof, ending } = this.#ownership
+    const task = { name, kind: 'lasting', signal: ending } as const
+    const ended = await attempt(supervisor, task, () => work({ signal, token, proof }))
     this.stop('the function of this partition has ended')
-    return { isEarly, failure }
+    return {
+      isEarly: ended.abort === undefined,
+      failure: ended.state === 'failed' ? ended : undefined,
+    }
   }
 }

@@ -3,15 +3,16 @@ import { emitWarning } from 'node:process'
 import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { badOption, checkOptions, integerOption } from '@conclave/runtime'
+import { Group } from '../group/group.ts'
+import { checkWeight } from '../group/member.ts'
 import { safely } from '../support/application-callbacks.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
-import { Group } from '../group/group.ts'
-import { checkWeight } from '../group/member.ts'
 import { encodeName } from '../support/names.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import type { Problem } from '../support/problem.ts'
 import { ensureZnode } from '../support/repeated-write.ts'
+import { Supervisor } from '../support/supervisor.ts'
 import { CheckpointZnode } from './checkpoint.ts'
 import { PartitionMember } from './partition-member.ts'
 import type { PartitionWork } from './partition-run.ts'
@@ -104,6 +105,21 @@ export class Partitioner<Partition extends number | string = number> {
     work: PartitionWork<Partition, Checkpoint>,
     signal: AbortSignal,
   ): Promise<void> {
+    const nameOf = (partition: Partition): string => `partition ${String(partition)}`
+    const byName = new Map(Array.from(this.#partitions.values(), (one) => [nameOf(one), one]))
+    const supervisor = new Supervisor(this.#clock, (error, name) =>
+      this.#onError(error, byName.get(name) as Partition),
+    )
+    return this.runFor(supervisor, nameOf, work, signal)
+  }
+
+  /** @internal Like `run`, with the supervisor of an app's work, which receives the errors. */
+  async runFor<Checkpoint>(
+    supervisor: Supervisor,
+    nameOf: (partition: Partition) => string,
+    work: PartitionWork<Partition, Checkpoint>,
+    signal: AbortSignal,
+  ): Promise<void> {
     checkFunction(work, `the partitioner ${this.#paths.root}`)
     if (this.#member !== undefined) {
       const message = `the partitioner ${this.#paths.root} runs already: create another one for another function`
@@ -129,7 +145,8 @@ export class Partitioner<Partition extends number | string = number> {
         const partition = this.#partitionOf(name)
         await work({ ...owner, partition, checkpoint, commit: znode.commit })
       },
-      onError: (error, name) => this.#onError(error, this.#partitionOf(name)),
+      supervisor,
+      nameOf: (name) => nameOf(this.#partitionOf(name)),
     })
     try {
       await this.#member.run(signal)

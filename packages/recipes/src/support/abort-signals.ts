@@ -1,7 +1,6 @@
 /**
- * Abort signals of recipes: signals that follow others, and the limits of a call.
+ * Abort signals of recipes: signals that follow others, and waits that end with them. deadline.ts has the limits of a call.
  */
-import { CoordinationError, type Call } from '@conclave/core'
 import { createAskingController, onAbort } from '@conclave/runtime'
 import type { Clock } from './clock.ts'
 
@@ -115,75 +114,14 @@ export function listen(signal: Abortable, callback: Callback): Callback {
   return signal instanceof FollowingSignal ? signal.onAbort(callback) : onAbort(signal, callback)
 }
 
-/**
- * Returns a signal that aborts with `ABORTED` when the caller's `signal` does, or with `TIMEOUT` after `timeoutMs`.
- * Release it when the call has ended. `what` begins the message of the error, such as `lock /a`. `leftMs` is the rest of
- * `timeoutMs` if the call has waited before.
- */
-export function limitCall(
-  call: Call | undefined,
-  clock: Clock,
-  what: string,
-  leftMs = call?.timeoutMs ?? Infinity,
-): FollowingSignal {
-  const limits = follow()
-  const signal = call?.signal
-  const onAborted = (): void => {
-    const message = `${what} was cancelled: its signal aborted`
-    limits.abort(new CoordinationError('ABORTED', message, { cause: signal?.reason }))
-  }
-  if (signal?.aborted === true) onAborted()
-  else if (signal !== undefined) limits.onRelease(onAbort(signal, onAborted))
-  if (Number.isFinite(leftMs)) {
-    const onTimeout = (): void => {
-      const message = `${what} was cancelled after ${String(call?.timeoutMs)} ms (timeoutMs); try again, or wait longer`
-      limits.abort(new CoordinationError('TIMEOUT', message))
-    }
-    const timer = new AbortController()
-    clock.sleep(leftMs, timer.signal).then(onTimeout, () => undefined)
-    limits.onRelease(() => timer.abort(noLongerNeeded))
-  }
-  return limits
-}
-
-/** Returns the limits that a call has left, if it began at `beganMs`. For a call that consists of others. */
-export function restOfCall({ signal, timeoutMs }: Call, clock: Clock, beganMs: number): Call {
-  if (timeoutMs === undefined) return { signal }
-  // The clock can go back.
-  const passedMs = Math.max(0, clock.now() - beganMs)
-  return { signal, timeoutMs: Math.max(1, timeoutMs - passedMs) }
-}
-
-/**
- * Limits several waits of one call together: `timeoutMs` is for all of them. The time between them does not count, such
- * as that of a function of the application.
- */
-export class SharedLimits {
-  readonly #call: Call
-  readonly #clock: Clock
-  readonly #what: string
-  #leftMs: number
-
-  constructor(call: Call, clock: Clock, what: string) {
-    this.#call = call
-    this.#clock = clock
-    this.#what = what
-    this.#leftMs = call.timeoutMs ?? Infinity
-  }
-
-  /** Waits with a signal that aborts when the caller cancels, or when no time is left. */
-  async during<T>(wait: (limits: FollowingSignal) => Promise<T>): Promise<T> {
-    const beganMs = this.#clock.now()
-    const limits = limitCall(this.#call, this.#clock, this.#what, this.#leftMs)
-    try {
-      return await wait(limits)
-    } finally {
-      limits.release()
-      // The clock can go back.
-      const waitedMs = Math.max(0, this.#clock.now() - beganMs)
-      this.#leftMs = Math.max(0, this.#leftMs - waitedMs)
-    }
-  }
+/** Calls back after `ms`, unless `over` aborts or is released first, or the clock of a test ends with its ensemble. */
+export function after(clock: Clock, ms: number, over: FollowingSignal, callback: Callback): void {
+  const timer = new AbortController()
+  clock.sleep(ms, timer.signal).then(
+    () => timer.signal.aborted || callback(),
+    () => undefined,
+  )
+  over.onRelease(() => timer.abort(noLongerNeeded))
 }
 
 /** Settles like the promise. Rejects with the reason of the signal if that aborts first. */
@@ -204,7 +142,7 @@ export function orAborted<T>(promise: Promise<T>, signal: Abortable): Promise<T>
 }
 
 /** Resolves when the first of the signals aborts. */
-export async function whenAborted(...signals: readonly AbortSignal[]): Promise<void> {
+export async function whenAborted(...signals: readonly Abortable[]): Promise<void> {
   const either = follow(...signals)
   if (!either.aborted) {
     await new Promise<void>((resolve) => {

@@ -1,6 +1,21 @@
 /** Calls functions that the application has given for its errors. If they fail, the recipe must go on. */
 import { emitWarning } from 'node:process'
-import { messageOf } from '@conclave/core/internal'
+import { messageOf, textPropertyOf } from '@conclave/core/internal'
+
+const minorErrors = new WeakSet<object>()
+
+/** Marks an error that only a function of the application receives: it is no reason for a warning of the process. */
+export function asMinor<E extends Error>(error: E): E {
+  minorErrors.add(error)
+  return error
+}
+
+/** Reports an error that no caller can receive, unless the application has given a function for that. */
+export function warnOfError(error: unknown, work: string): void {
+  if (minorErrors.has(error as object)) return
+  const text = textPropertyOf(error, 'stack') ?? messageOf(error)
+  emitWarning(`${work} failed: ${text}`, 'ConclaveWarning')
+}
 
 /**
  * Returns a function that calls `report` and never throws. If `report` throws or rejects, that becomes a warning of the

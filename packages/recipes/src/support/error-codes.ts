@@ -1,6 +1,7 @@
 /** Looks into errors of sessions by their fields: applications can load the class `CoordinationError` twice. */
 import type { CoordinationError, ErrorCode } from '@conclave/core'
 import { textPropertyOf } from '@conclave/core/internal'
+import type { Abortable } from './abort-signals.ts'
 
 /** Returns the code of a `CoordinationError`, and `undefined` for any other error. */
 export function codeOf(error: unknown): ErrorCode | undefined {
@@ -27,10 +28,11 @@ export function isEnding(error: unknown): boolean {
 }
 
 /** Returns true if the signal has aborted, and the error is what calls that obey the signal reject with. */
-export function isCausedBy(signal: AbortSignal, error: unknown): boolean {
+export function isCausedBy(signal: Abortable, error: unknown): boolean {
   if (!signal.aborted) return false
-  const name = textPropertyOf(error, 'name')
-  if (error === signal.reason || name === 'AbortError') return true
+  // The second name is that of axios.
+  const isAbort = ['AbortError', 'CanceledError'].includes(textPropertyOf(error, 'name') ?? '')
+  if (error === signal.reason || isAbort) return true
   return isCoordinationError(error) && error.cause === signal.reason
 }
 

@@ -1,4 +1,4 @@
-/** The time before an app closes, in which its runs may finish and no other run begins. */
+/** The time before an app closes, in which its calls and runs may finish, and no other run of a job begins. */
 import type { Clock } from './clock.ts'
 import { Wakeup } from './wakeup.ts'
 
@@ -18,7 +18,7 @@ export class Grace {
     return this.#over !== undefined
   }
 
-  /** Performs a run, from its first write to its last. */
+  /** Performs a call or a run, from its first write to its last. */
   async during<T>(run: () => Promise<T>): Promise<T> {
     this.#runningCount += 1
     try {
@@ -29,7 +29,7 @@ export class Grace {
     }
   }
 
-  /** Resolves when no run lasts, or `ms` after the first call. */
+  /** Resolves when none lasts, or `ms` after the first call. */
   give(ms: number): Promise<void> {
     this.#over ??=
       this.#runningCount === 0 ? Promise.resolve() : this.#wakeup.wait(this.#clock.now() + ms)

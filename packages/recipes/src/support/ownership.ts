@@ -33,6 +33,11 @@ export class Ownership implements Owner {
     return this.#following.signal
   }
 
+  /** The same, for `attempt`. */
+  get ending(): FollowingSignal {
+    return this.#following
+  }
+
   /** The same as `signal.aborted`, without making the signal. */
   get hasEnded(): boolean {
     return this.#following.aborted

@@ -1,8 +1,11 @@
 /** What keeps work from being done although it goes on. `health().works` shows it. */
 
+/** A function or a holder is stuck after this time. */
+export const stuckMs = 60_000
+
 /**
- * `failing`: its function throws, or the last run of a job was interrupted. `overdue`: a scheduled time of a job has not run. `stuck`: its function still runs
- * long after its signal aborted.
+ * `failing`: its function throws, or its last run was interrupted. `overdue`: a scheduled time has not run. `stuck`: its
+ * function still runs a minute after its signal aborted, or calls have waited that long for one holder.
  */
 export type WorkProblem = 'failing' | 'overdue' | 'stuck'
 

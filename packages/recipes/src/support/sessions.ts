@@ -5,9 +5,10 @@
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { checkCallOptions, readKeys } from '@conclave/runtime'
-import { follow, limitCall, whenAborted } from './abort-signals.ts'
+import { follow, whenAborted, type Abortable } from './abort-signals.ts'
 import { Backoff } from './backoff.ts'
 import type { Clock } from './clock.ts'
+import { Deadline } from './deadline.ts'
 import type { Entropy } from './entropy.ts'
 import { codeOf, isOutcomeUnknown } from './error-codes.ts'
 
@@ -17,7 +18,7 @@ const afterFailure = { fromMs: 100, upToMs: 10_000 }
 /** Sessions that follow each other. `join` has one of these for each app. */
 export interface Sessions {
   /** Returns a session that lives. Rejects if there will be none, and if the signal aborts. */
-  readonly session: (signal: AbortSignal) => Promise<Session>
+  readonly session: (signal: Abortable) => Promise<Session>
   /**
    * Runs the task with a signal that aborts when the caller cancels. Rejects with `BAD_OPTION` if
    * `call` is invalid.
@@ -41,8 +42,8 @@ export function sessionsOf(given: Session | Sessions, clock: Clock, entropy: Ent
 
 /** Runs the task, and again in the next session if one ends meanwhile. */
 export async function inSession<T>(
-  sessions: Sessions,
-  signal: AbortSignal,
+  sessions: Pick<Sessions, 'session'>,
+  signal: Abortable,
   task: (session: Session) => Promise<T>,
 ): Promise<T> {
   let lost: { readonly error: unknown } | undefined
@@ -84,7 +85,7 @@ class OneSession implements Sessions {
     this.#entropy = entropy
   }
 
-  readonly session = (signal: AbortSignal): Promise<Session> => {
+  readonly session = (signal: Abortable): Promise<Session> => {
     const ended = [this.#session.alive, signal].find((one) => one.aborted)
     // The reason belongs to whoever aborted: it is passed on as it is.
     // oxlint-disable-next-line typescript/prefer-promise-reject-errors
@@ -97,12 +98,7 @@ class OneSession implements Sessions {
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     checkCallOptions(call, readKeys)
-    const limits = limitCall(call, this.#clock, name)
-    try {
-      return await task(limits.signal)
-    } finally {
-      limits.release()
-    }
+    return new Deadline(call, this.#clock, name).during(({ signal }) => task(signal))
   }
 
   eachSession(

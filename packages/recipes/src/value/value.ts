@@ -14,14 +14,14 @@ import { safely } from '../support/application-callbacks.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { Feed } from '../support/feed.ts'
+import { checkFunction } from '../support/option-checks.ts'
+import { inSession, sessionsOf, untilOver, type Sessions } from '../support/sessions.ts'
+import { ExactWriter, type TextChange } from './exact-writer.ts'
+import { followValue, type Following } from './followers.ts'
+import { LargeChange, type LargeParts } from './large-change.ts'
 import type { ValueZnode } from './large/chunks.ts'
 import { LargeReader, type Content, type Reading } from './large/large-reader.ts'
 import { chunkBytesBounds, isManifest, maxTextBytes, unset } from './large/manifest.ts'
-import { checkFunction } from '../support/option-checks.ts'
-import { inSession, sessionsOf, untilOver, type Sessions } from '../support/sessions.ts'
-import { ZnodeView } from '../support/znode-view.ts'
-import { ExactWriter, type TextChange } from './exact-writer.ts'
-import { LargeChange, type LargeParts } from './large-change.ts'
 import { ValueText, type ValueFormat } from './value-text.ts'
 
 /** Options of a value. */
@@ -29,8 +29,8 @@ export interface ValueOptions<T> extends ValueFormat<T> {
   /** The value as long as nobody has set one. It is not written. */
   readonly initial: T
   /**
-   * Receives an error when somebody has written a text that is no valid value. `current` then stays as it was. Default:
-   * a warning of the process.
+   * Receives an error when somebody has written a text that is no valid value, or a large one changes faster than
+   * this process can read it. `current` then stays as it was. Default: a warning of the process.
    */
   readonly onInvalid?: ((error: CoordinationError) => void) | undefined
   /**
@@ -62,6 +62,7 @@ const defaultChunkBytes = 256 * 1_024
 /** The value in one znode, as text; a large one in chunks below it. */
 export class Value<T> implements AsyncDisposable {
   readonly #path: string
+  readonly #owner: Session | Sessions
   readonly #sessions: Sessions
   readonly #text: ValueText<T>
   readonly #initial: T
@@ -74,7 +75,7 @@ export class Value<T> implements AsyncDisposable {
   #currentAt = 0
   /** The number of times that `#current` was replaced. */
   #changeCount = 0
-  #following: { stop(): Promise<void> } | undefined
+  #following: Following | undefined
   /** Each loop over `changes()` waits with one of these. */
   readonly #listeners = new Set<() => void>()
 
@@ -89,6 +90,7 @@ export class Value<T> implements AsyncDisposable {
     const { clock = systemClock, entropy = systemEntropy, onInvalid = warn } = options
     checkFunction(onInvalid, 'the option onInvalid')
     this.#path = path
+    this.#owner = session
     this.#sessions = sessionsOf(session, clock, entropy)
     this.#around = { clock, entropy }
     this.#initial = options.initial
@@ -184,7 +186,7 @@ export class Value<T> implements AsyncDisposable {
     }
     return {
       writer: this.#writer,
-      reader: new LargeReader((reading) => this.#take(reading)),
+      reader: new LargeReader((reading) => this.#take(reading), this.#onInvalid),
       chunkBytes: integerOption(chunkBytes ?? defaultChunkBytes, 'chunkBytes', chunkBytesBounds),
     }
   }
@@ -216,15 +218,17 @@ export class Value<T> implements AsyncDisposable {
   }
 
   #follow(): void {
-    this.#following ??= this.#sessions.eachSession(this.#name, (session, signal) => {
-      if (this.#large !== undefined)
-        return this.#large.reader.follow(this.#znodeIn(session, signal))
-      const view = new ZnodeView(session, this.#path, 'node')
-      return view.follow(signal, () => this.#takeZnode(view.znodes.get(this.#path)))
-    })
+    const reader = this.#large?.reader
+    this.#following ??=
+      reader === undefined
+        ? followValue(this.#owner, this.#sessions, this.#path, this.#takeZnode)
+        : this.#sessions.eachSession(this.#name, (session, signal) =>
+            reader.follow(this.#znodeIn(session, signal)),
+          )
   }
 
-  #takeZnode(znode: ReadResult | undefined): void {
+  /** A field, because the follower keeps it only for as long as this object does. */
+  readonly #takeZnode = (znode: ReadResult | undefined): void => {
     const stored = new TextDecoder().decode(znode?.data)
     this.#take(znode && { stat: znode.stat, stored, content: plainContentOf(stored) })
   }

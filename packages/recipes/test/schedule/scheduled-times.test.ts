@@ -1,8 +1,9 @@
 /** Compares the times of plans with a model that walks minute by minute through the changes of a zone's clocks. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { nextRun, planStart, type Missed } from '../../src/jobs/schedule/next-run.ts'
-import { scheduledTimes, type ScheduledTimes } from '../../src/jobs/schedule/scheduled-times.ts'
+import { planStart } from '../../src/jobs/schedule/next-step.ts'
+import { nextRun, type Missed } from '../../src/jobs/times/next-run.ts'
+import { scheduledTimes, type ScheduledTimes } from '../../src/jobs/times/scheduled-times.ts'
 
 const minuteMs = 60_000
 const hourMs = 3_600_000

@@ -1,5 +1,5 @@
 /** The examples of docs/recipes/locks.md. */
-import { join, type App } from 'conclave/recipes'
+import { isWaitTimeout, join, type App } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
 
@@ -101,4 +101,26 @@ test('one call takes two locks, and a reentrant lock is entered again', async ()
   await app.lock('balance', () => book(5).then(() => book(-2)), { reentrant: true })
 
   expect(balance).toBe(13)
+})
+
+test('a timeout names the holder, and an operator takes the lock from it', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock, id: 'web-1' })
+  const replies: unknown[] = []
+  const reply = (...parts: unknown[]): unknown => replies.push(parts)
+  const book = (): string => 'booked'
+  const held = await app.acquire('room/7')
+
+  try {
+    await app.lock('room/7', book, { timeoutMs: 2_000, maxRunMs: 30_000 })
+  } catch (error) {
+    if (!isWaitTimeout(error)) throw error
+    reply(error.waitedFor === 'holder' ? 409 : 503, error.holder)
+  }
+  const holder = await app.holder('room/7')
+  const freed = await app.forceRelease('room/7')
+
+  expect(replies).toEqual([[409, 'web-1']])
+  expect([holder?.token, freed]).toEqual([held.token, [holder]])
+  expect([await app.lock('room/7', book), held.signal.aborted]).toEqual(['booked', true])
 })

@@ -83,9 +83,9 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/schedule/job-details.ts`,
-        from: '{ ...details, requestedMs: undefined, doneMs',
-        to: '{ ...details, doneMs',
+        file: `${sources}/jobs/schedule/job-loop.ts`,
+        from: '{ ...child.details, requestedMs: undefined }',
+        to: 'child.details',
       },
     ],
     found: failing(runs, 'calls during a run cause one more run after it'),
@@ -111,8 +111,8 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/schedule/attempt.ts`,
-        from: '    ownership.end(timeout)\n',
+        file: `${sources}/support/attempt.ts`,
+        from: '    signal.abort(timeout)\n',
         to: '',
       },
     ],
@@ -125,9 +125,9 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/schedule/attempt.ts`,
-        from: 'Promise.race([fn(run), abandoned])',
-        to: 'Promise.race([fn(run), abandoned.catch(() => new Promise(() => undefined))])',
+        file: `${sources}/support/attempt.ts`,
+        from: '      this.#abandon?.(this.#abandonment)\n',
+        to: '',
       },
     ],
     found: simulated,
@@ -139,7 +139,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/schedule/job-details.ts`,
+        file: `${sources}/jobs/runs/history.ts`,
         from: "last.state === 'idle' || history",
         to: "last.state === 'idle' || last.state === 'failed' || history",
       },
@@ -168,8 +168,8 @@ export const jobMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/jobs/schedule/job-loop.ts`,
-        from: '{ ...stored, returnedMs }',
-        to: 'stored',
+        from: '{ ...record.stored, returnedMs: openRequestMs(child.details, record.stored) }',
+        to: 'record.stored',
       },
     ],
     found: failing(runs, 'is left to another member by one whose clock is wrong'),
@@ -181,7 +181,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/schedule/job-control.ts`,
+        file: `${sources}/jobs/runs/requests.ts`,
         from: ' || details.requestCount !== first.requestCount',
         to: '',
       },
@@ -209,7 +209,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/schedule/job-control.ts`,
+        file: `${sources}/jobs/runs/requests.ts`,
         from: '{ ...details, pausedMs: undefined, resumedMs }',
         to: '{ ...details, resumedMs }',
       },

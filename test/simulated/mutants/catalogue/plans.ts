@@ -119,8 +119,8 @@ export const planMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/jobs/plans/plan-member.ts`,
-        from: 'if (this.#has(path)) this.#stale.add(path)\n      else this.#forget(path)',
-        to: 'this.#forget(path)',
+        from: '    else if (this.#has(path)) this.#stale.add(path)\n',
+        to: '',
       },
     ],
     found: plans,
@@ -146,9 +146,9 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-step.ts`,
-        from: 'attempt < rules.attempts ? retryMsOf',
-        to: "record.state === 'failed' ? retryMsOf",
+        file: `${sources}/jobs/plans/plan-times.ts`,
+        from: 'retryMsOf(record) !== undefined && isReplaced()',
+        to: "record.state === 'interrupted' || isReplaced()",
       },
     ],
     found: plans,
@@ -175,8 +175,8 @@ export const planMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/jobs/plans/plan-writes.ts`,
-        from: '{ id: plan.id, sinceMs, ...given }',
-        to: '{ id: plan.id, ...given }',
+        from: '{ id: plan.id, sinceMs, ...given,',
+        to: '{ id: plan.id, ...given,',
       },
     ],
     found: unit('keep a missed time if the same times are set again'),
@@ -203,8 +203,8 @@ export const planMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/jobs/plans/plan-member.ts`,
-        from: 'Math.max(beforeMs - leaderMs, leaderMs - runner.clock.now())',
-        to: 'beforeMs - leaderMs',
+        from: ' + Math.min(0, runner.clock.now() - leaderMs)',
+        to: '',
       },
     ],
     found: unit('are left to the others by a member whose clock is wrong'),

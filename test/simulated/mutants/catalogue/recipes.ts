@@ -12,9 +12,9 @@ export const recipeMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/lock/held-lock.ts`,
-        from: 'return await fn(held)',
-        to: 'return fn(held) as T',
+        file: `${sources}/lock/contend.ts`,
+        from: 'task, () => fn(held))',
+        to: 'task, () => [fn(held)] as T)',
       },
     ],
     found: failing(`${tests}/lock.test.ts`, 'run keeps the lock until the function has settled'),
@@ -72,8 +72,8 @@ export const recipeMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/jobs/once/once-run.ts`,
-        from: "{ ...begun, state: 'done',",
-        to: "{ ...begun, state: 'idle',",
+        from: '{ ...stored, result: value }',
+        to: "{ ...stored, state: 'idle' }",
       },
     ],
     found: failing(`${tests}/once.test.ts`, 'the function runs in one member'),

@@ -120,7 +120,7 @@ export const sharedDataMutants: readonly Mutant[] = [
     'the signal of several locks does not abort when one is lost',
     {
       file: 'app/several-locks.ts',
-      from: 'const all = follow(...[...owners.values()].map(({ signal }) => signal))',
+      from: 'const all = follow(...endings)',
       to: 'const all = follow()',
     },
     workload('several-locks'),

@@ -57,8 +57,11 @@ export const recipe: Recipe = (run) => {
   return {
     work: async (member) => {
       const { clock, entropy } = member
-      const onError = (error: unknown, work: string): void =>
-        run.require(!work.startsWith('lock'), `no false report: ${String(error)}`)
+      const onError = (error: unknown): void =>
+        run.require(
+          !String(error).includes('waits for it again'),
+          `no false report: ${String(error)}`,
+        )
       const app = await join(() => member.connect(), '/app', { clock, entropy, onError })
       const repeat = async (): Promise<void> => {
         while (!member.quiet.aborted) {

@@ -45,7 +45,12 @@ await work().catch((error: unknown) => fail('the start', error))
 
 async function work(): Promise<void> {
   await peer.ready()
-  const joined = await join(peer, '/shop', { onError: (error, what) => fail(what, error) })
+  // A failover can cost the job a time, and a kill a run. The ledger judges the times that have run.
+  const lostTime = /did not run for .* the next time came|was interrupted in/
+  const onError = (error: unknown, what: string): void => {
+    if (!lostTime.test(String(error))) fail(what, error)
+  }
+  const joined = await join(peer, '/shop', { onError })
   app = joined
   const counter = joined.counter('orders')
   const session = await joined.session()

@@ -1,12 +1,13 @@
 /** The options of a call of `once`. */
 import type { Call } from '@conclave/core'
 import { callKeys, checkCallOptions, integerOption, wordOption } from '@conclave/runtime'
+import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../../support/attempt.ts'
 
 /**
- * Options of a call. `timeoutMs` limits how long it waits for other members in all, also over several sessions, but not
- * the function. `signal` ends the wait, and also aborts the signal of the function.
+ * Options of a call. `timeoutMs` limits how long it waits for other members in all, also over several sessions, and once
+ * more for its result to be stored, but not the function. `signal` ends the wait, and also aborts the signal of the function.
  */
-export interface OnceCall extends Call {
+export interface OnceCall extends Call, TimeLimits {
   /**
    * What to do while another member runs the function. `wait`: wait for its result. `skip`: return `undefined` at once.
    * Default: `wait`.
@@ -23,7 +24,7 @@ export interface OnceCall extends Call {
    */
   readonly failed?: 'again' | 'keep' | undefined
   /**
-   * For how long the ensemble keeps the record after the last run, in ms, from 1,000 to 2^40 - 1. After that, the next
+   * For how long the record counts after the last run, in ms, from 1,000 to 2^40 - 1. After that, the next
    * call runs the function again. Use it for keys without end, such as one for each invoice: every peer has all records
    * in memory. The first call for a key decides. Default: for ever.
    */
@@ -34,16 +35,22 @@ const keepBounds = { min: 1_000, max: 2 ** 40 - 1, what: 'a time in ms' }
 
 /** The options with their defaults. */
 export type CheckedOnceCall = Pick<OnceCall, 'signal' | 'timeoutMs' | 'keepMs'> &
+  TimeLimits &
   Required<{ [Key in 'others' | 'interrupted' | 'failed']: NonNullable<OnceCall[Key]> }>
 
 /** Checks the options of a call. Throws `BAD_OPTION`. */
 export function checkOnceCall(given: OnceCall = {}): CheckedOnceCall {
-  checkCallOptions(given, ['others', 'interrupted', 'failed', 'keepMs', ...callKeys])
+  checkCallOptions(
+    given,
+    ['others', 'interrupted', 'failed', 'keepMs', ...timeLimitKeys, ...callKeys],
+    ['ttl', 'ttlMs'],
+  )
   const { signal, timeoutMs, keepMs } = given
   const { others = 'wait', interrupted = 'again', failed = 'again' } = given
   return {
     signal,
     timeoutMs,
+    ...checkTimeLimits(given),
     keepMs: keepMs === undefined ? undefined : integerOption(keepMs, 'keepMs', keepBounds),
     others: wordOption(others, 'others', ['wait', 'skip']),
     interrupted: wordOption(interrupted, 'interrupted', ['again', 'skip']),

@@ -3,21 +3,32 @@
  *
  * A call can outlive its session: `join` continues it in the next one. If the function has finished, but its result is
  * not stored, the next session stores it. That is safe as long as no other member has begun.
+ *
+ * The caller need not wait for that. But another member can then get another value, so a caller with a value waits, unless
+ * its `timeoutMs` has passed once more.
  */
 import { CoordinationError, type Session } from '@conclave/core'
-import { onAbort } from '@conclave/runtime'
+import { messageOf } from '@conclave/core/internal'
 import {
+  after,
   follow,
+  listen,
   orAborted,
-  SharedLimits,
   type Abortable,
   type FollowingSignal,
 } from '../../support/abort-signals.ts'
+import { attempt } from '../../support/attempt.ts'
+import { Deadline } from '../../support/deadline.ts'
 import { codeOf } from '../../support/error-codes.ts'
+import type { BeginWait, Holder } from '../../support/long-waits.ts'
 import type { Owner } from '../../support/owner.ts'
 import { certainty } from '../../support/ownership.ts'
-import { describeFailure, recordedError, type StoredRun } from '../runs/run-record.ts'
+import type { Sessions } from '../../support/sessions.ts'
+import type { Supervisor } from '../../support/supervisor.ts'
+import { heldError, silenceError } from '../../support/wait-timeout.ts'
+import { describeFailure, endedRecord, type StoredRun } from '../runs/run-record.ts'
 import { RunChanges, RunZnode, type Run, type Runner, type RunReading } from '../runs/run-znode.ts'
+import { beginIfExpired, hasExpired, type Begin } from './expiry.ts'
 import type { CheckedOnceCall } from './once-call.ts'
 
 /** The result is a part of the replicated state, which every peer has in memory. */
@@ -26,68 +37,112 @@ const maxResultLength = 100_000
 const idle: StoredRun = { state: 'idle' }
 
 /** How a call ends: with a result, or with the error of the function. */
-export type Ending<T> = { readonly value: T | undefined } | { readonly error: unknown }
+type Outcome<T> = { readonly value: T | undefined } | { readonly error: unknown }
 
 /** A run that has ended, but whose end is not stored. */
 interface Unstored<T> {
   readonly run: Run
   readonly stored: StoredRun
-  readonly ending: Ending<T> | undefined
+  readonly outcome: Outcome<T> | undefined
+  /** Release it when the end is stored. */
+  readonly storing: FollowingSignal
+}
+
+/** What a call needs of its app or its class. */
+export interface OnceContext {
+  /** For reports and errors, such as `once migration-42`. */
+  readonly name: string
+  readonly path: string
+  readonly runner: Runner
+  readonly supervisor: Supervisor
+  /** Has the same effect as the caller's signal. */
+  readonly closing?: Abortable
+  readonly beginWait?: BeginWait
 }
 
 export class OnceRun<T> {
   readonly #fn: (owner: Owner) => T | PromiseLike<T>
   readonly #call: CheckedOnceCall
-  readonly #path: string
-  readonly #runner: Runner
+  readonly #context: OnceContext
   /** Limits all waits for other members and for sessions, but not the function. */
-  readonly #limits: SharedLimits
+  readonly #deadline: Deadline
+  /** Aborts when the caller cancels, or the app closes. */
+  readonly #cancelled: FollowingSignal
   #unstored: Unstored<T> | undefined
+  /** The member that ran the function when the record was read last. */
+  #holder: string | undefined
+  /** Lets the caller go on before the end of the run is stored. */
+  #leave: (outcome: Outcome<T>) => void = () => undefined
+  #hasLeft = false
+  /** The time of the record that has not expired by the leader's clock, although it has by this one. */
+  #validMs: number | undefined
 
   constructor(
     fn: (owner: Owner) => T | PromiseLike<T>,
     call: CheckedOnceCall,
-    path: string,
-    runner: Runner,
+    context: OnceContext,
   ) {
+    const { name, runner, closing } = context
     this.#fn = fn
     this.#call = call
-    this.#path = path
-    this.#runner = runner
-    this.#limits = new SharedLimits(call, runner.clock, `once ${path}`)
+    this.#context = context
+    this.#deadline = new Deadline(call, runner.clock, name, closing)
+    this.#cancelled = follow(...[call.signal, closing].filter((one) => one !== undefined))
   }
 
-  /** Waits for the next session. Once the function has finished, only the caller's signal limits that. */
-  nextSession(open: (signal: Abortable) => Promise<Session>): Promise<Session> {
-    const { signal } = this.#call
-    const hasFinished = this.#unstored?.ending !== undefined
-    return hasFinished && signal !== undefined ? open(signal) : this.#limits.during(open)
+  /**
+   * Performs the call, in one session after the other. `result` is for the caller. `ended` resolves when nothing is left to
+   * be stored, which can be later.
+   */
+  begin(sessions: Pick<Sessions, 'session'>): {
+    readonly result: Promise<T | undefined>
+    readonly ended: Promise<void>
+  } {
+    const { name, supervisor } = this.#context
+    const outcome = new Promise<Outcome<T>>((resolve) => (this.#leave = resolve))
+    const ended = this.#inSessions(sessions).then(this.#leave, (error: unknown) => {
+      if (this.#hasLeft) supervisor.onError(this.#unstoredError(messageOf(error)), name)
+      this.#leave({ error: this.#explained(error) })
+    })
+    return { result: outcome.then(valueOf), ended: ended.finally(() => this.#cancelled.release()) }
   }
 
-  /** Performs the call in this session. Rejects if the session ends first: then call it again with the next one. */
-  async in(session: Session): Promise<Ending<T>> {
-    const znode = new RunZnode(session, this.#path, this.#runner)
+  async #inSessions(sessions: Pick<Sessions, 'session'>): Promise<Outcome<T>> {
     for (;;) {
-      const ending = (await this.#store(znode)) ?? (await this.#turn(session, znode))
-      if (ending !== undefined) return ending
+      // Once the function has finished, `timeoutMs` no longer ends the call.
+      const session = await (this.#unstored?.outcome === undefined
+        ? this.#deadline.during(sessions.session)
+        : sessions.session(this.#cancelled))
+      const znode = new RunZnode(session, this.#context.path, this.#context.runner)
+      try {
+        for (;;) {
+          const outcome = (await this.#store(znode)) ?? (await this.#turn(session, znode))
+          if (outcome !== undefined) return outcome
+        }
+      } catch (error) {
+        if (session.state !== 'connected') this.#holder = undefined
+        if (!session.alive.aborted || this.#cancelled.aborted) throw error
+      }
     }
   }
 
   /** Stores the end of the last run, if there is one. */
-  async #store(znode: RunZnode): Promise<Ending<T> | undefined> {
+  async #store(znode: RunZnode): Promise<Outcome<T> | undefined> {
     if (this.#unstored === undefined) return undefined
-    const { run, stored, ending } = this.#unstored
+    const { run, stored, outcome, storing } = this.#unstored
     const isStored = await znode.end(run, stored)
+    storing.release()
     this.#unstored = undefined
+    if (!isStored && this.#hasLeft) throw new Error('another member has begun to run it again')
     // After an interruption, or if another member has begun, the record decides how the call ends.
-    return isStored ? ending : undefined
+    return isStored ? outcome : undefined
   }
 
   /** Waits for the turn of this call, and runs the function. Returns `undefined` if the record must be read again. */
-  async #turn(session: Session, znode: RunZnode): Promise<Ending<T> | undefined> {
-    const found = await this.#limits.during((signal) => this.#begin(session, znode, signal))
+  async #turn(session: Session, znode: RunZnode): Promise<Outcome<T> | undefined> {
+    const found = await this.#deadline.during((signal) => this.#begin(session, znode, signal))
     if (found === undefined || !('ownership' in found)) return found
-    await this.#perform(found)
+    await this.#perform(session, found)
     return undefined
   }
 
@@ -96,14 +151,25 @@ export class OnceRun<T> {
     session: Session,
     znode: RunZnode,
     giving: Abortable,
-  ): Promise<Run | Ending<T> | undefined> {
+  ): Promise<Run | Outcome<T> | undefined> {
     const either = follow(giving, session.alive)
     try {
       const found = await this.#wait(session, znode, either)
       if (found !== undefined && !('version' in found)) return found
       const certain = await certainty(session, either)
       if (found === undefined) return await this.#beginFirst(znode, certain, either)
-      return await znode.begin({}, found.version, certain)
+      const { keepMs } = found.stored
+      const begin: Begin = (also) => znode.begin({ keepMs }, found.version, certain, also)
+      if (!this.#looksExpired(found)) return await begin()
+      const run = await beginIfExpired(
+        { ...this.#context.runner, session },
+        znode,
+        found,
+        begin,
+        either,
+      )
+      if (run === 'early') this.#validMs = found.writtenMs
+      return run === 'early' ? undefined : run
     } finally {
       either.release()
     }
@@ -116,14 +182,14 @@ export class OnceRun<T> {
     signal: Abortable,
   ): Promise<Run | undefined> {
     const { keepMs } = this.#call
-    const begun = znode.begin({}, { keepMs }, certain)
+    const begun = znode.begin({ keepMs }, { keepMs }, certain)
     const run = await orAborted(begun, signal).catch((error: unknown) => {
       // The caller no longer waits, so a run that begins after all must leave the turn to others.
       begun.then((late) => late && znode.end(late, idle)).catch(() => undefined)
       throw error
     })
     // Another member was faster, or the ancestors are missing.
-    if (run === undefined) await orAborted(znode.create(idle, keepMs), signal)
+    if (run === undefined) await orAborted(znode.create({ ...idle, keepMs }, keepMs), signal)
     return run
   }
 
@@ -132,25 +198,32 @@ export class OnceRun<T> {
     session: Session,
     znode: RunZnode,
     signal: FollowingSignal,
-  ): Promise<RunReading | Ending<T> | undefined> {
+  ): Promise<RunReading | Outcome<T> | undefined> {
+    const { name, path, beginWait } = this.#context
     let changes: RunChanges | undefined
+    let endWait: ReturnType<BeginWait> | undefined
     try {
       for (;;) {
         signal.throwIfAborted()
         const reading = await orAborted(znode.read(), signal)
         const decided = reading && this.#decide(reading)
         if (decided !== 'wait') return decided
-        changes ??= new RunChanges(session, this.#path, signal.signal)
+        this.#holder = reading?.stored.by
+        endWait ??= beginWait?.(name, () => znode.read().then(holderOf))
+        changes ??= new RunChanges(session, path, signal.signal)
         await changes.next()
       }
     } finally {
+      if (!signal.aborted) this.#holder = undefined
+      endWait?.(!signal.aborted)
       if (changes !== undefined) await changes.end()
     }
   }
 
-  #decide(reading: RunReading): RunReading | Ending<T> | 'wait' {
+  #decide(reading: RunReading): RunReading | Outcome<T> | 'wait' {
     const { stored } = reading
     const { others, interrupted, failed } = this.#call
+    if (this.#looksExpired(reading)) return reading
     switch (stored.state) {
       case 'idle':
         return reading
@@ -159,74 +232,116 @@ export class OnceRun<T> {
       case 'interrupted':
         return interrupted === 'again' ? reading : { value: undefined }
       case 'failed':
-        return failed === 'again' ? reading : { error: failureOf(stored, this.#path) }
+        return failed === 'again' ? reading : { error: failureOf(stored, this.#context.path) }
       case 'done':
         if (stored.unstored === undefined) return { value: stored.result as T }
         return { error: new CoordinationError('LIMIT_EXCEEDED', stored.unstored) }
     }
   }
 
-  /** Runs the function. Its end is stored by `#store`, in this session or the next one. */
-  async #perform(run: Run): Promise<void> {
-    const { signal } = this.#call
-    const { ownership } = run
-    const abort = (): void => {
-      const message = `once ${this.#path} was cancelled: its signal aborted`
-      ownership.end(new CoordinationError('ABORTED', message, { cause: signal?.reason }))
-    }
-    if (signal?.aborted === true) abort()
-    const release = signal === undefined ? undefined : onAbort(signal, abort)
-    try {
-      if (ownership.hasEnded) throw ownership.signal.reason
-      const result = await this.#fn(ownership.owner())
-      this.#unstored = { run, ...this.#success(result, run.stored) }
-    } catch (error) {
-      this.#unstored = { run, ...this.#failure(error, run) }
-    } finally {
-      release?.()
-    }
+  #looksExpired(reading: RunReading): boolean {
+    return (
+      reading.writtenMs !== this.#validMs && hasExpired(reading, this.#context.runner.clock.now())
+    )
   }
 
-  #success(result: T, begun: StoredRun): Omit<Unstored<T>, 'run'> {
-    const stored: StoredRun = { ...begun, state: 'done', endedMs: this.#runner.clock.now() }
+  /** Runs the function. Its end is stored by `#store`, in this session or the next one. */
+  async #perform(session: Session, run: Run): Promise<void> {
+    const { name, supervisor, runner } = this.#context
+    const { ownership } = run
+    const reasonOf = (cause: unknown): Error =>
+      new CoordinationError('ABORTED', `${name} was cancelled: its signal aborted`, { cause })
+    const task = {
+      name,
+      kind: 'call',
+      signal: ownership.ending,
+      stopping: this.#cancelled,
+    } as const
+    const ending = await attempt(supervisor, { ...task, reasonOf, limits: this.#call }, () => {
+      ownership.ending.throwIfAborted()
+      return this.#fn(ownership.owner())
+    })
+    const stored = endedRecord(run.stored, ending, runner.clock.now())
+    const ended =
+      ending.state === 'done'
+        ? this.#success(ending.value, stored)
+        : {
+            stored,
+            outcome: ending.state === 'failed' ? { error: ending.error } : this.#interruption(run),
+          }
+    this.#unstored = { run, ...ended, storing: follow() }
+    if (ended.outcome !== undefined)
+      this.#limitStoring(session, ended.outcome, this.#unstored.storing)
+  }
+
+  /** Lets the caller go on if the end of the run cannot be stored in time. */
+  #limitStoring(session: Session, outcome: Outcome<T>, storing: FollowingSignal): void {
+    const { timeoutMs = Infinity } = this.#call
+    const leave = (): void => {
+      this.#hasLeft = true
+      this.#leave(outcome)
+    }
+    if (timeoutMs !== Infinity) after(this.#context.runner.clock, timeoutMs, storing, leave)
+    if ('value' in outcome && outcome.value !== undefined) return
+    const certain = session.certain()
+    if (certain.aborted) leave()
+    else storing.onRelease(listen(certain, leave))
+  }
+
+  /** Returns how the call ends whose function has thrown after an abort; `undefined` if it goes on. */
+  #interruption({ ownership }: Run): Outcome<T> | undefined {
+    const { reason } = ownership.ending
+    // The session has too many watches to notice the end of an ownership. So the next run would end at once, too.
+    const isHopeless = codeOf(reason) === 'LIMIT_EXCEEDED'
+    return this.#cancelled.aborted || isHopeless ? { error: reason } : undefined
+  }
+
+  /** Returns the error for the caller. A timeout says why. */
+  #explained(error: unknown): unknown {
+    if (codeOf(error) !== 'TIMEOUT') return error
+    const wait = {
+      what: this.#context.name,
+      path: this.#context.path,
+      timeoutMs: this.#call.timeoutMs,
+    }
+    return this.#holder === undefined
+      ? silenceError(wait, { outcome: 'not-applied' })
+      : heldError(wait, this.#holder)
+  }
+
+  #unstoredError(reason: string): Error {
+    const { name, path } = this.#context
+    const message = `the end of ${name} was not stored, so it can run again: ${reason}`
+    return new CoordinationError('ABORTED', message, { path, outcome: 'unknown' })
+  }
+
+  #success(result: T, stored: StoredRun): Pick<Unstored<T>, 'stored' | 'outcome'> {
     const text = jsonOf(result)
     if (text !== null && (text?.length ?? 0) <= maxResultLength) {
       const value = text === undefined ? undefined : (JSON.parse(text) as T)
-      return { stored: { ...stored, result: value }, ending: { value } }
+      return { stored: { ...stored, result: value }, outcome: { value } }
     }
     const problem =
       text === null
         ? 'its result cannot be written as JSON'
         : `its result has ${String(text?.length)} characters, more than ${String(maxResultLength)}`
-    const unstored = `once ${this.#path} has finished and will not run again, but ${problem}: return less, and keep the rest elsewhere`
+    const unstored = `${this.#context.name} has finished and will not run again, but ${problem}: return less, and keep the rest elsewhere`
     return {
       stored: { ...stored, unstored },
-      ending: { error: new CoordinationError('LIMIT_EXCEEDED', unstored) },
-    }
-  }
-
-  #failure(error: unknown, run: Run): Omit<Unstored<T>, 'run'> {
-    const endedMs = this.#runner.clock.now()
-    if (!run.ownership.hasEnded) {
-      const stored = { ...run.stored, endedMs, error: recordedError(error) }
-      return { stored: { ...stored, state: 'failed' }, ending: { error } }
-    }
-    // The function has ended because it was told to. That is no failure of its own.
-    const reason: unknown = run.ownership.signal.reason
-    // The session has too many watches to notice the end of an ownership. So the next run would end at once, too.
-    const isHopeless = codeOf(reason) === 'LIMIT_EXCEEDED'
-    const isCancelled = this.#call.signal?.aborted === true
-    return {
-      stored: { ...run.stored, endedMs, state: 'interrupted' },
-      ending: isCancelled || isHopeless ? { error: reason } : undefined,
+      outcome: { error: new CoordinationError('LIMIT_EXCEEDED', unstored) },
     }
   }
 }
 
+function holderOf(reading: RunReading | undefined): Holder | undefined {
+  const { state, run: key = '', by: id = '' } = reading?.stored ?? {}
+  return state === 'running' ? { key, id } : undefined
+}
+
 /** Returns the result of a call, or throws its error. */
-export function valueOf<T>(ending: Ending<T>): T | undefined {
-  if ('error' in ending) throw ending.error
-  return ending.value
+function valueOf<T>(outcome: Outcome<T>): T | undefined {
+  if ('error' in outcome) throw outcome.error
+  return outcome.value
 }
 
 /** Returns the value as JSON, `undefined` if it is undefined, and `null` if it cannot be written. */

@@ -2,15 +2,19 @@
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
+import { safely, warnOfError } from '../../support/application-callbacks.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
 import { systemEntropy, type Entropy } from '../../support/entropy.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import { checkFunction } from '../../support/option-checks.ts'
 import type { Owner } from '../../support/owner.ts'
+import { sessionsOf } from '../../support/sessions.ts'
+import { Supervisor } from '../../support/supervisor.ts'
 import { recordOf, type RunRecord } from '../runs/run-record.ts'
 import { RunZnode, type Runner } from '../runs/run-znode.ts'
+import { hasExpired } from './expiry.ts'
 import { checkOnceCall, type OnceCall } from './once-call.ts'
-import { OnceRun, valueOf } from './once-run.ts'
+import { OnceRun } from './once-run.ts'
 
 /** Options of `Once`. */
 export interface OnceOptions {
@@ -20,6 +24,8 @@ export interface OnceOptions {
   readonly clock?: Clock | undefined
   /** The randomness of ids and backoff. Default: that of the machine. */
   readonly entropy?: Entropy | undefined
+  /** Receives the reports about the function: a lost ownership, a time limit. Default: a warning of the process. */
+  readonly onError?: ((error: unknown, work: string) => void) | undefined
 }
 
 /** The last run of a function that runs once. */
@@ -34,15 +40,17 @@ export class Once {
   readonly path: string
   readonly #session: Session
   readonly #runner: Runner
+  readonly #supervisor: Supervisor
 
   /** Creates no znode yet. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
   constructor(session: Session, path: string, options?: OnceOptions) {
     validatePath(path)
-    checkOptions(options, ['id', 'clock', 'entropy'], 'Once')
+    checkOptions(options, ['id', 'clock', 'entropy', 'onError'], 'Once')
     const { id = session.id, clock = systemClock, entropy = systemEntropy } = options ?? {}
     this.path = path
     this.#session = session
     this.#runner = { id, clock, entropy }
+    this.#supervisor = new Supervisor(clock, safely('onError', options?.onError ?? warnOfError))
   }
 
   /**
@@ -54,14 +62,22 @@ export class Once {
    */
   async run<T>(fn: (owner: Owner) => T | PromiseLike<T>, call?: OnceCall): Promise<T | undefined> {
     checkFunction(fn, 'once')
-    const run = new OnceRun(fn, checkOnceCall(call), this.path, this.#runner)
-    return valueOf(await run.in(this.#session))
+    const { path } = this
+    const context = {
+      name: `once ${path}`,
+      path,
+      runner: this.#runner,
+      supervisor: this.#supervisor,
+    }
+    const sessions = sessionsOf(this.#session, this.#runner.clock, this.#runner.entropy)
+    return new OnceRun(fn, checkOnceCall(call), context).begin(sessions).result
   }
 
-  /** Reads how far the function has come. Returns `undefined` if it was never begun. */
+  /** Reads how far the function has come. Returns `undefined` if it was never begun, or has expired. */
   async record(options?: ReadOptions): Promise<OnceRecord | undefined> {
     const reading = await new RunZnode(this.#session, this.path, this.#runner).read(options)
-    const record = reading && recordOf(reading.stored)
+    if (reading === undefined || hasExpired(reading, this.#runner.clock.now())) return undefined
+    const record = recordOf(reading.stored)
     return record && { ...record, result: reading.stored.result }
   }
 

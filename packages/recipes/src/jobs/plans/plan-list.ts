@@ -4,11 +4,13 @@ import { childPath, validatePath } from '@conclave/core/internal'
 import { callKeys, checkCallOptions, integerOption } from '@conclave/runtime'
 import { systemClock } from '../../support/clock.ts'
 import { systemEntropy } from '../../support/entropy.ts'
-import { recordOf } from '../runs/run-record.ts'
+import { jobRecordOf, type JobRecord } from '../runs/history.ts'
+import { openRequestMs } from '../runs/requests.ts'
+import { retryMsOf } from '../runs/run-record.ts'
 import { RunZnode } from '../runs/run-znode.ts'
-import type { JobRecord } from '../schedule/job-control.ts'
-import type { When } from '../schedule/scheduled-times.ts'
-import { coveredMs, timesOf } from './plan-times.ts'
+import type { When } from '../times/scheduled-times.ts'
+import type { PlanState } from './plan-runs.ts'
+import { progressOf, timesOf } from './plan-times.ts'
 import {
   bucketCount,
   bucketPath,
@@ -17,6 +19,7 @@ import {
   keyAt,
   placeOfKey,
   readPlan,
+  type PlanReading,
   type PlanRecord,
 } from './plan-znodes.ts'
 
@@ -30,12 +33,19 @@ export interface StoredPlan<Data = unknown> {
   readonly timeZone: string | undefined
   /** What its function gets. */
   readonly data: Data
-  /** The next scheduled time. It is in the past while no process has run or skipped it; `undefined` if there is none. */
+  /**
+   * When the next attempt, requested run or scheduled time is due. It is in the past while no process has run or skipped it;
+   * `undefined` if there is none, or the plan is paused.
+   */
   readonly nextAt: Date | undefined
   /** The last run, which may still last; `undefined` if there was none. */
   readonly lastRun: JobRecord | undefined
   /** The last scheduled time that was skipped because it was too late; `undefined` if there was a run since. */
   readonly skippedAt: Date | undefined
+  /** Whether `pause` keeps it from running. */
+  readonly isPaused: boolean
+  /** Whether its last run has failed or was interrupted, and another attempt follows. */
+  readonly isRetrying: boolean
 }
 
 /** Which page of plans to read. */
@@ -96,22 +106,47 @@ export async function describePlan<Data>(
   path: string,
   options?: ReadOptions,
 ): Promise<StoredPlan<Data> | undefined> {
+  const found = await readWithRecord(session, path, options)
+  return found && storedPlanOf<Data>(path, found.reading, found.record)
+}
+
+/** Reads the plan at `path` with its record; `undefined` if there is none. */
+export async function readWithRecord(
+  session: Session,
+  path: string,
+  options?: ReadOptions,
+): Promise<PlanState | undefined> {
   const reading = await readPlan(session, path, options)
   if (reading === undefined) return undefined
-  const znode = new RunZnode(session, reading.recordPath, reader)
-  const record: PlanRecord = (await znode.read(options))?.stored ?? idleRecord
-  const { when, timeZone, data } = reading.plan
-  const { plannedMs = 0, attempt = 1, skippedMs } = record
-  const lastRun = recordOf(record)
-  const handledMs = Math.max(coveredMs(reading, record), skippedMs ?? -Infinity)
+  const { stored = idleRecord, version } =
+    (await new RunZnode(session, reading.recordPath, reader).read(options)) ?? {}
+  return { reading, record: stored, version }
+}
+
+/** Returns a plan as applications see it. Throws if this process cannot follow it. */
+export function storedPlanOf<Data>(
+  path: string,
+  reading: PlanReading,
+  record: PlanRecord,
+): StoredPlan<Data> {
+  const { when, timeZone, data, pausedMs } = reading.plan
+  const times = timesOf(reading)
+  const { stored, coveredMs, skippedMs } = progressOf(reading, record, times)
+  const retryMs = retryMsOf(stored)
+  const isPaused = pausedMs !== undefined
+  // A time of the pause runs only if it is not too late, and is no loss otherwise.
+  const afterMs = Math.max(coveredMs, skippedMs ?? -Infinity, reading.plan.resumedMs ?? -Infinity)
+  const dueMs = isPaused ? undefined : (retryMs ?? times.after(afterMs))
   return {
     key: keyAt(path),
     when: typeof when === 'object' && 'atMs' in when ? new Date(when.atMs) : when,
     timeZone,
     data: data as Data,
-    nextAt: dateOf(timesOf(reading).after(handledMs)),
-    lastRun: lastRun && { ...lastRun, plannedAt: new Date(plannedMs), attempt, isManual: false },
+    nextAt: dateOf(openRequestMs(reading.plan, record) ?? dueMs),
+    lastRun: jobRecordOf(record),
     skippedAt: dateOf(skippedMs),
+    isPaused,
+    isRetrying: retryMs !== undefined,
   }
 }
 

@@ -7,13 +7,16 @@
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { childPath, parentOf } from '@conclave/core/internal'
+import { Partitioner } from '../../partitions/partitioner.ts'
 import { follow, whenAborted } from '../../support/abort-signals.ts'
 import { isEnding } from '../../support/error-codes.ts'
-import { Partitioner } from '../../partitions/partitioner.ts'
 import { ensureZnode, repeatWrite } from '../../support/repeated-write.ts'
+import type { Supervisor } from '../../support/supervisor.ts'
 import { Wakeup } from '../../support/wakeup.ts'
+import { clockErrorOf } from '../runs/perform-run.ts'
+import { Attendance } from './attendance.ts'
 import { DueHeap } from './due-heap.ts'
-import { maxClockErrorMs, PlanRuns, type PlanRun, type PlansDefinition } from './plan-runs.ts'
+import { PlanRuns, type PlansDefinition, type RunningPlans } from './plan-runs.ts'
 import { planStep } from './plan-step.ts'
 import { bucketCount, bucketPath, childrenOf } from './plan-znodes.ts'
 
@@ -39,25 +42,33 @@ export class PlanMember {
   readonly #buckets = new Map<string, Set<string>>()
   readonly #stale = new Set<string>()
   readonly #heap = new DueHeap()
-  /** At most `concurrency` entries. The promises never reject. */
-  readonly #running = new Map<string, Promise<void>>()
+  readonly #running: RunningPlans['byPath']
+  readonly #attendance: Attendance
   #clockCheckedMs = -Infinity
 
   /** `signal` must abort when the session ends. */
   constructor(
     session: Session,
     plans: PlansDefinition,
-    fn: (run: PlanRun) => unknown,
+    supervisor: Supervisor,
     signal: AbortSignal,
   ) {
     this.#session = session
     this.#plans = plans
     this.#signal = signal
-    this.#runs = new PlanRuns(session, plans, fn, signal)
+    this.#runs = new PlanRuns(session, plans, supervisor, signal)
+    this.#running = plans.running.byPath
+    this.#attendance = new Attendance(
+      session,
+      plans.path,
+      plans.runner.clock,
+      plans.rules.maxLateMs,
+    )
+    plans.running.onEnded = (path, failure) => this.#onEnded(path, failure)
     this.#wakeup = new Wakeup(plans.runner.clock)
   }
 
-  /** Takes part until the signal aborts, or rejects with what prevents that. Settles after all runs have ended. */
+  /** Takes part until the signal aborts, or rejects with what prevents that. Settles after all runs have ended, or the session has. */
   async run(): Promise<void> {
     const { path, runner, grace, monitor } = this.#plans
     const { clock, entropy } = runner
@@ -79,8 +90,13 @@ export class PlanMember {
       // During the grace time the other members get the buckets.
       while (!leaving.aborted && !grace.hasBegun) await this.#step()
     } finally {
+      const sessionEnd = follow(this.#session.alive)
       leaving.abort(new CoordinationError('ABORTED', `this member leaves the plans at ${path}`))
-      await Promise.allSettled([sharing, ...this.#running.values()])
+      // One long run must not keep the other plans from the next session.
+      const runs = Promise.race([Promise.all(this.#running.values()), whenAborted(sessionEnd)])
+      await Promise.allSettled([sharing, runs])
+      sessionEnd.abort(undefined)
+      monitor.flush()
     }
     await sharing
     await whenAborted(this.#signal)
@@ -90,10 +106,12 @@ export class PlanMember {
     const { runner, concurrency, monitor } = this.#plans
     const { clock } = runner
     await this.#checkClock()
+    await this.#attendance.update(this.#signal)
     this.#startDue()
     await this.#readStale()
     const { first } = this.#heap
     const isFull = this.#running.size >= concurrency
+    this.#attendance.onWaiting(first?.dueMs ?? Infinity)
     monitor.check(isFull ? first : undefined)
     const dueMs = isFull ? Infinity : (first?.dueMs ?? Infinity)
     if (this.#stale.size === 0) await this.#wakeup.wait(Math.min(dueMs, clock.now() + maxSleepMs))
@@ -113,15 +131,18 @@ export class PlanMember {
   }
 
   async #perform(path: string): Promise<void> {
-    try {
-      await this.#runs.perform(path)
-      this.#running.delete(path)
-      if (this.#has(path)) this.#stale.add(path)
-      else this.#forget(path)
-    } catch (error) {
-      this.#running.delete(path)
-      this.#onRefused(path, error)
-    }
+    const failure = await this.#runs.perform(path, this.#attendance.sinceMs).then(
+      () => undefined,
+      (error: unknown) => (this.#session.alive.aborted ? undefined : { error }),
+    )
+    this.#running.delete(path)
+    this.#plans.running.onEnded(path, failure)
+  }
+
+  #onEnded(path: string, failure: { readonly error: unknown } | undefined): void {
+    if (failure !== undefined) this.#onRefused(path, failure.error)
+    else if (this.#has(path)) this.#stale.add(path)
+    else this.#forget(path)
     this.#wakeup.wake()
   }
 
@@ -141,7 +162,10 @@ export class PlanMember {
       try {
         if (result.status === 'rejected') throw result.reason
         const { reading, record } = result.value ?? {}
-        const step = reading && record && planStep(rules, reading, record, clock.now())
+        const step =
+          reading &&
+          record &&
+          planStep(rules, reading, record, this.#attendance.sinceMs, clock.now())
         this.#expect(path, step?.dueMs ?? Infinity)
       } catch (error) {
         this.#onRefused(path, error)
@@ -223,11 +247,10 @@ export class PlanMember {
     await repeatWrite({ ...runner, session }, async () => {
       leaderMs = (await session.set(path, '')).mtime
     })
-    const errorMs = Math.max(beforeMs - leaderMs, leaderMs - runner.clock.now())
-    if (errorMs > maxClockErrorMs) {
-      const message = `the plans at ${path} do not run here: the clock of this machine is ${String(Math.round(errorMs / 1_000))} s ${beforeMs > leaderMs ? 'ahead of' : 'behind'} that of the ensemble's leader; set the clocks of both`
-      throw new CoordinationError('BAD_ARGUMENT', message, { path })
-    }
+    // The leader has read its clock at some time between the two readings here.
+    const aheadMs = Math.max(0, beforeMs - leaderMs) + Math.min(0, runner.clock.now() - leaderMs)
+    const wrongClock = clockErrorOf(`the plans at ${path}`, path, aheadMs)
+    if (wrongClock !== undefined) throw wrongClock
     this.#clockCheckedMs = beforeMs
   }
 }

@@ -7,25 +7,22 @@ import { messageOf } from '@conclave/core/internal'
 import type { Clock } from '../../support/clock.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import type { Problem } from '../../support/problem.ts'
+import { iso } from '../runs/history.ts'
+import { lossError } from '../runs/perform-run.ts'
+import { overdueMs, RareReports, RunCounts, type JobFigures } from '../runs/reports.ts'
+import type { StoredRun } from '../runs/run-record.ts'
 import { keyAt } from './plan-znodes.ts'
 
-/** A scheduled time that has not begun after this time is overdue. Also the time between two reports of a kind. */
-const minuteMs = 60_000
-
-type Kind = 'skipped' | 'refused' | 'waiting' | 'blocked'
-
-interface Report {
-  readonly reportedMs: number
-  /** The last case, and the number of cases since the report. */
-  error: CoordinationError
-  count: number
-}
+const overdueKinds = ['skipped', 'refused', 'waiting', 'blocked'] as const
+type Kind = (typeof overdueKinds)[number] | 'interrupted'
 
 export class PlanMonitor {
   readonly #clock: Clock
   readonly #onError: (error: unknown, key?: string) => void
-  readonly #reports = new Map<Kind, Report>()
-  /** The plans of this member whose last attempt here has failed. */
+  readonly #rare: RareReports<Kind>
+  readonly #counts = new RunCounts()
+  #lastDoneMs: number | undefined
+  /** The plans of this member whose last attempt has failed here, or was lost. */
   readonly #failing = new Set<string>()
   #failure: unknown
   /** The next scheduled time of each plan that runs here. */
@@ -35,21 +32,39 @@ export class PlanMonitor {
   constructor(clock: Clock, onError: (error: unknown, key?: string) => void) {
     this.#clock = clock
     this.#onError = onError
+    this.#rare = new RareReports(clock, onError)
   }
 
   get problem(): Problem | undefined {
-    const [report] = this.#reports.values()
-    if (report !== undefined) return { type: 'overdue', error: report.error }
+    const error = overdueKinds.map((kind) => this.#rare.recent(kind)).find(Boolean)
+    if (error !== undefined) return { type: 'overdue', error }
     return this.#failing.size > 0 ? { type: 'failing', error: this.#failure } : undefined
+  }
+
+  get figures(): JobFigures {
+    const isOverdue = this.problem?.type === 'overdue'
+    return { ...this.#counts.figures, lastDoneMs: this.#lastDoneMs, isPaused: false, isOverdue }
   }
 
   onBegun(path: string, nextMs = Infinity): void {
     this.#running.set(path, nextMs)
   }
 
-  onEnded(path: string, isDone: boolean): void {
+  onEnded(path: string, ended: StoredRun | undefined): void {
     this.#running.delete(path)
-    if (isDone) this.forget(path)
+    if (ended !== undefined) this.#counts.add(ended)
+    if (ended?.state !== 'done') return
+    this.#lastDoneMs = ended.endedMs
+    this.forget(path)
+  }
+
+  /** Reports a run of any member that was interrupted, and is not repeated. */
+  onLost(path: string, stored: StoredRun): void {
+    const error = lossError(`the plan at ${path}`, stored)
+    this.#counts.see(stored)
+    this.#failing.add(path)
+    this.#failure = error
+    this.#rare.note('interrupted', error)
   }
 
   /** Reports an error of the function. */
@@ -64,31 +79,26 @@ export class PlanMonitor {
     this.#failing.delete(path)
   }
 
-  onSkipped(path: string, plannedMs: number, maxLateMs: number): void {
-    const lateMs = Math.round(this.#clock.now() - plannedMs)
-    const message = `the plan at ${path} did not run for ${iso(plannedMs)}: it is ${String(lateMs)} ms late, more than ${String(maxLateMs)} (maxLateMs); raise that or concurrency, or set missed to 'once'`
-    this.#note('skipped', new CoordinationError('TIMEOUT', message, { path }))
+  onSkipped(path: string, skipped: StoredRun): void {
+    this.#counts.add(skipped)
+    this.#rare.noteSkipped(`the plan at ${path}`, path, skipped)
   }
 
   /** Reports a plan that cannot be read, or whose record cannot be written. */
   onRefused(path: string, cause: unknown): void {
     const message = `the plan at ${path} cannot run here: ${messageOf(cause)}`
     const code = codeOf(cause) ?? 'BAD_ARGUMENT'
-    this.#note('refused', new CoordinationError(code, message, { path, cause }))
+    this.#rare.note('refused', new CoordinationError(code, message, { path, cause }))
   }
 
   /** Reports what is overdue, and what was held back. `waiting` is the first plan that waits for a run to end. */
   check(waiting: { readonly path: string; readonly dueMs: number } | undefined): void {
-    const beforeMs = this.#clock.now() - minuteMs
-    for (const [kind, { reportedMs, error, count }] of this.#reports) {
-      if (reportedMs > beforeMs) continue
-      this.#reports.delete(kind)
-      if (count > 0) this.#note(kind, error, count)
-    }
+    const beforeMs = this.#clock.now() - overdueMs
+    this.#rare.flush()
     const overdue = (kind: Kind, path: string, dueMs: number, reason: string): void => {
-      if (dueMs > beforeMs || this.#reports.has(kind)) return
-      const message = `the plan at ${path} is overdue by more than ${String(minuteMs)} ms for ${iso(dueMs)}: ${reason}`
-      this.#note(kind, new CoordinationError('TIMEOUT', message, { path }))
+      if (dueMs > beforeMs || this.#rare.recent(kind) !== undefined) return
+      const message = `the plan at ${path} is overdue by more than ${String(overdueMs)} ms for ${iso(dueMs)}: ${reason}`
+      this.#rare.note(kind, new CoordinationError('TIMEOUT', message, { path }))
     }
     if (waiting !== undefined) {
       const reason =
@@ -100,19 +110,8 @@ export class PlanMonitor {
     }
   }
 
-  #note(kind: Kind, error: CoordinationError, count = 1): void {
-    const report = this.#reports.get(kind)
-    if (report !== undefined) {
-      report.error = error
-      report.count += 1
-      return
-    }
-    this.#reports.set(kind, { reportedMs: this.#clock.now(), error, count: 0 })
-    const message = `${error.message} (the last of ${String(count)} such cases within a minute)`
-    this.#onError(count > 1 ? new CoordinationError(error.code, message, { cause: error }) : error)
+  /** Reports what was held back, because the work ends. */
+  flush(): void {
+    this.#rare.flush(true)
   }
-}
-
-function iso(ms: number): string {
-  return new Date(ms).toISOString()
 }

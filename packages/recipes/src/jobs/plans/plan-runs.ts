@@ -5,19 +5,33 @@
  * the version that was read, and checks the version of the plan in the same transaction. That holds whoever believes to
  * have the bucket, so a run can go on while its bucket moves.
  */
-import { CoordinationError, type Session } from '@conclave/core'
+import type { Session } from '@conclave/core'
 import { codeOf } from '../../support/error-codes.ts'
 import type { Grace } from '../../support/grace.ts'
 import type { Owner } from '../../support/owner.ts'
 import { repeatWrite } from '../../support/repeated-write.ts'
-import { RunZnode, type Planned, type Runner } from '../runs/run-znode.ts'
-import { attempt, type JobRun } from '../schedule/attempt.ts'
+import type { Supervisor } from '../../support/supervisor.ts'
+import { skippedRecord, trimmed } from '../runs/history.ts'
+import { performRun } from '../runs/perform-run.ts'
+import { openRequestMs } from '../runs/requests.ts'
+import type { StoredRun } from '../runs/run-record.ts'
+import { isTooLarge, RunZnode, type Run, type Runner } from '../runs/run-znode.ts'
+import { readWithRecord } from './plan-list.ts'
 import type { PlanMonitor } from './plan-monitor.ts'
-import { planStep, type PlanRules } from './plan-step.ts'
-import { idleRecord, keyAt, readPlan, type PlanReading, type PlanRecord } from './plan-znodes.ts'
+import { planStep, type PlanRules, type PlanStep } from './plan-step.ts'
+import { timesOf } from './plan-times.ts'
+import { deletePlan } from './plan-writes.ts'
+import {
+  idleRecord,
+  keyAt,
+  runsOf,
+  withRequests,
+  type PlanReading,
+  type PlanRecord,
+} from './plan-znodes.ts'
 
-/** As for `schedule`: a clock that is a day ahead would end plans for a day. */
-export const maxClockErrorMs = 30 * 60_000
+/** Each peer keeps the records of all plans in memory. */
+const maxHistoryBytes = 8_192
 
 /** What the function of stored plans gets: the proof that it owns this run, and the plan that it runs for. */
 export interface PlanRun<Data = unknown> extends Owner {
@@ -25,10 +39,17 @@ export interface PlanRun<Data = unknown> extends Owner {
   readonly key: string
   /** The `data` of the plan, as it is when this attempt begins. */
   readonly data: Data
-  /** The scheduled time. It is the same in all attempts. */
+  /** The scheduled time, or that of the call of `runNow()`. It is the same in all attempts. */
   readonly plannedAt: Date
   /** The number of this attempt, from 1. */
   readonly attempt: number
+  /** True if `runNow()` has asked for this run. */
+  readonly isManual: boolean
+  /**
+   * Deletes the plan that is running, and aborts the signal. Returns false and deletes nothing if `set` has changed the
+   * plan since this attempt began.
+   */
+  readonly delete: () => Promise<boolean>
 }
 
 /** What a member knows of the plans of one function. */
@@ -39,6 +60,18 @@ export interface PlansDefinition {
   readonly runner: Runner
   readonly grace: Grace
   readonly monitor: PlanMonitor
+  /** Returns the name of a plan for reports, such as `plan acme of report`. */
+  readonly nameOf: (key: string) => string
+  readonly fn: (run: PlanRun) => unknown
+  readonly running: RunningPlans
+}
+
+/** The plans that run in this process, at most `concurrency`. A run can outlast its session, and keeps its place then. */
+export class RunningPlans {
+  /** The promises never reject. */
+  readonly byPath = new Map<string, Promise<void>>()
+  /** Tells the member of the present session that a plan is free again. `error` is why it could not be read or written. */
+  onEnded: (path: string, failure?: { readonly error: unknown }) => void = () => undefined
 }
 
 /** A plan with its record. */
@@ -52,84 +85,122 @@ export interface PlanState {
 export class PlanRuns {
   readonly #session: Session
   readonly #plans: PlansDefinition
-  readonly #fn: (run: PlanRun) => unknown
+  readonly #supervisor: Supervisor
   readonly #signal: AbortSignal
 
   /** The signals of all runs abort with `signal`. */
   constructor(
     session: Session,
     plans: PlansDefinition,
-    fn: (run: PlanRun) => unknown,
+    supervisor: Supervisor,
     signal: AbortSignal,
   ) {
     this.#session = session
     this.#plans = plans
-    this.#fn = fn
+    this.#supervisor = supervisor
     this.#signal = signal
   }
 
   /** Reads a plan with its record; `undefined` if there is none. */
-  async read(path: string): Promise<PlanState | undefined> {
-    const options = { signal: this.#signal }
-    const reading = await readPlan(this.#session, path, options)
-    if (reading === undefined) return undefined
-    const { stored = idleRecord, version } = (await this.#znodeOf(reading).read(options)) ?? {}
-    return { reading, record: stored, version }
+  read(path: string): Promise<PlanState | undefined> {
+    return readWithRecord(this.#session, path, { signal: this.#signal })
   }
 
-  /** Runs or skips the plan if that is due, and if no other member is faster. */
-  async perform(path: string): Promise<void> {
+  /** Takes the next step of the plan if that is due, and if no other member is faster. */
+  async perform(path: string, attendedMs: number): Promise<void> {
     const { rules, runner, monitor, grace } = this.#plans
     const certain = this.#session.certain()
     const state = await this.read(path)
     if (state === undefined || certain.aborted || grace.hasBegun) return
     const { reading, record, version } = state
-    const step = planStep(rules, reading, record, runner.clock.now())
+    const step = planStep(rules, reading, record, attendedMs, runner.clock.now())
     if (step.type === 'wait') return
     if (version === undefined) return this.#createRecord(reading)
     if (step.type === 'run') {
-      return grace.during(() => this.#run(path, { ...state, version }, step.planned, certain))
+      return grace.during(() => this.#run(path, { ...state, version }, step, certain))
     }
-    const skipped: PlanRecord = { ...record, skippedMs: step.dueMs }
-    if (await this.#znodeOf(reading).replace(skipped, version)) {
-      monitor.onSkipped(path, step.dueMs, rules.maxLateMs)
+    // The report comes first: no member repeats it after the write, whose reply can be lost.
+    const znode = this.#znodeOf(reading)
+    if (step.type === 'skip') {
+      const skipped = skippedRecord(step.missed, { ...rules, times: timesOf(reading) }, runner)
+      monitor.onSkipped(path, skipped)
+      await this.#withHistory(record, skipped, (history) => {
+        const next: PlanRecord = { ...record, skippedMs: skipped.plannedMs, history }
+        return znode.replace(next, version)
+      })
+    } else {
+      monitor.onLost(path, record)
+      await znode.replace({ ...record, isReported: true }, version)
     }
   }
 
   async #run(
     path: string,
     { reading, record, version }: PlanState & { readonly version: number },
-    planned: Planned,
+    { planned, missed }: PlanStep & { readonly type: 'run' },
     certain: AbortSignal,
   ): Promise<void> {
-    const { rules, runner, monitor } = this.#plans
-    const { clock, entropy } = runner
-    const nowMs = clock.now()
+    const { rules, runner, monitor, nameOf, fn } = this.#plans
+    const { entropy } = runner
+    const { plan, sinceMs, stat } = reading
     const znode = this.#znodeOf(reading, {
       ...runner,
       // `overview` takes a znode for a job if the name of its run has the usual form.
       entropy: { fraction: () => entropy.fraction(), id: () => `plan-${entropy.id()}` },
     })
-    const run = await znode.begin(planned, version, certain, (txn) =>
-      txn.check(path, reading.stat.version),
-    )
+    const skipped = missed && skippedRecord(missed, { ...rules, times: timesOf(reading) }, runner)
+    const skippedMs = planned.plannedMs === record.plannedMs ? record.skippedMs : undefined
+    const run = await this.#withHistory(record, skipped, (history) => {
+      const fields = { ...planned, sinceMs, skippedMs, history }
+      return znode.begin(fields, version, certain, (txn) =>
+        plan.requestedMs === undefined
+          ? txn.check(path, reading.stat.version)
+          : txn.set(path, withRequests(reading, { requestedMs: undefined }), stat.version),
+      )
+    })
     if (run === undefined) return
-    const isWrong = Math.abs(nowMs - run.leaderMs) > maxClockErrorMs
-    if (isWrong || run.ownership.hasEnded || this.#signal.aborted) {
-      // The function has not begun: leave the scheduled time to the next step, of any member.
-      await znode.end(run, record)
-      if (!isWrong) return
-      const message = "the clock of this machine differs from that of the ensemble's leader"
-      throw new CoordinationError('BAD_ARGUMENT', message, { path })
-    }
-    const { data } = reading.plan
-    const fn = ({ signal, token, proof, plannedAt, attempt }: JobRun): unknown =>
-      this.#fn({ signal, token, proof, plannedAt, attempt, key: keyAt(path), data })
-    const onFailure = (error: unknown): void => monitor.onFailure(path, error)
+    if (skipped !== undefined) monitor.onSkipped(path, skipped)
+    const key = keyAt(path)
+    const own = { key, data: plan.data, delete: () => this.#deleteOwn(path, reading, run) }
     monitor.onBegun(path, planned.nextMs)
-    const ended = await attempt(fn, run, { path, rules, clock, stopping: this.#signal, onFailure })
-    monitor.onEnded(path, ended.state === 'done')
-    await znode.end(run, ended)
+    const wrongClock = await performRun(znode, run, (given) => fn({ ...given, ...own }), {
+      name: nameOf(key),
+      subject: `the plan at ${path}`,
+      rules,
+      supervisor: this.#supervisor,
+      stopping: this.#signal,
+      before: { ...record, returnedMs: openRequestMs(plan, record) },
+      onFailure: (error) => monitor.onFailure(path, error),
+      onEnded: (ended) => monitor.onEnded(path, ended),
+    }).finally(() => monitor.onEnded(path, undefined))
+    if (wrongClock !== undefined) throw wrongClock
+  }
+
+  /** Writes a record with the last one in its history, or without a history if there is no room for it. */
+  async #withHistory<T>(
+    last: PlanRecord,
+    skipped: StoredRun | undefined,
+    write: (history: PlanRecord['history']) => Promise<T>,
+  ): Promise<T> {
+    const runs = [...(skipped ? [skipped] : []), ...runsOf(last)]
+    const history = trimmed(runs, this.#plans.rules.historySize, maxHistoryBytes)
+    if (history.length === 0) return write(undefined)
+    return write(history).catch((error: unknown) => {
+      if (!isTooLarge(error)) throw error
+      return write(undefined)
+    })
+  }
+
+  async #deleteOwn(path: string, running: PlanReading, { ownership }: Run): Promise<boolean> {
+    const session = this.#session
+    const isDeleted = await deletePlan(
+      { ...this.#plans.runner, session },
+      path,
+      session.alive,
+      running,
+    )
+    if (isDeleted) ownership.finish(`the plan at ${path} was deleted by its function`)
+    return isDeleted
   }
 
   /** Without the znodes above it: they would bring back a plan that was deleted meanwhile. */

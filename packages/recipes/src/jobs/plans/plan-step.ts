@@ -1,9 +1,10 @@
-/** Decides what a member does next with one stored plan. Another attempt comes before the scheduled times. */
-import { retryMsOf } from '../runs/run-record.ts'
-import type { Planned } from '../runs/run-znode.ts'
-import { nextRun, type Plan } from '../schedule/next-run.ts'
-import { attemptFields, type RunRules } from '../schedule/run-rules.ts'
-import { coveredMs, timesOf } from './plan-times.ts'
+/** Decides what a member does next with one stored plan. It adds to next-step.ts: lost runs, and what counts as late. */
+import type { MissedTimes } from '../runs/history.ts'
+import { isLost } from '../runs/run-record.ts'
+import type { RunRules } from '../runs/run-rules.ts'
+import { nextAttempt, type NextAttempt } from '../schedule/next-step.ts'
+import type { Plan } from '../times/next-run.ts'
+import { progressOf, timesOf } from './plan-times.ts'
 import type { PlanReading, PlanRecord } from './plan-znodes.ts'
 
 /** How often a member looks at a run of the member that had the bucket before. A plan has no watch of its own. */
@@ -12,34 +13,45 @@ const pollMs = 1_000
 /** What holds for all plans of one function. */
 export type PlanRules = RunRules & Omit<Plan, 'times'>
 
-/** What to do, and since when or until when. `dueMs` is `Infinity` if the plan has no more times. */
+/**
+ * What to do, and since when or until when. `dueMs` is `Infinity` if the plan has no more times. `report`: its last run was
+ * interrupted for good, and nobody has said so.
+ */
 export type PlanStep =
-  | { readonly type: 'run'; readonly dueMs: number; readonly planned: Planned }
-  | { readonly type: 'skip' | 'wait'; readonly dueMs: number }
+  | (NextAttempt & { readonly type: 'run' })
+  | { readonly type: 'skip'; readonly dueMs: number; readonly missed: MissedTimes }
+  | { readonly type: 'report' | 'wait'; readonly dueMs: number }
 
-/** Decides the next step. Throws if this process cannot follow the plan. */
+/**
+ * Decides the next step. Since `attendedMs`, members have been there to run the plans. Throws if this process cannot follow
+ * the plan.
+ */
 export function planStep(
   rules: PlanRules,
   reading: PlanReading,
   record: PlanRecord,
+  attendedMs: number,
   nowMs: number,
 ): PlanStep {
   if (record.state === 'running') return { type: 'wait', dueMs: nowMs + pollMs }
+  if (record.state === 'interrupted' && isLost(record) && record.isReported !== true) {
+    return { type: 'report', dueMs: Math.min(record.startedMs ?? nowMs, nowMs) }
+  }
   const times = timesOf(reading)
-  const run = (dueMs: number, plannedMs: number, attempt: number): PlanStep => {
-    const planned = { plannedMs, nextMs: times.after(nowMs), ...attemptFields(rules, attempt) }
-    return { type: 'run', dueMs, planned }
-  }
-  const { plannedMs = 0, attempt = 1 } = record
-  // A function whose option `retry` was taken away may not be safe to repeat.
-  const retryMs = attempt < rules.attempts ? retryMsOf(record) : undefined
-  if (retryMs !== undefined) {
-    return retryMs > nowMs ? { type: 'wait', dueMs: retryMs } : run(retryMs, plannedMs, attempt + 1)
-  }
-  const lastMs = coveredMs(reading, record)
-  const next = nextRun({ times, missed: rules.missed, maxLateMs: rules.maxLateMs }, lastMs, nowMs)
-  if (next.type === 'run') return run(next.plannedMs, next.plannedMs, 1)
-  const latestMs = times.upTo(nowMs) ?? -Infinity
-  if (latestMs > lastMs && latestMs !== record.skippedMs) return { type: 'skip', dueMs: latestMs }
-  return { type: 'wait', dueMs: next.untilMs }
+  const progress = progressOf(reading, record, times)
+  // From then on the plan could have run, and has only waited for Conclave. That is not being late.
+  const readyMs = Math.max(
+    attendedMs,
+    reading.sinceMs,
+    record.endedMs ?? 0,
+    reading.plan.resumedMs ?? 0,
+  )
+  const isSkipped = progress.skippedMs !== undefined && progress.skippedMs === times.upTo(nowMs)
+  const maxLateMs = rules.maxLateMs + (isSkipped ? 0 : Math.max(0, nowMs - readyMs))
+  const next = nextAttempt({ times, missed: rules.missed, maxLateMs }, rules, progress, nowMs)
+  if (next.type === 'run') return next
+  if (next.type === 'paused') return { type: 'wait', dueMs: Infinity }
+  if (next.type === 'backoff' || next.missed === undefined)
+    return { type: 'wait', dueMs: next.untilMs }
+  return { type: 'skip', dueMs: next.missed.lastMs, missed: next.missed }
 }

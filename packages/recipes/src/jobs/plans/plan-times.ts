@@ -1,8 +1,10 @@
 /** The scheduled times of stored plans. */
 import { CoordinationError } from '@conclave/core'
 import { badOption } from '@conclave/runtime'
-import { checkTexts, isDateText } from '../schedule/date-text.ts'
-import { scheduledTimes, type ScheduledTimes, type When } from '../schedule/scheduled-times.ts'
+import { retryMsOf } from '../runs/run-record.ts'
+import type { Progress } from '../schedule/next-step.ts'
+import { checkTexts, isDateText } from '../times/date-text.ts'
+import { scheduledTimes, type ScheduledTimes, type When } from '../times/scheduled-times.ts'
 import type { PlanReading, PlanRecord, PlanTiming } from './plan-znodes.ts'
 
 /** Returns the times as they are stored. Throws `BAD_ARGUMENT` or `BAD_OPTION` if they are invalid. */
@@ -31,7 +33,7 @@ export function timesOf({ plan: { when, timeZone }, sinceMs }: PlanReading): Sch
 }
 
 /** Returns the time after which those of a plan are still to run. A single date counts also if it had passed at `set`. */
-export function coveredMs({ plan: { when }, sinceMs }: PlanReading, record: PlanRecord): number {
+function coveredMs({ plan: { when }, sinceMs }: PlanReading, record: PlanRecord): number {
   const isSingle = typeof when === 'string' ? isDateText(when) : 'atMs' in when
   return Math.max(record.plannedMs ?? -Infinity, isSingle ? -Infinity : sinceMs)
 }
@@ -39,4 +41,23 @@ export function coveredMs({ plan: { when }, sinceMs }: PlanReading, record: Plan
 /** Also recognizes the dates of another realm, such as Jest's. */
 function isDate(when: unknown): when is Date {
   return Object.prototype.toString.call(when) === '[object Date]'
+}
+
+/** Returns what decides about the next run of a plan. A run of times that `set` has replaced gets no further attempt. */
+export function progressOf(
+  reading: PlanReading,
+  record: PlanRecord,
+  times: ScheduledTimes,
+): Progress {
+  const { plannedMs = 0, skippedMs, sinceMs } = record
+  const isOwnTime = (ms: number): boolean => times.upTo(ms) === ms
+  // Older versions do not say which times their run had.
+  const isReplaced = (): boolean =>
+    sinceMs === undefined ? !isOwnTime(plannedMs) : sinceMs !== reading.sinceMs
+  return {
+    stored: retryMsOf(record) !== undefined && isReplaced() ? { ...record, attempts: 0 } : record,
+    details: reading.plan,
+    coveredMs: coveredMs(reading, record),
+    skippedMs: skippedMs !== undefined && isOwnTime(skippedMs) ? skippedMs : undefined,
+  }
 }

@@ -5,12 +5,20 @@ import { orAborted } from '../../support/abort-signals.ts'
 import { Backoff } from '../../support/backoff.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import { ensureZnode, isPassing, type Dependencies } from '../../support/repeated-write.ts'
-import { childrenOf, idleRecord, readPlan, type PlanJson } from './plan-znodes.ts'
+import type { Requests } from '../runs/requests.ts'
+import {
+  childrenOf,
+  idleRecord,
+  planReadingOf,
+  readPlan,
+  type PlanJson,
+  type PlanReading,
+} from './plan-znodes.ts'
 
 const conflictBackoff = { fromMs: 5, upToMs: 1_000 }
 const conflicts: readonly unknown[] = ['BAD_VERSION', 'NODE_EXISTS', 'NO_NODE', 'NOT_EMPTY']
 
-/** Creates or replaces the plan at `path`. Its record stays, and so does its start if the times are the same. */
+/** Creates or replaces the plan at `path`. Its record and its pause stay, and so does its start if the times are the same. */
 export function setPlan(
   dependencies: Dependencies,
   path: string,
@@ -34,45 +42,60 @@ export function setPlan(
         JSON.stringify(plan[field]) === JSON.stringify(given[field])
       const sinceMs = isSame('when') && isSame('timeZone') ? present.sinceMs : undefined
       if (sinceMs !== undefined && isSame('data')) return
+      const { pausedMs, resumedMs, requestedMs, requestCount } = plan
+      const requests: Requests = { pausedMs, resumedMs, requestedMs, requestCount }
       // The version alone could be that of a plan that was deleted and set again.
       if (await session.exists(recordPath)) txn.check(recordPath, -1)
-      txn.set(path, JSON.stringify({ id: plan.id, sinceMs, ...given }), stat.version)
+      txn.set(path, JSON.stringify({ id: plan.id, sinceMs, ...given, ...requests }), stat.version)
     }
     await txn.commit({ signal })
   })
 }
 
-/** Deletes the plan at `path`, if there is one. In one transaction: a plan without its record could repeat a run. */
+/**
+ * Deletes the plan at `path`, if there is one. In one transaction: a plan without its record could repeat a run. With
+ * `only`, it returns false and deletes nothing if `set` has changed that plan.
+ */
 export function deletePlan(
   dependencies: Dependencies,
   path: string,
   signal: AbortSignal,
-): Promise<void> {
+  only?: PlanReading,
+): Promise<boolean> {
   const { session } = dependencies
+  const contentOf = ({ plan: { id, when, timeZone, data }, sinceMs }: PlanReading): string =>
+    JSON.stringify([id, when, timeZone, data, sinceMs])
   return untilWritten(dependencies, `deleting ${path}`, signal, async () => {
-    if (!(await session.exists(path, { read: 'linearizable', signal }))) return
+    const znode = await session.find(path, { read: 'linearizable', signal })
+    if (znode === undefined) return true
     const txn = session.txn()
-    const add = async (znode: string): Promise<void> => {
-      for (const name of await childrenOf(session, znode)) await add(childPath(znode, name))
-      txn.delete(znode)
+    if (only !== undefined) {
+      if (contentOf(planReadingOf(path, znode)) !== contentOf(only)) return false
+      txn.check(path, znode.stat.version)
+      // The version alone could be that of a plan that was deleted and set again.
+      if (await session.exists(only.recordPath)) txn.check(only.recordPath, -1)
+    }
+    const add = async (one: string): Promise<void> => {
+      for (const name of await childrenOf(session, one)) await add(childPath(one, name))
+      txn.delete(one)
     }
     await add(path)
     await txn.commit({ signal })
+    return true
   })
 }
 
-async function untilWritten(
+async function untilWritten<T>(
   { clock, entropy }: Dependencies,
   what: string,
   signal: AbortSignal,
-  write: () => Promise<void>,
-): Promise<void> {
+  write: () => Promise<T>,
+): Promise<T> {
   const backoff = new Backoff(conflictBackoff, clock, entropy)
-  const repeat = async (): Promise<void> => {
+  const repeat = async (): Promise<T> => {
     for (;;) {
       try {
-        await write()
-        return
+        return await write()
       } catch (error) {
         if (!isPassing(error) && !conflicts.includes(codeOf(error))) throw error
       }
@@ -80,7 +103,7 @@ async function untilWritten(
     }
   }
   try {
-    await orAborted(repeat(), signal)
+    return await orAborted(repeat(), signal)
   } catch (error) {
     if (!signal.aborted) throw error
     const cause: unknown = signal.reason

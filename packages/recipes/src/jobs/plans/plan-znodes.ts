@@ -1,21 +1,30 @@
 /**
  * The znodes of stored plans, below the path of their function:
  *
- * - `plans/<bucket>/<key>`: the plan, as JSON. Only `set` and `delete` write it.
+ * - `plans/<bucket>/<key>`: the plan, as JSON, with what operators have asked for.
  * - `plans/<bucket>/<key>/<id>`: the record of its last run, see run-znode.ts. The id is random and stays until the plan is
  *   deleted. So a member that has read a deleted plan cannot begin a run of a new one with the same key.
+ * - `backlog`: since when members have been there without a break, while plans wait: see attendance.ts.
  * - `members`, `assignment`, `owners` below `buckets`: the partitioner that spreads the buckets over the members.
  *
  * Buckets keep each list of children below ZooKeeper's 1 MB: with the longest keys, up to 300,000 plans.
  */
 import { Buffer } from 'node:buffer'
 import { TextDecoder } from 'node:util'
-import { CoordinationError, type ReadOptions, type Session, type Stat } from '@conclave/core'
+import {
+  CoordinationError,
+  type ReadOptions,
+  type ReadResult,
+  type Session,
+  type Stat,
+} from '@conclave/core'
 import { childPath, show } from '@conclave/core/internal'
 import { codeOf } from '../../support/error-codes.ts'
 import { decodeName, encodeName } from '../../support/names.ts'
+import { allRuns } from '../runs/history.ts'
+import type { Requests } from '../runs/requests.ts'
 import type { StoredRun } from '../runs/run-record.ts'
-import type { When } from '../schedule/scheduled-times.ts'
+import type { When } from '../times/scheduled-times.ts'
 
 /** Part of the stored format, like `bucketOf`. */
 export const bucketCount = 64
@@ -28,7 +37,7 @@ export interface PlanTiming {
 }
 
 /** The data of a plan's znode. */
-export interface PlanJson extends PlanTiming {
+export interface PlanJson extends PlanTiming, Requests {
   /** The name of the child that has the record. */
   readonly id: string
   /** Since when the plan has these times, if that was before the last write of the znode. */
@@ -39,7 +48,9 @@ export interface PlanJson extends PlanTiming {
 /** The record of a plan's last run. */
 export interface PlanRecord extends StoredRun {
   /** The last scheduled time that was reported as skipped. */
-  readonly skippedMs?: number
+  readonly skippedMs?: number | undefined
+  /** The records before this one, the newest first. Older versions drop them. */
+  readonly history?: readonly StoredRun[] | undefined
 }
 
 /** A plan that was read. */
@@ -100,7 +111,11 @@ export async function readPlan(
   options?: ReadOptions,
 ): Promise<PlanReading | undefined> {
   const znode = await session.find(path, options)
-  if (znode === undefined) return undefined
+  return znode && planReadingOf(path, znode)
+}
+
+/** Returns the plan in the znode at `path`. Throws like `readPlan`. */
+export function planReadingOf(path: string, znode: ReadResult): PlanReading {
   const text = new TextDecoder().decode(znode.data)
   let plan: Partial<PlanJson> | null = null
   try {
@@ -115,6 +130,16 @@ export async function readPlan(
   const { stat } = znode
   const sinceMs = plan.sinceMs ?? stat.mtime
   return { plan: plan as PlanJson, stat, sinceMs, recordPath: childPath(path, plan.id) }
+}
+
+/** Returns the text of a plan with other requests. The write must not change since when it has its times. */
+export function withRequests({ plan, sinceMs }: PlanReading, requests: Requests): string {
+  return JSON.stringify({ ...plan, ...requests, sinceMs })
+}
+
+/** Returns the last run of a plan and its history, the newest first. */
+export function runsOf({ history = [], ...last }: PlanRecord): readonly StoredRun[] {
+  return allRuns(history, last)
 }
 
 /** Reads the names of a znode's children; none if it does not exist. */

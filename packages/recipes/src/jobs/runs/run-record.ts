@@ -2,6 +2,7 @@
 import { TextDecoder } from 'node:util'
 import { CoordinationError } from '@conclave/core'
 import { messageOf, show, textPropertyOf } from '@conclave/core/internal'
+import type { Ending } from '../../support/attempt.ts'
 
 /**
  * How far a run has come. `interrupted`: its process ended, or lost its session, before the function did; or the
@@ -59,6 +60,12 @@ export interface StoredRun {
   readonly requestedMs?: number | undefined
   /** When `runNow()` asked for a run that a member has begun, and left before its function began. */
   readonly returnedMs?: number | undefined
+  /** True if a member has reported that this run is lost. Otherwise the next one that reads the record does. */
+  readonly isReported?: boolean
+  /** Only in a history: the scheduled times from `firstMs` to `plannedMs` have not run. `isLate`: nor has a later one. */
+  readonly skipped?: { readonly firstMs: number; readonly count: number; readonly isLate: boolean }
+  /** For how long the record of `once` counts after its last write. Older versions leave it out. */
+  readonly keepMs?: number | undefined
 }
 
 const states: readonly unknown[] = ['idle', 'running', 'done', 'failed', 'interrupted']
@@ -98,6 +105,18 @@ export function recordedError(error: unknown): RecordedError {
     name: name.slice(0, maxMessageLength),
     message: messageOf(error).slice(0, maxMessageLength),
   }
+}
+
+/** Returns the record for the end of a run. */
+export function endedRecord(begun: StoredRun, ending: Ending<unknown>, endedMs: number): StoredRun {
+  const ended = { ...begun, endedMs, state: ending.state }
+  return ending.state === 'failed' ? { ...ended, error: recordedError(ending.error) } : ended
+}
+
+/** Returns true if the run has not succeeded, and no attempt follows. */
+export function isLost(stored: StoredRun): boolean {
+  const isBad = stored.state === 'failed' || stored.state === 'interrupted'
+  return isBad && retryMsOf(stored) === undefined
 }
 
 /** Returns when the next attempt of a run is due; `undefined` if there is none. */

@@ -10,10 +10,10 @@
  */
 import type { ReadOptions, Session, Stat, Transaction, Watch } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
+import { Backoff } from '../../support/backoff.ts'
 import type { Clock } from '../../support/clock.ts'
 import type { Entropy } from '../../support/entropy.ts'
 import { codeOf } from '../../support/error-codes.ts'
-import { Backoff } from '../../support/backoff.ts'
 import { Ownership } from '../../support/ownership.ts'
 import { isPassing, repeatWrite } from '../../support/repeated-write.ts'
 import { parseRun, type StoredRun } from './run-record.ts'
@@ -34,6 +34,8 @@ export interface RunReading {
   readonly version: number
   /** When the znode was created, by the clock of the ensemble's leader, in ms since 1970. */
   readonly createdMs: number
+  /** When it was written last, by the same clock. */
+  readonly writtenMs: number
 }
 
 /** A run of this member. */
@@ -89,14 +91,19 @@ export class RunZnode {
     }
   }
 
+  /** Returns false if somebody has deleted the znode. */
+  async exists(): Promise<boolean> {
+    return (await this.#session.exists(this.path)) !== undefined
+  }
+
   /** Reads the znode. Returns `undefined` if it does not exist. `running` means that the run really lasts. */
   async read(options?: ReadOptions): Promise<RunReading | undefined> {
     for (;;) {
       const znode = await this.#session.find(this.path, options)
       if (znode === undefined) return undefined
-      const { version, mzxid, ctime: createdMs } = znode.stat
+      const { version, mzxid, ctime: createdMs, mtime: writtenMs } = znode.stat
       const stored = parseRun(znode.data, this.path)
-      const reading = { stored, version, createdMs }
+      const reading = { stored, version, createdMs, writtenMs }
       if (stored.state !== 'running') return reading
       const child = await this.#session.exists(this.#childPath(stored.run ?? ''), options)
       if (child !== undefined) return reading
@@ -257,7 +264,8 @@ export class RunChanges {
   }
 }
 
-function isOvertaken(error: unknown): boolean {
+/** Returns true if a write was refused because another one came first. */
+export function isOvertaken(error: unknown): boolean {
   return ['BAD_VERSION', 'NO_NODE', 'NODE_EXISTS'].includes(codeOf(error) ?? '')
 }
 

@@ -5,25 +5,20 @@
  * The transaction that begins a run also writes it, with the version that was read. So no run begins after a pause, a
  * request begins one run, and the replaced record is in the history, whichever process dies.
  */
-import { Buffer } from 'node:buffer'
 import { TextDecoder } from 'node:util'
 import { CoordinationError, type ReadOptions, type Session, type Transaction } from '@conclave/core'
 import { childPath, show } from '@conclave/core/internal'
+import { allRuns, trimmed } from '../runs/history.ts'
+import type { Requests } from '../runs/requests.ts'
 import type { StoredRun } from '../runs/run-record.ts'
 
 /** The name of the child. */
 export const detailsName = 'details'
 
 /** The data of the child, as JSON. Writers keep the fields that they do not know. */
-export interface JobDetails {
-  /** When the job was paused; `undefined` unless it is. */
-  readonly pausedMs?: number | undefined
-  /** When it was resumed last. */
-  readonly resumedMs?: number
-  /** When `runNow()` was called; `undefined` once a run has begun for that. */
-  readonly requestedMs?: number | undefined
-  /** The number of requests so far. It tells a caller whose reply was lost that there has been one. */
-  readonly requestCount?: number
+export interface JobDetails extends Requests {
+  /** The last scheduled times that were recorded as skipped. The history has them too, if it has room. */
+  readonly skipped?: StoredRun | undefined
   /** When a run succeeded last, before that of the record. */
   readonly doneMs?: number | undefined
   /** The records before the present one, the newest first. */
@@ -74,28 +69,24 @@ export function writeDetails(
   return version === undefined ? txn.create(child, text) : txn.set(child, text, version)
 }
 
-/** Returns the details for the beginning of a run that replaces the record `last`. */
-export function detailsAfter(details: JobDetails, last: StoredRun, size: number): JobDetails {
-  let leftBytes = maxHistoryBytes
-  const history = allRuns(details, last)
-    .slice(0, size)
-    .filter((run) => (leftBytes -= Buffer.byteLength(JSON.stringify(run))) >= 0)
-  return { ...details, requestedMs: undefined, doneMs: lastDoneMs(details, last), history }
-}
-
-/** Returns the record and the runs before it, the newest first. */
-export function allRuns({ history }: JobDetails, last: StoredRun): readonly StoredRun[] {
-  // A member that has begun a run and left it has put the record back. And a reader can have an outdated record.
-  const isKept = last.state === 'idle' || history.some(({ run }) => run === last.run)
-  return isKept ? history : [last, ...history]
+/** Returns the details with the record `last` in the history, and after it the times that are `skipped`. */
+export function detailsAfter(
+  details: JobDetails,
+  last: StoredRun,
+  skipped: StoredRun | undefined,
+  size: number,
+): JobDetails {
+  const runs = [...(skipped ? [skipped] : []), ...allRuns(details.history, last)]
+  const history = trimmed(runs, size, maxHistoryBytes)
+  return {
+    ...details,
+    doneMs: lastDoneMs(details, last),
+    skipped: skipped ?? details.skipped,
+    history,
+  }
 }
 
 /** Returns when a run succeeded last; `undefined` if none is known. */
 export function lastDoneMs({ doneMs }: JobDetails, last: StoredRun): number | undefined {
   return last.state === 'done' ? (last.endedMs ?? doneMs) : doneMs
-}
-
-/** Returns when the run was requested that has not begun yet; `undefined` if there is none. */
-export function openRequestMs(details: JobDetails, last: StoredRun): number | undefined {
-  return last.returnedMs ?? details.requestedMs
 }

@@ -1,37 +1,49 @@
 /**
- * One member's part in a job, in one session after the other. next-step.ts decides what runs, attempt.ts calls the
+ * One member's part in a job, in one session after the other. next-step.ts decides what runs, perform-run.ts calls the
  * function, and job-monitor.ts reports what does not run.
  *
  * The job's znode holds the last scheduled time that has run. A run begins by replacing it, with the version that was
  * read. So a member that is late, or whose clock differs, cannot run a time again. There is one run at a time: a
  * scheduled time that comes during a run, or between its attempts, counts as missed.
  */
-import { CoordinationError, type ReadOptions, type Session } from '@conclave/core'
+import type { CoordinationError, ReadOptions, Session } from '@conclave/core'
 import type { Grace } from '../../support/grace.ts'
 import { certainty } from '../../support/ownership.ts'
-import { isTooLarge, RunZnode } from '../runs/run-znode.ts'
-import type { Planned, Run, Runner, RunReading } from '../runs/run-znode.ts'
-import { attempt, type JobFunction } from './attempt.ts'
+import { isPassing } from '../../support/repeated-write.ts'
+import type { Supervisor } from '../../support/supervisor.ts'
+import { skippedRecord, type MissedTimes } from '../runs/history.ts'
+import { performRun, type JobFunction } from '../runs/perform-run.ts'
+import { openRequestMs } from '../runs/requests.ts'
+import type { StoredRun } from '../runs/run-record.ts'
+import type { RunRules } from '../runs/run-rules.ts'
+import {
+  isOvertaken,
+  isTooLarge,
+  RunZnode,
+  type Runner,
+  type RunReading,
+} from '../runs/run-znode.ts'
+import type { Plan } from '../times/next-run.ts'
 import { JobChanges } from './job-changes.ts'
-import { detailsAfter, openRequestMs, readDetails, writeDetails } from './job-details.ts'
-import type { DetailsReading, JobDetails } from './job-details.ts'
+import {
+  detailsAfter,
+  readDetails,
+  writeDetails,
+  type DetailsReading,
+  type JobDetails,
+} from './job-details.ts'
 import { JobMonitor } from './job-monitor.ts'
-import type { Plan } from './next-run.ts'
 import { nextStep, type NextStep } from './next-step.ts'
-import type { RunRules } from './run-rules.ts'
 
 /** A member looks at its clock again after this time, because somebody can set it. */
 const maxSleepMs = 60_000
-/**
- * A member runs nothing if its clock differs from that of the ensemble's leader by more. Otherwise one clock that is a day
- * ahead would end the job for a day: nobody runs a time before the last one.
- */
-const maxClockErrorMs = 30 * 60_000
 /** Members wait for a random part of this after a scheduled time, so that it is not always the same one that runs. */
 const spreadMs = 50
 
 /** What a member knows of a job. */
 export interface JobDefinition {
+  /** For reports, such as `schedule invoices`. */
+  readonly name: string
   readonly path: string
   readonly plan: Plan
   readonly rules: RunRules
@@ -47,6 +59,7 @@ interface Turn {
   readonly znode: RunZnode
   readonly changes: JobChanges
   readonly fn: JobFunction
+  readonly supervisor: Supervisor
   readonly signal: AbortSignal
 }
 
@@ -77,7 +90,12 @@ export class JobLoop {
    * Runs `fn` at the scheduled times that this member gets, until the signal aborts or the session ends; then rejects with
    * that reason, after `fn` has settled.
    */
-  async runIn(session: Session, fn: JobFunction, signal: AbortSignal): Promise<never> {
+  async runIn(
+    session: Session,
+    fn: JobFunction,
+    supervisor: Supervisor,
+    signal: AbortSignal,
+  ): Promise<never> {
     const { path, runner, grace } = this.#job
     const znode = new RunZnode(session, path, runner)
     const changes = new JobChanges(session, path, runner.clock, signal)
@@ -95,7 +113,8 @@ export class JobLoop {
         this.monitor.onDetails(child.details)
         // A member that is closing still follows the runs of the others, or its monitor would miss them.
         if (record.stored.state === 'running' || grace?.hasBegun === true) await changes.next()
-        else await this.#step({ session, znode, changes, fn, signal }, { record, child })
+        else
+          await this.#step({ session, znode, changes, fn, supervisor, signal }, { record, child })
       }
     } finally {
       await changes.end()
@@ -128,15 +147,16 @@ export class JobLoop {
     return nextStep(this.#job, record, details, this.#startedMs, nowMs)
   }
 
-  /** Corrects the next time in the record, waits, or runs the function. */
+  /** Records skipped times, corrects the next time in the record, waits, or runs the function. */
   async #step(turn: Turn, reading: JobReading): Promise<void> {
     const { clock, entropy } = this.#job.runner
     const nowMs = clock.now()
     const step = this.#nextStep(reading.record, reading.child.details, nowMs)
-    if (step.type === 'run') return this.#run(turn, reading, step.planned, nowMs)
+    if (step.type === 'run') return this.#run(turn, reading, step, nowMs)
     if (step.type === 'paused') return turn.changes.next()
     if (step.type === 'wait') {
-      const { outdated } = step
+      const { outdated, missed } = step
+      if (missed !== undefined) return this.#skip(turn, reading, missed)
       if (outdated !== undefined && (outdated.cause === 'pause' || !this.#hasStoredPlan)) {
         const isStored = await turn.znode.replace(outdated.stored, reading.record.version)
         this.#hasStoredPlan ||= isStored && outdated.cause === 'plan'
@@ -150,64 +170,84 @@ export class JobLoop {
   }
 
   /** Runs the function, unless another member is faster. */
-  async #run(turn: Turn, reading: JobReading, planned: Planned, nowMs: number): Promise<void> {
-    const { path, rules, runner, grace } = this.#job
-    const { clock } = runner
-    const { session, znode, fn, signal } = turn
-    const { stored } = reading.record
+  async #run(
+    turn: Turn,
+    { record, child }: JobReading,
+    { planned, missed }: NextStep & { type: 'run' },
+    nowMs: number,
+  ): Promise<void> {
+    const { name, path, plan, rules, runner, grace } = this.#job
+    const { session, znode, fn, supervisor, signal } = turn
+    const { monitor } = this
     const certain = await certainty(session, signal)
     // After a wait for a quorum, it may be too late for this time.
-    if (clock.now() - nowMs > 1_000 || grace?.hasBegun === true) return
+    if (runner.clock.now() - nowMs > 1_000 || grace?.hasBegun === true) return
     const perform = async (): Promise<CoordinationError | undefined> => {
-      const run = await this.#begin(znode, reading, planned, certain)
+      const skipped = missed && skippedRecord(missed, plan, runner)
+      const served = { ...child.details, requestedMs: undefined }
+      const run = await this.#withHistory(served, record.stored, skipped, (details) =>
+        znode.begin(planned, record.version, certain, (txn) =>
+          writeDetails(txn, path, { details, version: child.version }),
+        ),
+      )
       if (run === undefined) return undefined
-      this.monitor.onRecord(run.stored)
-      const clockErrorMs = nowMs - run.leaderMs
-      const isWrong = Math.abs(clockErrorMs) > maxClockErrorMs
-      if (isWrong || run.ownership.signal.aborted || signal.aborted) {
-        // The function has not begun: leave the scheduled time, or the request, to another member.
-        const returnedMs = openRequestMs(reading.child.details, stored)
-        await znode.end(run, { ...stored, returnedMs })
-        return isWrong ? clockError(path, clockErrorMs) : undefined
-      }
-      const onFailure = this.monitor.onFailure.bind(this.monitor)
-      const ended = await attempt(fn, run, { path, rules, clock, stopping: signal, onFailure })
-      this.monitor.onAttempt(ended)
-      await znode.end(run, ended).catch((error: unknown) => {
+      monitor.onRecord(run.stored)
+      if (skipped !== undefined) monitor.onSkipped(skipped)
+      return performRun(znode, run, fn, {
+        name,
+        subject: `the job at ${path}`,
+        rules,
+        supervisor,
+        stopping: signal,
+        before: { ...record.stored, returnedMs: openRequestMs(child.details, record.stored) },
+        onFailure: (error) => monitor.onFailure(error),
+        onEnded: (ended) => monitor.onAttempt(ended),
+      }).catch((error: unknown) => {
         if (isTooLarge(error)) this.#historySize = 0
         throw error
       })
-      return undefined
     }
     const wrongClock = await (grace?.during(perform) ?? perform())
     if (wrongClock === undefined) return
-    this.monitor.onFailure(wrongClock, stored)
-    await clock.sleep(maxSleepMs, signal)
+    monitor.onRecord(record.stored)
+    monitor.onFailure(wrongClock)
+    await runner.clock.sleep(maxSleepMs, signal)
   }
 
-  /** Begins a run, and moves the last record into the history. */
-  async #begin(
-    znode: RunZnode,
+  /** Records times that are too late, unless another member is faster. */
+  async #skip(
+    { session, signal }: Turn,
     { record, child }: JobReading,
-    planned: Planned,
-    certain: AbortSignal,
-  ): Promise<Run | undefined> {
+    missed: MissedTimes,
+  ): Promise<void> {
+    const { path, plan, runner } = this.#job
+    const skipped = skippedRecord(missed, plan, runner)
+    try {
+      await this.#withHistory(child.details, record.stored, skipped, (details) => {
+        const txn = session.txn().check(path, record.version)
+        return writeDetails(txn, path, { details, version: child.version }).commit({ signal })
+      })
+      this.monitor.onSkipped(skipped)
+    } catch (error) {
+      if (signal.aborted || !(isOvertaken(error) || isPassing(error))) throw error
+      await runner.clock.sleep(spreadMs, signal)
+    }
+  }
+
+  /** Writes the details with the last record in the history, or without a history if there is no room for it. */
+  async #withHistory<T>(
+    details: JobDetails,
+    last: StoredRun,
+    skipped: StoredRun | undefined,
+    write: (details: JobDetails) => Promise<T>,
+  ): Promise<T> {
     for (;;) {
-      const details = detailsAfter(child.details, record.stored, this.#historySize)
       try {
-        return await znode.begin(planned, record.version, certain, (txn) =>
-          writeDetails(txn, this.#job.path, { details, version: child.version }),
-        )
+        return await write(detailsAfter(details, last, skipped, this.#historySize))
       } catch (error) {
         if (!isTooLarge(error) || this.#historySize === 0) throw error
         this.#historySize = 0
       }
     }
   }
-}
-
-function clockError(path: string, errorMs: number): CoordinationError {
-  const seconds = String(Math.round(Math.abs(errorMs) / 1_000))
-  const message = `the job at ${path} does not run here: the clock of this machine is ${seconds} s ${errorMs > 0 ? 'ahead of' : 'behind'} that of the ensemble's leader; set the clocks of both`
-  return new CoordinationError('BAD_ARGUMENT', message, { path })
 }

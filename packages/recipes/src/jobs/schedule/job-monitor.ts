@@ -5,28 +5,12 @@
 import { CoordinationError } from '@conclave/core'
 import type { Clock } from '../../support/clock.ts'
 import type { Problem } from '../../support/problem.ts'
-import { describeFailure, retryMsOf, type StoredRun } from '../runs/run-record.ts'
+import { iso } from '../runs/history.ts'
+import { lossError } from '../runs/perform-run.ts'
+import { overdueMs, RareReports, RunCounts, type JobFigures } from '../runs/reports.ts'
+import { describeFailure, isLost, retryMsOf, type StoredRun } from '../runs/run-record.ts'
+import type { Plan } from '../times/next-run.ts'
 import { lastDoneMs, type JobDetails } from './job-details.ts'
-import type { Plan } from './next-run.ts'
-
-/** A scheduled time that has not begun after this time is overdue. */
-const overdueMs = 60_000
-
-/** The figures of a job, as one process knows them. */
-export interface JobFigures {
-  /** The number of attempts that have ended in this process. */
-  readonly attemptCount: number
-  /** How many of them have failed or were interrupted. */
-  readonly failureCount: number
-  /** Their durations together, in ms. */
-  readonly totalMs: number
-  /** When a run succeeded last, in any process, in ms since 1970; `undefined` if none is known. */
-  readonly lastDoneMs: number | undefined
-  /** Whether the job is paused. */
-  readonly isPaused: boolean
-  /** Whether a scheduled time has not run, as in `health().works`. */
-  readonly isOverdue: boolean
-}
 
 /** What a monitor needs. */
 export interface MonitoredJob {
@@ -44,7 +28,11 @@ export class JobMonitor {
   /** The record as this member saw it last. */
   #seen: StoredRun | undefined
   #details: JobDetails = { history: [] }
-  readonly #counts = { attemptCount: 0, failureCount: 0, totalMs: 0 }
+  /** The last skipped time that it knows of; `undefined` before the first reading. */
+  #skippedMs: number | undefined
+  readonly #counts = new RunCounts()
+  readonly #rare: RareReports<'interrupted'>
+  #knowsOtherPlan = false
   #overdue: Problem | undefined
   #failing: Problem | undefined
   /** What was reported last, so that one cause is reported once. */
@@ -52,6 +40,7 @@ export class JobMonitor {
 
   constructor(job: MonitoredJob) {
     this.#job = job
+    this.#rare = new RareReports(job.clock, job.onError)
     this.#expectNext()
   }
 
@@ -61,7 +50,7 @@ export class JobMonitor {
 
   get figures(): JobFigures {
     return {
-      ...this.#counts,
+      ...this.#counts.figures,
       lastDoneMs: this.#seen && lastDoneMs(this.#details, this.#seen),
       isPaused: this.#details.pausedMs !== undefined,
       isOverdue: this.#overdue !== undefined,
@@ -76,17 +65,20 @@ export class JobMonitor {
         const dueMs = this.#dueMs ?? Infinity
         const leftMs = dueMs + overdueMs - clock.now()
         if (leftMs <= 0) this.#report(dueMs, this.#overdueError(dueMs))
+        this.#rare.flush()
         await clock.sleep(leftMs > 0 ? Math.min(leftMs, overdueMs) : overdueMs, signal)
       }
     } catch {
       // The signal has aborted, or the clock of a test has ended with its ensemble.
     }
+    this.#rare.flush(true)
   }
 
   /** Notes the record of the job, whichever member wrote it. */
   onRecord(stored: StoredRun): void {
     const seen = this.#seen
     this.#seen = stored
+    if (seen !== undefined && stored.nextMs !== seen.nextMs) this.#checkPlan(stored)
     if (stored.run !== seen?.run) {
       // Further attempts and requested runs use up no scheduled time.
       const isScheduled = stored.plannedMs !== seen?.plannedMs
@@ -98,28 +90,36 @@ export class JobMonitor {
     if (stored.state !== 'failed' && stored.state !== 'interrupted') return
     const error = new Error(`the job at ${this.#job.path} ${describeFailure(stored)}`)
     this.#failing = { type: 'failing', error }
+    this.#onLost(stored)
   }
 
   /** Notes the details of the job. Nothing is due during a pause. */
   onDetails(details: JobDetails): void {
     const before = this.#details
     this.#details = details
-    if (details.pausedMs === before.pausedMs && details.resumedMs === before.resumedMs) return
-    this.#overdue = undefined
-    this.#expectNext()
+    if (details.pausedMs !== before.pausedMs || details.resumedMs !== before.resumedMs) {
+      this.#overdue = undefined
+      this.#expectNext()
+    }
+    if (details.skipped !== undefined) this.#noteSkipped(details.skipped)
+    this.#skippedMs ??= -Infinity
   }
 
-  /** Counts an attempt of this member that has ended. */
-  onAttempt({ state, startedMs = 0, endedMs = 0 }: StoredRun): void {
-    this.#counts.attemptCount += 1
-    if (state !== 'done') this.#counts.failureCount += 1
-    // The clock can go back.
-    this.#counts.totalMs += Math.max(0, endedMs - startedMs)
+  /** Notes an attempt of this member that has ended. */
+  onAttempt(stored: StoredRun): void {
+    this.#counts.add(stored)
+    // Its error is reported, and says more than the record.
+    if (stored.state === 'failed' || stored.isReported === true) this.#seen = stored
   }
 
-  /** Reports an error of this member. `stored` is the record that the run leaves. */
-  onFailure(error: unknown, stored: StoredRun): void {
-    this.#seen = stored
+  /** Notes times that this member has recorded as skipped. */
+  onSkipped(skipped: StoredRun): void {
+    this.#counts.add(skipped)
+    this.#noteSkipped(skipped)
+  }
+
+  /** Reports an error of this member. */
+  onFailure(error: unknown): void {
     this.#failing = { type: 'failing', error }
     this.#job.onError(error)
   }
@@ -133,9 +133,39 @@ export class JobMonitor {
     this.#dueMs = times.after(nowMs)
     if (lastMs - nowMs > overdueMs && (this.#dueMs ?? Infinity) < lastMs) {
       this.#report('future', this.#futureError(lastMs, nowMs))
-    } else if (dueMs <= nowMs && dueMs > lastMs) {
-      this.#report(dueMs, this.#skippedError(dueMs, nowMs))
+    } else if (dueMs <= nowMs && dueMs > Math.max(lastMs, this.#skippedMs ?? -Infinity)) {
+      this.#report(dueMs, this.#passedError(dueMs))
     } else if (this.#overdue === undefined) this.#reported = undefined
+  }
+
+  /** Reports a run that was interrupted for good, unless its member has. */
+  #onLost(stored: StoredRun): void {
+    this.#counts.see(stored)
+    if (stored.state !== 'interrupted' || !isLost(stored) || stored.isReported === true) return
+    this.#rare.note('interrupted', lossError(`the job at ${this.#job.path}`, stored))
+  }
+
+  #noteSkipped(skipped: StoredRun): void {
+    const { path } = this.#job
+    const { plannedMs = 0 } = skipped
+    const isOpen = plannedMs > (this.#seen?.plannedMs ?? -Infinity)
+    // A member that starts does not report what later runs have made good.
+    const isNews = this.#skippedMs === undefined ? isOpen : plannedMs > this.#skippedMs
+    this.#skippedMs = Math.max(this.#skippedMs ?? -Infinity, plannedMs)
+    this.#counts.see(skipped)
+    if (!isNews) return
+    const error = this.#rare.noteSkipped(`the job at ${path}`, path, skipped)
+    if (isOpen) this.#overdue = { type: 'overdue', error }
+  }
+
+  /** Reports once that a member has just written a next time that the plan of this one does not have. */
+  #checkPlan({ nextMs }: StoredRun): void {
+    const { path, plan, onError } = this.#job
+    if (nextMs === undefined || plan.times.after(nextMs - 1) === nextMs || this.#knowsOtherPlan)
+      return
+    this.#knowsOtherPlan = true
+    const message = `the job at ${path} has another plan in another process, whose next time is ${iso(nextMs)}. While both run, the job runs at the times of both; finish the deploy, or give each job its own name`
+    onError(new CoordinationError('BAD_ARGUMENT', message, { path }))
   }
 
   #expectNext(): void {
@@ -164,23 +194,15 @@ export class JobMonitor {
     return new CoordinationError('TIMEOUT', message, { path })
   }
 
-  #skippedError(dueMs: number, nowMs: number): CoordinationError {
-    const { path, plan } = this.#job
-    const reason =
-      plan.missed === 'skip' && nowMs - dueMs > plan.maxLateMs
-        ? `it is ${String(nowMs - dueMs)} ms late, more than ${String(plan.maxLateMs)} (maxLateMs); raise that, or set missed to 'once'`
-        : 'that was before the job had this plan; schedule a later time'
-    const message = `the job at ${path} did not run for ${iso(dueMs)}: ${reason}`
+  #passedError(dueMs: number): CoordinationError {
+    const { path } = this.#job
+    const message = `the job at ${path} did not run for ${iso(dueMs)}: that was before the job had this plan; schedule a later time`
     return new CoordinationError('TIMEOUT', message, { path })
   }
 
   #futureError(lastMs: number, nowMs: number): CoordinationError {
     const { path } = this.#job
-    const message = `the job at ${path} does not run here before ${iso(lastMs)}: it has run for that time already, although this machine's clock shows ${iso(nowMs)}; correct the clocks, and if they are right, delete the znode ${path} with its children`
+    const message = `the job at ${path} does not run here before ${iso(lastMs)}: it has run for that time already, although this machine's clock shows ${iso(nowMs)}; correct the clocks, and if they are right, remove the job at ${path} with \`conclave jobs remove\``
     return new CoordinationError('BAD_ARGUMENT', message, { path })
   }
-}
-
-function iso(ms: number): string {
-  return new Date(ms).toISOString()
 }

@@ -2,24 +2,80 @@
  * Decides what a member does between two runs. Another attempt comes first, then a request of `runNow()`, then the
  * scheduled times, about which next-run.ts decides. In a paused job only a request begins something.
  */
+import type { MissedTimes } from '../runs/history.ts'
+import { openRequestMs, type Requests } from '../runs/requests.ts'
 import { retryMsOf, type StoredRun } from '../runs/run-record.ts'
+import { attemptFields, type RunRules } from '../runs/run-rules.ts'
 import type { Planned, RunReading } from '../runs/run-znode.ts'
-import { openRequestMs, type JobDetails } from './job-details.ts'
-import { nextRun, planStart, type Plan } from './next-run.ts'
-import { attemptFields, type RunRules } from './run-rules.ts'
+import { nextRun, type Plan } from '../times/next-run.ts'
+import type { ScheduledTimes } from '../times/scheduled-times.ts'
+import type { JobDetails } from './job-details.ts'
 
-/** What a member does next. `outdated` is the record with the right next time, if it has a wrong one. */
-export type NextStep =
-  | { readonly type: 'run'; readonly planned: Planned }
+/** What a member does next. `missed` are times that it records as skipped first. */
+export type NextAttempt =
+  | {
+      readonly type: 'run'
+      readonly dueMs: number
+      readonly planned: Planned
+      readonly missed?: MissedTimes | undefined
+    }
   | { readonly type: 'paused' }
   | { readonly type: 'backoff'; readonly untilMs: number }
-  | {
-      readonly type: 'wait'
-      readonly untilMs: number
-      readonly outdated?: { readonly cause: 'plan' | 'pause'; readonly stored: StoredRun }
-    }
+  | { readonly type: 'wait'; readonly untilMs: number; readonly missed: MissedTimes | undefined }
 
-/** Decides the next step. `startedMs` is when this member began to follow its plan. */
+/** The same for a job. `outdated` is the record with the right next time, if it has a wrong one. */
+export type NextStep = NextAttempt & {
+  readonly outdated?: { readonly cause: 'plan' | 'pause'; readonly stored: StoredRun }
+}
+
+/** What a member has read about a job or a stored plan. */
+export interface Progress {
+  readonly stored: StoredRun
+  readonly details: Requests
+  /** The time after which those of the plan are still to run. */
+  readonly coveredMs: number
+  /** The last time that is recorded as skipped. */
+  readonly skippedMs: number | undefined
+}
+
+/** Decides the next step of a job or a stored plan. */
+export function nextAttempt(
+  plan: Plan,
+  rules: RunRules,
+  { stored, details, coveredMs, skippedMs = -Infinity }: Progress,
+  nowMs: number,
+): NextAttempt {
+  const requestedMs = openRequestMs(details, stored)
+  if (details.pausedMs !== undefined && requestedMs === undefined) return { type: 'paused' }
+  const { times } = plan
+  const { plannedMs, attempt = 1 } = stored
+  const run = (dueMs: number, fields: Planned, number: number): NextAttempt & { type: 'run' } => {
+    // Further attempts and requests use up no scheduled time.
+    const kept = { ...(plannedMs !== undefined && { plannedMs }), nextMs: times.after(nowMs) }
+    return { type: 'run', dueMs, planned: { ...kept, ...fields, ...attemptFields(rules, number) } }
+  }
+  // A function whose option `retry` was taken away may not be safe to repeat.
+  const retryMs = attempt < rules.attempts ? retryMsOf(stored) : undefined
+  if (retryMs !== undefined) {
+    if (retryMs > nowMs && requestedMs === undefined) return { type: 'backoff', untilMs: retryMs }
+    return run(Math.min(retryMs, nowMs), { requestedMs: stored.requestedMs }, attempt + 1)
+  }
+  if (requestedMs !== undefined) return run(Math.min(requestedMs, nowMs), { requestedMs }, 1)
+  const next = nextRun(plan, coveredMs, nowMs)
+  // The times of a pause are no loss.
+  const firstMs =
+    times.after(Math.max(coveredMs, skippedMs, details.resumedMs ?? -Infinity)) ?? Infinity
+  const upToMs = next.type === 'run' ? next.plannedMs - 1 : nowMs
+  const lastMs = firstMs <= upToMs ? times.upTo(upToMs) : undefined
+  const missed =
+    lastMs === undefined
+      ? undefined
+      : { firstMs, lastMs, lateMs: next.type === 'run' ? undefined : nowMs - lastMs }
+  if (next.type === 'wait') return { ...next, missed }
+  return { ...run(next.plannedMs, { plannedMs: next.plannedMs }, 1), missed }
+}
+
+/** Decides the next step of a job. `startedMs` is when this member began to follow its plan. */
 export function nextStep(
   { plan, rules }: { readonly plan: Plan; readonly rules: RunRules },
   { stored, createdMs }: RunReading,
@@ -27,32 +83,46 @@ export function nextStep(
   startedMs: number,
   nowMs: number,
 ): NextStep {
-  const requestedMs = openRequestMs(details, stored)
-  if (details.pausedMs !== undefined && requestedMs === undefined) return { type: 'paused' }
   const { sinceMs, isChanged } = planStart(plan.times, stored, createdMs, startedMs)
+  const coveredMs = Math.max(stored.plannedMs ?? sinceMs, sinceMs)
+  const progress = { stored, details, coveredMs, skippedMs: details.skipped?.plannedMs }
+  const next = nextAttempt(plan, rules, progress, nowMs)
+  if (next.type === 'run' && next.planned.plannedMs === stored.plannedMs) {
+    return { ...next, planned: { ...next.planned, sinceMs } }
+  }
+  if (next.type !== 'wait') return next
   const nextMs = plan.times.after(nowMs)
-  const { plannedMs, attempt = 1 } = stored
-  // Attempts and requests use up no scheduled time.
-  const between = { ...(plannedMs !== undefined && { plannedMs }), nextMs, sinceMs }
-  // A function whose option `retry` was taken away may not be safe to repeat.
-  const retryMs = attempt < rules.attempts ? retryMsOf(stored) : undefined
-  if (retryMs !== undefined) {
-    if (retryMs > nowMs && requestedMs === undefined) return { type: 'backoff', untilMs: retryMs }
-    const again = { requestedMs: stored.requestedMs, ...attemptFields(rules, attempt + 1) }
-    return { type: 'run', planned: { ...between, ...again } }
-  }
-  const first = attemptFields(rules, 1)
-  if (requestedMs !== undefined) {
-    return { type: 'run', planned: { ...between, requestedMs, ...first } }
-  }
-  const next = nextRun(plan, Math.max(plannedMs ?? sinceMs, sinceMs), nowMs)
-  if (next.type === 'run') {
-    return { type: 'run', planned: { plannedMs: next.plannedMs, nextMs, ...first } }
-  }
   if (isChanged) {
     return { ...next, outdated: { cause: 'plan', stored: { ...stored, nextMs, sinceMs } } }
   }
   // Otherwise tools would show the job as overdue for a time of its pause.
   if ((stored.nextMs ?? Infinity) > Math.min(details.resumedMs ?? -Infinity, nowMs)) return next
   return { ...next, outdated: { cause: 'pause', stored: { ...stored, nextMs, sinceMs: nowMs } } }
+}
+
+/** Since when a job has the plan of this member. Earlier times of that plan were not missed. */
+export interface PlanStart {
+  readonly sinceMs: number
+  /** True if the record was written under another plan. */
+  readonly isChanged: boolean
+}
+
+/**
+ * Returns since when a job has this plan: since its creation, or since the plan was changed. The record does not hold the
+ * plan, but its `nextMs` shows another one. `startedMs` is the start of this member: later times always count, whatever
+ * a wrong clock has written.
+ */
+export function planStart(
+  times: ScheduledTimes,
+  stored: StoredRun,
+  createdMs: number,
+  startedMs: number,
+): PlanStart {
+  const { nextMs, sinceMs = stored.plannedMs ?? createdMs } = stored
+  const writtenMs = Math.max(stored.startedMs ?? sinceMs, sinceMs)
+  const isChanged =
+    nextMs !== undefined &&
+    (times.after(nextMs - 1) !== nextMs || (times.after(writtenMs) ?? Infinity) < nextMs)
+  // If a time of the former plan was missed, the new plan makes up for it.
+  return { sinceMs: Math.min(isChanged ? nextMs - 1 : sinceMs, startedMs), isChanged }
 }

@@ -7,13 +7,16 @@ import { systemClock, type Clock } from '../../support/clock.ts'
 import { systemEntropy, type Entropy } from '../../support/entropy.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import { checkFunction } from '../../support/option-checks.ts'
-import type { JobFunction } from './attempt.ts'
-import { checkTexts } from './date-text.ts'
-import { JobControl, type JobRecord } from './job-control.ts'
+import { Supervisor } from '../../support/supervisor.ts'
+import type { JobRecord } from '../runs/history.ts'
+import type { JobFunction } from '../runs/perform-run.ts'
+import type { Operation } from '../runs/requests.ts'
+import { checkRules, runKeys, type RunOptions } from '../runs/run-rules.ts'
+import { checkTexts } from '../times/date-text.ts'
+import type { Missed, Plan } from '../times/next-run.ts'
+import { scheduledTimes, type When } from '../times/scheduled-times.ts'
+import { JobControl } from './job-control.ts'
 import { JobLoop, type JobDefinition } from './job-loop.ts'
-import type { Missed, Plan } from './next-run.ts'
-import { checkRules, runKeys, type RunOptions } from './run-rules.ts'
-import { scheduledTimes, type When } from './scheduled-times.ts'
 
 /** Options of a job. All members need the same. */
 export interface JobOptions extends RunOptions {
@@ -64,6 +67,7 @@ export class Schedule {
     this.path = path
     this.#session = session
     this.#job = {
+      name: `the job at ${path}`,
       path,
       plan: checkPlan(when, options, clock),
       rules: checkRules(options),
@@ -78,11 +82,17 @@ export class Schedule {
    */
   async run(fn: JobFunction, signal: AbortSignal): Promise<never> {
     checkFunction(fn, 'a job')
+    const { runner, onError } = this.#job
     const loop = new JobLoop(this.#job)
     const ended = new AbortController()
     void loop.monitor.watch(ended.signal)
     try {
-      return await loop.runIn(this.#session, fn, signal)
+      return await loop.runIn(
+        this.#session,
+        fn,
+        new Supervisor(runner.clock, (error) => onError(error)),
+        signal,
+      )
     } finally {
       ended.abort()
     }
@@ -128,7 +138,7 @@ export function controlOf(session: Session, { path, runner }: JobDefinition): Jo
 export async function operate(
   session: Session,
   job: JobDefinition,
-  method: 'runNow' | 'pause' | 'resume',
+  method: Operation,
   call: Call | undefined,
 ): Promise<void> {
   for (;;) {

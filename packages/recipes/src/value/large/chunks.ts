@@ -6,11 +6,16 @@
  */
 import { Buffer } from 'node:buffer'
 import { createHash } from 'node:crypto'
+import type { Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { ignoring } from '../../support/error-codes.ts'
 import { repeatWrite, type Dependencies } from '../../support/repeated-write.ts'
 import { compress, decompress } from './compression.ts'
 import { maxCompressedBytes, parseManifest, type Manifest } from './manifest.ts'
+
+/** How far a reader asks ahead. The heartbeats of its session wait behind these replies. */
+const maxBytesAhead = 3 * 2 ** 20
+const maxChunksAhead = 64
 
 export const uploadPrefix = 'chunks-'
 export const markerPrefix = 'writing-'
@@ -68,10 +73,20 @@ export async function download(value: ValueZnode, stored: string): Promise<Downl
   const uploadPath = childPath(path, uploadPrefix + manifest.id)
   const hash = createHash('sha256')
   const chunks: Uint8Array[] = []
+  const chunkPath = (index: number): string => childPath(uploadPath, String(index))
+  const reads: ReturnType<Session['find']>[] = []
   for (let bytes = 0; chunks.length < manifest.chunkCount;) {
-    const chunkPath = childPath(uploadPath, String(chunks.length))
-    const chunk = await session.find(chunkPath, { signal })
-    if (chunk === undefined) return { error: new Error(`its chunk ${chunkPath} is missing`) }
+    // The first chunk tells their size. The next writer deletes them, which a slow link would not outrun one by one.
+    const aheadCount = Math.ceil(maxBytesAhead / Math.max(chunks[0]?.length ?? maxBytesAhead, 1))
+    const upTo = Math.min(manifest.chunkCount, chunks.length + Math.min(aheadCount, maxChunksAhead))
+    while (chunks.length + reads.length < upTo) {
+      const read = session.find(chunkPath(chunks.length + reads.length), { signal })
+      read.catch(() => undefined)
+      reads.push(read)
+    }
+    const chunk = await reads.shift()
+    if (chunk === undefined)
+      return { error: new Error(`its chunk ${chunkPath(chunks.length)} is missing`) }
     bytes += chunk.data.length
     if (bytes > maxCompressedBytes) {
       return { error: new Error(`its chunks have more than ${String(maxCompressedBytes)} bytes`) }

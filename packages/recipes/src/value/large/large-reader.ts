@@ -1,6 +1,6 @@
 /** Reads and follows the text of a large value. It also sweeps after writers that have died. */
 import { TextDecoder } from 'node:util'
-import type { ReadResult, Stat } from '@conclave/core'
+import { CoordinationError, type ReadResult, type Stat } from '@conclave/core'
 import { follow, orAborted } from '../../support/abort-signals.ts'
 import { ignoring } from '../../support/error-codes.ts'
 import { Wakeup } from '../../support/wakeup.ts'
@@ -11,6 +11,8 @@ import { sweep, unusedUploads } from './sweep.ts'
 
 /** A reader sweeps after one to two times this. By then, a living writer or another reader has usually done it. */
 const sweepAfterMs = 1_000
+/** A reader reports that it is behind after this number of downloads in a row whose value was replaced meanwhile. */
+const overtakenLimit = 3
 
 /** The text of a value, `undefined` if nobody has set one; or why it cannot be read. */
 export type Content = Download | { readonly text: undefined }
@@ -36,6 +38,8 @@ export async function contentOf(value: ValueZnode, stored: string): Promise<Cont
 
 export class LargeReader {
   readonly #onReading: (reading: Reading | undefined) => void
+  readonly #onBehind: (error: CoordinationError) => void
+  #overtakenCount = 0
   #last: Pick<Reading, 'stat' | 'stored'> | undefined
   /** Readings take turns, so that no text is downloaded twice. */
   #turn: Promise<unknown> = Promise.resolve()
@@ -43,8 +47,12 @@ export class LargeReader {
   own: { readonly stored: string; readonly text: string } | undefined
 
   /** `onReading` gets each new state, and `undefined` when the znode was deleted. */
-  constructor(onReading: (reading: Reading | undefined) => void) {
+  constructor(
+    onReading: (reading: Reading | undefined) => void,
+    onBehind: (error: CoordinationError) => void,
+  ) {
     this.#onReading = onReading
+    this.#onBehind = onBehind
   }
 
   /** Reads the state that the session sees now, or a later one. */
@@ -121,6 +129,11 @@ export class LargeReader {
     const { own } = this
     const content = own?.stored === stored ? { text: own.text } : await contentOf(value, stored)
     if (content !== undefined) this.take({ stat, stored, content })
+    this.#overtakenCount = content === undefined ? this.#overtakenCount + 1 : 0
+    if (this.#overtakenCount === overtakenLimit) {
+      const message = `value ${value.path} is out of date here: it was replaced ${String(overtakenLimit)} times in a row before this process had read it; update it less often, or make it smaller`
+      this.#onBehind(new CoordinationError('TIMEOUT', message, { path: value.path }))
+    }
     return content !== undefined
   }
 

@@ -1,5 +1,4 @@
 /** Decides when a job runs next, and what happens to the scheduled times that were missed. */
-import type { StoredRun } from '../runs/run-record.ts'
 import type { ScheduledTimes } from './scheduled-times.ts'
 
 /**
@@ -21,33 +20,6 @@ export interface Plan {
 export type NextRun =
   | { readonly type: 'run'; readonly plannedMs: number }
   | { readonly type: 'wait'; readonly untilMs: number }
-
-/** Since when a job has the plan of this member. Earlier times of that plan were not missed. */
-export interface PlanStart {
-  readonly sinceMs: number
-  /** True if the record was written under another plan. */
-  readonly isChanged: boolean
-}
-
-/**
- * Returns since when a job has this plan: since its creation, or since the plan was changed. The record does not hold the
- * plan, but its `nextMs` shows another one. `startedMs` is the start of this member: later times always count, whatever
- * a wrong clock has written.
- */
-export function planStart(
-  times: ScheduledTimes,
-  stored: StoredRun,
-  createdMs: number,
-  startedMs: number,
-): PlanStart {
-  const { nextMs, sinceMs = stored.plannedMs ?? createdMs } = stored
-  const writtenMs = Math.max(stored.startedMs ?? sinceMs, sinceMs)
-  const isChanged =
-    nextMs !== undefined &&
-    (times.after(nextMs - 1) !== nextMs || (times.after(writtenMs) ?? Infinity) < nextMs)
-  // If a time of the former plan was missed, the new plan makes up for it.
-  return { sinceMs: Math.min(isChanged ? nextMs - 1 : sinceMs, startedMs), isChanged }
-}
 
 /** Decides what to do now. `lastMs` is the last scheduled time that has run, in any member. */
 export function nextRun(

@@ -1,6 +1,7 @@
 /** The options that say how long a run of a job may last, how often it is tried, and how many runs are kept. */
 import { badOption, checkOptions, integerOption } from '@conclave/runtime'
-import type { StoredRun } from '../runs/run-record.ts'
+import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../../support/attempt.ts'
+import type { StoredRun } from './run-record.ts'
 
 /** How a run is repeated after its function has thrown, or was interrupted. */
 export interface RetryOptions {
@@ -13,33 +14,24 @@ export interface RetryOptions {
 }
 
 /** Options of the runs of a job. */
-export interface RunOptions {
+export interface RunOptions extends TimeLimits {
   /**
    * Repeats a run that has failed or was interrupted, in any member. The function must be safe to repeat. Default: one
    * attempt.
    */
   readonly retry?: RetryOptions | undefined
-  /** After this time in ms, the signal of an attempt aborts with `TIMEOUT`, and that is reported. Default: no limit. */
-  readonly maxRunMs?: number | undefined
-  /**
-   * Lets the job go on if a function still runs this long after its signal aborted, in ms. The next run has a higher
-   * token, and overlaps with that function. Default: the job waits for it.
-   */
-  readonly abandonAfterMs?: number | undefined
   /** The number of earlier attempts that the history keeps, from 0 to 100. Default: 20. */
   readonly historySize?: number | undefined
 }
 
 /** The options that `RunOptions` has. */
-export const runKeys = ['retry', 'maxRunMs', 'abandonAfterMs', 'historySize']
+export const runKeys = ['retry', ...timeLimitKeys, 'historySize']
 
 /** `RunOptions` with their defaults. */
-export interface RunRules {
+export interface RunRules extends TimeLimits {
   readonly attempts: number
   readonly backoffMs: number
   readonly maxBackoffMs: number
-  readonly maxRunMs: number | undefined
-  readonly abandonAfterMs: number | undefined
   readonly historySize: number
 }
 
@@ -50,15 +42,13 @@ const hourMs = 3_600_000
 
 /** Checks the options. Throws `BAD_OPTION`. */
 export function checkRules(options: RunOptions): RunRules {
-  const { retry = { attempts: 1 }, maxRunMs, abandonAfterMs, historySize = 20 } = options
+  const { retry = { attempts: 1 }, historySize = 20 } = options
   if (typeof retry !== 'object') {
     throw badOption('retry', retry, 'expected an object such as { attempts: 3 }')
   }
   checkOptions(retry, ['attempts', 'backoffMs', 'maxBackoffMs'], 'retry')
   const backoffMs = integerOption(retry.backoffMs ?? 1_000, 'retry.backoffMs', timeBounds)
   const { maxBackoffMs = Math.max(hourMs, backoffMs) } = retry
-  const optional = (value: number | undefined, key: string, min: number): number | undefined =>
-    value === undefined ? undefined : integerOption(value, key, { ...timeBounds, min })
   return {
     attempts: integerOption(retry.attempts, 'retry.attempts', attemptBounds),
     backoffMs,
@@ -66,8 +56,7 @@ export function checkRules(options: RunOptions): RunRules {
       ...timeBounds,
       min: backoffMs,
     }),
-    maxRunMs: optional(maxRunMs, 'maxRunMs', 1),
-    abandonAfterMs: optional(abandonAfterMs, 'abandonAfterMs', 0),
+    ...checkTimeLimits(options),
     historySize: integerOption(historySize, 'historySize', historyBounds),
   }
 }

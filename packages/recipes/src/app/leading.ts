@@ -1,0 +1,71 @@
+/** `lead` of an `App`: campaigns, runs the function, and resigns. */
+import { CoordinationError } from '@conclave/core'
+import { assert } from '@conclave/core/internal'
+import type { Election } from '../election/election.ts'
+import { HeldLeadership, type Leadership } from '../election/leadership.ts'
+import { attempt, type Ending } from '../support/attempt.ts'
+import type { Clock } from '../support/clock.ts'
+import type { Problem } from '../support/problem.ts'
+import type { Supervisor } from '../support/supervisor.ts'
+
+/** A function returns at once if it lasts less than this. After `hastyCount` of these in a row, that is reported. */
+const hastyMs = 1_000
+const hastyCount = 3
+
+export class Leading {
+  readonly #name: string
+  readonly #fn: (leadership: Leadership) => unknown
+  readonly #clock: Clock
+  #hastyCount = 0
+  #problem: Problem | undefined
+  /** When the function began; `undefined` while it does not run. */
+  #beganMs: number | undefined
+
+  /** `name` is that of the work, such as `lead poller`. */
+  constructor(name: string, fn: (leadership: Leadership) => unknown, clock: Clock) {
+    this.#name = name
+    this.#fn = fn
+    this.#clock = clock
+  }
+
+  get problem(): Problem | undefined {
+    return this.#lastedMs() < hastyMs ? this.#problem : undefined
+  }
+
+  /** Runs the function as soon as this process leads, and resigns after it has settled. Rejects if it fails. */
+  async lead(election: Election, supervisor: Supervisor, signal: AbortSignal): Promise<void> {
+    for (;;) {
+      const leadership = await election.campaign({ signal })
+      assert(leadership instanceof HeldLeadership, 'an election grants its own kind of leadership')
+      const task = {
+        name: this.#name,
+        kind: 'lasting',
+        signal: leadership.ending,
+        stopping: signal,
+      } as const
+      this.#beganMs = this.#clock.now()
+      const ending = await attempt(supervisor, task, () => this.#fn(leadership))
+      this.#onEnded(ending, supervisor)
+      // After a suspension, the next campaign keeps the place in the queue.
+      if (ending.abort !== undefined && !signal.aborted) continue
+      await leadership.release()
+      if (ending.state === 'failed') throw ending.error
+      return
+    }
+  }
+
+  #lastedMs(): number {
+    return this.#beganMs === undefined ? 0 : this.#clock.now() - this.#beganMs
+  }
+
+  #onEnded({ state, abort }: Ending<unknown>, supervisor: Supervisor): void {
+    const isHasty = state === 'done' && abort === undefined && this.#lastedMs() < hastyMs
+    this.#beganMs = undefined
+    this.#hastyCount = isHasty ? this.#hastyCount + 1 : 0
+    if (!isHasty) this.#problem = undefined
+    if (this.#hastyCount !== hastyCount) return
+    const message = `the function of ${this.#name} keeps returning at once. A leadership ends with its function, so whatever that has started goes on in every process; let it last until its signal aborts`
+    this.#problem = { type: 'failing', error: new CoordinationError('BAD_ARGUMENT', message) }
+    supervisor.onError(this.#problem.error, this.#name)
+  }
+}

@@ -1,0 +1,53 @@
+/**
+ * Runs a function of `once` again as soon as its record has expired. The ensemble deletes the record only some seconds later.
+ *
+ * The leader's clock decides, so that no member runs the function early. A member learns that time by creating a child of
+ * the record. The child also keeps the record from being deleted and created again, until the transaction that begins the
+ * run removes it.
+ */
+import type { Transaction } from '@conclave/core'
+import { childPath } from '@conclave/core/internal'
+import { orAborted, type Abortable } from '../../support/abort-signals.ts'
+import { isPassing, repeatWrite, type Dependencies } from '../../support/repeated-write.ts'
+import { isOvertaken, type Run, type RunReading, type RunZnode } from '../runs/run-znode.ts'
+
+/** Begins a run, with more writes in its transaction. */
+export type Begin = (also?: (txn: Transaction) => void) => Promise<Run | undefined>
+
+/** Returns true if the record has expired at `nowMs`. */
+export function hasExpired(
+  { stored: { state, keepMs = Infinity }, writtenMs }: RunReading,
+  nowMs: number,
+): boolean {
+  return state !== 'running' && state !== 'idle' && nowMs >= writtenMs + keepMs
+}
+
+/** Begins a run if the record has expired. Returns `early` if it has not, and `undefined` if it must be read again. */
+export async function beginIfExpired(
+  dependencies: Dependencies,
+  znode: RunZnode,
+  reading: RunReading,
+  begin: Begin,
+  signal: Abortable,
+): Promise<Run | 'early' | undefined> {
+  const { session, entropy } = dependencies
+  const probe = childPath(znode.path, `clock-${entropy.id()}`)
+  let run: Run | undefined
+  try {
+    const created = session.create(probe, undefined, { mode: 'ephemeral' })
+    const { stat } = await orAborted(created, signal)
+    const latest = await orAborted(znode.read(), signal)
+    if (latest?.writtenMs !== reading.writtenMs || latest.version !== reading.version)
+      return undefined
+    if (!hasExpired(reading, stat.ctime)) return 'early'
+    run = await begin((txn) => txn.delete(probe))
+    return run
+  } catch (error) {
+    if (signal.aborted || !(isOvertaken(error) || isPassing(error))) throw error
+    return undefined
+  } finally {
+    // If this fails, the child ends with the session.
+    if (run === undefined)
+      repeatWrite(dependencies, () => session.delete(probe)).catch(() => undefined)
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * Since when members have been there to run the plans of a function. A plan that became due since then is not late,
+ * however long it waits for its turn.
+ *
+ * For a member that is since its session has been certain. While it has a backlog, it writes that time to a znode, so that
+ * a member that takes the backlog over, as in a deploy, does not skip it.
+ */
+import { TextDecoder } from 'node:util'
+import type { Session } from '@conclave/core'
+import { childPath } from '@conclave/core/internal'
+import type { Clock } from '../../support/clock.ts'
+import { ignoring } from '../../support/error-codes.ts'
+import { certainty } from '../../support/ownership.ts'
+
+/** A backlog is written when it is this old, and again after this time. */
+const writeMs = 10_000
+
+interface Backlog {
+  readonly sinceMs: number
+  readonly seenMs: number
+}
+
+export class Attendance {
+  sinceMs: number
+  readonly #session: Session
+  readonly #path: string
+  readonly #clock: Clock
+  readonly #maxLateMs: number
+  #certain: AbortSignal | undefined
+  #writtenMs = -Infinity
+
+  /** `root` is the path of the function's plans. */
+  constructor(session: Session, root: string, clock: Clock, maxLateMs: number) {
+    this.#session = session
+    this.#path = childPath(root, 'backlog')
+    this.#clock = clock
+    this.#maxLateMs = maxLateMs
+    this.sinceMs = clock.now()
+  }
+
+  /** Waits until the session is certain. At the start and after a break, finds out since when members have been there. */
+  async update(signal: AbortSignal): Promise<void> {
+    if (this.#certain?.aborted === false) return
+    const certain = await certainty(this.#session, signal)
+    if (this.#certain !== undefined) this.sinceMs = this.#clock.now()
+    this.#certain = certain
+    const backlog = parseBacklog((await this.#session.find(this.#path, { signal }))?.data)
+    if (backlog === undefined || this.sinceMs - backlog.seenMs > this.#maxLateMs + 2 * writeMs)
+      return
+    this.sinceMs = Math.min(this.sinceMs, backlog.sinceMs)
+  }
+
+  /** Notes when the first plan that waits was due. */
+  onWaiting(dueMs: number): void {
+    const seenMs = this.#clock.now()
+    if (seenMs - dueMs < writeMs || Math.abs(seenMs - this.#writtenMs) < writeMs) return
+    this.#writtenMs = seenMs
+    const text = JSON.stringify({ sinceMs: this.sinceMs, seenMs } satisfies Backlog)
+    // If this fails, so does the next run, and that is reported.
+    this.#write(text).catch(() => undefined)
+  }
+
+  async #write(text: string): Promise<void> {
+    const stat = await this.#session.set(this.#path, text).catch(ignoring('NO_NODE'))
+    if (stat === undefined) await this.#session.create(this.#path, text)
+  }
+}
+
+function parseBacklog(data: Uint8Array | undefined): Backlog | undefined {
+  try {
+    const backlog = JSON.parse(new TextDecoder().decode(data)) as Backlog
+    return Number.isFinite(backlog.sinceMs + backlog.seenMs) ? backlog : undefined
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,82 @@
+/** `PlanControl`: what operators do with one stored plan. It needs no function, so tools can use it. */
+import {
+  CoordinationError,
+  type Call,
+  type ReadOptions,
+  type Session,
+  type Transaction,
+} from '@conclave/core'
+import { show, validatePath } from '@conclave/core/internal'
+import { checkOptions } from '@conclave/runtime'
+import { systemClock } from '../../support/clock.ts'
+import { systemEntropy } from '../../support/entropy.ts'
+import type { Dependencies } from '../../support/repeated-write.ts'
+import { jobRecordOf, type JobRecord } from '../runs/history.ts'
+import { request, type Operation, type Requests, type RequestsZnode } from '../runs/requests.ts'
+import type { JobControlOptions } from '../schedule/job-control.ts'
+import { describePlan, readWithRecord, type StoredPlan } from './plan-list.ts'
+import { planPath, readPlan, runsOf, withRequests } from './plan-znodes.ts'
+
+/** Starts, pauses and inspects one stored plan, as `JobControl` does with a job. */
+export class PlanControl {
+  /** The path of the plan's znode. */
+  readonly path: string
+  readonly #key: string
+  readonly #dependencies: Dependencies
+
+  /** `path` is that of all plans of the function, such as `/shop/schedules/report`. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
+  constructor(session: Session, path: string, key: string, options: JobControlOptions = {}) {
+    validatePath(path)
+    checkOptions(options, ['clock', 'entropy'], 'PlanControl')
+    const { clock = systemClock, entropy = systemEntropy } = options
+    this.path = planPath(path, key)
+    this.#key = key
+    this.#dependencies = { session, clock, entropy }
+  }
+
+  /** See `JobControl.runNow`. Rejects with `NO_NODE` if there is no such plan. */
+  runNow(call?: Call): Promise<void> {
+    return this.#request('runNow', call)
+  }
+
+  /** See `JobControl.pause`. `set` does not end the pause. */
+  pause(call?: Call): Promise<void> {
+    return this.#request('pause', call)
+  }
+
+  /** See `JobControl.resume`. */
+  resume(call?: Call): Promise<void> {
+    return this.#request('resume', call)
+  }
+
+  /** Reads the plan with its last run. Returns `undefined` if there is none. */
+  get(options?: ReadOptions): Promise<StoredPlan | undefined> {
+    return describePlan(this.#dependencies.session, this.path, options)
+  }
+
+  /** Reads the last attempt and what the plan keeps beside it, also skipped times, the newest first. */
+  async history(options?: ReadOptions): Promise<readonly JobRecord[]> {
+    const found = await readWithRecord(this.#dependencies.session, this.path, options)
+    return found === undefined ? [] : runsOf(found.record).flatMap((one) => jobRecordOf(one) ?? [])
+  }
+
+  #request(operation: Operation, call: Call | undefined): Promise<void> {
+    const { path } = this
+    const { session } = this.#dependencies
+    const read: RequestsZnode['read'] = async (options) => {
+      const reading = await readPlan(session, path, options)
+      if (reading === undefined) {
+        const message = `there is no plan ${show(this.#key)} at ${path}: check the key, or set the plan`
+        throw new CoordinationError('NO_NODE', message, { path })
+      }
+      const hasRecord = (await session.exists(reading.recordPath)) !== undefined
+      const write = (requests: Requests): Transaction => {
+        const txn = session.txn().set(path, withRequests(reading, requests), reading.stat.version)
+        // The version alone could be that of a plan that was deleted and set again.
+        return hasRecord ? txn.check(reading.recordPath, -1) : txn
+      }
+      return { requests: reading.plan, write }
+    }
+    return request(this.#dependencies, { subject: `the plan at ${path}`, read }, operation, call)
+  }
+}

@@ -1,0 +1,102 @@
+/** The history of a job or a stored plan: its earlier attempts, and the scheduled times that have not run. */
+import { Buffer } from 'node:buffer'
+import type { Plan } from '../times/next-run.ts'
+import { recordOf, type RunRecord, type StoredRun } from './run-record.ts'
+import type { Runner } from './run-znode.ts'
+
+/** An attempt of a job, as other members see it, or scheduled times that have not run. */
+export interface JobRecord extends RunRecord {
+  /** The scheduled time that it ran for, or that of the call of `runNow()`. */
+  readonly plannedAt: Date
+  /** The number of the attempt, from 1. It is 0 for times that have not run. */
+  readonly attempt: number
+  /** True if `runNow()` has asked for the run. */
+  readonly isManual: boolean
+  /**
+   * Set if the scheduled times from `firstAt` to `plannedAt` have not run. `count` stops at 100. The state is `failed` then,
+   * and `error` has the name `Skipped` and the reason.
+   */
+  readonly skipped?: { readonly firstAt: Date; readonly count: number } | undefined
+}
+
+/** Scheduled times that will not run. `lateMs` is set if the last of them is too late; otherwise a later time runs. */
+export interface MissedTimes {
+  readonly firstMs: number
+  readonly lastMs: number
+  readonly lateMs: number | undefined
+}
+
+/** To find a time of a cron expression takes up to a millisecond. */
+const maxCounted = 100
+
+/** Returns the record for the history that says why these times have not run. */
+export function skippedRecord(
+  { firstMs, lastMs, lateMs }: MissedTimes,
+  { times, maxLateMs }: Plan,
+  { id: by, clock }: Runner,
+): StoredRun {
+  let count = 1
+  for (let ms = firstMs; ms < lastMs && count < maxCounted; count += 1)
+    ms = times.after(ms) ?? lastMs
+  const which =
+    count === 1
+      ? iso(lastMs)
+      : `${count === maxCounted ? 'at least ' : ''}${String(count)} times from ${iso(firstMs)} to ${iso(lastMs)}`
+  const reason =
+    lateMs === undefined
+      ? "the next time came before any process was free; make the runs shorter, or set missed to 'all'"
+      : `it is ${String(Math.round(lateMs))} ms late, more than ${String(maxLateMs)} (maxLateMs); call runNow(), raise that, or set missed to 'once'`
+  const error = { name: 'Skipped', message: `did not run for ${which}: ${reason}` }
+  const nowMs = clock.now()
+  return {
+    state: 'failed',
+    by,
+    startedMs: nowMs,
+    endedMs: nowMs,
+    plannedMs: lastMs,
+    attempt: 0,
+    attempts: 0,
+    skipped: { firstMs, count, isLate: lateMs !== undefined },
+    error,
+  }
+}
+
+/** Returns the record `last` and the history before it, the newest first. */
+export function allRuns(history: readonly StoredRun[], last: StoredRun): readonly StoredRun[] {
+  // It is there if times were skipped after it, or a member has begun a run and put it back. And a reader can have an
+  // outdated record.
+  const isKept = last.state === 'idle' || history.some(({ run }) => run === last.run)
+  return isKept ? history : [last, ...history]
+}
+
+/** Returns the first of the runs that fit. */
+export function trimmed(
+  runs: readonly StoredRun[],
+  size: number,
+  maxBytes: number,
+): readonly StoredRun[] {
+  let leftBytes = maxBytes
+  return runs
+    .slice(0, size)
+    .filter((run) => (leftBytes -= Buffer.byteLength(JSON.stringify(run))) >= 0)
+}
+
+/** Returns a record as applications see it; `undefined` if there was no run. */
+export function jobRecordOf(stored: StoredRun): JobRecord | undefined {
+  const { plannedMs = 0, requestedMs, attempt = 1, skipped } = stored
+  const record = recordOf(stored)
+  return (
+    record && {
+      ...record,
+      plannedAt: new Date(requestedMs ?? plannedMs),
+      attempt,
+      isManual: requestedMs !== undefined,
+      ...(skipped && { skipped: { firstAt: new Date(skipped.firstMs), count: skipped.count } }),
+    }
+  )
+}
+
+/** Returns a time for messages. */
+export function iso(ms: number): string {
+  return new Date(ms).toISOString()
+}

@@ -1,0 +1,115 @@
+/** One attempt of a job or a stored plan, from the write that has begun it to the one that ends it. */
+import { CoordinationError } from '@conclave/core'
+import { attempt } from '../../support/attempt.ts'
+import { codeOf } from '../../support/error-codes.ts'
+import type { Owner } from '../../support/owner.ts'
+import type { Supervisor } from '../../support/supervisor.ts'
+import { describeFailure, endedRecord, isLost, type StoredRun } from './run-record.ts'
+import type { RunRules } from './run-rules.ts'
+import type { Run, RunZnode } from './run-znode.ts'
+
+/** What the function of a job gets: the proof that it owns this run, and the time that it runs for. */
+export interface JobRun extends Owner {
+  /**
+   * The scheduled time, or that of the call of `runNow()`. It is the same in all attempts. The function begins after it,
+   * and its member's clock can differ.
+   */
+  readonly plannedAt: Date
+  /** The number of this attempt, from 1. */
+  readonly attempt: number
+  /** True if `runNow()` has asked for this run. */
+  readonly isManual: boolean
+}
+
+/** The function of a job. */
+export type JobFunction = (run: JobRun) => unknown
+
+/**
+ * A member runs nothing if its clock differs from that of the ensemble's leader by more. Otherwise one clock that is a day
+ * ahead would end a job for a day: nobody runs a time before the last one.
+ */
+const maxClockErrorMs = 30 * 60_000
+
+/** Returns an error if this machine's clock is too far ahead, or behind if `aheadMs` is negative. `subject` is `the job at /a`. */
+export function clockErrorOf(
+  subject: string,
+  path: string,
+  aheadMs: number,
+): CoordinationError | undefined {
+  if (Math.abs(aheadMs) <= maxClockErrorMs) return undefined
+  const seconds = String(Math.round(Math.abs(aheadMs) / 1_000))
+  const message = `${subject} cannot run here: the clock of this machine is ${seconds} s ${aheadMs > 0 ? 'ahead of' : 'behind'} that of the ensemble's leader; set the clocks of both`
+  return new CoordinationError('BAD_ARGUMENT', message, { path })
+}
+
+/** What an attempt needs. */
+export interface RunContext {
+  /** For reports, such as `schedule invoices`. */
+  readonly name: string
+  /** For messages, such as `the job at /shop/jobs/invoices`. */
+  readonly subject: string
+  readonly rules: RunRules
+  readonly supervisor: Supervisor
+  /** Aborts when the job is stopped. */
+  readonly stopping: AbortSignal
+  /** The record to put back if the function does not begin. */
+  readonly before: StoredRun
+  /** Receives each error of the attempt. Never throws. */
+  readonly onFailure: (error: unknown) => void
+  /** Receives the record of the attempt before it is stored. */
+  readonly onEnded: (stored: StoredRun) => void
+}
+
+/** Calls the function of a run that has begun, and ends the run. Returns an error if this machine's clock is wrong. */
+export async function performRun(
+  znode: RunZnode,
+  run: Run,
+  fn: JobFunction,
+  context: RunContext,
+): Promise<CoordinationError | undefined> {
+  const { name, subject, rules, supervisor, stopping, onFailure } = context
+  const { ownership, stored } = run
+  const { startedMs = 0, plannedMs = 0, requestedMs, attempt: number = 1 } = stored
+  const wrongClock = clockErrorOf(subject, znode.path, startedMs - run.leaderMs)
+  if (wrongClock !== undefined || ownership.hasEnded || stopping.aborted) {
+    // Leave the scheduled time, or the request, to the next step of any member.
+    await znode.end(run, context.before)
+    return wrongClock
+  }
+  const reasonOf = (cause: unknown): Error =>
+    new CoordinationError('ABORTED', `${subject} was stopped`, { cause })
+  const { signal, token, proof } = ownership
+  const plannedAt = new Date(requestedMs ?? plannedMs)
+  const given = {
+    signal,
+    token,
+    proof,
+    plannedAt,
+    attempt: number,
+    isManual: requestedMs !== undefined,
+  }
+  const task = { name, kind: 'run', signal: ownership.ending, stopping, reasonOf } as const
+  const ending = await attempt(supervisor, { ...task, limits: rules, onError: onFailure }, () =>
+    fn(given),
+  )
+  let ended = endedRecord(stored, ending, supervisor.clock.now())
+  if (ending.state === 'interrupted' && ending.hasReturned) {
+    // A plan that is deleted loses nothing. Its function often does that itself.
+    const isGone = codeOf(ending.error) === 'NO_NODE' && !(await znode.exists())
+    if (isGone) ended = { ...ended, state: 'done' }
+    else if (isLost(ended)) {
+      onFailure(lossError(subject, ended, ending.error))
+      ended = { ...ended, isReported: true }
+    }
+  }
+  context.onEnded(ended)
+  await znode.end(run, ended)
+  return undefined
+}
+
+/** Returns the error for a run that was interrupted, and that no attempt follows. */
+export function lossError(subject: string, stored: StoredRun, cause?: unknown): CoordinationError {
+  const plannedAt = new Date(stored.requestedMs ?? stored.plannedMs ?? 0).toISOString()
+  const message = `${subject} ${describeFailure(stored)}: its work for ${plannedAt} may be incomplete; call runNow(), set retry, or let close() wait with graceMs`
+  return new CoordinationError('ABORTED', message, { cause, outcome: 'unknown' })
+}

@@ -1,0 +1,126 @@
+/** What the monitors of jobs and of stored plans share: their figures, and reports that can come thousands of times. */
+import { CoordinationError } from '@conclave/core'
+import { asMinor } from '../../support/application-callbacks.ts'
+import type { Clock } from '../../support/clock.ts'
+import { isLost, type StoredRun } from './run-record.ts'
+
+/** A scheduled time that has not begun after this time is overdue. Also the time between two reports of a kind. */
+export const overdueMs = 60_000
+
+/** The figures of a job, or of the stored plans of a function, as one process knows them. */
+export interface JobFigures {
+  /** The number of attempts that have ended in this process. */
+  readonly attemptCount: number
+  /** How many of them have failed or were interrupted. */
+  readonly failureCount: number
+  /** Their durations together, in ms. */
+  readonly totalMs: number
+  /** The number of scheduled times that this process has recorded as skipped. */
+  readonly skippedCount: number
+  /**
+   * When a run succeeded last, in ms since 1970; `undefined` if none is known. For a job in any process, for stored plans in
+   * this one.
+   */
+  readonly lastDoneMs: number | undefined
+  /** When a scheduled time was lost last: skipped, or not done after its last attempt. Otherwise like `lastDoneMs`. */
+  readonly lastLossMs: number | undefined
+  /** Whether the job is paused. Always false for stored plans. */
+  readonly isPaused: boolean
+  /** Whether a scheduled time has not run, as in `health().works`. */
+  readonly isOverdue: boolean
+}
+
+/** Counts the runs of one process. */
+export class RunCounts {
+  readonly figures = {
+    attemptCount: 0,
+    failureCount: 0,
+    totalMs: 0,
+    skippedCount: 0,
+    lastLossMs: undefined as number | undefined,
+  }
+
+  /** Counts an attempt that has ended here, or times that were skipped here. */
+  add(stored: StoredRun): void {
+    const { state, startedMs = 0, endedMs = 0, skipped } = stored
+    this.see(stored)
+    if (skipped !== undefined) {
+      this.figures.skippedCount += skipped.count
+      return
+    }
+    this.figures.attemptCount += 1
+    if (state !== 'done') this.figures.failureCount += 1
+    // The clock can go back.
+    this.figures.totalMs += Math.max(0, endedMs - startedMs)
+  }
+
+  /** Notes a record of any process. */
+  see(stored: StoredRun): void {
+    const { startedMs = 0, endedMs = startedMs } = stored
+    if (isLost(stored)) this.figures.lastLossMs = Math.max(this.figures.lastLossMs ?? 0, endedMs)
+  }
+}
+
+interface Report {
+  readonly reportedMs: number
+  /** The last case, and the number of cases since the report. */
+  error: CoordinationError
+  count: number
+}
+
+/** `overtaken`: a later time has run within a minute, as after each failover of a job that runs every second. */
+type Skip = 'skipped' | 'overtaken'
+
+/** Makes each kind of report at most once a minute, with the number of cases that were held back. */
+export class RareReports<Kind> {
+  readonly #clock: Clock
+  readonly #onError: (error: unknown) => void
+  readonly #reports = new Map<Kind | Skip, Report>()
+
+  constructor(clock: Clock, onError: (error: unknown) => void) {
+    this.#clock = clock
+    this.#onError = onError
+  }
+
+  /** Returns the last case of a kind that was reported within the last minute. */
+  recent(kind: Kind | Skip): CoordinationError | undefined {
+    return this.#reports.get(kind)?.error
+  }
+
+  /** Reports the record of times that have not run, and returns the error. `subject` is `the job at /a`. */
+  noteSkipped(
+    subject: string,
+    path: string,
+    { error, skipped, startedMs = 0 }: StoredRun,
+  ): CoordinationError {
+    const isOvertaken = skipped?.isLate === false && startedMs - skipped.firstMs <= overdueMs
+    const report = new CoordinationError('TIMEOUT', `${subject} ${error?.message ?? ''}`, { path })
+    this.note(isOvertaken ? 'overtaken' : 'skipped', report)
+    return report
+  }
+
+  note(kind: Kind | Skip, error: CoordinationError): void {
+    this.flush()
+    const report = this.#reports.get(kind)
+    if (report === undefined) return this.#report(kind, error, 1)
+    report.error = error
+    report.count += 1
+  }
+
+  /** Reports what was held back for a minute, or all of it because the work ends. */
+  flush(isLast = false): void {
+    const beforeMs = isLast ? Infinity : this.#clock.now() - overdueMs
+    for (const [kind, { reportedMs, error, count }] of [...this.#reports]) {
+      if (reportedMs > beforeMs) continue
+      this.#reports.delete(kind)
+      if (count > 0) this.#report(kind, error, count)
+    }
+  }
+
+  #report(kind: Kind | Skip, error: CoordinationError, count: number): void {
+    this.#reports.set(kind, { reportedMs: this.#clock.now(), error, count: 0 })
+    const message = `${error.message} (the last of ${String(count)} such cases within a minute)`
+    const report = count > 1 ? new CoordinationError(error.code, message, { cause: error }) : error
+    this.#onError(kind === 'overtaken' ? asMinor(report) : report)
+  }
+}

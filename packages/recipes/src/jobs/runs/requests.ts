@@ -1,0 +1,90 @@
+/** What operators ask of a job or a stored plan: a run, a pause, or its end. Each keeps these fields in a znode of its own. */
+import type { Call, ReadOptions, Transaction } from '@conclave/core'
+import { checkCallOptions, readKeys } from '@conclave/runtime'
+import { Backoff } from '../../support/backoff.ts'
+import { Deadline } from '../../support/deadline.ts'
+import { codeOf } from '../../support/error-codes.ts'
+import { isPassing, type Dependencies } from '../../support/repeated-write.ts'
+import type { StoredRun } from './run-record.ts'
+import { isOvertaken } from './run-znode.ts'
+
+/** The stored requests. */
+export interface Requests {
+  /** When it was paused; `undefined` unless it is. */
+  readonly pausedMs?: number | undefined
+  /** When it was resumed last. */
+  readonly resumedMs?: number | undefined
+  /** When `runNow()` was called; `undefined` once a run has begun for that. */
+  readonly requestedMs?: number | undefined
+  /** The number of requests so far. It tells a caller whose reply was lost that there has been one. */
+  readonly requestCount?: number | undefined
+}
+
+/** The name of a method that changes them. */
+export type Operation = 'runNow' | 'pause' | 'resume'
+
+/** Returns the requests to write; `undefined` if they are as wanted. `first` is what the call has read first. */
+type Change = (details: Requests, nowMs: number, first: Requests) => Requests | undefined
+
+const changes: Readonly<Record<Operation, Change>> = {
+  runNow(details, requestedMs, first) {
+    const { requestCount = 0 } = details
+    // Any request since the call will do. It can be our own, whose reply was lost.
+    if (details.requestedMs !== undefined || details.requestCount !== first.requestCount) return
+    return { ...details, requestedMs, requestCount: requestCount + 1 }
+  },
+  pause: (details, pausedMs) =>
+    details.pausedMs === undefined ? { ...details, pausedMs } : undefined,
+  resume: (details, resumedMs) =>
+    details.pausedMs === undefined ? undefined : { ...details, pausedMs: undefined, resumedMs },
+}
+
+/** Where the requests are. */
+export interface RequestsZnode {
+  /** For messages, such as `the job at /a`. */
+  readonly subject: string
+  /** Reads them, with the transaction that replaces just this state. Rejects if there is no such job. */
+  read(
+    options: ReadOptions,
+  ): Promise<{ readonly requests: Requests; readonly write: (requests: Requests) => Transaction }>
+}
+
+const writeBackoff = { fromMs: 20, upToMs: 2_000 }
+
+/** Stores a request. Repeats that until it is certain. */
+export async function request(
+  { session, clock, entropy }: Dependencies,
+  znode: RequestsZnode,
+  operation: Operation,
+  call: Call | undefined,
+): Promise<void> {
+  checkCallOptions(call, readKeys)
+  const backoff = new Backoff(writeBackoff, clock, entropy)
+  const store = async (signal: AbortSignal): Promise<void> => {
+    let first: Requests | undefined
+    for (;;) {
+      const { requests, write } = await znode.read({ signal, read: 'linearizable' })
+      const changed = changes[operation](requests, clock.now(), (first ??= requests))
+      if (changed === undefined) return
+      try {
+        await write(changed).commit({ signal })
+        return
+      } catch (error) {
+        if (signal.aborted || session.alive.aborted) throw error
+        if (!isOvertaken(error) && !isPassing(error)) throw error
+      }
+      await backoff.wait(signal)
+    }
+  }
+  await new Deadline(call, clock, `${operation}() of ${znode.subject}`).during(({ signal }) =>
+    store(signal).catch((error: unknown) => {
+      // The session calls every abort `ABORTED`, also that of `timeoutMs`.
+      throw signal.aborted && codeOf(signal.reason) === 'TIMEOUT' ? signal.reason : error
+    }),
+  )
+}
+
+/** Returns when the run was requested that has not begun yet; `undefined` if there is none. */
+export function openRequestMs(requests: Requests, last: StoredRun): number | undefined {
+  return last.returnedMs ?? requests.requestedMs
+}

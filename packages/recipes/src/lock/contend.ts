@@ -1,0 +1,174 @@
+/** The way to a lock, a permit or a leadership in one session: enter the queue, wait for the turn, or leave again. */
+import type { Call } from '@conclave/core'
+import { assert } from '@conclave/core/internal'
+import { callKeys, checkCallOptions } from '@conclave/runtime'
+import { orAborted, type FollowingSignal } from '../support/abort-signals.ts'
+import { safely, warnOfError } from '../support/application-callbacks.ts'
+import {
+  attempt,
+  checkTimeLimits,
+  resultOf,
+  timeLimitKeys,
+  type TimeLimits,
+} from '../support/attempt.ts'
+import { Deadline } from '../support/deadline.ts'
+import { codeOf } from '../support/error-codes.ts'
+import { checkFunction } from '../support/option-checks.ts'
+import { certainty } from '../support/ownership.ts'
+import { Supervisor } from '../support/supervisor.ts'
+import { silenceError } from '../support/wait-timeout.ts'
+import type { FindBlocker } from './blocker.ts'
+import { Holding, type HeldLock } from './held-lock.ts'
+import type { ContenderKind } from './layout.ts'
+import { LockNode, type Turn } from './lock-node.ts'
+import { publishAcquired, publishTimedOut } from './lock-waits.ts'
+import { queueKeys, type ContenderQueue, type QueueOptions } from './queue.ts'
+
+/** One kind of contender in one queue. */
+export interface LockRequest {
+  readonly queue: ContenderQueue
+  readonly kind: ContenderKind
+  readonly findBlocker: FindBlocker
+  /** What the contenders want, for errors: `lock /a`. */
+  readonly what: string
+  /** The number of permits of a semaphore. Its contenders watch for the moment in which another becomes an owner. */
+  readonly size?: number
+  /** Runs before it enters the queue. Rejects if this contender does not belong there. */
+  readonly onEntering?: () => Promise<void>
+  /** The same in the queue, before the wait, unless it has created the queue. */
+  readonly onEntered?: () => Promise<void>
+}
+
+/** Options of a call that waits for a lock, and then holds it. `signal` and `timeoutMs` limit the wait. */
+export interface HoldCall extends Call, TimeLimits {}
+
+/** The options that `HoldCall` has. */
+export const holdKeys = [...callKeys, ...timeLimitKeys]
+
+/** Checks the options of a call. Throws `BAD_OPTION`. */
+export function checkHoldCall(given: HoldCall | undefined, known = holdKeys): HoldCall {
+  if (given === undefined) return {}
+  checkCallOptions(given, known, mistakenKeys)
+  return { signal: given.signal, timeoutMs: given.timeoutMs, ...checkTimeLimits(given) }
+}
+
+/** How other libraries limit a holder. */
+const mistakenKeys = ['ttl', 'ttlMs', 'lockTimeout', 'maxHoldMs']
+
+/**
+ * Enters the queue, and returns the lock when its turn has come. Unless it `waits`, returns `undefined` if others are in
+ * the way. Rejects when `signal` aborts, which is that of a `Deadline` with `timeoutMs`, and leaves the queue.
+ */
+export async function contend(
+  request: LockRequest,
+  signal: FollowingSignal,
+  { waits, timeoutMs }: Pick<Turn, 'waits' | 'timeoutMs'>,
+): Promise<Holding | undefined> {
+  const { queue, kind, what, findBlocker, size, onEntering, onEntered } = request
+  const turn: Turn = { what, findBlocker, isMarked: size !== undefined, waits, timeoutMs }
+  const sinceMs = queue.clock.now()
+  let node: LockNode | undefined
+  try {
+    signal.throwIfAborted()
+    if (!waits && (await isTaken(request, signal))) return undefined
+    for (;;) {
+      signal.throwIfAborted()
+      if (onEntering !== undefined) await orAborted(onEntering(), signal)
+      node = new LockNode(queue, kind)
+      const ownership = await node.own(turn, signal, onEntered)
+      if (typeof ownership !== 'string') {
+        // A standby waits for days.
+        if (kind !== 'leader') publishAcquired(queue.path, sinceMs, queue.clock.now())
+        return new Holding(turn, node, ownership)
+      }
+      if (ownership === 'busy') {
+        await orAborted(node.leave(), signal)
+        return undefined
+      }
+      // Somebody deleted the znode. Enter the queue again, at its end.
+    }
+  } catch (error) {
+    const isTimeout = signal.aborted && codeOf(signal.reason) === 'TIMEOUT'
+    if (isTimeout && kind !== 'leader') publishTimedOut(queue.path)
+    if (node !== undefined) throw await node.cancel(turn, error)
+    throw isTimeout
+      ? silenceError({ ...turn, path: queue.path }, { outcome: 'not-applied' })
+      : error
+  }
+}
+
+/** Most tries at a lock that is held end here, without a write. */
+async function isTaken(
+  { queue, findBlocker }: LockRequest,
+  signal: FollowingSignal,
+): Promise<boolean> {
+  const { session, path } = queue
+  // Otherwise each try would leave its requests behind for as long as there is no quorum.
+  if (session.state === 'suspended') await certainty(session, signal)
+  const { numChildren = 0 } = (await orAborted(session.exists(path), signal)) ?? {}
+  if (numChildren === 0 || findBlocker(await orAborted(queue.names(), signal)) === undefined)
+    return false
+  return (
+    findBlocker(await queue.names({ signal: signal.signal, read: 'linearizable' })) !== undefined
+  )
+}
+
+/** Waits for the lock, for the classes that have one session. */
+export async function acquire(request: LockRequest, deadline: Deadline): Promise<Holding> {
+  const { timeoutMs } = deadline
+  const held = await deadline.during((signal) =>
+    contend(request, signal, { waits: true, timeoutMs }),
+  )
+  assert(held !== undefined, 'a contender that waits is never sent away')
+  return held
+}
+
+/** Options of the classes whose `run` calls a function. */
+export interface HolderOptions extends QueueOptions {
+  /** Receives the reports about functions of `run`: a lost lock, a time limit. Default: a warning of the process. */
+  readonly onError?: ((error: unknown, work: string) => void) | undefined
+}
+
+/** The options that `HolderOptions` has. */
+export const holderKeys = [...queueKeys, 'onError']
+
+/** A lock, one side of a `ReadWriteLock`, or the permits of a semaphore. */
+export class LockSide {
+  readonly #request: LockRequest
+  readonly #onError: HolderOptions['onError']
+
+  /** @internal Create a `ReadWriteLock`. */
+  constructor(request: LockRequest, options: HolderOptions | undefined) {
+    this.#request = request
+    this.#onError = options?.onError
+  }
+
+  /** Waits for the lock, as `Lock.acquire` does. */
+  async acquire(call?: Call): Promise<HeldLock> {
+    return acquire(this.#request, this.#deadline(checkCallOptions(call)))
+  }
+
+  /** Takes the lock if nobody is in its way. Returns `undefined` otherwise. */
+  async tryAcquire(call?: Call): Promise<HeldLock | undefined> {
+    const deadline = this.#deadline(checkCallOptions(call))
+    const turn = { waits: false, timeoutMs: deadline.timeoutMs }
+    return deadline.during((signal) => contend(this.#request, signal, turn))
+  }
+
+  /** Waits for the lock, runs `fn`, and releases the lock after `fn` has settled. */
+  async run<T>(fn: (held: HeldLock) => T | PromiseLike<T>, call?: HoldCall): Promise<T> {
+    const { what: name, queue } = this.#request
+    checkFunction(fn, name)
+    const limits = checkHoldCall(call)
+    const held = await acquire(this.#request, this.#deadline(limits))
+    const supervisor = new Supervisor(queue.clock, safely('onError', this.#onError ?? warnOfError))
+    const task = { name, kind: 'call', signal: held.ending, limits } as const
+    const ending = await attempt(supervisor, task, () => fn(held))
+    await held.release()
+    return resultOf(ending)
+  }
+
+  #deadline(call: Call): Deadline {
+    return new Deadline(call, this.#request.queue.clock, this.#request.what)
+  }
+}

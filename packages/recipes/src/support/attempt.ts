@@ -1,0 +1,220 @@
+/**
+ * One call of an application's function, in any recipe: its time limits, how it has ended, and who is told. This is the
+ * contract of docs/recipes/README.md, "How work ends". The recipe takes the ownership before, and gives it up afterwards.
+ */
+import { CoordinationError } from '@conclave/core'
+import { messageOf } from '@conclave/core/internal'
+import { integerOption } from '@conclave/runtime'
+import { after, follow, listen, type Abortable, type FollowingSignal } from './abort-signals.ts'
+import { codeOf, isCausedBy, isEnding } from './error-codes.ts'
+import type { Supervisor } from './supervisor.ts'
+
+/** Limits for a function that does not end. */
+export interface TimeLimits {
+  /** After this time in ms, the signal of the function aborts with `TIMEOUT`, and that is reported. Default: no limit. */
+  readonly maxRunMs?: number | undefined
+  /**
+   * Lets the others go on if a function still runs this long after its signal aborted, in ms. The next owner has a higher
+   * token, and overlaps with that function. Default: they wait for it.
+   */
+  readonly abandonAfterMs?: number | undefined
+}
+
+/** The options that `TimeLimits` has. */
+export const timeLimitKeys = ['maxRunMs', 'abandonAfterMs']
+
+/** Checks the limits. Throws `BAD_OPTION`. */
+export function checkTimeLimits({ maxRunMs, abandonAfterMs }: TimeLimits): TimeLimits {
+  const optional = (value: number | undefined, key: string, min: number): number | undefined =>
+    value === undefined
+      ? undefined
+      : integerOption(value, key, { min, max: 2 ** 31 - 1, what: 'a time in ms' })
+  return {
+    maxRunMs: optional(maxRunMs, 'maxRunMs', 1),
+    abandonAfterMs: optional(abandonAfterMs, 'abandonAfterMs', 0),
+  }
+}
+
+/** A function, as its recipe describes it. */
+export interface Task {
+  /** For reports, such as `lock invoice/7`. */
+  readonly name: string
+  /**
+   * `call`: a caller waits for the result. `handle`: the same for a lock that was acquired, whose "function" lasts until
+   * its release. `run`: of a job, for which nobody waits. `lasting`: meant to go on until its signal aborts.
+   */
+  readonly kind: 'call' | 'handle' | 'run' | 'lasting'
+  /** The signal of the function. */
+  readonly signal: FollowingSignal
+  /** Aborts that signal, because the work is stopped or the app closes. */
+  readonly stopping?: Abortable | undefined
+  /** Makes the reason of the signal from that of `stopping`. Default: it is the same. */
+  readonly reasonOf?: (cause: unknown) => unknown
+  readonly limits?: TimeLimits
+  /** Receives the reports. Never throws. Default: `onError` of the supervisor. */
+  readonly onError?: (error: unknown) => void
+}
+
+/** Why a signal has aborted. `asked`: by the function itself, with `release()`, `stop()` or `delete()`. */
+export type Abort = 'asked' | 'stopped' | 'timeout' | 'lost'
+
+/** How a function has ended. */
+export type Ending<T> = { readonly abort: Abort | undefined } & (
+  | { readonly state: 'done'; readonly value: T }
+  | { readonly state: 'failed'; readonly error: unknown }
+  | { readonly state: 'interrupted'; readonly error: unknown; readonly hasReturned: boolean }
+)
+
+/** What a function gets from the ensemble when it uses an ownership that is lost. */
+const errorsOfLoss: readonly unknown[] = [
+  'SESSION_SUSPENDED',
+  'NO_NODE',
+  'BAD_VERSION',
+  'RESULT_LOST',
+]
+
+/** Calls the function, and waits until it has settled or is abandoned. Never rejects. */
+export async function attempt<T>(
+  supervisor: Supervisor,
+  task: Task,
+  fn: () => T | PromiseLike<T>,
+): Promise<Ending<T>> {
+  const current = new Attempt(supervisor, task)
+  try {
+    const running = supervisor.begin(current, fn)
+    const { abandoned } = current
+    return current.returned(await (abandoned ? Promise.race([running, abandoned]) : running))
+  } catch (error) {
+    return current.threw(error)
+  } finally {
+    supervisor.end(current)
+    current.over.abort(undefined)
+  }
+}
+
+/** Returns the result of a function for its caller, or throws its error. */
+export function resultOf<T>(ending: Ending<T>): T {
+  if (ending.state === 'done') return ending.value
+  throw ending.error
+}
+
+/** A function that runs. */
+export class Attempt {
+  readonly task: Task
+  /** Aborts when the attempt has ended. */
+  readonly over = follow()
+  /** Rejects when the function is abandoned; `undefined` if it never is. */
+  readonly abandoned: Promise<never> | undefined
+  readonly #supervisor: Supervisor
+  #abort: Abort | undefined
+  #abandon: ((error: Error) => void) | undefined
+  #abandonment: CoordinationError | undefined
+
+  constructor(supervisor: Supervisor, task: Task) {
+    this.#supervisor = supervisor
+    this.task = task
+    const { signal, stopping, limits } = task
+    if (limits?.abandonAfterMs !== undefined) {
+      this.abandoned = new Promise((_, reject) => (this.#abandon = reject))
+    }
+    this.#when(signal, () => this.#onAborted())
+    if (stopping !== undefined) this.#when(stopping, () => this.#onStopping(stopping.reason))
+    const maxRunMs = limits?.maxRunMs
+    if (maxRunMs !== undefined)
+      after(supervisor.clock, maxRunMs, this.over, () => this.#onTimeout(maxRunMs))
+  }
+
+  /** Notes that the function itself is about to abort its signal. */
+  onAsked(): void {
+    if (!this.task.signal.aborted) this.#abort = 'asked'
+  }
+
+  returned<T>(value: T): Ending<T> {
+    const { name, kind, signal } = this.task
+    const abort = signal.aborted ? this.#abort : undefined
+    if (abort === 'lost' && (kind === 'call' || kind === 'handle')) {
+      const message = `${name} was lost before its ${kind === 'call' ? 'function had ended' : 'release'}, so another owner may have run at the same time: ${messageOf(signal.reason)}; stop when the signal aborts, and fence writes with the token`
+      const cause: unknown = signal.reason
+      this.#report(
+        new CoordinationError(codeOf(cause) ?? 'ABORTED', message, { cause, outcome: 'unknown' }),
+      )
+    }
+    // Nobody knows how much of its work a run has done that returns because it was told to.
+    const isCutShort = kind === 'run' && (abort === 'lost' || abort === 'stopped')
+    if (isCutShort) return { state: 'interrupted', abort, error: signal.reason, hasReturned: true }
+    return { state: 'done', abort, value }
+  }
+
+  threw(error: unknown): Ending<never> {
+    const { kind, signal } = this.task
+    const abort = signal.aborted ? this.#abort : undefined
+    const isExpected =
+      abort !== undefined && error !== this.#abandonment && this.#isCausedByAbort(error)
+    // The failure of lasting work is for its recipe, which begins it again.
+    const isUnheard = kind === 'run' || (kind === 'lasting' && abort !== undefined)
+    if ((isUnheard && !isExpected) || (error !== undefined && error === this.#abandonment))
+      this.#report(error)
+    if (abort === undefined) return { state: 'failed', abort, error }
+    if (abort === 'timeout')
+      return { state: 'failed', abort, error: isExpected ? signal.reason : error }
+    return { state: 'interrupted', abort, error, hasReturned: false }
+  }
+
+  #isCausedByAbort(error: unknown): boolean {
+    const { kind, signal } = this.task
+    if (isCausedBy(signal, error)) return true
+    if (this.#abort === 'lost') return isEnding(error) || errorsOfLoss.includes(codeOf(error))
+    return kind === 'lasting' && isEnding(error)
+  }
+
+  #when(signal: Abortable, callback: () => void): void {
+    if (signal.aborted) callback()
+    else this.over.onRelease(listen(signal, callback))
+  }
+
+  #onStopping(cause: unknown): void {
+    const { signal, reasonOf } = this.task
+    if (signal.aborted) return
+    this.#abort ??= 'stopped'
+    signal.abort(reasonOf === undefined ? cause : reasonOf(cause))
+  }
+
+  #onTimeout(maxRunMs: number): void {
+    const { name, signal } = this.task
+    if (signal.aborted) return
+    const message = `${name} has lasted ${String(maxRunMs)} ms (maxRunMs), so its signal aborted; make it faster, or raise that`
+    const timeout = new CoordinationError('TIMEOUT', message)
+    signal.abort(timeout)
+    this.#report(timeout)
+  }
+
+  #onAborted(): void {
+    const { name, signal, limits } = this.task
+    this.#abort ??= this.#causeOfAbort()
+    // After its own `release()`, a function keeps nobody waiting.
+    if (this.#abort === 'asked' && this.task.kind !== 'run' && this.task.kind !== 'lasting') return
+    this.#supervisor.onAborted(this)
+    const ms = limits?.abandonAfterMs
+    if (ms === undefined) return
+    after(this.#supervisor.clock, ms, this.over, () => {
+      const message = `${name} was abandoned: its function still runs ${String(ms)} ms (abandonAfterMs) after its signal aborted; let it end when that happens (${messageOf(signal.reason)})`
+      this.#abandonment = new CoordinationError('TIMEOUT', message, { outcome: 'unknown' })
+      this.#abandon?.(this.#abandonment)
+    })
+  }
+
+  #causeOfAbort(): Abort {
+    const { signal, stopping } = this.task
+    const code = codeOf(signal.reason)
+    if (code === 'ABORTED') return 'asked'
+    if (code === 'TIMEOUT') return 'timeout'
+    // A lock that was entered again gets the reason of the outer one.
+    return code === 'SESSION_CLOSED' && stopping?.aborted === true ? 'stopped' : 'lost'
+  }
+
+  #report(error: unknown): void {
+    const { name, onError } = this.task
+    if (onError === undefined) this.#supervisor.onError(error, name)
+    else onError(error)
+  }
+}

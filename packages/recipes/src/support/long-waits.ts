@@ -1,0 +1,104 @@
+/**
+ * Reports a holder that keeps the calls of this app waiting. One timer looks at all of them from time to time, so a call
+ * pays for one entry in a map. Calls that time out count too: a hung holder must not hide behind their `timeoutMs`.
+ */
+import { CoordinationError } from '@conclave/core'
+import { TransientMap } from '@conclave/core/internal'
+import type { FollowingSignal } from './abort-signals.ts'
+import type { Clock } from './clock.ts'
+import { stuckMs, type Problem } from './problem.ts'
+
+const lookMs = 5_000
+/** The number of names that one look reads, the oldest first, and that are kept while no call waits for them. */
+const maxNames = 500
+
+/** Who is in the way. */
+export interface Holder {
+  /** Changes with each new owner. */
+  readonly key: string
+  readonly id: string
+}
+
+/** Begins a wait for `name`. The returned function ends it; `hasPassed` says that nobody was in the way any more. */
+export type BeginWait = (
+  name: string,
+  find: () => Promise<Holder | undefined>,
+) => (hasPassed: boolean) => void
+
+interface Waited {
+  readonly find: () => Promise<Holder | undefined>
+  count: number
+  /** When a call gave up last. */
+  leftMs: number
+  seen: { readonly key: string; readonly sinceMs: number } | undefined
+  problem: Problem | undefined
+}
+
+export class LongWaits {
+  readonly #clock: Clock
+  readonly #onError: (error: unknown, work: string) => void
+  readonly #closing: FollowingSignal
+  readonly #waited = new TransientMap<string, Waited>()
+  #isLooking = false
+
+  constructor(
+    clock: Clock,
+    onError: (error: unknown, work: string) => void,
+    closing: FollowingSignal,
+  ) {
+    this.#clock = clock
+    this.#onError = onError
+    this.#closing = closing
+  }
+
+  get stuck(): readonly { readonly name: string; readonly problem: Problem }[] {
+    return [...this.#waited].flatMap(([name, { problem }]) => (problem ? [{ name, problem }] : []))
+  }
+
+  readonly begin: BeginWait = (name, find) => {
+    let waited = this.#waited.get(name)
+    if (waited === undefined) {
+      waited = { find, count: 0, leftMs: 0, seen: undefined, problem: undefined }
+      this.#waited.set(name, waited)
+    }
+    waited.count += 1
+    if (!this.#isLooking) void this.#keepLooking()
+    return (hasPassed) => {
+      waited.count -= 1
+      if (hasPassed) waited.seen = waited.problem = undefined
+      else waited.leftMs = this.#clock.now()
+      if (waited.count === 0 && (hasPassed || this.#waited.size > maxNames))
+        this.#waited.delete(name)
+    }
+  }
+
+  async #keepLooking(): Promise<void> {
+    this.#isLooking = true
+    try {
+      while (this.#waited.size > 0) {
+        await this.#clock.sleep(lookMs, this.#closing.signal)
+        // A read fails if its session ends. The next look has another one.
+        await Promise.allSettled(
+          [...this.#waited].slice(0, maxNames).map((one) => this.#look(...one)),
+        )
+      }
+      this.#isLooking = false
+    } catch {
+      // The app closes, or the clock of a test has ended with its ensemble.
+    }
+  }
+
+  async #look(name: string, waited: Waited): Promise<void> {
+    const wantedMs = waited.count > 0 ? this.#clock.now() : waited.leftMs
+    if (this.#clock.now() - wantedMs > stuckMs) return void this.#waited.delete(name)
+    const holder = await waited.find()
+    if (holder === undefined || holder.key !== waited.seen?.key) {
+      waited.seen = holder && { key: holder.key, sinceMs: this.#clock.now() }
+      waited.problem = undefined
+    } else if (waited.problem === undefined && wantedMs - waited.seen.sinceMs >= stuckMs) {
+      const message = `${name} is stuck: ${holder.id} has kept this process waiting for ${String(stuckMs)} ms; look at that process, and limit its function with maxRunMs and abandonAfterMs`
+      waited.problem = { type: 'stuck', error: new CoordinationError('TIMEOUT', message) }
+      this.#onError(waited.problem.error, name)
+    }
+  }
+}

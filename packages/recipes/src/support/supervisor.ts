@@ -1,0 +1,89 @@
+/**
+ * The functions that run for one work, or for the calls of an app. It knows which of them are stuck, and whether one of
+ * them is the caller of `stop()`. attempt.ts has the life of each.
+ */
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { CoordinationError } from '@conclave/core'
+import { TransientSet } from '@conclave/core/internal'
+import { after, whenAborted } from './abort-signals.ts'
+import type { Attempt, Task } from './attempt.ts'
+import type { Clock } from './clock.ts'
+import { stuckMs, type Problem } from './problem.ts'
+
+/** The attempt that the running code belongs to. Before Node 24 it slows every promise, so it is only on while needed. */
+const caller = new AsyncLocalStorage<Attempt>()
+const traced = new Set<Attempt>()
+
+export class Supervisor {
+  readonly clock: Clock
+  /** Never throws. */
+  readonly onError: (error: unknown, work: string) => void
+  readonly #running = new TransientSet<Attempt>()
+  readonly #stuck = new Map<Attempt, Problem>()
+  #isTracing = false
+
+  constructor(clock: Clock, onError: (error: unknown, work: string) => void) {
+    this.clock = clock
+    this.onError = onError
+  }
+
+  /** The functions that run, and are not abandoned. */
+  get tasks(): readonly Task[] {
+    return Array.from(this.#running, ({ task }) => task)
+  }
+
+  /** Those of them that are stuck. */
+  get stuck(): readonly { readonly name: string; readonly problem: Problem }[] {
+    return Array.from(this.#stuck, ([{ task }, problem]) => ({ name: task.name, problem }))
+  }
+
+  /** Turns on or off what `callingAttempt` needs. */
+  trace(isOn: boolean): void {
+    this.#isTracing = isOn
+    if (!isOn) for (const one of this.#running) untrace(one)
+  }
+
+  /** Returns the attempt whose function, or something that it has started, calls this. */
+  callingAttempt(): Attempt | undefined {
+    const one = caller.getStore()
+    return one !== undefined && this.#running.has(one) ? one : undefined
+  }
+
+  /** Calls the function of an attempt. It runs until `end`. */
+  begin<T>(one: Attempt, fn: () => T): T {
+    this.#running.add(one)
+    if (!this.#isTracing) return fn()
+    traced.add(one)
+    return caller.run(one, fn)
+  }
+
+  end(one: Attempt): void {
+    this.#running.delete(one)
+    this.#stuck.delete(one)
+    untrace(one)
+  }
+
+  /** Reports the function as stuck unless it ends soon. */
+  onAborted(one: Attempt): void {
+    const { name, kind, signal } = one.task
+    after(this.clock, stuckMs, one.over, () => {
+      const [state, advice] =
+        kind === 'handle'
+          ? ['it is not released', 'call release()']
+          : ['its function still runs', 'let the function end']
+      const message = `${name} is stuck: ${state} ${String(stuckMs)} ms after its signal aborted, and other processes may wait for it; ${advice} when that happens`
+      const error = new CoordinationError('TIMEOUT', message, { cause: signal.reason })
+      this.#stuck.set(one, { type: 'stuck', error })
+      this.onError(error, name)
+    })
+  }
+
+  /** Resolves when the functions that run now have ended. */
+  async ended(): Promise<void> {
+    await Promise.all(Array.from(this.#running, ({ over }) => whenAborted(over)))
+  }
+}
+
+function untrace(one: Attempt): void {
+  if (traced.delete(one) && traced.size === 0) caller.disable()
+}

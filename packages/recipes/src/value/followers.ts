@@ -1,0 +1,78 @@
+/**
+ * Follows the znode of a value once for all `Value` objects of a session or an app. A handler can then ask for a value in
+ * each request: the objects that it drops are collected, and nothing else is kept for them.
+ */
+import type { ReadResult } from '@conclave/core'
+import type { Sessions } from '../support/sessions.ts'
+import { ZnodeView } from '../support/znode-view.ts'
+
+/** Receives each state of the znode; `undefined` if it does not exist. */
+export type Listener = (znode: ReadResult | undefined) => void
+
+/** Ends with `stop()`. */
+export interface Following {
+  stop(): Promise<void>
+}
+
+const followers = new WeakMap<object, Map<string, Follower>>()
+
+/**
+ * Calls `listener` for as long as the caller keeps it, or until `stop()`. `owner` is the session or the app that
+ * `sessions` belong to.
+ */
+export function followValue(
+  owner: object,
+  sessions: Sessions,
+  path: string,
+  listener: Listener,
+): Following {
+  const byPath = followers.get(owner) ?? new Map<string, Follower>()
+  followers.set(owner, byPath)
+  const follower = byPath.get(path) ?? new Follower(sessions, path, () => byPath.delete(path))
+  byPath.set(path, follower)
+  return follower.add(listener)
+}
+
+class Follower {
+  readonly #listeners = new Set<WeakRef<Listener>>()
+  readonly #work: Following
+  readonly #onStopped: () => void
+  /** One listener is never collected, so that somebody reports an invalid text. */
+  #kept: Listener | undefined
+  /** The number of listeners at which those are removed that were collected. */
+  #pruneAt = 0
+
+  constructor(sessions: Sessions, path: string, onStopped: () => void) {
+    this.#onStopped = onStopped
+    this.#work = sessions.eachSession(`value ${path}`, (session, signal) => {
+      const view = new ZnodeView(session, path, 'node')
+      return view.follow(signal, () => {
+        for (const listener of this.#alive()) listener(view.znodes.get(path))
+      })
+    })
+  }
+
+  add(listener: Listener): Following {
+    const weak = new WeakRef(listener)
+    this.#kept ??= listener
+    this.#listeners.add(weak)
+    if (this.#listeners.size > this.#pruneAt) this.#pruneAt = 2 * this.#alive().length + 16
+    return { stop: () => this.#remove(weak) }
+  }
+
+  async #remove(weak: WeakRef<Listener>): Promise<void> {
+    if (!this.#listeners.delete(weak) || this.#kept !== weak.deref()) return
+    this.#kept = this.#alive()[0]
+    if (this.#kept !== undefined) return
+    this.#onStopped()
+    await this.#work.stop()
+  }
+
+  #alive(): Listener[] {
+    return [...this.#listeners].flatMap((weak) => {
+      const listener = weak.deref()
+      if (listener === undefined) this.#listeners.delete(weak)
+      return listener ?? []
+    })
+  }
+}
