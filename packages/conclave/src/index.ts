@@ -6,7 +6,7 @@
  */
 export { connect } from './session/remote/connect.ts'
 export type { ConnectOptions } from './session/remote/connect-options.ts'
-export { share } from './peer/sharing/share.ts'
+export { share } from './share/share.ts'
 export type {
   PeerPlace,
   SharedPeer,

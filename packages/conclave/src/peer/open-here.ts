@@ -16,6 +16,7 @@ import { linkLimitsOf } from '../options/raised-limits.ts'
 import { lookUp } from './look-up.ts'
 import type { Peer } from './peer.ts'
 import { watchHeap } from './heap-watch.ts'
+import { watchSharers } from './sharer-sessions.ts'
 import { openSocketFiles } from './socket-files.ts'
 import { startPeer, type Dependencies, type StartedPeer } from './start-peer.ts'
 import { openZooKeeperPort } from './zookeeper-port.ts'
@@ -62,6 +63,7 @@ export async function openHere(
     guests: application?.guests,
   })
   void started.peer.closed.then(() => ended.abort())
+  watchSharers(dir, started, systemClock)
   watchHeap(started, systemClock)
   try {
     const endpoint = await openZooKeeperPort(started, systemEntropy, options)

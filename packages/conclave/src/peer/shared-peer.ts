@@ -1,4 +1,4 @@
-/** The `SharedPeer` of applications. sharing/share.ts implements it. */
+/** The `SharedPeer` of applications. share/share.ts implements it. */
 import type { Bytes, Call, Session } from '@conclave/core'
 import type { WaitOptions } from '../options/wait-options.ts'
 import type { HandOverOptions } from './hand-over.ts'
@@ -40,7 +40,10 @@ export interface SharedStatus {
 export interface SharedPeer extends AsyncDisposable {
   /** The id of the peer. With discovery it can be 0 until `ready()` has resolved. */
   readonly id: number
-  /** Resolves when `close()` has ended in this process. A peer that fails is opened again. Never rejects. */
+  /**
+   * Resolves when `close()` has ended in this process. Never rejects. A peer that fails is opened again, with a warning. If
+   * that cannot help, as with `CONFIG_MISMATCH`, calls reject with the error and `/livez` fails.
+   */
   readonly closed: Promise<undefined>
   /** Returns where the peer runs. */
   status(): SharedStatus

@@ -26,9 +26,12 @@ export async function openSocketFiles(
   const connections = new Set<Socket>()
   admin.on('connection', (socket) => {
     connections.add(socket)
-    socket.once('close', () => connections.delete(socket))
+    socket.once('close', () => {
+      connections.delete(socket)
+      if (socket.bytesRead === 0) clients.onHeirGone()
+    })
   })
-  // They hold a connection, and never send anything: see sharing/peer-keeper.ts.
+  // They hold a connection, and never send anything: see share/peer-keeper.ts.
   clients.hasHeirs = () => [...connections].some(({ bytesRead }) => bytesRead === 0)
   const clientFile = new SocketFile(clientServer(endpoint), join(dir, clientsSocket))
   const files = [clientFile, new SocketFile(admin, join(dir, adminSocket))]

@@ -64,6 +64,8 @@ export interface StartedPeer {
   readonly peer: LocalPeer
   readonly driver: Driver
   readonly core: PeerCore
+  /** See `Store`. */
+  readonly crashedOwners: Store<Replica>['crashedOwners']
 }
 
 /** Starts a peer. Resolves when it has read its data and listens for other peers. */
@@ -99,7 +101,7 @@ export async function startPeer(
       warn: dependencies.warn,
     })
     driver.start({ core, log, snapshot, transport, form })
-    return { peer, driver, core }
+    return { peer, driver, core, crashedOwners: store.crashedOwners }
   } catch (error) {
     // Report the first error, not one from closing the store.
     await store.close().catch(() => undefined)

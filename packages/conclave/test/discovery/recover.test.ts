@@ -1,9 +1,10 @@
 /** `recover`: one survivor becomes the seed of a new ensemble. */
 import { cp, mkdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import type { Peer } from 'conclave'
+import { share, type Peer } from 'conclave'
 import { orderRecovery, readDirectory, recover } from 'conclave/backup'
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { inspected } from '../../src/peer/inspection.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 import {
   atOnce,
@@ -84,6 +85,32 @@ test('F13: a directory that has met its successor stays stopped without it, and 
 
   await recover({ dir: returning!.options.dir, secret })
   expect(await textAt(await openReplica(returning!.options), '/a')).toBe('kept')
+})
+
+test('a shared peer whose ensemble was replaced stays stopped, and tells the process, its calls and its probes', async () => {
+  const replicas = new Replicas()
+  const [all] = await withData(replicas)
+  const [survivor, returning] = all
+  await Promise.all(all.map(({ peer }) => peer.close(atOnce)))
+  await recover({ dir: survivor!.options.dir, secret })
+  await openReplica(survivor!.options)
+  const warnings: string[] = []
+  const note = ({ code, message }: Error & { code?: string }): void => {
+    if (code === 'CONCLAVE_PEER_FAILED') warnings.push(message)
+  }
+  process.on('warning', note)
+  onTestFinished(() => void process.off('warning', note))
+
+  await using shared = await share({ ...returning!.options, onWait: () => undefined })
+
+  const cause = '`conclave recover` has replaced'
+  await expect(shared.session()).rejects.toThrow(cause)
+  await expect(shared.handOver()).rejects.toMatchObject({ code: 'CONFIG_MISMATCH' })
+  const health = await inspected(shared).inspect({ about: 'health' })
+  expect(health).toMatchObject({ isReady: false, hasFailed: true })
+  expect([health.reason, shared.status().failure, ...warnings]).toEqual(
+    Array(3).fill(expect.stringContaining(cause)),
+  )
 })
 
 test('F8: recover refuses while a leader, a quorum or a newer log answers, or if it cannot ask', async () => {

@@ -7,6 +7,7 @@ import { share, type SharedPeer } from 'conclave'
 import { join as joinApp } from 'conclave/recipes'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { bundled } from '../../../../test/support/processes/one-file.ts'
+import { inspected } from '../../src/peer/inspection.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 import type { Report } from './sharing-program.ts'
 
@@ -41,6 +42,11 @@ class Service {
     return (await answer)[0] as Answer
   }
 
+  async end(): Promise<void> {
+    this.kill()
+    await once(this.#child, 'exit')
+  }
+
   kill(): void {
     this.#child.kill('SIGKILL')
   }
@@ -54,6 +60,11 @@ function hostOf(services: readonly Service[]): Promise<Service> {
     expect(hosts).toHaveLength(1)
     return hosts[0]!
   }, patience)
+}
+
+/** Returns the sessions that have expired, and so were not ended before their timeout. */
+async function lostSessionsIn(dir: string): Promise<readonly unknown[]> {
+  return (await inspected(await sharedIn(dir)).inspect({ about: 'status' })).lostSessions
 }
 
 const wellWorking = { sessionState: 'connected', failedReads: [], failedWrites: [] }
@@ -75,6 +86,39 @@ describe('processes that share a peer', { timeout: 180_000 }, () => {
     }
     const owned = (await session.children('/')).filter((name) => name.startsWith('owned-'))
     expect(owned.length).toBeGreaterThanOrEqual(left.length)
+  })
+
+  test('lose at once what a killed one has owned, whether it ran the peer or not', async () => {
+    const dir = join(await temporaryFolder(), 'peer')
+    const [host] = await Service.start(dir, ['host'])
+    const [other] = await Service.start(dir, ['other', 'staying'])
+    const session = await (await sharedIn(dir)).session()
+    const owners = async (): Promise<string[]> =>
+      (await session.children('/')).filter((name) => name.startsWith('owned-')).sort()
+
+    other!.kill()
+    await vi.waitFor(
+      async () => expect(await owners()).toEqual(['owned-host', 'owned-staying']),
+      patience,
+    )
+    host!.kill()
+    await vi.waitFor(async () => expect(await owners()).toEqual(['owned-staying']), patience)
+
+    expect(await lostSessionsIn(dir)).toEqual([])
+  })
+
+  test('free what the only one has owned when it starts again after a kill', async () => {
+    const dir = join(await temporaryFolder(), 'peer')
+    const [killed] = await Service.start(dir, ['killed'])
+    await killed!.end()
+
+    const session = await (await sharedIn(dir)).session()
+
+    await vi.waitFor(
+      async () => expect(await session.exists('/owned-killed')).toBeFalsy(),
+      patience,
+    )
+    expect(await lostSessionsIn(dir)).toEqual([])
   })
 
   test('lose no call while each of them is replaced, as by pm2 reload', async () => {

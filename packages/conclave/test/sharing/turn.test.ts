@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { endTurn, isNextOld, replaceTurn, takeTurn } from '../../src/peer/sharing/turn.ts'
+import { endTurn, isNextOld, replaceTurn, takeTurn } from '../../src/share/turn.ts'
 import { temporaryFolder } from '../workspace.ts'
 
 /** Describes the parent of this process, which runs as long as the test does. */

@@ -32,7 +32,7 @@ import {
   writeHolder,
   type DirectoryLock,
 } from './directory-lock.ts'
-import { hasEnded, isElsewhere } from './former-owner.ts'
+import { hasEnded, isElsewhere, type ProcessDescription } from './former-owner.ts'
 import { isMissing, makeDirectory, syncDirectory, replaceFile } from '../files/files.ts'
 import { movedError, type Place } from '../files/place.ts'
 import { identityName, restoringName, switchStores } from './store-switch.ts'
@@ -87,8 +87,8 @@ export interface DirectoryOptions {
 
 export class Directory implements Place {
   readonly path: string
-  /** True if the process that had the directory before has ended without closing it. */
-  readonly followsCrash: boolean
+  /** The process that had the directory before, if it has ended without closing it. */
+  readonly crashedOwners: readonly ProcessDescription[]
   readonly #lock: DirectoryLock
   #identity: DirectoryIdentity
   #replacing: Promise<void> = Promise.resolve()
@@ -99,12 +99,16 @@ export class Directory implements Place {
     path: string,
     lock: DirectoryLock,
     identity: DirectoryIdentity,
-    followsCrash: boolean,
+    crashedOwners: readonly ProcessDescription[],
   ) {
     this.path = path
-    this.followsCrash = followsCrash
+    this.crashedOwners = crashedOwners
     this.#lock = lock
     this.#identity = identity
+  }
+
+  get followsCrash(): boolean {
+    return this.crashedOwners.length > 0
   }
 
   get identity(): DirectoryIdentity {
@@ -156,14 +160,13 @@ export async function openDirectory(options: DirectoryOptions): Promise<Director
     const former = await readHolders(path)
     const wallMs = options.clock.wallMs()
     const formerHasEnded = former.every((holder) => hasEnded(holder, wallMs))
-    const followsCrash = formerHasEnded && former.length > 0
     await writeHolder(path, lock.claim, { wallMs, formerHasEnded })
     const keptIn = (await readIdentity(path))?.switchingFrom ?? null
     if (keptIn !== null) await switchStores(path, keptIn)
     const found = await readIdentity(path)
     if (found !== null) assertIdentity(found, options)
     const identity = identityFor(options, found ?? newIdentity(options.peerId))
-    const directory = new Directory(path, lock, identity, followsCrash)
+    const directory = new Directory(path, lock, identity, formerHasEnded ? former : [])
     if (found === null || format(identity) !== format(found)) await directory.change({})
     return directory
   } catch (error) {

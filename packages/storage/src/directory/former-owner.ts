@@ -6,12 +6,15 @@
  * can be used again, and in a container it usually is. A host name alone can be that of two machines with one network
  * share, for example when a pod is replaced whose machine cannot be reached.
  */
-import { readFileSync } from 'node:fs'
+import { readFileSync, readlinkSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { isError } from '@conclave/core/internal'
 
 /** After this time, no application trusts a session any more whose peer has lost the directory. */
 const maxTrustMs = 10 * 60_000
+
+/** What `ownProcess` has returned in some process, as it is read from a file. */
+export type ProcessDescription = Readonly<Record<string, unknown>>
 
 /** Returns what identifies this process in `lock/holder`. */
 export function ownProcess(): {
@@ -38,6 +41,28 @@ export function hasEnded(holder: Record<string, unknown> | null, wallMs: number)
   return (startOf(pid) ?? (isRunning(pid) ? start : null)) !== start
 }
 
+/** Returns the same as `ownProcess`, for `isDead`. */
+export function ownProcessInNamespace(): ProcessDescription {
+  return { ...ownProcess(), namespace: pidNamespace() }
+}
+
+/**
+ * Returns true if a process that has used a directory, with its lock or without, has certainly ended. The processes of
+ * another container cannot be seen, so such a one counts only if it is among the `crashedOwners` of the directory.
+ */
+export function isDead(
+  described: ProcessDescription,
+  crashedOwners: readonly ProcessDescription[],
+): boolean {
+  const isIt = (owner: ProcessDescription): boolean =>
+    ['pid', 'host', 'process', 'boot'].every((key) => owner[key] === described[key])
+  if (crashedOwners.some(isIt)) return true
+  const { pid, host, boot, namespace } = described
+  if (typeof pid !== 'number' || namespace !== pidNamespace()) return false
+  const isZombie = host === hostname() && boot === bootId() && statOf(pid)?.[0] === 'Z'
+  return isZombie || hasEnded(described, 0)
+}
+
 /** Returns true if a process that `ownProcess` has described runs on this machine, and is not this one. */
 export function isElsewhere(described: Record<string, unknown> | null): boolean {
   const { pid, host, process: start } = described ?? {}
@@ -51,6 +76,14 @@ export function isElsewhere(described: Record<string, unknown> | null): boolean 
 function bootId(): string | null {
   try {
     return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
+  } catch {
+    return null
+  }
+}
+
+function pidNamespace(): string | null {
+  try {
+    return readlinkSync('/proc/self/ns/pid')
   } catch {
     return null
   }

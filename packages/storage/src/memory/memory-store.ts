@@ -59,7 +59,16 @@ export class MemoryStore<T> {
     }
     const followsCrash = this.#hasCrashed
     this.#hasCrashed = false
-    return { identity: this.#identity, mark, log, snapshot, recovered, followsCrash, close }
+    return {
+      identity: this.#identity,
+      mark,
+      log,
+      snapshot,
+      recovered,
+      followsCrash,
+      crashedOwners: [],
+      close,
+    }
   }
 
   /** Loses unsynced data, and cuts off the open store. */

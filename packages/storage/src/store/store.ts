@@ -33,6 +33,7 @@ import {
   openDirectory,
   type Directory,
 } from '../directory/directory.ts'
+import type { ProcessDescription } from '../directory/former-owner.ts'
 import { pooledFiles, type Files } from '../files/files.ts'
 import {
   createLevelSnapshot,
@@ -84,6 +85,8 @@ export interface Store<T> {
   readonly recovered: RecoveredState<T>
   /** True if the process that had this store before has certainly ended, and did not close it. */
   readonly followsCrash: boolean
+  /** The descriptions of that process, for `isDead`. */
+  readonly crashedOwners: readonly ProcessDescription[]
   /** Makes all appends durable, marks the end of the log, unlocks the directory. Idempotent. */
   close(): Promise<void>
 }
@@ -237,6 +240,10 @@ class OpenStore<T> implements Store<T> {
     this.snapshot = snapshot
     this.recovered = recovered
     this.followsCrash = directory.followsCrash
+  }
+
+  get crashedOwners(): readonly ProcessDescription[] {
+    return this.#directory.crashedOwners
   }
 
   get identity(): StoredIdentity | null {

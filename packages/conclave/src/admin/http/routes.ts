@@ -98,7 +98,7 @@ export async function changeMembers({ peer, request }: Asked): Promise<Answer> {
   return json(await peer.reconfigure(await jsonBody(request)))
 }
 
-/** Answers an inquiry of a process that shares the peer: see peer/sharing/shared-inspection.ts. Zxids are numbers here. */
+/** Answers an inquiry of a process that shares the peer: see share/shared-inspection.ts. Zxids are numbers here. */
 export async function answerSharer({ peer, request, response }: Asked): Promise<Answer> {
   const leaving = new AbortController()
   response.once('close', () => leaving.abort())

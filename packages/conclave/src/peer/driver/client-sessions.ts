@@ -26,6 +26,8 @@ export class ClientSessions {
   dismissLocal: (() => Promise<void>) | undefined
   /** Returns true if other processes that share the peer wait to open it after this one. */
   hasHeirs: () => boolean = () => false
+  /** Is called when such a process has closed the peer, or has ended. */
+  onHeirGone: () => void = () => undefined
   readonly #onGone: (() => void)[] = []
   #isGone = false
 
@@ -38,6 +40,10 @@ export class ClientSessions {
   whenGone(act: () => void): void {
     if (this.#isGone) act()
     else this.#onGone.push(act)
+  }
+
+  has(session: SessionId): boolean {
+    return this.#sessions.has(session)
   }
 
   ask(timeoutMs: number, password: Uint8Array, asker: SessionAsker): void {

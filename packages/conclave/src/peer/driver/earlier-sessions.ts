@@ -3,7 +3,8 @@
  * peer runs again, and not after the session timeout.
  *
  * Only sessions of the application are ended: its process is gone, so nobody can use them. Clients of ZooKeeper may
- * still connect again. The passwords tell the two apart (session-passwords.ts, ADR 0021).
+ * still connect again. The passwords tell the two apart (session-passwords.ts, ADR 0021). For the clients that use
+ * `share()`, see sharer-sessions.ts.
  *
  * The peer moves each session to itself, then closes it. Leaders of every version know these requests. A session that
  * this process has opened cannot be moved, so it is never ended here.
@@ -20,19 +21,31 @@ const maxEnding = 100
  * ended.
  */
 export function endEarlierSessions(driver: Driver, id: PeerId): void {
+  endSessions(driver, id, ({ password }) => isOfApplication(password))
+}
+
+/** Ends the sessions of the peer `id` that nobody can use any more. */
+export function endSessions(
+  driver: Driver,
+  id: PeerId,
+  isOrphan: (session: { readonly id: SessionId; readonly password: Uint8Array }) => boolean,
+): void {
+  const close = (session: SessionId): void => {
+    const request = { type: 'close-session' } as const
+    driver.submit({ type: 'request-received', session, call: driver.nextCall(), request })
+  }
   const left: { readonly session: SessionId; readonly since: Zxid }[] = []
   for (const record of driver.replica.sessions.sessions()) {
-    if (record.host !== id || !isOfApplication(record.password)) continue
-    left.push({ session: record.id, since: record.hostedSince })
+    if (record.host !== id || !isOrphan(record)) continue
+    if (driver.clients.has(record.id)) close(record.id)
+    else left.push({ session: record.id, since: record.hostedSince })
   }
   const endNext = (): void => {
     const next = left.pop()
     if (next === undefined) return
     driver.clients.move(next.session, next.since, {
       onOpened: (sessionId) => {
-        const request = { type: 'close-session' } as const
-        const call = driver.nextCall()
-        driver.submit({ type: 'request-received', session: sessionId, call, request })
+        close(sessionId)
         return {
           sessionId,
           onDeliveries: (items) => {

@@ -9,11 +9,12 @@ import { CoordinationError, messageOf } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import { isInUse } from '@conclave/storage'
 import type { Clock } from '@conclave/runtime'
-import type { OpenOptions, ReplicaOptions } from '../../options/options.ts'
-import type { Peer } from '../peer.ts'
-import type { PeerPlace } from '../shared-peer.ts'
-import { adminSocket, connectToFile } from '../../platform/socket-file.ts'
-import { openWith } from '../../open.ts'
+import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
+import type { Peer } from '../peer/peer.ts'
+import type { PeerPlace } from '../peer/shared-peer.ts'
+import { adminSocket, connectToFile } from '../platform/socket-file.ts'
+import { warn } from '../platform/warning.ts'
+import { openWith } from '../open.ts'
 import { SpareThread } from './spare-thread.ts'
 import { endTurn, isNextOld, replaceTurn, takeTurn } from './turn.ts'
 
@@ -30,6 +31,10 @@ const maxLookAfterMs = 100
 const maxLooks = 100
 /** Maximum backoff after an attempt to open the peer has failed. It doubles up to here. */
 const maxBackoffMs = 5_000
+/** A peer that fails sooner after its start counts as an attempt that has failed. */
+const provenMs = 10_000
+/** No further attempt mends these: the directory and the options do not fit. */
+const lastingCodes: readonly string[] = ['CONFIG_MISMATCH', 'DIR_FOREIGN', 'DIR_FORMAT']
 
 export interface KeeperListener {
   /** The peer was found or opened for the first time. */
@@ -52,6 +57,11 @@ export class PeerKeeper {
   /** Set while this process is the next in line. */
   #spare: SpareThread | undefined
   #failure: string | undefined
+  /** Set once this process can never open the peer. */
+  #refusal: CoordinationError | undefined
+  #hopeless = new AbortController()
+  /** The last failure that the process was warned of, without its numbers. */
+  #warnedOf: string | undefined
   #isFound = false
   #backoffMs = lookAfterMs
 
@@ -88,6 +98,11 @@ export class PeerKeeper {
     return this.#failure
   }
 
+  /** Aborts, with the error as its reason, when this process can never open the peer and no other one runs it. */
+  get hopeless(): AbortSignal {
+    return this.#hopeless.signal
+  }
+
   /** Closes the peer if it runs here. Another process opens it then. */
   async close(call?: Call): Promise<void> {
     this.#stop.abort()
@@ -114,6 +129,13 @@ export class PeerKeeper {
         continue
       }
       this.#onLost()
+      if (this.#refusal !== undefined) {
+        // Another process may have other options, or a newer version.
+        this.#failure = this.#refusal.message
+        this.#hopeless.abort(this.#refusal)
+        await this.#pause(queueAfterMs)
+        continue
+      }
       const isFree = !(await isInUse(this.#dir)) && (await takeTurn(this.#dir))
       if (isFree || looks >= maxLooks) {
         looks = 0
@@ -131,7 +153,8 @@ export class PeerKeeper {
       const socket = connectToFile(join(this.#dir, adminSocket))
       socket.once('connect', () => resolve(socket))
       socket.on('error', (error) => {
-        this.#failure = error.message
+        // That nobody listens says less than why the last peer has ended.
+        this.#failure ??= error.message
         resolve(undefined)
       })
     })
@@ -139,7 +162,7 @@ export class PeerKeeper {
 
   /** Becomes the next in line if it can, and has a thread ready as long as it is that. Ends with the connection. */
   async #queue(connection: Socket): Promise<void> {
-    if (this.#options.thread === 'inline') return
+    if (this.#options.thread === 'inline' || this.#refusal !== undefined) return
     const isOver = (): boolean => this.#isStopped || connection.destroyed
     for (;;) {
       await this.#pause(queueAfterMs)
@@ -183,20 +206,39 @@ export class PeerKeeper {
       // `close()` may have been called in the meantime.
       if (this.#isStopped) await this.#peer.close()
       else this.#onFound('here')
+      const openedMs = this.#clock.nowMs()
       const error = await this.#peer.closed
-      this.#failure = error?.message
+      if (this.#clock.nowMs() - openedMs >= provenMs) this.#backoffMs = lookAfterMs
+      if (error !== undefined) this.#onFailed(error)
     } catch (error) {
-      this.#failure = messageOf(error)
-      const isBusy = error instanceof CoordinationError && error.code === 'DIR_LOCKED'
-      if (!this.#isFound && !isBusy && !this.#isStopped) {
-        this.#stop.abort()
-        this.#listener.onRefused(error)
-      }
+      this.#onFailed(error)
     }
     this.#peer = undefined
     this.#onLost()
+    if (this.#refusal !== undefined) return
     await this.#pause(this.#backoffMs)
     this.#backoffMs = Math.min(2 * this.#backoffMs, maxBackoffMs)
+  }
+
+  /** Tells why the peer has ended or could not be opened: the caller of `share()` if it still waits, or else the process. */
+  #onFailed(error: unknown): void {
+    const failure = messageOf(error)
+    const known = error instanceof CoordinationError ? error : undefined
+    this.#failure = failure
+    if (known?.code === 'DIR_LOCKED' || this.#isStopped) return
+    if (!this.#isFound) {
+      this.#stop.abort()
+      return this.#listener.onRefused(error)
+    }
+    if (lastingCodes.includes(known?.code ?? '')) this.#refusal = known
+    const key = failure.replace(/\d+/g, '')
+    if (key === this.#warnedOf) return
+    this.#warnedOf = key
+    const next = this.#refusal === undefined ? 'is opened again' : 'stays stopped'
+    warn(
+      'CONCLAVE_PEER_FAILED',
+      `the shared peer in ${this.#dir} has failed, and ${next}: ${failure}`,
+    )
   }
 
   /** Closes the peer and throws if it has no sockets: no session could reach it, not even those of this process. */
@@ -217,7 +259,8 @@ export class PeerKeeper {
     this.#place = place
     this.#lostMs = undefined
     this.#failure = undefined
-    this.#backoffMs = lookAfterMs
+    if (place === 'elsewhere') this.#backoffMs = lookAfterMs
+    if (this.hopeless.aborted) this.#hopeless = new AbortController()
     if (this.#isFound) return
     this.#isFound = true
     this.#listener.onFound()

@@ -3,29 +3,30 @@ import { CoordinationError, messageOf } from '@conclave/core/internal'
 import type { Call, Session } from '@conclave/core'
 import { assertOwner } from '@conclave/storage'
 import { checkCall, onAbort, systemClock } from '@conclave/runtime'
-import { warningIfAlone } from '../../open.ts'
+import { warningIfAlone } from '../open.ts'
 import {
   resolveCall,
   resolveOptions,
   type OpenOptions,
   type ReplicaOptions,
   type PeerOptions,
-} from '../../options/options.ts'
-import { clientLimitsOf } from '../../options/raised-limits.ts'
-import { onWaitOption, type WaitOptions } from '../../options/wait-options.ts'
-import { assertWanted } from '../backups.ts'
-import { splitHandOver, type HandOverOptions } from '../hand-over.ts'
-import type { Findings, InspectedPeer, Inquiry } from '../inspection.ts'
+} from '../options/options.ts'
+import { clientLimitsOf } from '../options/raised-limits.ts'
+import { onWaitOption, type WaitOptions } from '../options/wait-options.ts'
+import { assertWanted } from '../peer/backups.ts'
+import { splitHandOver, type HandOverOptions } from '../peer/hand-over.ts'
+import type { Findings, InspectedPeer, Inquiry } from '../peer/inspection.ts'
 import {
   checkReconfigureOptions,
   type Reconfigured,
   type ReconfigureOptions,
-} from '../reconfiguration.ts'
-import type { SharedPeer, SharedSessionOptions, SharedStatus } from '../shared-peer.ts'
-import { waitReasonsOf } from '../wait-reasons.ts'
-import { cancelledBefore, cancellationError, onCancelled } from '../../platform/cancellation.ts'
-import { WaitReports, type WaitHandler, type WaitReason } from '../../platform/wait-reports.ts'
-import { connect } from '../../session/remote/connect.ts'
+} from '../peer/reconfiguration.ts'
+import type { SharedPeer, SharedSessionOptions, SharedStatus } from '../peer/shared-peer.ts'
+import { noteSession } from '../peer/sharer-sessions.ts'
+import { waitReasonsOf } from '../peer/wait-reasons.ts'
+import { cancelledBefore, cancellationError, onCancelled } from '../platform/cancellation.ts'
+import { WaitReports, type WaitHandler, type WaitReason } from '../platform/wait-reports.ts'
+import { connect } from '../session/remote/connect.ts'
 import { HostRequests } from './host-requests.ts'
 import { PeerKeeper } from './peer-keeper.ts'
 import { SharedInspection } from './shared-inspection.ts'
@@ -100,7 +101,7 @@ class KeptPeer implements SharedPeer, InspectedPeer {
     const { signal } = this.#closed
     this.#options = options
     this.#keeper = keeper
-    this.#requests = new HostRequests(dir, systemClock, signal)
+    this.#requests = new HostRequests(dir, systemClock, signal, () => keeper.hopeless)
     this.#inspection = new SharedInspection(id, this.#requests, keeper, signal)
     this.closed = new Promise((resolve) => {
       this.#settleClosed = () => resolve(undefined)
@@ -191,11 +192,14 @@ class KeptPeer implements SharedPeer, InspectedPeer {
     const session = await this.#reported(name, this.#connect(options), onWait)
     // With discovery, a peer serves sessions before it is ready.
     if (this.#options.discovery === null) this.#inspection.wasReady = true
+    const noted = noteSession(this.#options.dir, session.id)
+    session.alive.addEventListener('abort', () => void noted.then((remove) => remove()))
+    await noted
     if (this.#closing !== undefined) {
       await session.close()
       this.#closed.signal.throwIfAborted()
     }
-    this.#sessions.add(session)
+    if (!session.alive.aborted) this.#sessions.add(session)
     session.alive.addEventListener('abort', () => this.#sessions.delete(session))
     return session
   }
@@ -203,7 +207,10 @@ class KeptPeer implements SharedPeer, InspectedPeer {
   async #connect(options: SharedSessionOptions | undefined): Promise<Session> {
     checkCall({ ...options })
     const either = new AbortController()
+    const { hopeless } = this.#keeper
+    hopeless.throwIfAborted()
     const forgets = this.#onEither(options?.signal, (reason) => either.abort(reason))
+    forgets.push(onAbort(hopeless, () => either.abort()))
     try {
       // The same in the process of the peer: then its sessions, too, live on when another process takes over.
       return await connect(`unix:${this.#options.dir}:/`, {
@@ -215,6 +222,7 @@ class KeptPeer implements SharedPeer, InspectedPeer {
       })
     } catch (error) {
       this.#closed.signal.throwIfAborted()
+      hopeless.throwIfAborted()
       throw error
     } finally {
       for (const forget of forgets) forget()

@@ -2,12 +2,12 @@
  * The inquiries of probes, metrics and the dashboard, in any process that shares a peer. The process that runs the peer
  * answers them. Only health belongs to this process: a move of the peer must not take all processes out of service.
  */
-import { emitWarning } from 'node:process'
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
-import { healthOfEnded, type Health, type Inquiry } from '../inspection.ts'
-import type { Status } from '../peer.ts'
-import type { Readings } from '../readings.ts'
+import { healthOfEnded, type Health, type Inquiry } from '../peer/inspection.ts'
+import type { Status } from '../peer/peer.ts'
+import type { Readings } from '../peer/readings.ts'
+import { warn } from '../platform/warning.ts'
 import type { HostRequests } from './host-requests.ts'
 import type { PeerKeeper } from './peer-keeper.ts'
 
@@ -22,14 +22,14 @@ export class SharedInspection {
   /** True once the peer was ready, in whichever process. */
   wasReady = false
   readonly #requests: HostRequests
-  readonly #keeper: Pick<PeerKeeper, 'place' | 'failure' | 'nowhereMs'>
+  readonly #keeper: Pick<PeerKeeper, 'place' | 'failure' | 'nowhereMs' | 'hopeless'>
   readonly #closed: AbortSignal
   #hasWarned = false
 
   constructor(
     id: number,
     requests: HostRequests,
-    keeper: Pick<PeerKeeper, 'place' | 'failure' | 'nowhereMs'>,
+    keeper: Pick<PeerKeeper, 'place' | 'failure' | 'nowhereMs' | 'hopeless'>,
     closed: AbortSignal,
   ) {
     this.id = id
@@ -74,7 +74,8 @@ export class SharedInspection {
       return { isReady, hasFailed: false, reason: health.reason }
     } catch (error) {
       if (this.#closed.aborted) return healthOfEnded(this.#closed.reason as CoordinationError)
-      const { place, failure, nowhereMs } = this.#keeper
+      const { place, failure, nowhereMs, hopeless } = this.#keeper
+      if (hopeless.aborted) return healthOfEnded(hopeless.reason as CoordinationError)
       const reason = messageOf(error)
       if (isFromOlderHost(error)) return { isReady: this.wasReady, hasFailed: false, reason }
       // Its thread hangs. Only the restart of its own process helps.
@@ -92,7 +93,7 @@ export class SharedInspection {
   #warnOnce(error: unknown): void {
     if (this.#hasWarned) return
     this.#hasWarned = true
-    emitWarning(messageOf(error), { type: 'ConclaveWarning', code: 'CONCLAVE_OLDER_HOST' })
+    warn('CONCLAVE_OLDER_HOST', messageOf(error))
   }
 }
 

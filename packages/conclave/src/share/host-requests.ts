@@ -9,8 +9,8 @@ import { join } from 'node:path'
 import { CoordinationError, messageOf, type ErrorCode, type Outcome } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import { onAbort, type Clock } from '@conclave/runtime'
-import { cancellationError, onCancelled, refuseAborted } from '../../platform/cancellation.ts'
-import { adminSocket, connectToFile } from '../../platform/socket-file.ts'
+import { cancellationError, onCancelled, refuseAborted } from '../platform/cancellation.ts'
+import { adminSocket, connectToFile } from '../platform/socket-file.ts'
 
 /** A request to a route of `httpHandler`. */
 export interface HostRequest {
@@ -32,9 +32,11 @@ export class HostRequests {
   readonly #dir: string
   readonly #clock: Clock
   readonly #closed: AbortSignal
+  readonly #hopeless: () => AbortSignal
 
-  /** When `closed` aborts, all requests reject with its reason. */
-  constructor(dir: string, clock: Clock, closed: AbortSignal) {
+  /** When `closed` aborts, all requests reject with its reason. Once `hopeless` has, they are not repeated. */
+  constructor(dir: string, clock: Clock, closed: AbortSignal, hopeless: () => AbortSignal) {
+    this.#hopeless = hopeless
     this.#dir = dir
     this.#clock = clock
     this.#closed = closed
@@ -89,6 +91,7 @@ export class HostRequests {
           const isMoving = error.code === 'PEER_CLOSED' || error.code === 'PEER_FAILED'
           const mayBeApplied = asked.isChange === true && error.outcome !== 'not-applied'
           if (!isMoving || mayBeApplied || asked.isUrgent === true) throw error
+          this.#hopeless().throwIfAborted()
           outcome = 'not-applied'
           so = `no process runs the peer (${messageOf(thrown)})`
         }

@@ -3,7 +3,7 @@
  * of the time in which no process has the peer.
  */
 import type { Worker } from 'node:worker_threads'
-import { startThread } from '../../thread/app-side/open-in-thread.ts'
+import { startThread } from '../thread/app-side/open-in-thread.ts'
 
 export class SpareThread {
   #worker: Worker | undefined

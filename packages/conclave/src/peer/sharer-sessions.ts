@@ -1,0 +1,72 @@
+/**
+ * Ends the sessions of a killed process that used `share()`, so that its locks are free before the session timeout.
+ *
+ * To the peer these are sessions of clients, which could connect again. So each process notes its sessions in the data
+ * directory, one file for each. A file that is lost or unreadable does no harm: its session expires.
+ */
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { formatSessionId } from '@conclave/core/internal'
+import type { Clock } from '@conclave/runtime'
+import { isDead, ownProcessInNamespace } from '@conclave/storage'
+import { endSessions } from './driver/earlier-sessions.ts'
+import type { StartedPeer } from './start-peer.ts'
+
+/** Hidden, so that older versions pass over it. */
+const folderName = '.sessions'
+/** The system closes the sockets of a process a moment before it shows that as ended. So the peer looks twice. */
+const looksAfterMs = [20, 1_000]
+
+/** Notes that this process has the session. Never rejects. Returns the function that removes the note. */
+export async function noteSession(dir: string, id: string): Promise<() => Promise<void>> {
+  const file = join(dir, folderName, id)
+  // Not `recursive`: a directory that was deleted must not come back.
+  await mkdir(join(dir, folderName)).catch(() => undefined)
+  await writeFile(file, JSON.stringify(ownProcessInNamespace())).catch(() => undefined)
+  return () => remove(file)
+}
+
+/** Looks for such sessions whenever the peer becomes ready, and after a process that shares it has gone. */
+export function watchSharers(dir: string, started: StartedPeer, clock: Clock): void {
+  const { peer, driver } = started
+  const sweep = (): void => void endOrphans(join(dir, folderName), started).catch(() => undefined)
+  let cancels: readonly (() => void)[] = []
+  const cancel = (): void => {
+    for (const one of cancels) one()
+  }
+  peer.on('ready', sweep)
+  if (peer.status().ready) sweep()
+  driver.clients.onHeirGone = () => {
+    cancel()
+    cancels = looksAfterMs.map((ms) => clock.after(ms, sweep))
+  }
+  driver.clients.whenGone(() => {
+    cancel()
+    driver.clients.onHeirGone = () => undefined
+  })
+}
+
+async function endOrphans(
+  folder: string,
+  { peer, driver, crashedOwners }: StartedPeer,
+): Promise<void> {
+  const names = await readdir(folder)
+  const orphans = new Set<string>()
+  for (const name of names) {
+    const described = await readFile(join(folder, name), 'utf8')
+      .then((text) => Object(JSON.parse(text)) as Record<string, unknown>)
+      .catch(() => ({}))
+    if (isDead(described, crashedOwners)) orphans.add(name)
+  }
+  if (names.length === 0 || !peer.status().ready) return
+  const open = new Set(
+    Array.from(driver.replica.sessions.sessions(), ({ id }) => formatSessionId(id)),
+  )
+  endSessions(driver, peer.id, ({ id }) => orphans.has(formatSessionId(id)))
+  const spent = names.filter((name) => orphans.has(name) || !open.has(name))
+  await Promise.all(spent.map((name) => remove(join(folder, name))))
+}
+
+function remove(file: string): Promise<void> {
+  return rm(file, { force: true }).catch(() => undefined)
+}
