@@ -4,12 +4,12 @@
  *
  * Each write is a transaction: it sets the znode, and notes in a child `writers` which change of which writer this was.
  * A writer that does not know whether its write took effect finds the answer there. Both are set with the versions that
- * were read, so only one of several writers succeeds, and the others begin again with the new text.
+ * were read, so only one of several writers succeeds, and the others begin again with the new text. turns.ts
+ * keeps that fair.
  */
 import { TextDecoder, TextEncoder } from 'node:util'
 import {
   CoordinationError,
-  type Call,
   type ReadOptions,
   type ReadResult,
   type Session,
@@ -21,6 +21,7 @@ import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
 import { Backoff } from '../support/backoff.ts'
+import { Turn } from './turns.ts'
 
 /** The backoff after a conflict with another writer. */
 const afterConflict = { fromMs: 1, upToMs: 100 }
@@ -111,20 +112,30 @@ export class ExactWriter {
    */
   async write(session: Session, change: TextChange, signal: AbortSignal): Promise<Written> {
     const backoff = new Backoff(afterConflict, this.#clock, this.#entropy)
+    const turn = new Turn(session, this.#writersPath, this.#name.id, this.#clock)
     try {
       for (;;) {
         signal.throwIfAborted()
         // A refusal comes after the write that caused it, so only a lost result needs a quorum.
         const read = change.open === undefined ? 'local' : 'linearizable'
-        const written = await this.#attempt(session, change, { read, signal })
+        let stored = await this.#read(session, { read, signal })
+        const ticketCount = change.open === undefined ? stored.writers?.stat.numChildren : undefined
+        if (ticketCount !== undefined && turn.isDue(ticketCount)) {
+          await turn.wait(signal)
+          stored = await this.#read(session, { signal })
+        }
+        const beganMs = this.#clock.now()
+        const written = await this.#attempt(session, change, stored, turn, signal)
         if (written !== undefined) return written
-        await backoff.wait(signal)
+        if (!turn.onLost(this.#clock.now() - beganMs)) await backoff.wait(signal)
       }
     } catch (error) {
       if (signal.aborted) throw this.#failed('was cancelled', signal.reason, change)
       // A read has failed, but the write before it may have taken effect.
       const hidesWrite = change.open !== undefined && session.alive.aborted
       throw hidesWrite && !isOutcomeUnknown(error) ? this.#failed('failed', error, change) : error
+    } finally {
+      turn.leave()
     }
   }
 
@@ -132,18 +143,21 @@ export class ExactWriter {
   async #attempt(
     session: Session,
     change: TextChange,
-    options: ReadOptions & { readonly signal: AbortSignal },
+    stored: Stored,
+    turn: Turn,
+    signal: AbortSignal,
   ): Promise<Written | undefined> {
-    const stored = await this.#read(session, options)
     const settled = this.#settle(change, stored)
     if (settled !== undefined) return { text: settled, znode: stored.value }
     const text = change.open?.text ?? (await change.apply(textOf(stored.value)))
-    options.signal.throwIfAborted()
+    signal.throwIfAborted()
     try {
-      const stat = await this.#commit(session, text, stored, options)
+      const stat = await this.#commit(session, text, stored, turn, signal)
+      turn.onWrite('none')
       change.open = undefined
       return { text, znode: stat && { data: new TextEncoder().encode(text), stat } }
     } catch (error) {
+      if (!isConflict(error)) turn.onWrite('unknown')
       if (isOutcomeUnknown(error)) change.open = { text, before: stored }
       else if (codeOf(error) === 'NO_NODE') await this.#createParent(session)
       else if (!isConflict(error)) throw error
@@ -200,7 +214,8 @@ export class ExactWriter {
     session: Session,
     text: string,
     { value, writers }: Stored,
-    { signal }: Call,
+    turn: Turn,
+    signal: AbortSignal,
   ): Promise<Stat | undefined> {
     const noted = formatWriters(readWriters(writers?.data), this.#name.id, this.#change)
     const txn = session.txn()
@@ -208,6 +223,7 @@ export class ExactWriter {
     else txn.set(this.#path, text, value.stat.version)
     if (writers === undefined) txn.create(this.#writersPath, noted)
     else txn.set(this.#writersPath, noted, writers.stat.version)
+    turn.endWith(txn)
     const [set] = (await txn.commit({ signal })).results
     return set !== undefined && 'stat' in set ? set.stat : undefined
   }
