@@ -107,6 +107,23 @@ describe('what a crash leaves behind is left out, with a note', () => {
   })
 })
 
+test('a log and its snapshot may begin a few txns apart', async () => {
+  const tree = snapshotOf([{ path: '', createCount: 1 }, { path: '/a' }])
+  const sets = (from: number): Buffer =>
+    logOf(
+      from,
+      Array.from({ length: 10 }, () => set('/a', '', 1)),
+    )
+  const files = { 'log.1': sets(1), 'log.b': sets(11) }
+
+  expect(await imported({ ...files, 'snapshot.8': tree })).toEqual([20])
+  expect(await imported({ ...files, 'snapshot.d': tree })).toEqual([20])
+  expect(await imported({ 'log.1': sets(1), 'snapshot.8': tree })).toEqual([
+    10,
+    expect.stringContaining('its last log is missing'),
+  ])
+})
+
 test('an ACL of an unknown scheme is kept, with a note', async () => {
   const snapshot = snapshotOf([{ path: '' }, { path: '/secret', aclKey: 1 }])
 
@@ -175,6 +192,12 @@ describe('the files of ZooKeeper 3.9.5, with Snappy, paths in ASCII, and one res
     [['snapshot.0.snappy', 'log.1', 'log.6']],
   ])('%j are whole', async (names) => {
     expect(await imported(named(...names))).toEqual([9, ephemerals])
+  })
+
+  test('without the last log, a note says that none follows the snapshot', async () => {
+    expect(await imported(named('snapshot.0.snappy', 'snapshot.5.snappy', 'log.1'))).toContainEqual(
+      expect.stringMatching(/no log that begins with .*snapshot\.5.* its last log is missing/),
+    )
   })
 
   test('the digest proves that nothing is missing before another epoch', async () => {

@@ -56,11 +56,26 @@ export class Replay {
       )
     }
     this.#checkTree(snapshot, logs, missed)
-    const epoch = await currentEpochBeside(snapshot)
-    if (epoch <= epochOf(this.zxid)) return
+    const doubt = await this.#doubtOfEnd(snapshot, logs)
+    if (doubt === undefined) return
     this.#listener.onNote(
-      `the server has reached epoch ${String(epoch)}, but its files end at zxid ${hex(this.zxid)}. That is right if no client has connected or written since; otherwise its last log is missing`,
+      `${doubt}. That is right if no client has connected or written since; otherwise its last log is missing. Compare the zxid with that of srvr`,
     )
+  }
+
+  /** Returns a sign that a log could follow the last one. No file names its successor, so nothing proves it. */
+  async #doubtOfEnd(
+    snapshot: SourceFile,
+    logs: readonly SourceFile[],
+  ): Promise<string | undefined> {
+    const end = `its files end at zxid ${hex(this.zxid)}`
+    const epoch = await currentEpochBeside(snapshot)
+    if (epoch > epochOf(this.zxid))
+      return `the server has reached epoch ${String(epoch)}, but ${end}`
+    // ZooKeeper begins a log with each snapshot, a few txns before or after it. So the snapshot is near one end of the last log.
+    const begin = logs.at(-1)?.zxid ?? 0
+    if (this.zxid - snapshot.zxid > snapshot.zxid - begin) return undefined
+    return `the server has no log that begins with ${snapshot.path}, and ${end}`
   }
 
   async #loadSnapshot(snapshots: readonly SourceFile[]): Promise<SourceFile> {
