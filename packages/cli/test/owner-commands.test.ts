@@ -128,6 +128,36 @@ describe('the names of a service', () => {
     }
   })
 
+  test('--app refuses the path of a lock, and warns of a znode without members', async () => {
+    await (await service('/mistaken')).ready()
+    const lock = (...words: string[]): Promise<Output> => ask('lock', ...words, '--', 'true')
+
+    expect(await lock('a', '--app', '/mistaken')).toMatchObject({ code: 0, notes: '' })
+    expect(await lock('/mistaken/locks/a', '--app', '/mistaken')).toMatchObject({
+      code: 2,
+      notes: expect.stringContaining('leave out --app') as string,
+    })
+    expect((await lock('a', '--app', '/')).notes).toContain('/ has no members')
+  })
+
+  test('--app gives new znodes the ACL of the service, unless its hashes are hidden', async () => {
+    const { session } = shared()
+    const everybody = { scheme: 'world', id: 'anyone', permissions: 'rwcd' }
+    const acl = [{ scheme: 'ip', id: '127.0.0.1', permissions: 'rwcda' }, everybody]
+    await session.create('/guarded', '', { acl })
+    const hashed = { scheme: 'digest', id: 'shop:aGFzaA==', permissions: 'rwcda' }
+    await session.create('/hashed', '', { acl: [hashed, everybody] })
+
+    expect((await ask('once', 'a', '--app', '/guarded', '--', 'true')).code).toBe(0)
+    for (const path of ['/guarded/once', '/guarded/once/a']) {
+      expect((await session.getAcl(path, { read: 'linearizable' })).acl).toEqual(acl)
+    }
+    const refused = await ask('once', 'a', '--app', '/hashed', '--', 'true')
+    expect([refused.code, refused.notes]).toEqual([2, expect.stringContaining('as --acl')])
+    const given = ['--acl', 'world:anyone:all']
+    expect((await ask('once', 'a', '--app', '/hashed', ...given, '--', 'true')).code).toBe(0)
+  })
+
   test('a path that only looks like one of its names gets a warning', async () => {
     await service('/warned')
     const notesOf = async (path: string): Promise<string> =>

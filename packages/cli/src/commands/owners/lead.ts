@@ -1,10 +1,9 @@
 /** `conclave lead`: runs a program in one process at a time, and in another one when that ends. */
 import type { ElectionOptions } from 'conclave/recipes'
 import { defineCommand } from '../../frame/command.ts'
-import { creatingSession } from '../../frame/creating-session.ts'
 import { whileWaiting } from '../../frame/silence.ts'
 import { aclFlag } from '../../text/znode-text.ts'
-import { appFlag, ownedPath } from './app-path.ts'
+import { appFlag, ownedZnode } from './app-path.ts'
 import { idFlag, layoutFlag, ownerDetails, ownId, runAndRelease } from './owned-program.ts'
 
 export const lead = defineCommand({
@@ -19,9 +18,8 @@ export const lead = defineCommand({
     'lead /leaders/importer --id eu-1 -- ./importer',
   ],
   async run(invocation) {
-    const { flags, ensemble } = invocation
-    const session = await creatingSession(ensemble, flags.acl)
-    const path = await ownedPath(invocation, session, 'leaders', flags.app)
+    const { flags } = invocation
+    const { session, path } = await ownedZnode(invocation, 'leaders', flags)
     const { Election } = await import('conclave/recipes')
     const options = { id: ownId(flags.id), layout: flags.layout as ElectionOptions['layout'] }
     const election = new Election(session, path, options)

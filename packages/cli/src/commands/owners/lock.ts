@@ -2,12 +2,11 @@
 import type { HeldLock, LockOptions } from 'conclave/recipes'
 import { secondsFlag } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
-import { creatingSession } from '../../frame/creating-session.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
 import { whileAnswered, whileWaiting } from '../../frame/silence.ts'
 import { aclFlag } from '../../text/znode-text.ts'
 import { onOneLine } from '../../text/printable.ts'
-import { appFlag, ownedPath } from './app-path.ts'
+import { appFlag, ownedZnode } from './app-path.ts'
 import { idFlag, layoutFlag, ownerDetails, ownId, runAndRelease } from './owned-program.ts'
 
 export const lock = defineCommand({
@@ -29,10 +28,9 @@ export const lock = defineCommand({
     'lock invoice/7 --app /shop -- ./repair.sh',
   ],
   async run(invocation) {
-    const { flags, ensemble, limits, screen } = invocation
+    const { flags, limits, screen } = invocation
     const waitMs = flags.wait === undefined ? undefined : waitOf(flags.wait)
-    const session = await creatingSession(ensemble, flags.acl)
-    const path = await ownedPath(invocation, session, 'locks', flags.app)
+    const { session, path } = await ownedZnode(invocation, 'locks', flags)
     const { Lock } = await import('conclave/recipes')
     const options = { id: ownId(flags.id), layout: flags.layout as LockOptions['layout'] }
     const one = new Lock(session, path, options)

@@ -2,11 +2,10 @@
 import type { Owner } from 'conclave/recipes'
 import { secondsFlag } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
-import { creatingSession } from '../../frame/creating-session.ts'
 import { whileWaiting } from '../../frame/silence.ts'
 import { aclFlag } from '../../text/znode-text.ts'
 import { onOneLine } from '../../text/printable.ts'
-import { appFlag, ownedPath } from './app-path.ts'
+import { appFlag, ownedZnode } from './app-path.ts'
 import { idFlag, ownerDetails, ownId, runOwned } from './owned-program.ts'
 
 /** Recorded for others, who may run the program again. */
@@ -28,10 +27,9 @@ export const once = defineCommand({
   details: `While another process runs it, the command waits. After a failure it runs again.\n${ownerDetails}`,
   examples: ['once /once/migration-42 -- ./migrate.sh', 'rm /once/migration-42 --recursive'],
   async run(invocation) {
-    const { flags, ensemble, screen } = invocation
+    const { flags, screen } = invocation
     const keepMs = flags.keep === undefined ? undefined : secondsFlag(flags.keep, '--keep')
-    const session = await creatingSession(ensemble, flags.acl)
-    const path = await ownedPath(invocation, session, 'once', flags.app)
+    const { session, path } = await ownedZnode(invocation, 'once', flags)
     const { Once } = await import('conclave/recipes')
     const one = new Once(session, path, { id: ownId(flags.id) })
     let code: number | undefined
