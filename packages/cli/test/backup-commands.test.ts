@@ -162,4 +162,11 @@ describe('--dir', () => {
       'not the directory of a peer',
     )
   })
+
+  test('is found by the dataDir of its zoo.cfg', async () => {
+    const { folder, file } = await backedUp()
+    await run(['restore', file, '--dir', join(folder, 'conclave')])
+
+    expect((await run(['get', '/app', '--dir', folder])).code).toBe(0)
+  })
 })

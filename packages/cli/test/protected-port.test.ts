@@ -45,6 +45,23 @@ test('the commands fail for a second ensemble, and name no address of it', async
   }
 })
 
+test('sessions names the certificate that its words need', async () => {
+  const folder = await folderWith({ jaas })
+  const jaasFile = join(folder, 'jaas')
+  await using peer = await open({
+    id: 1,
+    dir: join(folder, 'data'),
+    thread: 'inline',
+    ensemble: 'standalone',
+    zookeeper: { port: 0, requireAuth: true, sasl: { jaasFile } },
+  })
+  await peer.ready()
+  const to = `127.0.0.1:${peer.status().zookeeper!.port!}`
+
+  const { code, notes } = await run(['sessions', '--to', to, '--jaas-file', jaasFile])
+  expect([code, notes]).toEqual([0, expect.stringContaining('with --dir, or with --tls-cert')])
+})
+
 test('status says that it could not ask an older peer for a second ensemble', async () => {
   const answers: Record<string, string> = {
     srvr: 'Zookeeper version: 3.9.5-conclave\nZxid: 0x1\nMode: leader\n',

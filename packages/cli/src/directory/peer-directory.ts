@@ -2,9 +2,10 @@
  * The directory of a peer on this machine, from `--dir`. While the peer runs, it answers HTTP there with all routes of
  * `conclave/http`, and needs no port for it.
  */
+import { existsSync } from 'node:fs'
 import { request, type IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import { resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import { StoppedTree } from './stopped-tree.ts'
 
 /** An error that the peer has answered. */
@@ -42,8 +43,10 @@ export class PeerDirectory {
   readonly dir: string
   #tree: Promise<StoppedTree> | undefined
 
+  /** Also takes the `dataDir` of a `zoo.cfg`, whose peer is in the folder `conclave`. */
   constructor(dir: string) {
-    this.dir = resolve(dir)
+    const inner = resolve(dir, 'conclave')
+    this.dir = !hasPeer(dir) && hasPeer(inner) ? inner : resolve(dir)
   }
 
   /** Returns whether a peer runs there. Rejects if this user may not reach it. */
@@ -113,6 +116,10 @@ export class PeerDirectory {
     if (response.statusCode === 200) return bodyOf(response, silentMs)
     throw new Refused(errorIn(await textOf(response)))
   }
+}
+
+function hasPeer(dir: string): boolean {
+  return existsSync(join(dir, 'conclave.json'))
 }
 
 /** Yields the body. The time that the reader takes is no silence of the peer. */

@@ -43,12 +43,15 @@ export async function sessionReports(invocation: Invocation): Promise<readonly S
     return report
   }
   if (directory === undefined) {
-    const missing = await askServers(invocation, reports, reportOf)
+    const { missing, isStranger } = await askServers(invocation, reports, reportOf)
     if (missing.includes('dump')) await readTree(await ensemble.rootSession(), invocation, reportOf)
     if (missing.length > 0) {
       const words = missing.join(',')
+      const remedy = isStranger
+        ? 'with --tls-cert and --tls-key: a four-letter word cannot carry a password'
+        : `if the servers allow ${words}: conclave serve --words ${words}, or 4lw.commands.whitelist`
       screen.note(
-        `some sessions or details are missing. All of them are there with --dir, or if the servers allow ${words}: conclave serve --words ${words}, or 4lw.commands.whitelist`,
+        `some sessions or details are missing. All of them are there with --dir, or ${remedy}`,
       )
     }
   } else {
@@ -60,14 +63,22 @@ export async function sessionReports(invocation: Invocation): Promise<readonly S
 
 const words = ['cons', 'dump', 'wchc']
 
-/** Asks the servers in `--to`, and returns the words that one of them does not allow. Rejects if none answers. */
+interface Refusals {
+  /** The words that one of the servers does not allow. */
+  readonly missing: readonly string[]
+  /** True if one of them wants a client certificate for that. */
+  readonly isStranger: boolean
+}
+
+/** Asks the servers in `--to`. Rejects if none answers. */
 async function askServers(
   { ensemble, limits: { timeoutMs }, screen }: Invocation,
   reports: ReadonlyMap<string, SessionReport>,
   reportOf: ReportOf,
-): Promise<readonly string[]> {
+): Promise<Refusals> {
   const tls = await ensemble.tls()
   const missing = new Set<string>()
+  let isStranger = false
   const failures: string[] = []
   const places = addressesIn(ensemble.servers)
   const asked = places.map((place) => ({
@@ -79,6 +90,7 @@ async function askServers(
   for (const { peer, answering } of asked) {
     try {
       const answers = await answering
+      isStranger ||= answers.some((answer) => answer.endsWith('has not authenticated.\n'))
       const [connections, dump, watches] = answers.map((answer, index) => {
         if (!answer.includes('is not executed')) return answer
         missing.add(words[index] ?? '')
@@ -95,7 +107,7 @@ async function askServers(
   }
   if (failures.length === places.length) throw new Unanswered(failures.join('; '))
   for (const failure of failures) screen.note(onOneLine(failure))
-  return [...missing].sort()
+  return { missing: [...missing].sort(), isStranger }
 }
 
 interface SessionJson {
