@@ -1,7 +1,8 @@
 /** Compiles and runs the documented examples of a release with the installed package. */
 import assert from 'node:assert/strict'
-import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import ts from 'typescript'
 import { checkHosts } from '../../package/install/hosts.ts'
 import { run, type Project } from '../../package/install/project.ts'
@@ -9,6 +10,8 @@ import { checkReportJob } from '../../package/install/report-job.ts'
 import { freePorts } from '../../support/processes/free-ports.ts'
 import { until } from '../../support/processes/waiting.ts'
 import { releaseFolder, type Release } from '../../support/releases.ts'
+import { root } from '../../support/source-files.ts'
+import { releasedProgram } from '../../system/acceptance/released-program.ts'
 import { applicationOptions } from './released-sources.ts'
 
 /** The examples, and the tests that contain the code of the guides. */
@@ -40,7 +43,12 @@ export async function checkExamples(project: Project, release: Release): Promise
 
   const read = (path: string): string => readFileSync(join(folder, path), 'utf8')
   project.write('first-steps.mjs', read('examples/first-steps.ts'))
-  assert.equal(await project.runFresh('', 'first-steps.mjs'), 'created\ndeleted\n')
+  const itself = await releasedProgram(
+    relative(root, join(releaseFolder(release), 'examples/first-steps.ts')),
+    release,
+  )
+  const printed = await run('node', [fileURLToPath(itself)], { cwd: mkdtempSync(`${folder}-`) })
+  assert.equal(await project.runFresh('', 'first-steps.mjs'), printed)
   for (const file of files.filter((one) => /^examples.+\.test\.ts$/.test(relative(folder, one)))) {
     await run('node', ['--import', 'tsx', '--test', file], { cwd: folder })
   }
