@@ -66,7 +66,9 @@ test('jobs counts stored plans, and lists them', async () => {
   const reports = (await service('/saas')).schedules('tenant-report')
   await reports.set('acme', '0 6 * * 1', { timeZone: 'Asia/Tokyo', data: { tier: 'pro' } })
 
-  expect((await jobs('/saas')).out).toMatch(/^\/saas\/schedules\/tenant-report +1 +0$/m)
+  expect((await jobs('/saas')).out).toMatch(
+    /^\/saas\/schedules\/tenant-report +1 +0 +0 +0 +\S+ +ok$/m,
+  )
   expect((await jobs('plans', 'tenant-report')).out).toMatch(
     /^acme +0 6 \* \* 1 Asia\/Tokyo +idle/m,
   )
@@ -129,7 +131,62 @@ test('jobs works beside more data than a scan can hold, and a list of children a
   }
 
   const { out, notes } = await jobs('/large')
-  expect(out).toMatch(/^\/large\/jobs\/beside +ok.*^\/large\/schedules\/plans +1 +0$/ms)
+  expect(out).toMatch(/^\/large\/jobs\/beside +ok.*^\/large\/schedules\/plans +1 +0 /ms)
   expect(notes).toContain('left out 1 of the children of /large')
   expect((await jobs('pause', 'beside')).code).toBe(0)
+})
+
+test('jobs shows stored plans that were skipped, that nobody runs, or that cannot be read', async () => {
+  const app = await service('/lost')
+  const yesterday = new Date(Date.now() - 86_400_000)
+  const late = app.schedules('late', () => undefined)
+  await late.set('order', yesterday)
+  await app.schedules('orphans').set('order', yesterday)
+  await app.schedules('well').set('order', yearly)
+  await shared().session.create('/lost/schedules/broken/plans/0/order', '?', { parents: true })
+  await vi.waitFor(async () => expect((await late.get('order'))?.skippedAt).toBeDefined(), 30_000)
+
+  const lines = (await jobs('/lost', '--json')).out.trim().split('\n')
+  expect(lines.map((line) => JSON.parse(line) as unknown)).toMatchObject([
+    { name: 'broken', condition: 'failed', failed: [{ key: 'order' }] },
+    { name: 'late', condition: 'overdue', skipped: ['order'] },
+    { name: 'orphans', condition: 'overdue', skippedCount: 0, nextMs: yesterday.getTime() },
+    { name: 'well', condition: 'ok' },
+  ])
+  expect((await jobs('plans', 'late')).out).toContain('skipped its run of')
+  expect((await jobs('history', 'late', '--key', 'order')).out).toMatch(/ - +skipped +- /)
+})
+
+test('jobs runs, pauses and removes one stored plan', async () => {
+  const plans = (await service('/keyed')).schedules('tenants', () => undefined)
+  await plans.set('acme/eu', yearly)
+  const ofPlan = (verb: string): ReturnType<typeof run> => jobs(verb, 'tenants', '--key', 'acme/eu')
+
+  await ofPlan('run')
+  await vi.waitFor(
+    async () => expect((await ofPlan('history')).out).toMatch(/request +1 +done/),
+    30_000,
+  )
+  await ofPlan('pause')
+  expect((await jobs('plans', 'tenants')).out).toMatch(/^acme\/eu .* paused/m)
+  expect((await ofPlan('remove')).code).toBe(0)
+  await plans.set('other', yearly)
+  expect(await ofPlan('resume')).toMatchObject({
+    code: 2,
+    notes: expect.stringContaining('no plan acme/eu') as unknown,
+  })
+})
+
+test('unlock takes a lock from its holder by name, and the next in line gets it', async () => {
+  const app = await service('/hung')
+  const held = await app.acquire('room/7')
+  const next = app.lock('room/7', () => 'next')
+  const unlock = (name: string): ReturnType<typeof run> =>
+    run(['unlock', name, '--to', shared().to])
+
+  expect((await unlock('room/8')).notes).toContain('there is no held lock room/8')
+  expect((await unlock('room/7')).out).toBe('took /hung/locks/room%2F7 from worker-a\n')
+  expect(await next).toBe('next')
+  await vi.waitFor(() => expect(held.signal.aborted).toBe(true), 30_000)
+  await held.release()
 })

@@ -9,7 +9,7 @@ import { doctor } from './doctor/doctor.ts'
 import { handover } from './ensemble/handover.ts'
 import { health } from './ensemble/health.ts'
 import { jobs } from './ensemble/jobs.ts'
-import { locks } from './ensemble/locks.ts'
+import { locks, unlock } from './ensemble/locks.ts'
 import { members } from './ensemble/members.ts'
 import { sessions } from './ensemble/sessions.ts'
 import { status } from './ensemble/status.ts'
@@ -36,7 +36,7 @@ const groups: readonly CommandGroup[] = [
   { title: 'Programs that only one process may run', commands: [lock, lead, once] },
   {
     title: 'The ensemble',
-    commands: [status, health, members, sessions, locks, jobs, handover, doctor],
+    commands: [status, health, members, sessions, locks, unlock, jobs, handover, doctor],
   },
   {
     title: 'Backups',

@@ -249,3 +249,33 @@ test('the dashboard says that it leaves out a protected service, and shows it wi
   await vi.waitFor(async () => expect(await read(stranger, '')).toContain('may not read'), 30_000)
   expect(await read(stranger, '')).not.toMatch(/No job yet|No process has/)
 })
+
+test('the dashboard shows skipped times of jobs and stored plans, and operates one plan', async () => {
+  await using group = await ensemble({ peers: 1, startsAt: Date.now() - 600_000 })
+  const pages = dashboard(group.peer(1), { writable: true })
+  const start = (): ReturnType<typeof join> =>
+    join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
+  const due = new Date(group.clock.now() + 120_000)
+  const yearly = `${due.getUTCMinutes()} ${due.getUTCHours()} ${due.getUTCDate()} ${due.getUTCMonth() + 1} *`
+  const old = await start()
+  await old.schedule('billing', yearly, () => undefined).resume()
+  await old.schedules('reports').set('<acme>', yearly)
+  await old.close()
+  await group.advance(300_000)
+  const app = await start()
+  const plans = app.schedules('reports', () => undefined)
+  app.schedule('billing', yearly, () => undefined)
+  await group.advance(10_000)
+  const ofPlan = { znode: '/shop/schedules/reports', key: '<acme>' }
+
+  await vi.waitFor(
+    async () => expect(await read(pages, '')).toMatch(/skipped: it was too late.*1 skipped/s),
+    30_000,
+  )
+  expect(await read(pages, 'job=/shop/jobs/billing')).toContain('>skipped</span>')
+  expect(await read(pages, `plans=${ofPlan.znode}&key=<acme>`)).toMatch(
+    /&lt;acme&gt;.*Run now.*>skipped</s,
+  )
+  await pages.fetch(post({ action: 'pause', ...ofPlan }))
+  expect(await plans.get('<acme>')).toMatchObject({ isPaused: true })
+})

@@ -1,9 +1,10 @@
 /** Tells operators which jobs need them. The dashboard and `conclave jobs` say the same. */
 import type { JobState } from './jobs.ts'
+import type { SchedulesState } from './schedules.ts'
 
 /**
  * How a job is doing. `held`: a wrong clock has run it for a future time. `blocked`: it is overdue, because its last run
- * has not ended. `overdue`: no process runs it. `failed`: its last run has failed or was interrupted, for good.
+ * has not ended. `overdue`: no process runs it, or its last time was skipped. `failed`: its last run has failed or was interrupted, for good.
  * `retrying`: the same, and another attempt follows.
  */
 export type JobCondition = 'held' | 'blocked' | 'overdue' | 'failed' | 'retrying' | 'paused' | 'ok'
@@ -22,8 +23,15 @@ const ranks: Readonly<Record<JobCondition, number>> = {
 /** Records of `once` can be many, so they come after the scheduled jobs that went wrong. */
 const failedOnceRank = 3
 
-/** Returns how a job is doing at `nowMs`, in ms since 1970. Somebody has dealt with a job that is paused. */
-export function jobCondition(job: JobState, nowMs: number): JobCondition {
+/**
+ * Returns how a job, or the worst stored plan of a function, is doing at `nowMs`, in ms since 1970. Somebody has dealt with
+ * a job that is paused.
+ */
+export function jobCondition(job: JobState | SchedulesState, nowMs: number): JobCondition {
+  if ('planCount' in job) {
+    if (job.skippedCount > 0 || nowMs - (job.nextMs ?? nowMs) > overdueMs) return 'overdue'
+    return job.failedCount > 0 ? 'failed' : 'ok'
+  }
   const { state, isManual, plannedMs, nextMs = Infinity, retryMs, pausedMs, requestedMs } = job
   if (!isManual && (plannedMs ?? nowMs) - nowMs > overdueMs) return 'held'
   const dueMs = pausedMs === undefined ? Math.max(nextMs, retryMs ?? nextMs) : Infinity
@@ -33,6 +41,7 @@ export function jobCondition(job: JobState, nowMs: number): JobCondition {
     return isRunning ? 'blocked' : 'overdue'
   }
   if (pausedMs !== undefined) return 'paused'
+  if (job.skippedMs !== undefined) return 'overdue'
   if (retryMs !== undefined) return 'retrying'
   return state === 'failed' || state === 'interrupted' ? 'failed' : 'ok'
 }

@@ -46,10 +46,12 @@ export interface JobState extends Place {
   readonly requestedMs: number | undefined
   /** When the job was paused; `undefined` unless it is. */
   readonly pausedMs: number | undefined
+  /** The last scheduled time that was skipped; `undefined` if the job has run since. */
+  readonly skippedMs?: number | undefined
 }
 
-/** What operators have asked of a job. */
-export type Asked = Pick<JobDetails, 'pausedMs' | 'requestedMs'>
+/** What operators have asked of a job, and what it has skipped. */
+export type Asked = Pick<JobDetails, 'pausedMs' | 'requestedMs' | 'skipped'>
 
 /** A record begins like this: `JSON.stringify` keeps the order in which run-znode.ts writes the fields. */
 const beginning = new TextEncoder().encode('{"state":"')
@@ -88,6 +90,7 @@ export function jobAt(
   const { by = '', startedMs, endedMs, error, nextMs, attempt = 1, attempts = 1 } = stored
   const plannedMs = stored.requestedMs ?? stored.plannedMs
   const state = stored.state === 'running' && !lasts ? 'interrupted' : stored.state
+  const skippedMs = asked.skipped?.plannedMs ?? -Infinity
   const isPlanned = plannedMs !== undefined || nextMs !== undefined
   return {
     ...placeOf(path),
@@ -105,5 +108,6 @@ export function jobAt(
     isManual: stored.requestedMs !== undefined,
     requestedMs: stored.returnedMs ?? asked.requestedMs,
     pausedMs: asked.pausedMs,
+    skippedMs: skippedMs > (startedMs ?? -Infinity) ? skippedMs : undefined,
   }
 }

@@ -147,15 +147,15 @@ class FoundZnodes {
 
   add(znode: Znode): void {
     const { path, data, stat } = znode
-    if (this.#plans.add(path, data, stat.numChildren)) return
+    if (this.#plans.add(path, znode)) return
     const name = lastOf(path)
     if (stat.ephemeralOwner !== undefined) this.#addEphemeral(znode, name, stat.ephemeralOwner)
     else if (maybeRecord(data)) {
       const record = recordAt(path, data)
       if (record !== undefined) this.#records.set(path, record)
     } else if (name === detailsName && data[0] === openingBrace) {
-      const { pausedMs, requestedMs } = parseDetails(data) ?? {}
-      this.#asked.set(parentOf(path), { pausedMs, requestedMs })
+      const { pausedMs, requestedMs, skipped } = parseDetails(data) ?? {}
+      this.#asked.set(parentOf(path), { pausedMs, requestedMs, skipped })
     } else if (name === 'assignment' && data[0] === openingBrace) {
       this.#assignments.add(parentOf(path))
     } else if (data.length <= 32) {

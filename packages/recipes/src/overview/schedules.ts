@@ -1,9 +1,19 @@
-/** The stored plans of each function of `schedules`: how many there are, and which have failed. plans/ has their layout. */
-import { keyAt } from '../jobs/plans/plan-znodes.ts'
-import { parseRun, type RecordedError } from '../jobs/runs/run-record.ts'
+/** The stored plans of each function of `schedules`: how many there are, and which need somebody. jobs/plans has their layout. */
+import type { ReadResult } from '@conclave/core'
+import { storedPlanOf, type StoredPlan } from '../jobs/plans/plan-list.ts'
+import { timesOf } from '../jobs/plans/plan-times.ts'
+import {
+  idleRecord,
+  keyAt,
+  planReadingOf,
+  type PlanReading,
+  type PlanRecord,
+} from '../jobs/plans/plan-znodes.ts'
+import { parseRun, recordedError, type RecordedError } from '../jobs/runs/run-record.ts'
+import type { ScheduledTimes } from '../jobs/times/scheduled-times.ts'
 import { placeOf, type Place } from './places.ts'
 
-/** A stored plan whose last run has failed or was interrupted. */
+/** A stored plan whose last run has failed or was interrupted, or that cannot be read. */
 export interface FailedPlan {
   /** The key that it was set with. */
   readonly key: string
@@ -15,58 +25,113 @@ export interface FailedPlan {
 export interface SchedulesState extends Place {
   /** The number of plans. */
   readonly planCount: number
-  /** The number of plans whose last run has failed or was interrupted. */
+  /** The number of plans whose last run has failed or was interrupted, or that cannot be read. */
   readonly failedCount: number
   /** Up to 25 of these. */
   readonly failed: readonly FailedPlan[]
+  /** The number of plans whose last scheduled time was skipped. */
+  readonly skippedCount: number
+  /** The keys of up to 25 of these. */
+  readonly skipped: readonly string[]
+  /** The number of plans that are paused. */
+  readonly pausedCount: number
+  /** When the first plan is due, in ms since 1970. It is in the past while no process runs that; `undefined` if none is due. */
+  readonly nextMs: number | undefined
+}
+
+interface Tally {
+  planCount: number
+  failedCount: number
+  readonly failed: FailedPlan[]
+  skippedCount: number
+  readonly skipped: string[]
+  pausedCount: number
+  nextMs: number | undefined
 }
 
 /** A plan, or with one more element the record of its last run. */
 const planPath = /^((.*\/schedules\/[^/]+)\/plans\/\d+\/[^/]+)(\/[^/]+)?$/
-const maxFailed = 25
+const maxListed = 25
 
-/** Returns true for the path of a stored plan. */
-export function isPlan(path: string): boolean {
-  const [, plan, , record] = planPath.exec(path) ?? []
-  return plan !== undefined && record === undefined
-}
-
-/** Counts the plans that a scan finds. It keeps nothing of those that are well. */
+/** Counts the plans that a scan finds. It keeps a plan, without its data, until its record comes. */
 export class FoundPlans {
-  readonly #found = new Map<
-    string,
-    { planCount: number; failedCount: number; failed: FailedPlan[] }
-  >()
+  readonly #tallies = new Map<string, Tally>()
+  readonly #waiting = new Map<string, { readonly tally: Tally; readonly reading: PlanReading }>()
+  /** To find the next time of a cron expression takes up to a millisecond, and many plans ask for the same. */
+  readonly #nextTimes = new Map<string, number | undefined>()
 
   /** Returns false if the znode is neither a plan nor its record. */
-  add(path: string, data: Uint8Array, childCount: number): boolean {
-    const [, plan, root, record] = (path.includes('/plans/') && planPath.exec(path)) || []
+  add(path: string, znode: ReadResult): boolean {
+    const [, plan, root, child] = (path.includes('/plans/') && planPath.exec(path)) || []
     if (plan === undefined || root === undefined) return false
-    const found = this.#found.get(root) ?? { planCount: 0, failedCount: 0, failed: [] }
-    this.#found.set(root, found)
-    if (record === undefined) found.planCount += 1
-    const failure = record === undefined ? undefined : failureIn(data, path, childCount)
-    if (failure === undefined) return true
-    found.failedCount += 1
-    if (found.failed.length < maxFailed) found.failed.push({ key: keyAt(plan), ...failure })
+    const tally = this.#tallyOf(root)
+    try {
+      if (child === undefined) this.#addPlan(tally, path, znode)
+      else this.#addRecord(plan, path, znode)
+    } catch (error) {
+      addFailure(tally, { key: keyAt(plan), error: recordedError(error) })
+    }
     return true
   }
 
   describe(): SchedulesState[] {
-    return [...this.#found].map(([path, found]) => ({ ...placeOf(path), ...found }))
+    return [...this.#tallies].map(([path, tally]) => ({ ...placeOf(path), ...tally }))
+  }
+
+  #addPlan(tally: Tally, path: string, znode: ReadResult): void {
+    tally.planCount += 1
+    const read = planReadingOf(path, znode)
+    const reading = { ...read, plan: { ...read.plan, data: undefined } }
+    if (znode.stat.numChildren > 0) this.#waiting.set(path, { tally, reading })
+    else count(tally, storedPlanOf(path, reading, idleRecord, this.#timesOf(reading)))
+  }
+
+  #addRecord(plan: string, path: string, { data, stat }: ReadResult): void {
+    const { tally, reading } = this.#waiting.get(plan) ?? {}
+    if (tally === undefined || reading?.recordPath !== path) return
+    this.#waiting.delete(plan)
+    const stored: PlanRecord = parseRun(data, path)
+    const isInterrupted = stored.state === 'running' && stat.numChildren === 0
+    const record: PlanRecord = isInterrupted ? { ...stored, state: 'interrupted' } : stored
+    count(tally, storedPlanOf(plan, reading, record, this.#timesOf(reading)))
+  }
+
+  #timesOf(reading: PlanReading): ScheduledTimes {
+    const times = timesOf(reading)
+    const { when, timeZone = '' } = reading.plan
+    if (typeof when !== 'string') return times
+    const after = (ms: number): number | undefined => {
+      const key = `${when} ${timeZone} ${String(Math.floor(ms / 1_000))}`
+      if (!this.#nextTimes.has(key)) this.#nextTimes.set(key, times.after(ms))
+      return this.#nextTimes.get(key)
+    }
+    return { after, upTo: (ms) => times.upTo(ms) }
+  }
+
+  #tallyOf(root: string): Tally {
+    let tally = this.#tallies.get(root)
+    if (tally === undefined) {
+      const counts = { planCount: 0, failedCount: 0, skippedCount: 0, pausedCount: 0 }
+      tally = { ...counts, failed: [], skipped: [], nextMs: undefined }
+      this.#tallies.set(root, tally)
+    }
+    return tally
   }
 }
 
-function failureIn(
-  data: Uint8Array,
-  path: string,
-  childCount: number,
-): Pick<FailedPlan, 'error'> | undefined {
-  try {
-    const { state, error } = parseRun(data, path)
-    const isInterrupted = state === 'interrupted' || (state === 'running' && childCount === 0)
-    return state === 'failed' || isInterrupted ? { error } : undefined
-  } catch {
-    return undefined
+function count(tally: Tally, { key, lastRun, skippedAt, isPaused, nextAt }: StoredPlan): void {
+  if (lastRun?.state === 'failed' || lastRun?.state === 'interrupted') {
+    addFailure(tally, { key, error: lastRun.error })
   }
+  if (skippedAt !== undefined) {
+    tally.skippedCount += 1
+    if (tally.skipped.length < maxListed) tally.skipped.push(key)
+  }
+  if (isPaused) tally.pausedCount += 1
+  if (nextAt !== undefined) tally.nextMs = Math.min(tally.nextMs ?? Infinity, nextAt.getTime())
+}
+
+function addFailure(tally: Tally, plan: FailedPlan): void {
+  tally.failedCount += 1
+  if (tally.failed.length < maxListed) tally.failed.push(plan)
 }

@@ -5,16 +5,14 @@
 import type { ReadOptions, ScannedZnode, Session, ZnodeSource } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { codeOf } from '../support/error-codes.ts'
-import { isPlan } from './schedules.ts'
 
-type Reader = Pick<Session, 'exists' | 'find' | 'children'>
+type Reader = Pick<Session, 'find' | 'children'>
 
 /** A znode, or the path of one that the session may not read. */
 export type Walked = Omit<ScannedZnode, 'zxid'> | string
 
 /** So many reads are outstanding. Each can bring 1 MiB. */
 const batchSize = 64
-const noData = new Uint8Array()
 
 /** Returns true for a session. The data of a stopped peer is in memory, so its scans have no limit. */
 export function canWalk(source: ZnodeSource): source is ZnodeSource & Reader {
@@ -48,12 +46,10 @@ async function read(
   options: ReadOptions,
 ): Promise<{ readonly znode: Walked; readonly children: readonly string[] } | undefined> {
   try {
-    // Plans are only counted, and their data is most of such a tree.
-    const found = isPlan(path) ? undefined : await reader.find(path, options)
-    const stat = isPlan(path) ? await reader.exists(path, options) : found?.stat
-    if (stat === undefined) return undefined
-    const names = stat.numChildren === 0 ? [] : await reader.children(path, options)
-    const znode = { path, stat, data: found?.data ?? noData }
+    const found = await reader.find(path, options)
+    if (found === undefined) return undefined
+    const names = found.stat.numChildren === 0 ? [] : await reader.children(path, options)
+    const znode = { path, ...found }
     return { znode, children: names.map((name) => childPath(path, name)) }
   } catch (error) {
     if (codeOf(error) === 'NO_AUTH') return { znode: path, children: [] }

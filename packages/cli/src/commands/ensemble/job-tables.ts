@@ -14,16 +14,15 @@ const maxErrorLength = 100
 /** Returns the table of the jobs, and that of the functions with stored plans; nothing if there are neither. */
 export function jobsText(
   jobs: readonly (JobState & { readonly condition: string })[],
-  schedules: readonly SchedulesState[],
+  schedules: readonly (SchedulesState & { readonly condition: string })[],
 ): string {
-  const plans = schedules.map(({ path, planCount, failedCount }) => [
-    path,
-    String(planCount),
-    String(failedCount),
-  ])
+  const plans = schedules.map((one) => {
+    const counts = [one.planCount, one.failedCount, one.skippedCount, one.pausedCount]
+    return [one.path, ...counts.map(String), timeText(one.nextMs), one.condition]
+  })
   const tables = [
     [['JOB', 'CONDITION', 'LAST RUN', 'BY', 'BEGAN', 'NEXT', 'ERROR'], jobs.map(rowOf)],
-    [['STORED PLANS', 'COUNT', 'FAILED'], plans],
+    [['STORED PLANS', 'COUNT', 'FAILED', 'SKIPPED', 'PAUSED', 'NEXT', 'CONDITION'], plans],
   ] as const
   const shown = tables.filter(([, rows]) => rows.length > 0)
   return shown.map(([heading, rows]) => tableOf(rows, heading)).join('\n')
@@ -31,13 +30,13 @@ export function jobsText(
 
 /** Returns the table of stored plans. */
 export function plansText(plans: readonly StoredPlan[], hasHeading: boolean): string {
-  const rows = plans.map(({ key, when, timeZone, nextAt, lastRun }) => [
+  const rows = plans.map(({ key, when, timeZone, nextAt, lastRun, skippedAt, isPaused }) => [
     key,
     [whenText(when), timeZone ?? []].flat().join(' '),
     lastRun?.state ?? 'idle',
     timeText(lastRun?.startedAt.getTime()),
-    timeText(nextAt?.getTime()),
-    errorText(lastRun?.error),
+    isPaused ? 'paused' : timeText(nextAt?.getTime()),
+    skippedText(skippedAt?.getTime()) ?? errorText(lastRun?.error),
   ])
   return tableOf(
     rows,
@@ -53,7 +52,12 @@ function whenText(when: StoredPlan['when']): string {
 function rowOf(job: JobState & { readonly condition: string }): readonly string[] {
   const { path, condition, state, by, startedMs, attempt, attempts, error } = job
   const last = attempts > 1 ? `${state} ${String(attempt)}/${String(attempts)}` : state
-  return [path, condition, last, by || '-', timeText(startedMs), nextText(job), errorText(error)]
+  const trouble = skippedText(job.skippedMs) ?? errorText(error)
+  return [path, condition, last, by || '-', timeText(startedMs), nextText(job), trouble]
+}
+
+function skippedText(ms: number | undefined): string | undefined {
+  return ms === undefined ? undefined : `skipped its run of ${timeText(ms)}`
 }
 
 function nextText({ requestedMs, pausedMs, retryMs, nextMs }: JobState): string {
@@ -66,12 +70,12 @@ export function historyText(records: readonly JobRecord[]): string {
   if (records.length === 0) return 'the job has not run yet\n'
   const rows = records.map((record) => {
     const { plannedAt, isManual, attempt, state, by, startedAt, endedAt, error } = record
-    const tookMs = endedAt && endedAt.getTime() - startedAt.getTime()
+    const tookMs = attempt === 0 ? undefined : endedAt && endedAt.getTime() - startedAt.getTime()
     return [
       timeText(startedAt.getTime()),
       isManual ? 'request' : timeText(plannedAt.getTime()),
-      String(attempt),
-      state,
+      attempt === 0 ? '-' : String(attempt),
+      record.skipped === undefined ? state : 'skipped',
       tookMs === undefined ? '-' : `${(tookMs / 1_000).toFixed(1)} s`,
       by,
       errorText(error),

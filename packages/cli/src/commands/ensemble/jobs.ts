@@ -1,5 +1,5 @@
 /** `conclave jobs`: lists the jobs of `schedule`, starts and pauses one, and shows its history; lists stored plans. */
-import type { JobState, Overview, Place } from 'conclave/recipes'
+import type { JobControl, JobState, Overview, Place, PlanControl } from 'conclave/recipes'
 import { suggestion, UsageError } from '../../configuration/usage.ts'
 import { wallMs } from '../../frame/clock.ts'
 import { defineCommand, type Invocation } from '../../frame/command.ts'
@@ -7,7 +7,7 @@ import { exitCodes } from '../../frame/exit-codes.ts'
 import { jsonLine, onOneLine } from '../../text/printable.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
 import { historyText, jobsText, plansText } from './job-tables.ts'
-import { asFarAsRead, readOverview } from './read-overview.ts'
+import { asFarAsRead, findPlace, readOverview } from './read-overview.ts'
 
 const operations = {
   run: { method: 'runNow', done: 'requested' },
@@ -17,11 +17,18 @@ const operations = {
 const verbs = [...Object.keys(operations), 'remove', 'history', 'plans']
 /** Plans are printed page by page, because there can be many. */
 const plansPerPage = 1_000
+const jobKind = { what: 'job', command: 'jobs', listOf: scheduledIn }
 
 export const jobs = defineCommand({
   name: 'jobs',
   about: 'Lists scheduled jobs, runs, pauses or removes one, or shows its history',
   form: '[run|pause|resume|remove|history|plans] [PATH]',
+  flags: {
+    key: {
+      value: 'KEY',
+      about: 'operate this stored plan; PATH is then that of a function of app.schedules',
+    },
+  },
   details: `Without a verb, it lists the jobs below PATH, those in trouble first. With a verb, PATH is that of a job, or its name if no
 other job has it. run only stores the request: a process that schedules the job begins the run, also if the job is paused.
 remove deletes the record of a job that no process schedules any more.
@@ -33,22 +40,25 @@ plans lists the stored plans of a function of app.schedules.`,
     'jobs history invoices',
     'jobs remove old-report',
     'jobs plans tenant-report',
+    'jobs run tenant-report --key acme',
     `jobs --json | jq -r 'select(.condition != "ok") | .path'`,
   ],
   isWriting: true,
   async run(invocation) {
-    const { values, ensemble, limits, screen, isJson } = invocation
+    const { values, flags, limits, screen, isJson } = invocation
     const [verb = '/', given] = values
+    if (flags.key !== undefined && (given === undefined || verb === 'plans')) {
+      throw new UsageError('--key goes with run, pause, resume, remove and history')
+    }
     if (given === undefined && verb.startsWith('/')) return list(invocation, pathFrom(verb))
     if (given === undefined || !verbs.includes(verb)) {
       const similar = verbs.includes(verb) ? '' : suggestion(verb, verbs)
       throw new UsageError(`write jobs /PATH, or jobs ${verbs.join('|')} JOB${similar}`)
     }
     if (verb === 'plans') return listStored(invocation, given)
-    const path = await findPath(invocation, given, 'job', scheduledIn)
-    if (verb === 'remove') return remove(invocation, path)
-    const { JobControl } = await import('conclave/recipes')
-    const control = new JobControl(await ensemble.session(), path)
+    const control = await controlOf(invocation, given, flags.key)
+    const { path } = control
+    if (verb === 'remove') return remove(invocation, control)
     if (verb === 'history') {
       const records = await control.history(limits)
       await screen.write(isJson ? records.map(jsonLine).join('') : historyText(records))
@@ -61,6 +71,30 @@ plans lists the stored plans of a function of app.schedules.`,
   },
 })
 
+/** Returns the control of a job, or of a stored plan. Throws if there is none. */
+async function controlOf(
+  invocation: Invocation,
+  given: string,
+  key: string | undefined,
+): Promise<JobControl | PlanControl> {
+  const recipes = await import('conclave/recipes')
+  if (key === undefined) {
+    const { path } = await findPlace(invocation, given, jobKind)
+    return new recipes.JobControl(await invocation.ensemble.session(), path)
+  }
+  const { path } = await findPlans(invocation, given)
+  const control = new recipes.PlanControl(await invocation.ensemble.session(), path, key)
+  if ((await control.get(invocation.limits)) !== undefined) return control
+  throw new UsageError(
+    onOneLine(`${path} has no plan ${key}; conclave jobs plans ${path} lists them`),
+  )
+}
+
+function findPlans(invocation: Invocation, given: string): Promise<Place> {
+  const what = 'function with stored plans'
+  return findPlace(invocation, given, { what, command: 'jobs', listOf: (one) => one.schedules })
+}
+
 async function list(invocation: Invocation, path: string): Promise<undefined> {
   const { screen, isJson } = invocation
   const { jobCondition, troubledFirst } = await import('conclave/recipes')
@@ -70,7 +104,7 @@ async function list(invocation: Invocation, path: string): Promise<undefined> {
     return { ...job, condition: jobCondition(job, nowMs) }
   })
   const stored = found.schedules.map((one) => {
-    return { ...one, kind: 'schedules', condition: one.failedCount > 0 ? 'failed' : 'ok' }
+    return { ...one, kind: 'schedules', condition: jobCondition(one, nowMs) }
   })
   const text = jobsText(listed, stored) || `there are no jobs${asFarAsRead(found)}\n`
   await screen.write(isJson ? [...listed, ...stored].map(jsonLine).join('') : text)
@@ -79,12 +113,7 @@ async function list(invocation: Invocation, path: string): Promise<undefined> {
 
 async function listStored(invocation: Invocation, given: string): Promise<undefined> {
   const { ensemble, limits, screen, isJson } = invocation
-  const path = await findPath(
-    invocation,
-    given,
-    'function with stored plans',
-    (one) => one.schedules,
-  )
+  const { path } = await findPlans(invocation, given)
   const { listPlans } = await import('conclave/recipes')
   const session = await ensemble.session()
   let after: string | undefined
@@ -102,16 +131,20 @@ async function listStored(invocation: Invocation, given: string): Promise<undefi
   return undefined
 }
 
-/** Deletes the record and the history of a job. A process that still schedules it creates them again. */
-async function remove(invocation: Invocation, path: string): Promise<number | undefined> {
+/** Deletes a stored plan, or the record and the history of a job. A process that still schedules that creates them again. */
+async function remove(
+  invocation: Invocation,
+  control: JobControl | PlanControl,
+): Promise<number | undefined> {
   const { ensemble, limits, screen, isJson } = invocation
+  const { path } = control
   const session = await ensemble.session()
-  // The version changes when a run begins.
+  // The version of a job changes when a run begins.
   const { version } = (await session.get(path, { ...limits, read: 'linearizable' })).stat
-  const job = (await readOverview(invocation, path)).jobs.find((one) => one.path === path)
-  if (job?.state === 'running') {
+  const running = (await control.history(limits)).find(({ state }) => state === 'running')
+  if (running !== undefined) {
     screen.note(
-      onOneLine(`conclave: ${job.by} is running ${path}: stop the job in the service first`),
+      onOneLine(`conclave: ${running.by} is running ${path}: wait, or stop it in the service`),
     )
     return exitCodes.refused
   }
@@ -124,38 +157,4 @@ async function remove(invocation: Invocation, path: string): Promise<number | un
 
 function scheduledIn({ jobs: all }: Overview): readonly JobState[] {
   return all.filter(({ kind }) => kind === 'schedule')
-}
-
-/** Returns the path of the `what` with this path or name. Throws unless there is exactly one. */
-async function findPath(
-  invocation: Invocation,
-  given: string,
-  what: string,
-  listOf: (found: Overview) => readonly Place[],
-): Promise<string> {
-  const isPath = given.startsWith('/')
-  const wanted = isPath ? pathFrom(given) : given
-  const found = await readOverview(invocation, isPath ? wanted : '/')
-  const all = listOf(found)
-  const paths = all
-    .filter((one) => (isPath ? one.path : one.name) === wanted)
-    .map(({ path }) => path)
-  const [path, other] = paths
-  if (path === undefined) {
-    const similar = suggestion(
-      given,
-      all.map(({ name }) => name),
-    )
-    throw new UsageError(
-      onOneLine(
-        `there is no ${what} ${given}${asFarAsRead(found)}${similar}; conclave jobs lists them`,
-      ),
-    )
-  }
-  if (isPath || (other === undefined && found.isComplete)) return path
-  throw new UsageError(
-    onOneLine(
-      `more than one ${what} can have the name ${given}; pass its path: ${paths.join(', ')}`,
-    ),
-  )
 }

@@ -1,10 +1,10 @@
-/** `conclave locks`: who has which lock, leads, runs a job, or has partitions. */
+/** `conclave locks`: who has which lock, leads, runs a job, or has partitions. `conclave unlock` frees a lock. */
 import type { JobState, LockState, Overview, PartitionsState } from 'conclave/recipes'
 import { defineCommand } from '../../frame/command.ts'
-import { jsonLine, tableOf, timeText } from '../../text/printable.ts'
+import { jsonLine, onOneLine, tableOf, timeText } from '../../text/printable.ts'
 import { zxidText } from '../../text/znode-text.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
-import { asFarAsRead, readOverview } from './read-overview.ts'
+import { asFarAsRead, findPlace, readOverview } from './read-overview.ts'
 
 export const locks = defineCommand({
   name: 'locks',
@@ -20,6 +20,32 @@ export const locks = defineCommand({
     const { values, screen, isJson } = invocation
     const found = await readOverview(invocation, pathFrom(values[0] ?? '/'))
     await screen.write(isJson ? jsonLine({ ...found, zxid: zxidText(found.zxid) }) : textOf(found))
+    return undefined
+  },
+})
+
+export const unlock = defineCommand({
+  name: 'unlock',
+  about: 'Takes a lock from a holder that hangs',
+  form: 'LOCK',
+  details: `LOCK is the name that a service uses, or the path. The signal of the holder aborts, and the next in line gets the lock at once:
+only the fencing token keeps out a holder that goes on. All readers of a read/write lock lose it.`,
+  examples: ['unlock invoice/7', 'unlock /locks/backup'],
+  isWriting: true,
+  async run(invocation) {
+    const { values, ensemble, limits, screen, isJson } = invocation
+    const { path, layout } = await findPlace(invocation, values[0] ?? '', {
+      what: 'held lock',
+      command: 'locks',
+      listOf: (found) =>
+        found.locks.filter(({ kind }) => kind === 'lock' || kind === 'read-write-lock'),
+    })
+    const { Lock } = await import('conclave/recipes')
+    const holders = await new Lock(await ensemble.session(), path, { layout }).forceRelease(limits)
+    const from = holders.map(({ id }) => id)
+    const text =
+      from.length === 0 ? `${path} was free already` : `took ${path} from ${from.join(', ')}`
+    await screen.write(isJson ? jsonLine({ path, from }) : `${onOneLine(text)}\n`)
     return undefined
   },
 })

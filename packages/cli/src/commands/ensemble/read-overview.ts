@@ -1,8 +1,10 @@
-/** Reads what the recipes have written, for `jobs` and `locks`, and says what it could not read. */
-import type { Overview } from 'conclave/recipes'
+/** Reads what the recipes have written, for `jobs`, `locks` and `unlock`, and says what it could not read. */
+import type { Overview, Place } from 'conclave/recipes'
+import { suggestion, UsageError } from '../../configuration/usage.ts'
 import type { Invocation } from '../../frame/command.ts'
 import { whileAnswered } from '../../frame/silence.ts'
 import { onOneLine } from '../../text/printable.ts'
+import { pathFrom } from '../znodes/walk-flags.ts'
 
 /** The most that `overview` takes. It keeps nothing of znodes that no recipe has written. */
 const maxZnodes = 10_000_000
@@ -35,4 +37,41 @@ export async function readOverview(
 /** Returns the end of a sentence that says that there is nothing. */
 export function asFarAsRead({ isComplete, unreadable }: Overview): string {
   return isComplete && unreadable.length === 0 ? '' : ' in the znodes that could be read'
+}
+
+/** What people can name, the command that lists it, and where an overview has it. */
+interface Kind<P extends Place> {
+  readonly what: string
+  readonly command: string
+  readonly listOf: (found: Overview) => readonly P[]
+}
+
+/** Returns the one of this kind with this path or name. Throws unless there is exactly one. */
+export async function findPlace<P extends Place>(
+  invocation: Invocation,
+  given: string,
+  { what, command, listOf }: Kind<P>,
+): Promise<P> {
+  const isPath = given.startsWith('/')
+  const wanted = isPath ? pathFrom(given) : given
+  const found = await readOverview(invocation, isPath ? wanted : '/')
+  const all = listOf(found)
+  const places = all.filter((one) => (isPath ? one.path : one.name) === wanted)
+  const [place, other] = places
+  if (place === undefined) {
+    const similar = suggestion(
+      given,
+      all.map(({ name }) => name),
+    )
+    throw new UsageError(
+      onOneLine(
+        `there is no ${what} ${given}${asFarAsRead(found)}${similar}; conclave ${command} lists them`,
+      ),
+    )
+  }
+  if (isPath || (other === undefined && found.isComplete)) return place
+  const paths = places.map(({ path }) => path).join(', ')
+  throw new UsageError(
+    onOneLine(`more than one ${what} can have the name ${given}; pass its path: ${paths}`),
+  )
 }

@@ -1,9 +1,9 @@
 /** Changes a znode or a job for somebody who has used a form. Each change has a session of its own. */
 import { CoordinationError } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { JobControl } from '@conclave/recipes'
+import { JobControl, PlanControl } from '@conclave/recipes'
 import { readJob } from './job-page.ts'
-import { jobHref, znodeHref } from './links.ts'
+import { jobHref, plansHref, znodeHref } from './links.ts'
 import type { TreeReader } from './tree-reader.ts'
 import { bytesOf } from './znode-value.ts'
 
@@ -35,6 +35,10 @@ export async function change(tree: TreeReader, form: URLSearchParams): Promise<s
     case 'runNow':
     case 'pause':
     case 'resume':
+      if (form.has('key')) {
+        await new PlanControl(session, path, field('key'))[action](call)
+        return plansHref(path, { key: field('key') })
+      }
       // The record of a function that runs once looks like that of a job.
       await readJob(session, path)
       await new JobControl(session, path)[action](call)

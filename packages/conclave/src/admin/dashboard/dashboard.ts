@@ -20,10 +20,10 @@ import { authOption, type ConnectOptions } from '../../session/remote/connect-op
 import { change, changeProblem } from './changes.ts'
 import { askedByFetch, askedByNode, responseOf, send, type Answer, type Asked } from './exchange.ts'
 import { contentSecurityPolicy, mainPart, wholePage } from './frame.ts'
-import { jobPage } from './job-page.ts'
+import { jobPage, type JobQuery } from './job-page.ts'
 import { html, type Markup } from './markup.ts'
 import { eventSection, overviewPage } from './overview-page.ts'
-import { plansPage } from './plans-page.ts'
+import { planPage, plansPage } from './plans-page.ts'
 import { RecentEvents } from './recent-events.ts'
 import { TreeReader, type Proofs } from './tree-reader.ts'
 import { capitalized } from './words.ts'
@@ -159,9 +159,12 @@ class Pages {
     // It knows nothing of the present: neither of other peers nor of locks.
     if (this.#isClosed) return eventSection(this.#events.with((await this.#status()).lostSessions))
     if (path !== null) return this.#znode(path, query)
-    const [job, plans] = [query.get('job'), query.get('plans')]
+    const [job, plans, key] = [query.get('job'), query.get('plans'), query.get('key')]
     try {
-      if (job !== null) return await this.#job(job, query)
+      if (job !== null) return await jobPage(await this.#tree.session(), this.#jobQuery(job, query))
+      if (plans !== null && key !== null) {
+        return await planPage(await this.#tree.session(), key, this.#jobQuery(plans, query))
+      }
       if (plans !== null) return await this.#plans(plans, query.get('after') ?? undefined)
     } catch (error) {
       return html`<p class="notice bad">${capitalized(messageOf(error))}.</p>`
@@ -169,10 +172,8 @@ class Pages {
     return this.#overview(query, isPart)
   }
 
-  async #job(path: string, query: URLSearchParams): Promise<Markup> {
-    const session = await this.#tree.session()
-    const nowMs = this.#clock.wallMs()
-    return jobPage(session, { path, query, isWritable: this.#isWritable, nowMs })
+  #jobQuery(path: string, query: URLSearchParams): JobQuery {
+    return { path, query, isWritable: this.#isWritable, nowMs: this.#clock.wallMs() }
   }
 
   async #plans(path: string, after: string | undefined): Promise<Markup> {

@@ -37,7 +37,6 @@ export async function jobPage(
 ): Promise<Markup> {
   const job = await readJob(session, path)
   const history = await new JobControl(session, path).history({ timeoutMs })
-  const { shown, links } = paged(history, pageSize, query, 'attempts')
   return html`
     <section>
       <h2 class="title">${job.name} <span class="count">${job.group}</span></h2>
@@ -46,32 +45,50 @@ export async function jobPage(
         <span>next: ${nextTime(job, nowMs)}</span>
         <span>${znodeLink(path, 'znode')}</span>
       </p>
-      ${isWritable && buttons(job)}
+      ${isWritable && buttons({ znode: path }, job.pausedMs !== undefined)}
     </section>
-    <section id="attempts">
-      <h2>Attempts ${history.length > 0 && html`<span class="count">${history.length}</span>`}</h2>
-      ${
-        history.length === 0
-          ? html`<p class="empty">This job has not run yet.</p>`
-          : [timeline(history, nowMs), attemptTable(shown, nowMs), links]
-      }
-    </section>
+    ${attempts(history, query, nowMs)}
   `
 }
 
-function buttons({ path, pausedMs }: JobState): Markup {
+/** Returns the timeline and the table of the attempts of a job or a stored plan. */
+export function attempts(
+  history: readonly JobRecord[],
+  query: URLSearchParams,
+  nowMs: number,
+): Markup {
+  const { shown, links } = paged(history, pageSize, query, 'attempts')
+  return html`<section id="attempts">
+    <h2>Attempts ${history.length > 0 && html`<span class="count">${history.length}</span>`}</h2>
+    ${
+      history.length === 0
+        ? html`<p class="empty">This job has not run yet.</p>`
+        : [timeline(history, nowMs), attemptTable(shown, nowMs), links]
+    }
+  </section>`
+}
+
+/** Returns the buttons of the job at `znode`, or of its stored plan with this `key`. */
+export function buttons(
+  job: { readonly znode: string; readonly key?: string },
+  isPaused: boolean,
+): Markup {
   // `data-own` changes with the action: a form that somebody has used is replaced only then.
   const button = (action: string, words: string): Markup =>
-    html`<form class="change" data-own="${action} ${path}">
-      ${hidden({ action, znode: path })} <button>${words}</button> <output></output>
+    html`<form class="change" data-own="${action} ${job.znode}">
+      ${hidden({ action, ...job })} <button>${words}</button> <output></output>
     </form>`
   return html`<div class="buttons">
     ${button('runNow', 'Run now')}
-    ${pausedMs === undefined ? button('pause', 'Pause') : button('resume', 'Resume')}
+    ${isPaused ? button('resume', 'Resume') : button('pause', 'Pause')}
   </div>`
 }
 
-function tookMs({ state, startedAt, endedAt }: JobRecord, nowMs: number): number | undefined {
+function tookMs(
+  { state, startedAt, endedAt, skipped }: JobRecord,
+  nowMs: number,
+): number | undefined {
+  if (skipped !== undefined) return undefined
   const endedMs = state === 'running' ? nowMs : endedAt?.getTime()
   return endedMs === undefined ? undefined : Math.max(0, endedMs - startedAt.getTime())
 }
@@ -84,7 +101,10 @@ function timeline(history: readonly JobRecord[], nowMs: number): Markup {
     const ms = tookMs(record, nowMs)
     const height = Math.round(from + ((upTo - from) * (ms ?? 0)) / longestMs)
     const box = html`x="${at * barStep}" y="${upTo - height}" width="${barStep - 3}"`
-    const title = [record.state, ms !== undefined && `, ${duration(ms)}`]
+    const title = [
+      record.skipped ? 'skipped' : record.state,
+      ms !== undefined && `, ${duration(ms)}`,
+    ]
     return html`<rect class="${tones[record.state]}" ${box} height="${height}" rx="2">
       <title>${title}${record.error && `: ${record.error.message.slice(0, 200)}`}</title>
     </rect>`
@@ -127,7 +147,7 @@ function attemptRow(record: JobRecord, nowMs: number): Markup {
       <small>${cause}${attempt > 1 && `, attempt ${attempt}`}</small>
     </td>
     <td data-label="Result">
-      <span class="badge ${tones[state]}">${state}</span>
+      <span class="badge ${tones[state]}">${record.skipped ? 'skipped' : state}</span>
       ${error && html`<small class="bad">${error.name}: ${error.message}</small>`}
     </td>
     ${cell('Took', ms !== undefined && duration(ms))} ${cell('Where', by)}

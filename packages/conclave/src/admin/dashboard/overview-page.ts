@@ -1,5 +1,12 @@
 /** The first page: the state of the ensemble, who has what, and what has happened. */
-import { troubledFirst, type Member, type Overview, type PartitionsState } from '@conclave/recipes'
+import {
+  jobCondition,
+  troubledFirst,
+  type Member,
+  type Overview,
+  type PartitionsState,
+  type SchedulesState,
+} from '@conclave/recipes'
 import type { OtherEnsemble, Status } from '../../peer/peer.ts'
 import { jobRows, lockRows } from './overview-rows.ts'
 import { paged } from './paging.ts'
@@ -82,9 +89,10 @@ function treeSections(overview: Overview, { status, query, nowMs, readMs }: Over
     isShown(path, name, ...[...owners, ...waiters].map((one) => one.name)),
   )
   const jobs = overview.jobs.filter(({ path, name, by }) => isShown(path, name, by))
+  const isWell = (one: SchedulesState): boolean => jobCondition(one, nowMs) === 'ok'
   const schedules = overview.schedules
     .filter(({ path, name }) => isShown(path, name))
-    .toSorted((a, b) => Number(b.failedCount > 0) - Number(a.failedCount > 0))
+    .toSorted((a, b) => Number(isWell(a)) - Number(isWell(b)))
   const partitions = overview.partitions.filter(({ path, name, members }) =>
     isShown(path, name, ...members.map((one) => one.name)),
   )
@@ -107,7 +115,7 @@ function treeSections(overview: Overview, { status, query, nowMs, readMs }: Over
     ${finder(overview, filter, status.ready, readMs)} ${isPartial(overview) && leftOut(overview)}
     ${list(lists.locks, byUrgency(locks), (shown) => lockRows(shown, nowMs))}
     ${list(lists.jobs, troubledFirst(jobs, nowMs), (shown) => jobRows(shown, nowMs))}
-    ${schedules.length > 0 && list(lists.schedules, schedules, schedulesRows)}
+    ${schedules.length > 0 && list(lists.schedules, schedules, (shown) => schedulesRows(shown, nowMs))}
     ${partitions.length > 0 && list(lists.partitions, unservedFirst(partitions), (shown) => shown.map(partitionRow))}
     ${list(lists.members, members, groupTables)}
   `

@@ -135,8 +135,9 @@ export function resultBadge({ state, attempt, attempts }: JobState): Markup {
 export function nextTime(job: JobState, nowMs: number): Content {
   const { kind, state, pausedMs, requestedMs, retryMs } = job
   if (kind === 'once') return state === 'done' && 'never again'
-  const dueMs = retryMs ?? job.nextMs
-  const delay = delays[jobCondition(job, nowMs)]
+  const dueMs = job.skippedMs ?? retryMs ?? job.nextMs
+  const isSkipped = job.skippedMs !== undefined && pausedMs === undefined
+  const delay = isSkipped ? 'skipped: it was too late' : delays[jobCondition(job, nowMs)]
   const time =
     dueMs === undefined ? 'unknown' : moment(dueMs, dueMs - nowMs < hourMs ? 'seconds' : 'minutes')
   return [

@@ -1,6 +1,7 @@
-/** Stored plans: their table on the first page, and the page with the plans of one function. */
-import type { Session } from '@conclave/core'
-import { listPlans, type SchedulesState, type StoredPlan } from '@conclave/recipes'
+/** Stored plans: their table on the first page, the page with the plans of one function, and that of one plan. */
+import { CoordinationError, type Session } from '@conclave/core'
+import { listPlans, PlanControl, type SchedulesState, type StoredPlan } from '@conclave/recipes'
+import { attempts, buttons, type JobQuery } from './job-page.ts'
 import { plansHref } from './links.ts'
 import { cell, html, moment, type Content, type Markup } from './markup.ts'
 import { tones } from './overview-rows.ts'
@@ -10,33 +11,68 @@ const timeoutMs = 5_000
 const pageSize = 25
 /** A scheduled time that has not begun after this time is overdue. */
 const overdueMs = 60_000
+const planHeadings = ['Key', 'Last result', 'Began', 'Where', 'Next']
 
 /** Returns the table of the functions with stored plans. */
-export function schedulesRows(all: readonly SchedulesState[]): Markup {
+export function schedulesRows(all: readonly SchedulesState[], nowMs: number): Markup {
+  const badge = (count: number, word: string, tone: string): Content =>
+    count > 0 && html`<span class="badge ${tone}">${count} ${word}</span> `
   const rows = all.map(
-    ({ name, group, path, planCount, failedCount }) =>
+    ({ name, group, path, planCount, failedCount, skippedCount, pausedCount, nextMs }) =>
       html`<tr>
         <td><a href="${plansHref(path)}">${name}</a> <small>${group}</small></td>
-        ${cell('Plans', counted(planCount, 'plan'))}
-        ${cell('Failed', failedCount > 0 && html`<span class="badge bad">${failedCount} failed</span>`)}
+        ${cell('Plans', [counted(planCount, 'plan'), ' ', badge(pausedCount, 'paused', 'warning')])}
+        ${cell('Last runs', failedCount + skippedCount > 0 && [badge(failedCount, 'failed', 'bad'), badge(skippedCount, 'skipped', 'bad')])}
+        ${cell('Next', dueTime(nextMs, nowMs))}
       </tr>`,
   )
-  return table(['Name', 'Plans', 'Last runs'], rows)
+  return table(['Name', 'Plans', 'Last runs', 'Next'], rows)
 }
 
-/** Reads a page of the plans. The first page begins with those that have failed. */
+/** Reads one plan and returns its page. Rejects if there is none. */
+export async function planPage(
+  session: Session,
+  key: string,
+  { path, query, isWritable, nowMs }: JobQuery,
+): Promise<Markup> {
+  const control = new PlanControl(session, path, key)
+  const [plan, history] = await Promise.all([
+    control.get({ timeoutMs }),
+    control.history({ timeoutMs }),
+  ])
+  if (plan === undefined)
+    throw new CoordinationError('NO_NODE', `there is no plan ${key} at ${path}`)
+  return html`
+    <section>
+      <h2 class="title">${key} <a class="count" href="${plansHref(path)}">${path}</a></h2>
+      ${table(planHeadings, planRow(path, plan, nowMs))}
+      ${isWritable && buttons({ znode: path, key }, plan.isPaused)}
+    </section>
+    ${attempts(history, query, nowMs)}
+  `
+}
+
+/** Reads a page of the plans. The first page begins with those that have failed or were skipped. */
 export async function plansPage(
   session: Session,
-  { name, group, path, planCount, failedCount, failed }: SchedulesState,
+  { name, group, path, planCount, failedCount, failed, skippedCount, skipped }: SchedulesState,
   after: string | undefined,
   nowMs: number,
 ): Promise<Markup> {
   const { plans, next } = await listPlans(session, path, { after, limit: pageSize, timeoutMs })
-  const failures = failed.map(
-    ({ key, error }) =>
+  const lost = [
+    ...failed.map(
+      ({ key, error }) =>
+        [key, error === undefined ? 'interrupted' : `${error.name}: ${error.message}`] as const,
+    ),
+    ...skipped.map((key) => [key, 'skipped'] as const),
+  ]
+  const lostCount = failedCount + skippedCount
+  const failures = lost.map(
+    ([key, reason]) =>
       html`<tr>
-        <td>${key}</td>
-        ${cell('Error', error === undefined ? 'interrupted' : `${error.name}: ${error.message}`)}
+        <td>${planLink(path, key)}</td>
+        ${cell('Error', reason)}
       </tr>`,
   )
   return html`
@@ -45,13 +81,11 @@ export async function plansPage(
     </section>
     ${
       after === undefined &&
-      failedCount > 0 &&
+      lostCount > 0 &&
       html`<section>
         <h2>
           Failed
-          <span class="count"
-            >${failed.length < failedCount && `${failed.length} of `}${failedCount}</span
-          >
+          <span class="count">${lost.length < lostCount && `${lost.length} of `}${lostCount}</span>
         </h2>
         ${table(['Key', 'Error'], failures)}
       </section>`
@@ -59,8 +93,8 @@ export async function plansPage(
     <section>
       <h2>Plans <span class="count">${planCount}</span></h2>
       ${table(
-        ['Key', 'Last result', 'Began', 'Where', 'Next'],
-        plans.map((plan) => planRow(plan, nowMs)),
+        planHeadings,
+        plans.map((plan) => planRow(path, plan, nowMs)),
       )}
       <nav class="pages" aria-label="Pages of plans">
         ${after !== undefined && html`<a href="${plansHref(path)}">← First</a>`}
@@ -70,7 +104,17 @@ export async function plansPage(
   `
 }
 
-function planRow({ key, when, timeZone, nextAt, lastRun }: StoredPlan, nowMs: number): Markup {
+function planLink(path: string, key: string): Markup {
+  return html`<a href="${plansHref(path, { key })}">${key}</a>`
+}
+
+function dueTime(ms: number | undefined, nowMs: number): Content {
+  if (ms === undefined) return undefined
+  return [moment(ms), nowMs - ms > overdueMs && html` <small class="warning">overdue</small>`]
+}
+
+function planRow(path: string, plan: StoredPlan, nowMs: number): Markup {
+  const { key, when, timeZone, nextAt, lastRun, skippedAt, isPaused } = plan
   const { state, error, startedAt, by } = lastRun ?? {}
   const times =
     typeof when === 'string'
@@ -78,16 +122,15 @@ function planRow({ key, when, timeZone, nextAt, lastRun }: StoredPlan, nowMs: nu
       : when instanceof Date
         ? 'once'
         : `every ${duration(when.everyMs)}`
-  const nextMs = nextAt?.getTime()
-  const isOverdue = nowMs - (nextMs ?? nowMs) > overdueMs
   return html`<tr>
-    <td>${key} <small>${times} ${timeZone}</small></td>
+    <td>${planLink(path, key)} <small>${times} ${timeZone}</small></td>
     <td data-label="Last result">
       <span class="badge ${tones[state ?? 'idle']}">${state ?? 'not run yet'}</span>
       ${error && html`<small class="bad">${error.name}: ${error.message.slice(0, 200)}</small>`}
+      ${skippedAt && html`<small class="bad">skipped its run of ${moment(skippedAt.getTime())}</small>`}
     </td>
     ${cell('Began', startedAt && moment(startedAt.getTime(), 'seconds'))} ${cell('Where', by)}
-    ${cell('Next', nextMs !== undefined && [moment(nextMs), isOverdue && html` <small class="warning">overdue</small>`])}
+    ${cell('Next', isPaused ? html`<span class="badge warning">paused</span>` : dueTime(nextAt?.getTime(), nowMs))}
   </tr>`
 }
 

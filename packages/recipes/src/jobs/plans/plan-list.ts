@@ -128,9 +128,9 @@ export function storedPlanOf<Data>(
   path: string,
   reading: PlanReading,
   record: PlanRecord,
+  times = timesOf(reading),
 ): StoredPlan<Data> {
   const { when, timeZone, data, pausedMs } = reading.plan
-  const times = timesOf(reading)
   const { stored, coveredMs, skippedMs } = progressOf(reading, record, times)
   const retryMs = retryMsOf(stored)
   const isPaused = pausedMs !== undefined
