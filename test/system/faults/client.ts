@@ -1,4 +1,5 @@
 /** A session that records its calls, their answers and times. */
+import assert from 'node:assert/strict'
 import { CoordinationError, type Session, type Stat } from 'conclave'
 import {
   textOfData,
@@ -71,6 +72,24 @@ export class Client {
       }
     } catch (error) {
       // The session or its peer has ended.
+      if (!(error instanceof CoordinationError)) throw error
+    }
+  }
+
+  /**
+   * The same over a socket, where a znode that changes fast is reported once, with its last state. So the events are no
+   * copy of the log. Throws if those of one znode go back.
+   */
+  async watchStates(path: string): Promise<void> {
+    const zxids = new Map<string, number>()
+    try {
+      for await (const change of this.session.watch(path, { depth: 'subtree' })) {
+        if (change.type === 'snapshot' || change.type === 'gap') continue
+        const before = zxids.get(change.path) ?? 0
+        assert(change.zxid >= before, `W5: ${change.path} was at ${before}, then at ${change.zxid}`)
+        zxids.set(change.path, change.zxid)
+      }
+    } catch (error) {
       if (!(error instanceof CoordinationError)) throw error
     }
   }

@@ -22,6 +22,8 @@ export interface EnsembleShape {
   readonly shim?: boolean
   /** Gives each peer's directory a file system of its own, of this size. Needs root. */
   readonly diskMib?: number
+  /** Lets the services use `share()` instead of `open()`. */
+  readonly shares?: boolean
   readonly valueBytes?: number
   readonly limits?: OpenOptions['limits']
 }
@@ -133,8 +135,9 @@ export class Ensemble {
     dir: string,
     start: number,
   ): ServiceOptions {
-    const { seed, limits, valueBytes = 0 } = this.#options
+    const { seed, limits, valueBytes = 0, shares = false } = this.#options
     return {
+      shares,
       open: {
         ...options,
         dir,

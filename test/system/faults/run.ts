@@ -1,5 +1,5 @@
 /**
- * `npm run faults -- [--smoke] [--soak 15m] [--seed n] [--unprivileged] [scenarios]`: runs three
+ * `npm run faults -- [--smoke] [--soak 15m] [--seed n] [--unprivileged] [--share] [scenarios]`: runs three
  * peers as processes on real disks and sockets, causes faults, and checks every history.
  */
 import { parseArgs } from 'node:util'
@@ -15,6 +15,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     smoke: { type: 'boolean', default: false },
+    share: { type: 'boolean', default: false },
     soak: { type: 'string' },
     seed: { type: 'string' },
     unprivileged: { type: 'boolean', default: false },
@@ -76,6 +77,7 @@ async function runOne({ name, disturb, ...options }: Scenario, seed: number): Pr
   try {
     await runRound({
       ...options,
+      shares: values.share || options.shares === true,
       seed,
       service,
       maxGapMs,

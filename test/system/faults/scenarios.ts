@@ -134,7 +134,7 @@ const diskOfTwo: Disturb = async (ensemble, random) => {
   return []
 }
 
-export const scenarios: readonly Scenario[] = [
+const withOpen: readonly Scenario[] = [
   single('killed', 'leader'),
   single('killed', 'follower'),
   { name: 'killed all', network: 'loopback', disturb: allAtOnce },
@@ -200,6 +200,32 @@ export const scenarios: readonly Scenario[] = [
   },
 ]
 
+/** These also run with `share()`: each kind of fault once. `--share` runs any other one so. */
+const alsoShared = [
+  'killed leader',
+  'killed all',
+  'rolling restart',
+  'stopped leader',
+  'loop-stalled-5s leader',
+  'isolated leader',
+  'flapping follower',
+  'corrupted leader',
+  'sync-refused leader',
+  'sync-stalled follower',
+  'disk-full follower',
+  'clock-ahead leader',
+  'rotten-segment follower',
+  'emptied leader',
+  'snapshots while writes go on',
+]
+
+export const scenarios: readonly Scenario[] = [
+  ...withOpen,
+  ...withOpen
+    .filter(({ name }) => alsoShared.includes(name))
+    .map((one) => ({ ...one, name: `shared: ${one.name}`, shares: true })),
+]
+
 /** The scenarios for CI: each layer once. The acceptance programs also kill leaders. */
 const smoke = [
   'killed all',
@@ -210,6 +236,8 @@ const smoke = [
   'disk-full follower',
   'rotten-segment follower',
   'snapshots while writes go on',
+  'shared: killed all',
+  'shared: isolated leader',
 ]
 
 export function isSmoke({ name }: Scenario): boolean {

@@ -3,10 +3,19 @@
  * records the calls of its clients. Its parent process controls it over IPC. It reports uncaught
  * errors, because a peer must never cause one in its host.
  */
-import { CoordinationError, open, type OpenOptions, type Peer, type Status } from 'conclave'
+import { subscribe } from 'node:diagnostics_channel'
+import {
+  CoordinationError,
+  open,
+  share,
+  type OpenOptions,
+  type Peer,
+  type SharedPeer,
+} from 'conclave'
 import { answerRequests, tell } from '../../support/processes/ipc.ts'
 import { nowMs } from '../../support/processes/waiting.ts'
 import { textOfData } from '@conclave/sim'
+import type { PeerStatus } from './peer-process.ts'
 import { Recorder } from './recorder.ts'
 import { prepare, Workload, type WorkloadOptions } from './workload.ts'
 
@@ -15,6 +24,8 @@ export type EnsembleMember = Exclude<OpenOptions['ensemble'], string>[number]
 
 export interface ServiceOptions {
   readonly open: OpenOptions
+  /** Whether it calls `share()` instead of `open()`. Its sessions then use a socket. */
+  readonly shares: boolean
   readonly workload: WorkloadOptions
   /** The file for the calls of its clients. */
   readonly recording: string
@@ -56,7 +67,7 @@ export interface ZnodeRead {
 const say = (notice: Notice): void => tell(notice)
 const options = JSON.parse(process.argv[2] ?? '{}') as ServiceOptions
 const recorder = new Recorder(options.recording)
-let peer: Peer | undefined
+let peer: Peer | SharedPeer | undefined
 let workload: Workload | undefined
 
 process.on('uncaughtException', (error) => {
@@ -71,27 +82,37 @@ await openPeer()
 
 async function openPeer(): Promise<void> {
   try {
-    peer = await open(options.open)
+    peer = await (options.shares ? share : open)(options.open)
   } catch (error) {
     if (!(error instanceof CoordinationError)) throw error
     say({ type: 'refused', code: error.code, message: error.message })
     return
   }
-  peer.on('failed', ({ code, message }) => say({ type: 'failed', code, message }))
-  say({ type: 'opened', damaged: peer.status().damaged })
+  // A shared peer has no events.
+  subscribe('conclave:peer', (event) => {
+    const { type, error } = event as { readonly type: string; readonly error: CoordinationError }
+    if (type === 'failed') say({ type: 'failed', code: error.code, message: error.message })
+  })
+  say({ type: 'opened', damaged: status().damaged })
 }
 
-function opened(): Peer {
+function status(): PeerStatus {
+  const found = opened().status()
+  if (!('place' in found)) return found
+  const reason = found.failure ?? 'the shared peer does not run'
+  const nothing = { leader: undefined, epoch: 0, lastApplied: 0, digest: '', damaged: undefined }
+  return found.peer ?? { role: 'looking', ready: false, reason, refusals: [], ...nothing }
+}
+
+function opened(): Peer | SharedPeer {
   if (peer === undefined) throw new Error('the peer is not open')
   return peer
 }
 
 async function answer(request: Request): Promise<unknown> {
   switch (request.type) {
-    case 'status': {
-      const status: Status = opened().status()
-      return status
-    }
+    case 'status':
+      return status()
     case 'prepare':
       return prepare(opened(), recorder)
     case 'begin':
@@ -122,7 +143,7 @@ async function answer(request: Request): Promise<unknown> {
   }
 }
 
-async function readAll(host: Peer): Promise<readonly ZnodeRead[]> {
+async function readAll(host: Peer | SharedPeer): Promise<readonly ZnodeRead[]> {
   await using session = await host.session({ timeoutMs: 20_000 })
   await session.sync()
   const found: ZnodeRead[] = []

@@ -6,7 +6,7 @@
  * A client has one outstanding call, so that its history can be checked quickly. Only the client
  * that creates sequential znodes has several.
  */
-import { CoordinationError, type Peer } from 'conclave'
+import { CoordinationError, type Peer, type SharedPeer } from 'conclave'
 import { sleep } from '../../support/processes/waiting.ts'
 import { Client, readKinds, valueOf } from './client.ts'
 import type { CallEntry, HistoryOperation } from '@conclave/sim'
@@ -31,7 +31,7 @@ const impatientMs = 400
 const impatience = 0.1
 const pipelined = 4
 
-export async function prepare(peer: Peer, recorder: Recorder): Promise<void> {
+export async function prepare(peer: Peer | SharedPeer, recorder: Recorder): Promise<void> {
   const client = new Client(await peer.session(), recorder)
   for (const path of [...roots, ...pair]) {
     await client.call({ type: 'create', path, value: 'founded' })
@@ -40,7 +40,7 @@ export async function prepare(peer: Peer, recorder: Recorder): Promise<void> {
 }
 
 export class Workload {
-  readonly #peer: Peer
+  readonly #peer: Peer | SharedPeer
   readonly #recorder: Recorder
   readonly #options: WorkloadOptions
   readonly #clients: Promise<void>[] = []
@@ -48,7 +48,7 @@ export class Workload {
   #isRunning = true
   #lastValue = 0
 
-  constructor(peer: Peer, recorder: Recorder, options: WorkloadOptions) {
+  constructor(peer: Peer | SharedPeer, recorder: Recorder, options: WorkloadOptions) {
     this.#peer = peer
     this.#recorder = recorder
     this.#options = options
@@ -168,7 +168,10 @@ export class Workload {
 
   /** Watches for a while, and reads the same znodes after the events. */
   async #watch(client: Client, random: Random): Promise<void> {
-    const watching = client.watch(++this.#lastValue, '/registers')
+    const watching =
+      'role' in this.#peer
+        ? client.watch(++this.#lastValue, '/registers')
+        : client.watchStates('/registers')
     const until = random.integer(20, 200)
     for (let count = 0; count < until && this.#goesOn() && !client.isOver; count += 1) {
       const path = `/registers/${random.integer(1, registerCount)}`
