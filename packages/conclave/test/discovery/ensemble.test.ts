@@ -156,3 +156,24 @@ test('a change of host under share() is no departure, and the last process leave
   await heir.close()
   await vi.waitFor(() => expect(first!.peer.status().members).toHaveLength(3), { timeout: 5_000 })
 })
+
+test('replicas that discovery lists by host name form an ensemble, and the process is told', async () => {
+  const codes: unknown[] = []
+  const note = ({ code }: Error & { code?: string }): void => void codes.push(code)
+  process.on('warning', note)
+  onTestFinished(() => void process.off('warning', note))
+  const replicas = new Replicas()
+  const discover = (): string[] =>
+    [...replicas.addresses].map((one) => one.replace('127.0.0.1', 'localhost'))
+  const options = [
+    await replicas.next({ discover, bootstrap: 2 }),
+    await replicas.next({ discover, bootstrap: 2 }),
+  ]
+
+  const peers = await Promise.all(options.map(openReplica))
+  await Promise.all(peers.map((peer) => peer.ready()))
+
+  const members = peers[0]!.status().members.map(({ host, role }) => `${role} at ${host}`)
+  expect(members).toEqual(['voter at localhost', 'observer at localhost'])
+  expect(codes).toContain('CONCLAVE_BOOTSTRAP')
+})

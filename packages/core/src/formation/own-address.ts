@@ -28,7 +28,8 @@ export class OwnAddress {
   onProbed(address: MemberAddress, result: ProbeResult, isListed: boolean): void {
     const known = this.#known
     if ('announcement' in result && result.announcement.boot === this.#boot) {
-      if (known?.is !== 'found') this.#known = { address, is: isListed ? 'found' : 'guessed' }
+      const isBetter = known?.is === 'guessed' ? isListed : known?.is !== 'found'
+      if (isBetter) this.#known = { address, is: isListed ? 'found' : 'guessed' }
       return
     }
     if (sameAddress(address, known?.address)) this.#known = { address, is: 'failing' }

@@ -7,6 +7,7 @@ import { Greeting, type GreetingEnd } from './greeting.ts'
 import type { Acquaintance, DiallerHandshake } from '../handshake/handshake.ts'
 import type { Purpose } from '../handshake/hello.ts'
 import type { TransportLimits } from '../limits.ts'
+import type { HostLookups } from './host-lookups.ts'
 import type { PeerTls } from './peer-tls.ts'
 import type { RefusalCode, RefusalFacts } from '../refusal.ts'
 import type { PeerAddress } from '../transport.ts'
@@ -26,6 +27,8 @@ export interface AttemptOptions {
   readonly limits: TransportLimits
   /** `null` to use no TLS. */
   readonly tls: PeerTls | null
+  /** `null` leaves host names to Node.js. */
+  readonly lookups: HostLookups | null
   /** Creates a handshake of an attempt. */
   readonly handshake: (
     socket: Socket,
@@ -96,8 +99,9 @@ export class Attempt {
   #connect(purpose: Purpose): void {
     const { host, port } = this.#peer
     let socket: Socket
+    const lookup = this.#options.lookups?.for(() => !this.#over)
     try {
-      socket = connect({ host, port, ...keepAlive })
+      socket = connect({ host, port, ...keepAlive, ...(lookup && { lookup }) })
     } catch {
       // The port is invalid. The check of the options reports that; here the peer is only out of reach.
       this.#fail()

@@ -21,6 +21,7 @@ import { defaultTransportLimits, maxAnnouncementBytes, type TransportLimits } fr
 import { describeRefusal, type RefusalCode, type RefusalFacts } from '../refusal.ts'
 import { Attempt, type AttemptOptions } from './attempt.ts'
 import type { Connection } from './connection.ts'
+import { hostLookups } from './host-lookups.ts'
 import type { PeerTls } from './peer-tls.ts'
 
 export interface ProberOptions {
@@ -115,6 +116,7 @@ export class Prober {
     return {
       ...this.#time,
       tls,
+      lookups: hostLookups,
       purposes: () => ['probe'],
       nextCounter: () => 0,
       factsOf,

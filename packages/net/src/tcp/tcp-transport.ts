@@ -20,6 +20,7 @@ import { systemClock, type Clock } from '@conclave/runtime'
 import { Codec } from '../codec/codec.ts'
 import type { Connection } from './connection.ts'
 import { keepAlive, type ProvedConnection } from './attempt.ts'
+import { hostLookups } from './host-lookups.ts'
 import { Dialler, type PeerAddresses } from './dialler.ts'
 import { systemEntropy, type RandomBytes } from '../entropy.ts'
 import {
@@ -295,6 +296,7 @@ class TcpTransport implements ListeningTransport {
       random: this.#random,
       limits: this.#limits,
       tls: this.#options.tls ?? null,
+      lookups: this.#options.announce === undefined ? null : hostLookups,
       handshake: (socket, purpose, { counter, failures }) =>
         new DiallerHandshake(this.#self(socket, failures), peer, purpose, counter),
       nextCounter: () => {

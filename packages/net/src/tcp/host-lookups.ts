@@ -1,0 +1,85 @@
+/**
+ * Resolves the host names of connections, one at a time. Node.js has two threads for all lookups of a process, and a lookup
+ * cannot be cancelled. While DNS is silent, each probe would queue another one ahead of those of the application.
+ */
+import dns from 'node:dns'
+import type { LookupFunction } from 'node:net'
+import { systemClock, type Clock } from '@conclave/runtime'
+
+type Callback = Parameters<LookupFunction>[2]
+type Answer = Parameters<Callback>
+
+/** The connections that wait for one name, each with the function that says whether it still does. */
+interface Query {
+  readonly options: dns.LookupOptions
+  readonly waiting: Map<() => boolean, Callback>
+}
+
+/** Once a lookup has taken this long, connections use the last answer for their name. They have a deadline. */
+const slowMs = 1_000
+/** As many as discovery may return. */
+const maxAnswers = 1_000
+
+export class HostLookups {
+  readonly #clock: Pick<Clock, 'nowMs'>
+  readonly #lookUp: LookupFunction
+  /** By name, in the order of their turns. The first one is running. */
+  readonly #queries = new Map<string, Query>()
+  /** The last answer for each name, the oldest first, and whether it was slow. */
+  readonly #answers = new Map<string, { readonly answer: Answer; readonly wasSlow: boolean }>()
+  #begunMs: number | undefined
+
+  constructor(
+    clock: Pick<Clock, 'nowMs'> = systemClock,
+    lookUp: LookupFunction = (host, options, callback) => dns.lookup(host, options, callback),
+  ) {
+    this.#clock = clock
+    this.#lookUp = lookUp
+  }
+
+  /** Returns the option `lookup` for one connection. */
+  for(isWanted: () => boolean): LookupFunction {
+    return (host, options, callback) => {
+      const query: Query = this.#queries.get(host) ?? { options, waiting: new Map() }
+      this.#queries.set(host, query)
+      for (const one of query.waiting.keys()) if (!one()) query.waiting.delete(one)
+      const last = this.#answers.get(host)
+      const isSlow = this.#clock.nowMs() - (this.#begunMs ?? Infinity) > slowMs
+      const isAnswered = last !== undefined && (isSlow || last.wasSlow)
+      // The name is looked up in any case, for the next connection.
+      query.waiting.set(isWanted, isAnswered ? () => undefined : callback)
+      if (isAnswered) queueMicrotask(() => callback(...last.answer))
+      this.#next()
+    }
+  }
+
+  #next(): void {
+    if (this.#begunMs !== undefined) return
+    for (const [host, query] of this.#queries) {
+      if ([...query.waiting.keys()].some((isWanted) => isWanted())) return this.#run(host, query)
+      // Nobody waits for it, so it must not keep the process running.
+      this.#queries.delete(host)
+    }
+  }
+
+  #run(host: string, { options, waiting }: Query): void {
+    const begunMs = this.#clock.nowMs()
+    this.#begunMs = begunMs
+    this.#lookUp(host, options, (...answer) => {
+      const [error] = answer
+      this.#begunMs = undefined
+      this.#queries.delete(host)
+      if (error?.code !== 'EAI_AGAIN') this.#answers.delete(host)
+      if (error === null) {
+        this.#answers.set(host, { answer, wasSlow: this.#clock.nowMs() - begunMs > slowMs })
+      }
+      const [oldest = ''] = this.#answers.keys()
+      if (this.#answers.size > maxAnswers) this.#answers.delete(oldest)
+      for (const callback of waiting.values()) callback(...answer)
+      this.#next()
+    })
+  }
+}
+
+/** For all peers with discovery in this thread. */
+export const hostLookups = new HostLookups()
