@@ -13,9 +13,9 @@ services:
     environment:
       NODE_ENV: production
       # The name of a service resolves to all its running containers, healthy or not.
-      ENSEMBLE: dns://shop:7000
+      # With volumes, the voters need not shrink: any two containers can start again.
+      ENSEMBLE: dns://shop:7000?shrink=false
       SECRET: ${SECRET:?put SECRET into .env}
-      BOOTSTRAP: ${BOOTSTRAP:-true}
     # Without a name, so that each container gets its own. All replicas would share a named volume.
     volumes: [/data]
     healthcheck:

@@ -28,23 +28,14 @@ metadata:
   name: shop
   labels: { app: shop }
 spec:
-  # At least three, also as minReplicas of an autoscaler.
+  # Three survive a crash. Fewer survive only orderly stops.
   replicas: 3
-  # The new pod has the data before an old one is stopped.
-  strategy:
-    type: RollingUpdate
-    rollingUpdate: { maxSurge: 1, maxUnavailable: 0 }
-  # More than the grace period plus replaceAfterMs (15 s). A rollout does not wait for a terminating pod, and one that is
-  # killed without close() keeps its vote for that long.
-  minReadySeconds: 30
   selector:
     matchLabels: { app: shop }
   template:
     metadata:
       labels: { app: shop }
     spec:
-      # close() needs at most 10 s. If your own work needs longer to stop, raise this and minReadySeconds.
-      terminationGracePeriodSeconds: 12
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -62,16 +53,15 @@ spec:
           command: [node, service.mjs]
           env:
             - { name: NODE_ENV, value: production }
-            - { name: ENSEMBLE, value: 'dns://shop-peers:7000' }
+            # Voters are spread over zones. With the node as the zone, they are spread over nodes.
+            - name: NODE_NAME
+              valueFrom:
+                fieldRef: { fieldPath: spec.nodeName }
+            # Add &bootstrap=false after the first deploy: then a loss of all data cannot go unnoticed.
+            - { name: ENSEMBLE, value: 'dns://shop-peers:7000?zone=$(NODE_NAME)' }
             - name: SECRET
               valueFrom:
                 secretKeyRef: { name: shop, key: secret }
-            # Set it to 'false' after the first deploy: then a loss of all data cannot go unnoticed.
-            - { name: BOOTSTRAP, value: 'true' }
-            # Voters are spread over zones. With the node as the zone, they are spread over nodes.
-            - name: ZONE
-              valueFrom:
-                fieldRef: { fieldPath: spec.nodeName }
           ports:
             - { name: peers, containerPort: 7000 }
             - { name: probes, containerPort: 8080 }
@@ -84,7 +74,7 @@ spec:
           livenessProbe:
             httpGet: { path: /livez, port: probes }
             timeoutSeconds: 5
-          # The rollout waits for it.
+          # The rollout waits for it. Without it, a new pod has 8 s to start before the last old one goes.
           readinessProbe:
             httpGet: { path: /readyz, port: probes }
             periodSeconds: 2

@@ -1,16 +1,12 @@
 // One replica of a service. deployment.yaml and compose.replicas.yaml run several of them.
 import { createServer } from 'node:http'
 import { hostname } from 'node:os'
-import { open } from 'conclave'
+import { share } from 'conclave'
 import { httpHandler } from 'conclave/http'
 import { join } from 'conclave/recipes'
 
-const { ENSEMBLE, SECRET, BOOTSTRAP, ZONE, DATA_DIR = '/data', PROBE_PORT = '8080' } = process.env
-const peer = await open({
-  dir: DATA_DIR,
-  ensemble: { discover: ENSEMBLE, bootstrap: BOOTSTRAP !== 'false', zone: ZONE },
-  secret: SECRET,
-})
+const { ENSEMBLE, SECRET, DATA_DIR = '/data', PROBE_PORT = '8080' } = process.env
+const peer = await share({ dir: DATA_DIR, ensemble: ENSEMBLE, secret: SECRET })
 // Before join(), which waits for the ensemble. Until then, /readyz says what is missing.
 const handle = httpHandler(peer)
 const probes = createServer((request, response) => {
@@ -18,12 +14,6 @@ const probes = createServer((request, response) => {
   if (['/livez', '/readyz', '/metrics'].includes(request.url)) handle(request, response)
   else response.writeHead(404).end()
 }).listen(Number(PROBE_PORT))
-void peer.closed.then((error) => {
-  probes.close()
-  if (error === undefined) return
-  console.error(error)
-  process.exit(1)
-})
 
 const stopping = new AbortController()
 const { signal } = stopping
@@ -42,4 +32,5 @@ try {
   console.warn(String(error))
 } finally {
   await peer.close()
+  probes.close()
 }

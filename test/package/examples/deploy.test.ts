@@ -66,27 +66,29 @@ test('compose.yaml publishes its open client ports only on loopback', () => {
   )
 })
 
-test('deployment.yaml has the schemas of Kubernetes, and stops a pod only after the last vote has moved', () => {
+test('deployment.yaml has the schemas of Kubernetes, and gives each pod its node as the zone', () => {
   const objects = manifestsIn('deployment.yaml')
   const { spec } = new Deployment(objects.find(({ kind }) => kind === 'Deployment'))
-  const { replaceAfterMs } = discoveryOption('dns://shop-peers:7000')
-  const graceSeconds = spec?.template.spec?.terminationGracePeriodSeconds ?? 0
+  const env = spec?.template.spec?.containers[0]?.env ?? []
+  const at = env.findIndex(({ name }) => name === 'ENSEMBLE')
 
-  expect(spec?.strategy?.rollingUpdate).toEqual({ maxSurge: 1, maxUnavailable: 0 })
-  expect(graceSeconds).toBeGreaterThanOrEqual(10)
-  expect(spec?.minReadySeconds).toBeGreaterThan(graceSeconds + replaceAfterMs / 1_000)
-  expect(spec?.template.spec?.containers[0]?.env).toContainEqual({
-    name: 'ENSEMBLE',
-    value: 'dns://shop-peers:7000',
+  // Kubernetes expands only the variables that come earlier.
+  expect(env.slice(0, at).map(({ name }) => name)).toContain('NODE_NAME')
+  expect(discoveryOption(env[at]?.value?.replace('$(NODE_NAME)', 'node-1'))).toMatchObject({
+    source: { name: 'shop-peers', port: 7000 },
+    zone: 'node-1',
+    shrink: true,
   })
   expect(objects.find(({ metadata }) => metadata.name === 'shop-peers')).toMatchObject({
     spec: { clusterIP: 'None', publishNotReadyAddresses: true },
   })
 })
 
-test('compose.replicas.yaml gives each replica its own volume', () => {
+test('compose.replicas.yaml gives each replica its own volume, and so keeps its voters', () => {
   expect(parse(textOf('compose.replicas.yaml'))).toMatchObject({
-    services: { shop: { volumes: ['/data'], environment: { ENSEMBLE: 'dns://shop:7000' } } },
+    services: {
+      shop: { volumes: ['/data'], environment: { ENSEMBLE: 'dns://shop:7000?shrink=false' } },
+    },
   })
 })
 

@@ -1,8 +1,6 @@
 /** Planned changes of the replicas: scaling, and the replacement of old ones by new ones with empty disks. */
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
-import { parseAllDocuments } from 'yaml'
-import { root } from '../../../simulated/mutants/plant.ts'
+import { readdirSync } from 'node:fs'
 import { nowMs, sleep } from '../../../support/processes/waiting.ts'
 import { inSeconds, variantsOf, type Extent, type Program } from './extent.ts'
 import { statusOf, withReplicas, type Replica, type Replicas, type Setup } from './replicas.ts'
@@ -72,23 +70,15 @@ export const rollingStopFirst = changing({ 'each new replica after a stop': stop
 export const blueGreen = changing({ 'three new, then the old three stop at once': allAtOnce })
 export const srv = changing({ 'rolling replacement, found by SRV': startFirst }, { scheme: 'srv' })
 
-interface DeploymentSpec {
-  readonly replicas: number
-  readonly minReadySeconds: number
-  readonly strategy: { readonly rollingUpdate: unknown }
-  readonly template: { readonly spec: { readonly terminationGracePeriodSeconds: number } }
-}
+/** What docs/deploy.md advises for a service that never calls `close()`. */
+const minReadySeconds = 30
+const graceSeconds = 12
 
 /**
- * The rollout of examples/deploy/deployment.yaml, with replicas that ignore SIGTERM. They vote until they are killed, and
- * the Deployment starts the next pod without waiting for that.
+ * The rollout of a Deployment, with replicas that ignore SIGTERM. They vote until they are killed, and the Deployment
+ * starts the next pod without waiting for that.
  */
 export const deployment: Program = async ({ checksTime, replaceAfterMs }, say) => {
-  const spec = parseAllDocuments(readFileSync(`${root}examples/deploy/deployment.yaml`, 'utf8'))
-    .map((document) => document.toJS() as { kind: string; spec: DeploymentSpec })
-    .find(({ kind }) => kind === 'Deployment')!.spec
-  assert.deepEqual(spec.strategy.rollingUpdate, { maxSurge: 1, maxUnavailable: 0 })
-  const graceSeconds = spec.template.spec.terminationGracePeriodSeconds
   const setup = { checksTime, replaceAfterMs, closes: false }
   const summary = await withReplicas(setup, async (replicas) => {
     const terminate = async (old: Replica): Promise<void> => {
@@ -98,11 +88,11 @@ export const deployment: Program = async ({ checksTime, replaceAfterMs }, say) =
       await replicas.remove([old], 'kill')
     }
     let terminated = Promise.resolve()
-    for (const old of await replicas.add(spec.replicas)) {
+    for (const old of await replicas.add(3)) {
       await replicas.add(1)
       // The short form waits for what `minReadySeconds` leaves time for.
       const waited = checksTime
-        ? sleep(spec.minReadySeconds * 1_000)
+        ? sleep(minReadySeconds * 1_000)
         : terminated.then(() => replicas.settled())
       await Promise.all([waited, terminated])
       terminated = terminate(old)
@@ -111,9 +101,9 @@ export const deployment: Program = async ({ checksTime, replaceAfterMs }, say) =
     }
     await terminated
     await replicas.settled()
-    const pace = `minReadySeconds ${spec.minReadySeconds}, grace period ${graceSeconds} s`
+    const pace = `minReadySeconds ${minReadySeconds}, grace period ${graceSeconds} s`
     const longest = `longest write ${Math.round(replicas.ledger.longestWriteMs)} ms`
-    say(`${spec.replicas} replicas were killed, ${checksTime ? pace : 'no pauses'}: ${longest}`)
+    say(`3 replicas were killed, ${checksTime ? pace : 'no pauses'}: ${longest}`)
   })
   say(summary)
 }
