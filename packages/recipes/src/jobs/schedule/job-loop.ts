@@ -142,8 +142,9 @@ export class JobLoop {
   }
 
   #nextStep(record: RunReading, details: JobDetails, nowMs: number): NextStep {
-    // The clock can go back.
-    this.#startedMs = Math.min(this.#startedMs, nowMs)
+    // If the record is deleted, a time that has run must not count as missed. The clock can go back.
+    const { plannedMs = 0 } = record.stored
+    this.#startedMs = Math.min(Math.max(this.#startedMs, plannedMs <= nowMs ? plannedMs : 0), nowMs)
     return nextStep(this.#job, record, details, this.#startedMs, nowMs)
   }
 
