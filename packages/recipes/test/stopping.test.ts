@@ -1,5 +1,5 @@
 /** What functions can do while their work stops or their app closes. */
-import type { App, Work } from 'conclave/recipes'
+import { join, type App, type Work } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf, serve } from './members-of.ts'
@@ -97,4 +97,18 @@ describe('while close() waits for it', () => {
 
     expect(errors).toEqual([])
   })
+})
+
+test('close() resolves if the peer ends while the session closes', async () => {
+  await using group = await ensemble()
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  const session = await app.session()
+  const close = session.close.bind(session)
+  session.close = () => {
+    const closing = close()
+    group.crash(1)
+    return closing
+  }
+
+  await expect(app.close()).resolves.toBeUndefined()
 })

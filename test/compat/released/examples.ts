@@ -36,6 +36,7 @@ export async function checkExamples(project: Project, release: Release): Promise
     if (existsSync(source)) cpSync(source, join(folder, path), { recursive: true, filter })
   }
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }\n')
+  if (release === '58022bf') mendRace(join(folder, 'examples/failover.test.ts'))
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('.ts'))
     .map((path) => join(folder, path))
@@ -56,6 +57,12 @@ export async function checkExamples(project: Project, release: Release): Promise
   if (release === '3cd0727') await checkReportJob(project, ['node'], read('examples/report-job.ts'))
   if (existsSync(join(folder, 'examples/adapters'))) await checkHosts(project, '', read)
   return runTests(folder)
+}
+
+/** This example expects a local read to show a write at another peer. With its own release, it fails for half of all seeds. */
+function mendRace(file: string): void {
+  const read = "session.find('/duty'"
+  writeFileSync(file, readFileSync(file, 'utf8').replace(read, `${read}, { read: 'linearizable' }`))
 }
 
 function compile(files: readonly string[]): void {

@@ -16,7 +16,7 @@ import { Backoff } from '../support/backoff.ts'
 import type { Clock } from '../support/clock.ts'
 import { Deadline } from '../support/deadline.ts'
 import type { Entropy } from '../support/entropy.ts'
-import { codeOf } from '../support/error-codes.ts'
+import { codeOf, isEnding } from '../support/error-codes.ts'
 import { Grace } from '../support/grace.ts'
 import { LongWaits } from '../support/long-waits.ts'
 import { Supervisor } from '../support/supervisor.ts'
@@ -284,7 +284,10 @@ export class ReconnectingSession {
   async #close(): Promise<void> {
     while (this.#running.size > 0) await Promise.allSettled(this.#running.keys())
     this.#drained.abort(this.closing.reason)
-    await this.#present?.close()
+    await this.#present?.close().catch((error: unknown) => {
+      // The peer has ended meanwhile, and the session with it.
+      if (!isEnding(error)) throw error
+    })
   }
 
   #whySilent(): string {
