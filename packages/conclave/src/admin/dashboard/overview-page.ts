@@ -129,7 +129,7 @@ function leftOut({ isComplete, unreadable, znodeCount }: Overview): Markup {
   const parents = unreadable.slice(0, maxUnreadable).map(({ path }) => path)
   const others = unreadable.length > maxUnreadable ? ['others'] : []
   const reason = isComplete
-    ? `the dashboard may not read some znodes below ${listed([...parents, ...others])}. Give it the option auth`
+    ? `the dashboard may not read some znodes below ${listed([...parents, ...others])}. Give it the option auth, or use conclave jobs and conclave locks with credentials`
     : `only the first ${counted(znodeCount, 'znode')} were read. conclave jobs and conclave locks read all`
   return html`<p class="notice bad">These lists can be incomplete: ${reason}.</p>`
 }

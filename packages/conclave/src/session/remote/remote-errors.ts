@@ -71,7 +71,7 @@ function reasonOf(code: ErrorCode): string {
     case 'NO_AUTH':
       return 'its ACL does not let this session read it; authenticate as one whom it names'
     case 'BAD_ARGUMENT':
-      return 'the path is none that this can be done to, or it is more than the server takes; correct the path, or ask for less at a time'
+      return 'the path is none that this can be done to, or it is more than the server takes, or the tree is full; correct the path, ask for less at a time, or delete znodes'
     case 'UNIMPLEMENTED':
       return 'the server does not know how, as those before ZooKeeper 3.6; take a later one'
     case 'BUSY':
