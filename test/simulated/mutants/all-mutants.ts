@@ -4,6 +4,7 @@ import { agreementMutants } from './catalogue/agreement.ts'
 import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
 import { checkerMutants } from './catalogue/checkers.ts'
 import { formationMutants } from './catalogue/formation.ts'
+import { endingMutants } from './catalogue/endings.ts'
 import { jobMutants } from './catalogue/jobs.ts'
 import { memberMutants } from './catalogue/members.ts'
 import { moveMutants, returnMutants } from './catalogue/moves.ts'
@@ -37,6 +38,7 @@ export const allMutants: readonly Mutant[] = [
   ...formationMutants,
   ...jobMutants,
   ...sharedDataMutants,
+  ...endingMutants,
   ...planMutants,
   ...accessMutants,
   ...checkerMutants,

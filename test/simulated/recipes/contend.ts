@@ -5,7 +5,7 @@ import { eachSession, type Member, type Run } from './recipe.ts'
 /** Tries to become an owner once, within this time. */
 export type Attempt = (timeoutMs: number) => Promise<void>
 
-/** Attempts again and again until `quiet`. Several functions of one process compete, too. */
+/** Attempts again and again until `quiet`, and then once more: that attempt must succeed. Several functions of one process compete, too. */
 export function contend(
   run: Run,
   member: Member,
@@ -26,5 +26,6 @@ export function contend(
     }
     // With six, a queue is long enough for waiters to check those ahead instead of listing all.
     await Promise.all(Array.from({ length: member.random.pick([2, 2, 6]) }, repeat))
+    await attemptIn(session)(60_000)
   })
 }

@@ -25,6 +25,7 @@ export class Faults {
   readonly #lossRate: number
   /** The peers that a crash or a pause affects now. */
   readonly #busy = new Set<number>()
+  readonly #paused = new Set<number>()
   #isPartitioned = false
   #hasEnded = false
 
@@ -48,6 +49,11 @@ export class Faults {
     const isApplied = random.chance(0.7)
     if (!isLost || this.#hasEnded) return 'answered'
     return isApplied ? 'reply-lost' : 'request-lost'
+  }
+
+  /** Returns true while the timers of the member's sessions stand still. */
+  isBlocked(id: number): boolean {
+    return this.#wires?.clocksOf(id).process.isPaused ?? this.#paused.has(id)
   }
 
   /** Causes faults for this time, then ends all of them. */
@@ -107,11 +113,13 @@ export class Faults {
       this.#note(`${kind} peer ${id} for ${durationMs} ms`)
       if (kind === 'crash') ensemble.crash(id)
       else ensemble.pause(id)
+      if (kind === 'pause') this.#paused.add(id)
       await ensemble.clock.sleep(durationMs)
       if (kind === 'crash') await ensemble.restart(id)
       else ensemble.resume(id)
       this.#note(`peer ${id} runs again`)
       this.#busy.delete(id)
+      this.#paused.delete(id)
     }
   }
 }

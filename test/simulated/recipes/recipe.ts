@@ -15,6 +15,8 @@ export interface Member {
   readonly entropy: Entropy
   /** Aborts when the faults have ended. Begin nothing new then, finish the rest, and return. */
   readonly quiet: AbortSignal
+  /** True while a fault blocks the event loop of its sessions. The workload itself goes on. */
+  readonly isBlocked: () => boolean
   /**
    * Opens a session on the member's peer, as soon as that runs. Some of the session's writes reject with
    * `RESULT_LOST`, applied or not.

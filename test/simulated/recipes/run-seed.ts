@@ -111,6 +111,7 @@ function memberOf(
     random,
     entropy: entropyOf(new Random(group.seed, 'password', id)),
     quiet,
+    isBlocked: () => faults.isBlocked(id),
     async connect() {
       for (;;) {
         try {

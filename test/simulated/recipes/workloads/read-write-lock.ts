@@ -16,7 +16,7 @@ export const recipe: Recipe = (run) => {
   const own = async (member: Member, held: HeldLock, side: Side): Promise<void> => {
     if (held.signal.aborted) return
     owners.set(held, side)
-    if (side === 'write') writerCount += 1
+    if (side === 'write' && member.quiet.aborted) writerCount += 1
     run.note(`member ${member.id} has the ${side} lock with token ${held.token}`)
     requireAlone()
     await workAsOwner(member, held.signal, 1_000)
@@ -28,12 +28,12 @@ export const recipe: Recipe = (run) => {
       contend(run, member, (session) => {
         const lock = new ReadWriteLock(session, '/locks/rw', { clock: member.clock })
         return (timeoutMs) => {
-          const side = member.random.chance(0.3) ? 'write' : 'read'
+          const side = member.quiet.aborted || member.random.chance(0.3) ? 'write' : 'read'
           return lock[side].run((held) => own(member, held, side), { timeoutMs })
         }
       }),
     check: async (session) => {
-      run.require(writerCount > 0, 'some member writes')
+      run.require(writerCount >= 3, 'each member writes after the faults')
       const lock = new ReadWriteLock(session, '/locks/rw', { clock: run.clock })
       await lock.write.acquire({ timeoutMs: 60_000 })
     },

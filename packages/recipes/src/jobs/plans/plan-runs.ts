@@ -149,6 +149,7 @@ export class PlanRuns {
       entropy: { fraction: () => entropy.fraction(), id: () => `plan-${entropy.id()}` },
     })
     const skipped = missed && skippedRecord(missed, { ...rules, times: timesOf(reading) }, runner)
+    if (skipped !== undefined) monitor.onSkipped(path, skipped)
     const skippedMs = planned.plannedMs === record.plannedMs ? record.skippedMs : undefined
     const run = await this.#withHistory(record, skipped, (history) => {
       const fields = { ...planned, sinceMs, skippedMs, history }
@@ -159,7 +160,6 @@ export class PlanRuns {
       )
     })
     if (run === undefined) return
-    if (skipped !== undefined) monitor.onSkipped(path, skipped)
     const key = keyAt(path)
     const own = { key, data: plan.data, delete: () => this.#deleteOwn(path, reading, run) }
     monitor.onBegun(path, planned.nextMs)

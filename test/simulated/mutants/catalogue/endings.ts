@@ -1,0 +1,119 @@
+/** Mutants of how work ends: a loss that nobody hears of, a call that hangs, a lock that is freed under its user. */
+import { failing, type Edit, type InTests, type Mutant } from '../mutant.ts'
+
+const sources = 'packages/recipes/src'
+const simulated = failing('test/simulated/recipes/seeds.test.ts', 'endings keeps its invariant')
+
+function row(name: string): InTests {
+  return failing('test/simulated/recipes/contract.test.ts', name)
+}
+
+function unit(file: string, name: string): InTests {
+  return failing(`packages/recipes/test/${file}.test.ts`, name)
+}
+
+function mutant(id: string, bug: string, { file, from, to }: Edit, found: InTests): Mutant {
+  return {
+    id,
+    bug,
+    origin: '',
+    expects: [],
+    edits: [{ file: `${sources}/${file}`, from, to }],
+    found,
+  }
+}
+
+export const endingMutants: readonly Mutant[] = [
+  mutant(
+    'X300',
+    'a run that returns because its signal has aborted is done',
+    {
+      file: 'support/attempt.ts',
+      from: 'if (isCutShort) return',
+      to: 'if (isCutShort && !signal.aborted) return',
+    },
+    simulated,
+  ),
+  mutant(
+    'X301',
+    'times that a later one overtakes leave no record',
+    {
+      file: 'jobs/schedule/next-step.ts',
+      from: '{ plannedMs: next.plannedMs }, 1), missed }',
+      to: '{ plannedMs: next.plannedMs }, 1) }',
+    },
+    simulated,
+  ),
+  mutant(
+    'X302',
+    'skipped times are not reported',
+    {
+      file: 'jobs/runs/reports.ts',
+      from: "    this.note(isOvertaken ? 'overtaken' : 'skipped', report)\n",
+      to: '',
+    },
+    simulated,
+  ),
+  mutant(
+    'X303',
+    'a release waits for a quorum, whatever the timeoutMs of its call',
+    {
+      file: 'lock/held-lock.ts',
+      from: 'return deadline.awaitAtMost(this.#node.leave())',
+      to: 'return this.#node.leave()',
+    },
+    simulated,
+  ),
+  mutant(
+    'X304',
+    'a lock that was lost is a success, and nobody is told',
+    {
+      file: 'support/attempt.ts',
+      from: "abort === 'lost' && (kind === 'call' || kind === 'handle')",
+      to: 'false',
+    },
+    simulated,
+  ),
+  mutant(
+    'X305',
+    'the next owner of a stored plan does not report its interrupted run',
+    { file: 'jobs/plans/plan-runs.ts', from: '      monitor.onLost(path, record)\n', to: '' },
+    unit('plans/plans-as-jobs', 'is reported by the next owner of its plan'),
+  ),
+  mutant(
+    'X306',
+    'close() frees a handle at once',
+    { file: 'app/app-locks.ts', from: 'after(clock, handleMs,', to: 'after(clock, 0,' },
+    row('returns after close() has aborted its signal'),
+  ),
+  mutant(
+    'X307',
+    'reentrant calls of one function run together',
+    {
+      file: 'app/reentry.ts',
+      from: 'await orAborted(earlier, either)',
+      to: 'either.throwIfAborted()',
+    },
+    unit('lock-endings', 'exclude each other, at every depth'),
+  ),
+  mutant(
+    'X308',
+    'a member that takes over a backlog skips it as too late',
+    {
+      file: 'jobs/plans/attendance.ts',
+      from: 'Math.min(this.sinceMs, backlog.sinceMs)',
+      to: 'this.sinceMs',
+    },
+    unit('plans/plans-as-jobs', 'also if a deploy moves them'),
+  ),
+  mutant(
+    'X309',
+    'a record of once expires by the clock of the caller',
+    {
+      file: 'jobs/once/expiry.ts',
+      from: 'hasExpired(reading, stat.ctime)',
+      to: 'hasExpired(reading, dependencies.clock.now())',
+    },
+    unit('lost-runs', 'counts for keepMs exactly'),
+  ),
+]
