@@ -42,7 +42,7 @@ const long = [
   'test/{compat,compat/released,package,package/examples,support/processes,system}/*',
   'test/simulated/{differential,simulation}/*',
   'test/simulated/formation/{commands,introductions,scenarios,votes}',
-  'test/simulated/recipes/seeds',
+  'test/simulated/recipes/{contract,seeds}',
 ].map((pattern) => `${pattern}.test.ts`)
 
 const all =

@@ -161,3 +161,27 @@ describe('a large value', { timeout: 30_000 }, () => {
     await expect(valueOf(group, { ...large, large: false })).rejects.toThrow('large: true')
   })
 })
+
+test('a reader that is too slow for the updates of a large value says so once', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const options = { initial: '', large: true, chunkBytes: 1_024, clock: group.clock }
+  const session = await group.peer(1).session()
+  const find = session.find.bind(session)
+  // Each chunk arrives after the next update.
+  session.find = async (path, read) => {
+    if (/\/\d+$/.test(path)) await group.clock.sleep(1_500)
+    return find(path, read)
+  }
+  const errors: unknown[] = []
+  const reader = new Value(session, '/a', { ...options, onInvalid: (error) => errors.push(error) })
+  await reader.ready()
+  const writer = new Value(await group.peer(1).session(), '/a', options)
+  let text = ''
+  for (let count = 0; count < 8; count += 1) {
+    text = await writer.update(() => String(count).repeat(2_000))
+    await group.advance(1_000)
+  }
+
+  expect(errors.map(String)).toEqual([expect.stringContaining('is out of date here')])
+  await group.until(() => reader.current === text)
+})

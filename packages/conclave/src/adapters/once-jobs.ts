@@ -71,11 +71,9 @@ export function Once(options?: OnceJobOptions): MethodDecorator {
         const message = `@Once() of ${String(key)} has no app: import ConclaveModule`
         throw new CoordinationError('BAD_OPTION', message)
       }
-      const isOwn =
-        options === undefined
-          ? await jobs.claim(cronOf(this, key).name)
-          : admitted.delete(args[0] as object)
-      return isOwn ? method.apply(this, args) : undefined
+      if (options === undefined)
+        return jobs.fire(cronOf(this, key).name, () => method.apply(this, args))
+      return admitted.delete(args[0] as object) ? method.apply(this, args) : undefined
     }
     // Decorators below this one have left it there.
     for (const name of Reflect.getMetadataKeys(method) as unknown[]) {
@@ -154,8 +152,12 @@ export class OnceJobs {
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
 
-  /** Returns true if this process shall run the present fire of the job. */
-  async claim(name: string): Promise<boolean> {
+  /** Calls the method if this process shall run the present fire of the job. The grace of `close()` covers it. */
+  fire(name: string, method: () => unknown): Promise<unknown> {
+    return this.#app.duringGrace(async () => ((await this.#claim(name)) ? method() : undefined))
+  }
+
+  async #claim(name: string): Promise<boolean> {
     // The first fire can come while the job is created, before the registry has it.
     await Promise.resolve()
     const job = this.#registry?.getCronJob(name)

@@ -12,6 +12,7 @@ import type { Bytes, Call } from '@conclave/core'
 import {
   badOption,
   checkCall,
+  checkCallOptions,
   integerOption,
   refuseUnknownKeys,
   requireBag,
@@ -208,11 +209,8 @@ function membershipOptions(
 
 /** Checks options that have only `signal` and `timeoutMs`. */
 export function resolveCall(given: unknown): Call {
-  if (given === undefined) return {}
-  const bag = requireBag(given, 'the last argument')
-  refuseUnknownKeys(bag, ['signal', 'timeoutMs'])
-  checkCall(bag)
-  return given as Call
+  const { signal, timeoutMs }: Call = checkCallOptions(given)
+  return { signal, timeoutMs }
 }
 
 /** Checks the path of a data directory, and returns it as an absolute one. */

@@ -150,6 +150,32 @@ describe('@Once()', { timeout: 30_000 }, () => {
     expect(() => nest.get(ConclaveJobs).get('other')).toThrow('there is no job "other"')
   })
 
+  test('without options gets the grace of the shutdown', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const steps: string[] = []
+    class Reports {
+      @Cron('0 3 * * *', { name: 'report' })
+      @Once()
+      async run(): Promise<void> {
+        steps.push('begun')
+        await group.clock.sleep(2_000)
+        steps.push('sent')
+      }
+    }
+    const options = {
+      path: '/billing',
+      source: group.peer(1),
+      join: { clock: group.clock },
+      close: { graceMs: 5_000 },
+    }
+    const nest = await startNest({ options, providers: [Reports] })
+    void nest.get(Reports).run()
+    await group.until(() => steps.length > 0)
+    await nest.close()
+
+    expect(steps).toEqual(['begun', 'sent'])
+  })
+
   test('with options leaves a time to a process without them that has taken it', async () => {
     await using group = await ensemble({ peers: 1 })
     class Reports {

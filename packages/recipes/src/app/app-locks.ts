@@ -256,7 +256,7 @@ export class AppLocks {
       if (codeOf(error) !== 'TIMEOUT' || isWaitTimeout(error)) throw error
       // It has timed out between two sessions.
       publishTimedOut(path)
-      throw reconnecting.silenceError({ ...turn, what, path })
+      throw reconnecting.silenceError({ ...turn, what, path, clock: reconnecting.clock })
     }
   }
 

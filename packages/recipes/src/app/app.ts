@@ -409,6 +409,11 @@ export class App implements AsyncDisposable {
     )
   }
 
+  /** @internal Lets `graceMs` of `close()` cover a function that a framework calls, and that has no signal. */
+  duringGrace<T>(fn: () => Promise<T>): Promise<T> {
+    return this.#reconnecting.grace.during(fn)
+  }
+
   /** Waits until there is a session that is certain to live. */
   async ready(call?: Call): Promise<void> {
     this.#reconnecting.refuseClosed('ready()')

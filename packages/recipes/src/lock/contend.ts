@@ -92,7 +92,7 @@ export async function contend(
     if (isTimeout && kind !== 'leader') publishTimedOut(queue.path)
     if (node !== undefined) throw await node.cancel(turn, error)
     throw isTimeout
-      ? silenceError({ ...turn, path: queue.path }, { outcome: 'not-applied' })
+      ? silenceError({ ...turn, path: queue.path, clock: queue.clock }, { outcome: 'not-applied' })
       : error
   }
 }

@@ -202,7 +202,7 @@ export class LockNode {
     const deadline = new Deadline({ timeoutMs: leavingMs }, clock, turn.what)
     const known = isHopeless ? undefined : await deadline.awaitAtMost(left)
     if (code === 'TIMEOUT') {
-      const wait = { ...turn, path }
+      const wait = { ...turn, path, clock }
       if (known?.[0] !== undefined) return heldError(wait, known[0].id)
       return silenceError(wait, { outcome: known === undefined ? 'unknown' : 'not-applied' })
     }

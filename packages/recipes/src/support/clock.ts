@@ -9,6 +9,13 @@ export interface Clock {
   now(): number
   /** Resolves after `ms`. Rejects with the reason of the signal as soon as it aborts. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>
+  /** A sentence that the `TIMEOUT` of a wait by this clock ends with. The test kit says there that its time is virtual. */
+  readonly timeoutNote?: string | undefined
+}
+
+/** Returns the message of a `TIMEOUT` by this clock. */
+export function withNote({ timeoutNote }: Clock, message: string): string {
+  return timeoutNote === undefined ? message : `${message}. ${timeoutNote}`
 }
 
 /** The longest time for `setTimeout`. It treats longer times as 1 ms. */

@@ -8,7 +8,7 @@ import {
   type Abortable,
   type FollowingSignal,
 } from './abort-signals.ts'
-import type { Clock } from './clock.ts'
+import { withNote, type Clock } from './clock.ts'
 
 /** Limits all waits of a call together. The time between them does not count, such as that of the application's function. */
 export class Deadline {
@@ -35,7 +35,7 @@ export class Deadline {
     if (this.#leftMs !== Infinity) {
       after(this.#clock, this.#leftMs, limits, () => {
         const message = `${this.#what} was cancelled after ${String(this.timeoutMs)} ms (timeoutMs); try again, or wait longer`
-        limits.abort(new CoordinationError('TIMEOUT', message))
+        limits.abort(new CoordinationError('TIMEOUT', withNote(this.#clock, message)))
       })
     }
     try {

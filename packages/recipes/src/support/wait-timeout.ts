@@ -1,5 +1,6 @@
 /** The error of a wait that has timed out: who was in the way, or that the ensemble has not answered. */
 import { CoordinationError } from '@conclave/core'
+import { withNote, type Clock } from './clock.ts'
 import { codeOf } from './error-codes.ts'
 
 /** The `TIMEOUT` of a wait for a lock, a leadership or `once`. */
@@ -18,25 +19,26 @@ export interface Wait {
   readonly what: string
   readonly timeoutMs: number | undefined
   readonly path: string
+  readonly clock: Clock
 }
 
 /** Returns the error for a wait behind `holder`. */
-export function heldError({ what, timeoutMs, path }: Wait, holder: string): WaitTimeout {
+export function heldError({ what, timeoutMs, path, clock }: Wait, holder: string): WaitTimeout {
   const message = `${what} was cancelled after ${String(timeoutMs)} ms (timeoutMs): ${holder} has it; try again, or wait longer`
-  const error = new CoordinationError('TIMEOUT', message, { path })
+  const error = new CoordinationError('TIMEOUT', withNote(clock, message), { path })
   return Object.assign(error, { waitedFor: 'holder', holder } as const)
 }
 
 /** Returns the error for a wait without an answer. With the outcome `unknown`, the call may have left a znode. */
 export function silenceError(
-  { what, timeoutMs, path }: Wait,
+  { what, timeoutMs, path, clock }: Wait,
   details: Pick<CoordinationError, 'outcome' | 'cause'>,
   reason = `${noQuorum}, or it is overloaded`,
 ): WaitTimeout {
   const rest =
     details.outcome === 'unknown' ? '. Until it answers, this call may still block others' : ''
   const message = `${what} got no answer within ${String(timeoutMs)} ms (timeoutMs): ${reason}; try again later${rest}`
-  const error = new CoordinationError('TIMEOUT', message, { ...details, path })
+  const error = new CoordinationError('TIMEOUT', withNote(clock, message), { ...details, path })
   return Object.assign(error, { waitedFor: 'quorum', holder: undefined } as const)
 }
 

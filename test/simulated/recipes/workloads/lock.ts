@@ -23,7 +23,10 @@ export const recipe: Recipe = (run) => {
   return {
     work: (member) =>
       contend(run, member, (session) => {
-        const lock = new Lock(session, '/locks/a', { clock: member.clock })
+        const lock = new Lock(session, '/locks/a', {
+          clock: member.clock,
+          onError: (error) => run.note(String(error)),
+        })
         return (timeoutMs) => lock.run((held) => own(member, held), { timeoutMs })
       }),
     check: async (session) => {

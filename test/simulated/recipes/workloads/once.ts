@@ -44,7 +44,10 @@ export const recipe: Recipe = (run) => {
     const { id, clock, entropy } = member
     const options = { id: String(id), clock, entropy }
     for (let index = 0; index < keyCount;) {
-      const once = new Once(session, `/once/${index}`, options)
+      const once = new Once(session, `/once/${index}`, {
+        ...options,
+        onError: (error) => run.note(String(error)),
+      })
       try {
         const result = await once.run((owner) => act(member, owner, index))
         const key = keyAt(index)

@@ -26,7 +26,10 @@ export const recipe: Recipe = (run) => {
   return {
     work: (member) =>
       contend(run, member, (session) => {
-        const lock = new ReadWriteLock(session, '/locks/rw', { clock: member.clock })
+        const lock = new ReadWriteLock(session, '/locks/rw', {
+          clock: member.clock,
+          onError: (error) => run.note(String(error)),
+        })
         return (timeoutMs) => {
           const side = member.quiet.aborted || member.random.chance(0.3) ? 'write' : 'read'
           return lock[side].run((held) => own(member, held, side), { timeoutMs })

@@ -25,7 +25,10 @@ export const recipe: Recipe = (run) => {
   return {
     work: (member) =>
       contend(run, member, (session) => {
-        const semaphore = new Semaphore(session, '/permits', size, { clock: member.clock })
+        const semaphore = new Semaphore(session, '/permits', size, {
+          clock: member.clock,
+          onError: (error) => run.note(String(error)),
+        })
         return (timeoutMs) => semaphore.run((held) => own(member, held), { timeoutMs })
       }),
     check: async (session) => {

@@ -299,11 +299,8 @@ export class OnceRun<T> {
   /** Returns the error for the caller. A timeout says why. */
   #explained(error: unknown): unknown {
     if (codeOf(error) !== 'TIMEOUT') return error
-    const wait = {
-      what: this.#context.name,
-      path: this.#context.path,
-      timeoutMs: this.#call.timeoutMs,
-    }
+    const { name: what, path, runner } = this.#context
+    const wait = { what, path, clock: runner.clock, timeoutMs: this.#call.timeoutMs }
     return this.#holder === undefined
       ? silenceError(wait, { outcome: 'not-applied' })
       : heldError(wait, this.#holder)
