@@ -162,6 +162,7 @@ test('jobs runs, pauses and removes one stored plan', async () => {
   await plans.set('acme/eu', yearly)
   const ofPlan = (verb: string): ReturnType<typeof run> => jobs(verb, 'tenants', '--key', 'acme/eu')
 
+  expect((await jobs('pause', 'tenants')).notes).toContain('name one with --key')
   await ofPlan('run')
   await vi.waitFor(
     async () => expect((await ofPlan('history')).out).toMatch(/request +1 +done/),
@@ -184,6 +185,9 @@ test('unlock takes a lock from its holder by name, and the next in line gets it'
   const unlock = (name: string): ReturnType<typeof run> =>
     run(['unlock', name, '--to', shared().to])
 
+  await app.semaphore('pool', 2, async () => {
+    expect((await unlock('pool')).notes).toContain('is a semaphore, not a lock')
+  })
   expect((await unlock('room/8')).notes).toContain('there is no held lock room/8')
   expect((await unlock('room/7')).out).toBe('took /hung/locks/room%2F7 from worker-a\n')
   expect(await next).toBe('next')

@@ -15,7 +15,7 @@ import { codeOf } from '../support/error-codes.ts'
 import { Wakeup } from '../support/wakeup.ts'
 
 /** How long the others wait for the use of a ticket: a few times the last attempt of its writer, within these bounds. */
-const patience = { minMs: 250, maxMs: 10_000, attempts: 3 }
+const patience = { minMs: 250, maxMs: 600_000, attempts: 3 }
 
 interface Ticket {
   readonly path: string

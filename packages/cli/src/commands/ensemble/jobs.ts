@@ -17,7 +17,7 @@ const operations = {
 const verbs = [...Object.keys(operations), 'remove', 'history', 'plans']
 /** Plans are printed page by page, because there can be many. */
 const plansPerPage = 1_000
-const jobKind = { what: 'job', command: 'jobs', listOf: scheduledIn }
+const jobKind = { what: 'job', command: 'jobs', listOf: scheduledIn, hintFor }
 
 export const jobs = defineCommand({
   name: 'jobs',
@@ -153,6 +153,11 @@ async function remove(
     isJson ? jsonLine({ path, result: 'removed' }) : `removed ${onOneLine(path)}\n`,
   )
   return undefined
+}
+
+function hintFor({ schedules }: Overview, given: string): string | undefined {
+  if (!schedules.some(({ name, path }) => name === given || path === given)) return undefined
+  return `${given} has stored plans: name one with --key; conclave jobs plans ${given} lists them`
 }
 
 function scheduledIn({ jobs: all }: Overview): readonly JobState[] {

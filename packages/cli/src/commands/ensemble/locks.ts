@@ -1,5 +1,6 @@
 /** `conclave locks`: who has which lock, leads, runs a job, or has partitions. `conclave unlock` frees a lock. */
 import type { JobState, LockState, Overview, PartitionsState } from 'conclave/recipes'
+import { UsageError } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { jsonLine, onOneLine, tableOf, timeText } from '../../text/printable.ts'
 import { zxidText } from '../../text/znode-text.ts'
@@ -34,12 +35,15 @@ only the fencing token keeps out a holder that goes on. All readers of a read/wr
   isWriting: true,
   async run(invocation) {
     const { values, ensemble, limits, screen, isJson } = invocation
-    const { path, layout } = await findPlace(invocation, values[0] ?? '', {
-      what: 'held lock',
-      command: 'locks',
-      listOf: (found) =>
-        found.locks.filter(({ kind }) => kind === 'lock' || kind === 'read-write-lock'),
-    })
+    const held = { what: 'held lock', command: 'locks', listOf: (found: Overview) => found.locks }
+    const { path, layout, kind } = await findPlace(invocation, values[0] ?? '', held)
+    if (kind === 'semaphore' || kind === 'leadership') {
+      throw new UsageError(
+        onOneLine(
+          `${path} is a ${kind}, not a lock: stop its holder, or delete its znode there with conclave rm`,
+        ),
+      )
+    }
     const { Lock } = await import('conclave/recipes')
     const holders = await new Lock(await ensemble.session(), path, { layout }).forceRelease(limits)
     const from = holders.map(({ id }) => id)

@@ -44,13 +44,15 @@ interface Kind<P extends Place> {
   readonly what: string
   readonly command: string
   readonly listOf: (found: Overview) => readonly P[]
+  /** Returns what to say if the name is that of something else. */
+  readonly hintFor?: (found: Overview, given: string) => string | undefined
 }
 
 /** Returns the one of this kind with this path or name. Throws unless there is exactly one. */
 export async function findPlace<P extends Place>(
   invocation: Invocation,
   given: string,
-  { what, command, listOf }: Kind<P>,
+  { what, command, listOf, hintFor }: Kind<P>,
 ): Promise<P> {
   const isPath = given.startsWith('/')
   const wanted = isPath ? pathFrom(given) : given
@@ -59,6 +61,8 @@ export async function findPlace<P extends Place>(
   const places = all.filter((one) => (isPath ? one.path : one.name) === wanted)
   const [place, other] = places
   if (place === undefined) {
+    const hint = hintFor?.(found, wanted)
+    if (hint !== undefined) throw new UsageError(onOneLine(hint))
     const similar = suggestion(
       given,
       all.map(({ name }) => name),
