@@ -173,7 +173,11 @@ describe('reentrant calls of one function', () => {
         app.lock('a', one, reentrant),
       ])
 
-    expect(await app.lock('a', inner, reentrant)).toMatchObject([undefined, { code: 'TIMEOUT' }, 1])
+    expect(await app.lock('a', inner, reentrant)).toMatchObject([
+      undefined,
+      { waitedFor: 'holder' },
+      1,
+    ])
   })
 })
 
@@ -195,4 +199,41 @@ test('the channels of locks have timeouts, and no leaderships', async () => {
     { type: 'acquired', path },
     { type: 'timed-out', path },
   ])
+})
+
+test('reentrant calls that wait for each other are reported', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app, errors } = await memberOf(group)
+  const inner = (): Promise<unknown> =>
+    Promise.all([app.lock('a', hang, reentrant), app.lock('a', one, reentrant)])
+  void app.lock('a', inner, reentrant)
+  await group.advance(71_000)
+
+  expect(errors.map(String)).toEqual([expect.stringContaining('re-entry of lock a is stuck')])
+})
+
+test('a handle that an operator has freed is lost, and not stuck', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app, errors } = await memberOf(group)
+  await app.acquire('a')
+  await app.forceRelease('a')
+  await group.advance(61_000)
+
+  expect([errors.map(String), app.health().works]).toEqual([
+    [expect.stringContaining('lock a was lost')],
+    [],
+  ])
+})
+
+test('the grace of close() ends without a quorum when no function runs', async () => {
+  await using group = await ensemble()
+  const { app } = await memberOf(group)
+  let hasBegun = false
+  app.schedule('a', { everyMs: 1_000 }, () => ((hasBegun = true), group.clock.sleep(3_000)))
+  await group.until(() => hasBegun)
+  group.partition([1])
+  const beganMs = group.nowMs
+  await app.close({ graceMs: 60_000, timeoutMs: 1_000 })
+
+  expect(group.nowMs - beganMs).toBeLessThan(12_000)
 })

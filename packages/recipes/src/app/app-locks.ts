@@ -33,7 +33,7 @@ import type { Holder } from '../support/long-waits.ts'
 import { encodeName } from '../support/names.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import { inSession } from '../support/sessions.ts'
-import { isWaitTimeout } from '../support/wait-timeout.ts'
+import { heldError, isWaitTimeout } from '../support/wait-timeout.ts'
 import { OwnWaits, type LockFunction } from './own-waits.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 import { Entry, Reentry, type Held } from './reentry.ts'
@@ -199,7 +199,7 @@ export class AppLocks {
       const deadline = this.#deadline(what, call, mode)
       const locks = await takeAll(names, (name, lost) => {
         const entry = outer.get(name)
-        if (entry?.isOver === false) return deadline.during((signal) => entry.enter(signal))
+        if (entry?.isOver === false) return this.#enter(entry, deadline)
         return this.#take(this.named(name), deadline, mode, lost)
       })
       if (locks === undefined) return undefined
@@ -260,11 +260,38 @@ export class AppLocks {
     }
   }
 
+  /** Waits for the other calls that have entered a lock again. */
+  async #enter(entry: Entry, deadline: Deadline): Promise<Held> {
+    const { clock, longWaits } = this.#reconnecting
+    const { what, path } = this.named(entry.name)
+    const { id = '' } = this.#options
+    const sibling = (): Promise<Holder> =>
+      Promise.resolve({
+        key: `${String(entry.held.token)} ${String(entry.enteredCount)}`,
+        id: `another reentrant call in ${id}`,
+      })
+    const endWait = longWaits.begin(`re-entry of ${what}`, sibling)
+    try {
+      return await deadline.during((signal) => entry.enter(signal))
+    } catch (error) {
+      if (codeOf(error) !== 'TIMEOUT' || entry.held.ending.aborted) throw error
+      throw heldError({ what, path, clock, timeoutMs: deadline.timeoutMs }, id)
+    } finally {
+      endWait(true)
+    }
+  }
+
   /** Holds an acquired lock until it is released, its session ends, or the app has waited for it long enough. */
   async #keep(what: string, held: Holding, call: HoldCall): Promise<void> {
     const { calls, clock, closing, onError } = this.#reconnecting
     const over = follow(held.sessionAlive)
     held.onRelease(() => over.abort(undefined))
+    // Nobody waits for a handle whose znode is deleted.
+    over.onRelease(
+      held.ending.onAbort(() => {
+        if (codeOf(held.ending.reason) === 'NO_NODE') over.abort(undefined)
+      }),
+    )
     const giveUp = (): void => {
       const { handleMs } = this.#reconnecting
       after(clock, handleMs, over, () => {

@@ -12,6 +12,7 @@ import {
   type FollowingSignal,
 } from '../support/abort-signals.ts'
 import { safely } from '../support/application-callbacks.ts'
+import type { Task } from '../support/attempt.ts'
 import { Backoff } from '../support/backoff.ts'
 import type { Clock } from '../support/clock.ts'
 import { Deadline } from '../support/deadline.ts'
@@ -230,7 +231,13 @@ export class ReconnectingSession {
    */
   async close({ graceMs = 0, ...call }: CloseOptions): Promise<void> {
     if (integerOption(graceMs, 'graceMs', graceBounds) > 0 && !this.isClosing) {
-      const over = this.grace.give(graceMs)
+      // Without a quorum, only a function that still runs has a use for the time.
+      const over = this.grace.give(
+        graceMs,
+        () =>
+          this.#present?.state !== 'connected' &&
+          this.#tasks().every(({ kind }) => kind === 'lasting'),
+      )
       // A caller that cancels the wait still closes the app.
       await (call.signal === undefined ? over : orAborted(over, call.signal)).catch(() => undefined)
     }
@@ -257,9 +264,7 @@ export class ReconnectingSession {
         cause,
       })
     const listOf = (names: Iterable<string>): string => [...new Set(names)].slice(0, 20).join(', ')
-    const functions = [this.calls, ...this.#allWorks().map((work) => work.supervisor)]
-      .flatMap(({ tasks }) => tasks)
-      .filter(({ kind }) => kind !== 'handle')
+    const functions = this.#tasks().filter(({ kind }) => kind !== 'handle')
     if (functions.length > 0) {
       throw notClosed(
         `${listOf(functions.map(({ name }) => name))} still runs although its signal aborted; let the function end when that happens, and do not await close() in it`,
@@ -294,6 +299,12 @@ export class ReconnectingSession {
     const error = this.#openingError
     if (error !== undefined) return `no session can be opened (${messageOf(error)})`
     return `${this.#present === undefined ? 'there is no session' : 'the session is suspended'}, because ${noQuorum}`
+  }
+
+  /** Returns the functions and handles that last. */
+  #tasks(): Task[] {
+    const supervisors = [this.calls, ...this.#allWorks().map((work) => work.supervisor)]
+    return supervisors.flatMap(({ tasks }) => tasks)
   }
 
   #allWorks(): RepeatedWork[] {

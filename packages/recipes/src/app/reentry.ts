@@ -18,6 +18,8 @@ export class Entry {
   readonly held: Held
   /** True once the function has ended, or has released the lock. Later calls queue as usual. */
   isOver = false
+  /** The number of calls that have been inside. */
+  enteredCount = 0
   /** Resolves when all calls that have entered so far have left. */
   #left: Promise<unknown> = Promise.resolve()
 
@@ -44,6 +46,7 @@ export class Entry {
     } finally {
       either.release()
     }
+    this.enteredCount += 1
     // The lock belongs to the outer function.
     return releasedBy(this.held, () => {
       leave()

@@ -2,6 +2,8 @@
 import type { Clock } from './clock.ts'
 import { Wakeup } from './wakeup.ts'
 
+const lookMs = 250
+
 export class Grace {
   readonly #clock: Clock
   readonly #wakeup: Wakeup
@@ -29,10 +31,15 @@ export class Grace {
     }
   }
 
-  /** Resolves when none lasts, or `ms` after the first call. */
-  give(ms: number): Promise<void> {
-    this.#over ??=
-      this.#runningCount === 0 ? Promise.resolve() : this.#wakeup.wait(this.#clock.now() + ms)
+  /** Resolves when none lasts, when `isInVain` says that the rest cannot finish, or `ms` after the first call. */
+  give(ms: number, isInVain: () => boolean): Promise<void> {
+    this.#over ??= this.#wait(this.#clock.now() + ms, isInVain)
     return this.#over
+  }
+
+  async #wait(untilMs: number, isInVain: () => boolean): Promise<void> {
+    while (this.#runningCount > 0 && this.#clock.now() < untilMs && !isInVain()) {
+      await this.#wakeup.wait(Math.min(untilMs, this.#clock.now() + lookMs))
+    }
   }
 }

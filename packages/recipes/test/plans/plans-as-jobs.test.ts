@@ -177,3 +177,37 @@ test('a run that outlasts its session keeps one place, and close() waits for it'
 
   expect(ended).toEqual(['short', 'long', 'closed'])
 })
+
+test('a run that is interrupted after it has set its next date is reported, although it had attempts left', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const [{ app }, next] = [await memberOf(group), await memberOf(group)]
+  const renew = async ({ signal }: PlanRun): Promise<void> => {
+    await plans.set('b', new Date(group.clock.now() + 86_400_000))
+    await group.clock.sleep(60_000, signal)
+  }
+  const plans = app.schedules('a', renew, { retry })
+  await plans.set('b', new Date(group.clock.now()))
+  await group.advance(2_000)
+  await app.close()
+  next.app.schedules('a', hang, { retry })
+  await group.advance(2_000)
+
+  expect(next.errors.map(String)).toEqual([expect.stringContaining('that run is not repeated')])
+})
+
+test('a single date that passes during a pause is recorded and reported, for a plan and a job', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app, errors } = await memberOf(group)
+  const at = new Date(group.clock.now() + 2_000)
+  const plans = app.schedules('a', hang, { maxLateMs: 1_000 })
+  const job = app.schedule('a', at.toISOString(), hang, { maxLateMs: 1_000 })
+  await plans.set('b', at)
+  await Promise.all([plans.pause('b'), job.pause()])
+  await group.advance(5_000)
+  await Promise.all([plans.resume('b'), job.resume()])
+  await group.advance(1_000)
+
+  const skipped = [{ skipped: { count: 1 } }]
+  expect([await plans.history('b'), await job.history()]).toMatchObject([skipped, skipped])
+  expect(errors.map(String)).toEqual(Array(2).fill(expect.stringContaining('did not run for')))
+})

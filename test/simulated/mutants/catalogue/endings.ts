@@ -77,7 +77,7 @@ export const endingMutants: readonly Mutant[] = [
   mutant(
     'X305',
     'the next owner of a stored plan does not report its interrupted run',
-    { file: 'jobs/plans/plan-runs.ts', from: '      monitor.onLost(path, record)\n', to: '' },
+    { file: 'jobs/plans/plan-runs.ts', from: '      monitor.onLost(path, lost)\n', to: '' },
     unit('plans/plans-as-jobs', 'is reported by the next owner of its plan'),
   ),
   mutant(

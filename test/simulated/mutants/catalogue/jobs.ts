@@ -154,8 +154,8 @@ export const jobMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/support/grace.ts`,
-        from: 'this.#clock.now() + ms)',
-        to: 'this.#clock.now())',
+        from: 'this.#clock.now() + ms,',
+        to: 'this.#clock.now(),',
       },
     ],
     found: simulated,

@@ -8,6 +8,7 @@ import { jobRecordOf, type JobRecord } from '../runs/history.ts'
 import { openRequestMs } from '../runs/requests.ts'
 import { retryMsOf } from '../runs/run-record.ts'
 import { RunZnode } from '../runs/run-znode.ts'
+import { excusedMs } from '../schedule/next-step.ts'
 import type { When } from '../times/scheduled-times.ts'
 import type { PlanState } from './plan-runs.ts'
 import { progressOf, timesOf } from './plan-times.ts'
@@ -134,8 +135,7 @@ export function storedPlanOf<Data>(
   const { stored, coveredMs, skippedMs } = progressOf(reading, record, times)
   const retryMs = retryMsOf(stored)
   const isPaused = pausedMs !== undefined
-  // A time of the pause runs only if it is not too late, and is no loss otherwise.
-  const afterMs = Math.max(coveredMs, skippedMs ?? -Infinity, reading.plan.resumedMs ?? -Infinity)
+  const afterMs = Math.max(coveredMs, skippedMs ?? -Infinity, excusedMs(times, reading.plan))
   const dueMs = isPaused ? undefined : (retryMs ?? times.after(afterMs))
   return {
     key: keyAt(path),

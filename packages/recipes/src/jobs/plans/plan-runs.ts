@@ -129,8 +129,9 @@ export class PlanRuns {
         return znode.replace(next, version)
       })
     } else {
-      monitor.onLost(path, record)
-      await znode.replace({ ...record, isReported: true }, version)
+      const lost = { ...record, attempts: record.attempt ?? 1, isReported: true }
+      monitor.onLost(path, lost)
+      await znode.replace(lost, version)
     }
   }
 

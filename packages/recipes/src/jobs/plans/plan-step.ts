@@ -34,11 +34,13 @@ export function planStep(
   nowMs: number,
 ): PlanStep {
   if (record.state === 'running') return { type: 'wait', dueMs: nowMs + pollMs }
-  if (record.state === 'interrupted' && isLost(record) && record.isReported !== true) {
-    return { type: 'report', dueMs: Math.min(record.startedMs ?? nowMs, nowMs) }
-  }
   const times = timesOf(reading)
   const progress = progressOf(reading, record, times)
+  // Its attempts can also have ended with a `set`, or with the option `retry`.
+  const isLast = isLost(progress.stored) || (record.attempt ?? 1) >= rules.attempts
+  if (record.state === 'interrupted' && isLast && record.isReported !== true) {
+    return { type: 'report', dueMs: Math.min(record.startedMs ?? nowMs, nowMs) }
+  }
   // From then on the plan could have run, and has only waited for Conclave. That is not being late.
   const readyMs = Math.max(
     attendedMs,

@@ -38,6 +38,11 @@ export interface Progress {
   readonly skippedMs: number | undefined
 }
 
+/** Returns up to when times are no loss because of a pause. They are if no other follows, as with a single date. */
+export function excusedMs(times: ScheduledTimes, { resumedMs }: Requests): number {
+  return resumedMs === undefined || times.after(resumedMs) === undefined ? -Infinity : resumedMs
+}
+
 /** Decides the next step of a job or a stored plan. */
 export function nextAttempt(
   plan: Plan,
@@ -62,9 +67,8 @@ export function nextAttempt(
   }
   if (requestedMs !== undefined) return run(Math.min(requestedMs, nowMs), { requestedMs }, 1)
   const next = nextRun(plan, coveredMs, nowMs)
-  // The times of a pause are no loss.
-  const firstMs =
-    times.after(Math.max(coveredMs, skippedMs, details.resumedMs ?? -Infinity)) ?? Infinity
+  const afterMs = Math.max(coveredMs, skippedMs, excusedMs(times, details))
+  const firstMs = times.after(afterMs) ?? Infinity
   const upToMs = next.type === 'run' ? next.plannedMs - 1 : nowMs
   const lastMs = firstMs <= upToMs ? times.upTo(upToMs) : undefined
   const missed =
