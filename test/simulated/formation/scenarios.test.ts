@@ -369,7 +369,7 @@ describe('random runs', () => {
     expect((await runSeed(seed)).failure).toBeUndefined()
   })
 
-  test.each([1, 2, 3, 4, 5, 6, 7, 8, 28, 42])(
+  test.each([1, 2, 3, 4, 5, 6, 7, 8, 28, 42, 1078])(
     'the operations of seed %i need no person without a reason',
     async (seed) => {
       expect((await runSeed(seed, 'operations')).failure).toBeUndefined()

@@ -100,6 +100,17 @@ describe('departures', () => {
     },
   )
 
+  test.each([1, 2, 3, 4, 5, 6])(
+    'in a full stop nobody waits for those that are gone, seed %i',
+    async (seed) => {
+      const world = await settled(3, {}, seed)
+
+      const tookMs = await timeOf(world, Promise.all(world.running.map((one) => world.close(one))))
+
+      expect(tookMs).toBeLessThan(1_000)
+    },
+  )
+
   test('after a staggered stop, the replicas start again in any order, and wait for the last voter', async () => {
     const world = await settled(3)
     const [first, second, last] = world.running as [Replica, Replica, Replica]
@@ -152,6 +163,24 @@ describe('rollouts', () => {
 
       await world.settle()
       expect(world.oracle.ensembles.size).toBe(1)
+    },
+  )
+
+  test.each([300, 3_000])(
+    'F11: a single replica hands over to one that is listed in the same moment, and starts after %i ms',
+    async (startMs) => {
+      const world = newWorld()
+      const platform = new Platform(world)
+      const old = platform.create(0, { bootstrap: 1 })
+      await platform.idle()
+      await world.settle()
+
+      platform.create(startMs, { bootstrap: false })
+      platform.stop(old)
+      await platform.idle()
+
+      await world.until('the new replica leads', () => world.leader !== undefined, 1_000)
+      await world.settle()
     },
   )
 

@@ -4,7 +4,7 @@
  * Invariant F5: it goes once a quorum of the present voters has on disk that it is removed, or marked as left. Before
  * that, an election may still need its vote. It also goes if there is no quorum to ask, or its time is over.
  */
-import { memberWith, type Configuration } from '../ensemble/configuration.ts'
+import { memberWith, type Configuration, type Member } from '../ensemble/configuration.ts'
 import { quorumOf } from '../ensemble/quorum.ts'
 import type { Announcement } from '../step/announcement.ts'
 
@@ -48,6 +48,7 @@ export class Departure {
     fellows: readonly Announcement[],
     newest: Configuration,
     nowMs: number,
+    isGone: (member: Member) => boolean,
   ): boolean {
     const member = memberWith(newest, own.directoryId)
     const isOut = member === undefined || member.hasLeft === true
@@ -55,7 +56,15 @@ export class Departure {
     const knowing = fellows
       .filter((one) => one.isDurable && (one.configuration?.version ?? 0) >= this.#version)
       .flatMap(({ directoryId }) => memberWith(newest, directoryId)?.id ?? [])
-    return quorumOf(newest.members).includes(knowing) || nowMs >= this.#untilMs
+    // In a full stop the others go too, often before this peer has asked them. No election follows that could need it.
+    const gone =
+      own.isDurable && farewellOf(own, newest) === 'last'
+        ? newest.members.filter((one) => one.hasLeft === true && isGone(one)).map(({ id }) => id)
+        : []
+    return (
+      quorumOf(newest.members).includes([...new Set([...knowing, ...gone])]) ||
+      nowMs >= this.#untilMs
+    )
   }
 }
 

@@ -435,7 +435,9 @@ export class Formation {
     if (id !== 0 && newest !== null && isBound(newest)) {
       // Links break in every election, and return slowly on a busy machine. To go then could cost the quorum.
       const isAlone = nowMs - this.#quorumMs > 3 * options.timing.silentPeerMs
-      if (!isAlone && !departure.isOver(own, [own, ...this.#fellows], newest, nowMs)) return
+      const isGone = (member: Member): boolean => this.#neighbours.reachOf(member) === 'vacant'
+      const fellows = [own, ...this.#fellows]
+      if (!isAlone && !departure.isOver(own, fellows, newest, nowMs, isGone)) return
       const farewell = farewellOf(own, newest)
       // Without `shrink` the replicas have volumes, and a full stop is nothing special.
       if (farewell === 'unconfirmed' || (farewell === 'last' && this.#options.shrink)) {

@@ -36,12 +36,24 @@ export interface Wishes {
   readonly members: readonly Member[]
 }
 
+type State = Pick<
+  ZabState,
+  | 'id'
+  | 'ensembleId'
+  | 'nowMs'
+  | 'members'
+  | 'configuration'
+  | 'configurations'
+  | 'outbox'
+  | 'isLinked'
+>
+
 export class Neighbours {
-  readonly #state: ZabState
+  readonly #state: State
   readonly #roster: Roster
   #connected: (FormationEffect & { readonly type: 'connect' }) | null = null
 
-  constructor(state: ZabState, roster: Roster) {
+  constructor(state: State, roster: Roster) {
     this.#state = state
     this.#roster = roster
   }

@@ -12,7 +12,7 @@ import type { Zab } from '../zab/zab.ts'
 import type { Announcement } from '../step/announcement.ts'
 import type { Neighbours } from './neighbours.ts'
 import { defaultVoterCount, planMembers, type Condition, type Situation } from './policy.ts'
-import type { Roster } from './roster.ts'
+import type { Heard, Roster } from './roster.ts'
 
 /** A learner has caught up if it has what was committed this long ago, at most twice as long. */
 const lagMs = 500
@@ -204,17 +204,20 @@ export class Steward {
     if (sinceMs === -Infinity) return 'none'
     const isFresh = roster.lookupEndedMs >= sinceMs + successorLookups.forMs
     if (!isFresh) roster.lookUp(state.nowMs, successorLookups.everyMs)
-    const hasAnswered = roster.introduced.some(
-      (one) =>
-        !one.isLeaving &&
-        (!one.hasData || one.ensembleId === configuration.ensembleId) &&
-        state.nowMs - one.atMs < freshMs &&
-        memberWith(configuration, one.directoryId) === undefined,
-    )
+    const isSuccessor = (one: Heard | undefined): boolean =>
+      one !== undefined &&
+      !one.isLeaving &&
+      (!one.hasData || one.ensembleId === configuration.ensembleId) &&
+      state.nowMs - one.atMs < freshMs &&
+      memberWith(configuration, one.directoryId) === undefined
+    const hasAnswered = roster.introduced.some(isSuccessor)
     const isStarting = (address: MemberAddress): boolean => {
       const { last = null, directoryId, listedMs = -Infinity } = roster.contactAt(address) ?? {}
       if (listedMs < sinceMs && !roster.isDiscovered(address)) return false
-      if (last !== null && 'announcement' in last.result && last.askedMs >= sinceMs) return false
+      if (last !== null && 'announcement' in last.result && last.askedMs >= sinceMs) {
+        // If the last answers were samples without it, it is not introduced yet.
+        return isSuccessor(roster.heardOf(directoryId))
+      }
       return !configuration.members.some(
         (one) => sameAddress(one.address, address) || one.directoryId === directoryId,
       )

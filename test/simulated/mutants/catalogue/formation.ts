@@ -275,7 +275,7 @@ export const formationMutants: readonly Mutant[] = [
         to: "return 'none'",
       },
     ],
-    found: failing(votes, 'old replicas stop every'),
+    found: failing(votes, 'a single replica hands over'),
   },
   {
     id: 'X245',
@@ -289,7 +289,7 @@ export const formationMutants: readonly Mutant[] = [
         to: 'last.askedMs < 0',
       },
     ],
-    found: failing(scenarios, 'need no person without a reason'),
+    found: failing('packages/core/test/formation/neighbours.test.ts', 'a probe from before'),
   },
   {
     id: 'X246',

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { fileURLToPath } from 'node:url'
 import { nowMs, sleep } from '../../../support/processes/waiting.ts'
 import { releasedProgram } from '../released-program.ts'
-import { inSeconds, type Program } from './extent.ts'
+import { inSeconds, variantsOf, type Program } from './extent.ts'
 import { replicaProgram, statusOf, withReplicas, type Replica, type Replicas } from './replicas.ts'
 
 type Operation = (replicas: Replicas, round: number) => Promise<void>
@@ -111,11 +111,12 @@ export const growth: Program = async ({ checksTime, operationCount }, say) => {
 }
 
 /** Replicas with volumes stop together or one after the other, and start again. */
-export const stops: Program = async ({ checksTime }, say) => {
+export const stops: Program = async (extent, say) => {
+  const { checksTime } = extent
   for (const query of ['', '?shrink=false']) {
     const summary = await withReplicas({ checksTime, shares: true, query }, async (replicas) => {
       await replicas.add(3)
-      for (const round of [0, 1, 2]) {
+      for (const round of variantsOf(extent, [2, 1, 0])) {
         const all = await inTurn(replicas, round)
         await replicas.ledger.duringOutage(async () => {
           const begunMs = nowMs()
