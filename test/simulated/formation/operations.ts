@@ -212,6 +212,10 @@ class Run {
     if (staying !== undefined) return `F10: although port ${staying.port} stays`
     // At the address of a member that has just left, a pod that does not listen yet looks like a stale record.
     const ports = last.replica!.peer.status().members.map(({ port }) => port)
+    const justLeft = this.#platform.pods.filter(
+      (one) => one.stoppedMs < Infinity && one.endedMs > last.stoppedMs - noticedMs,
+    )
+    ports.push(...justLeft.map(({ port }) => port))
     const awaited = wanted.find(
       (one) =>
         !ports.includes(one.port) &&

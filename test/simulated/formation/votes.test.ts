@@ -111,6 +111,19 @@ describe('departures', () => {
     },
   )
 
+  test.each([4, 5])(
+    'a full stop of %i waits for none of those that it has removed',
+    async (count) => {
+      const world = await settled(count)
+      const { ports } = world
+      world.dns = () => ports
+
+      const tookMs = await timeOf(world, Promise.all(world.running.map((one) => world.close(one))))
+
+      expect(tookMs).toBeLessThan(1_500)
+    },
+  )
+
   test('after a staggered stop, the replicas start again in any order, and wait for the last voter', async () => {
     const world = await settled(3)
     const [first, second, last] = world.running as [Replica, Replica, Replica]

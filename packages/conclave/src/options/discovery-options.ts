@@ -124,7 +124,7 @@ function withQuery(given: Bag): Bag {
   refuseUnknownKeys(Object.fromEntries(query), settingKeys, 'ensemble.')
   const bag: Record<string, unknown> = { ...given, discover: discover.slice(0, at) }
   for (const [key, text] of query) {
-    if (text.includes('?')) throw badOption(`ensemble.${key}`, text, 'separate settings with &')
+    if (/[?=]/.test(text)) throw badOption(`ensemble.${key}`, text, 'separate settings with &')
     const value = textKeys.includes(key) ? text : typed(text)
     const other = bag[key]
     // A variable that is not set often leaves an empty zone.

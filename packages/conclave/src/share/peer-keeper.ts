@@ -12,7 +12,7 @@ import type { Clock } from '@conclave/runtime'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import type { Peer } from '../peer/peer.ts'
 import type { PeerPlace } from '../peer/shared-peer.ts'
-import { adminSocket, connectToFile } from '../platform/socket-file.ts'
+import { adminSocket, clientsSocket, connectToFile } from '../platform/socket-file.ts'
 import { warn } from '../platform/warning.ts'
 import { openWith } from '../open.ts'
 import { SpareThread } from './spare-thread.ts'
@@ -63,6 +63,7 @@ export class PeerKeeper {
   /** The last failure that the process was warned of, without its numbers. */
   #warnedOf: string | undefined
   #isFound = false
+  #wasElsewhere = false
   #backoffMs = lookAfterMs
 
   /** Starts at once. */
@@ -103,6 +104,38 @@ export class PeerKeeper {
     return this.#hopeless.signal
   }
 
+  /**
+   * Waits until some process runs the peer and has not begun to go. One that closes while others still share the peer does
+   * not leave the ensemble, so the last of them must open it once more. Warns if that fails within `withinMs`.
+   */
+  async inherit(withinMs: number, signal: AbortSignal | undefined): Promise<void> {
+    if (!this.#wasElsewhere || this.#refusal !== undefined) return
+    const endMs = this.#clock.nowMs() + withinMs
+    while (signal?.aborted !== true) {
+      const leftMs = endMs - this.#clock.nowMs()
+      if (this.#peer !== undefined) {
+        // Only a peer that has found its ensemble can leave it.
+        const call = { signal, timeoutMs: Math.max(1, leftMs), onWait: () => undefined }
+        return this.#peer.ready(call).catch(() => undefined)
+      }
+      if (this.#place === 'elsewhere' && (await this.#takesClients())) return
+      if (leftMs <= 0) {
+        const message = `this replica closes without having handed over its vote, because no process runs the peer in ${this.#dir}. Keep that directory: the ensemble may need it to start again`
+        warn('CONCLAVE_NO_HANDOVER', message)
+        return
+      }
+      await this.#pause(lookAfterMs)
+    }
+  }
+
+  /** A closing peer stops that as soon as it has decided who leaves the ensemble. */
+  #takesClients(): Promise<boolean> {
+    const socket = connectToFile(join(this.#dir, clientsSocket))
+    return new Promise<boolean>((resolve) => {
+      socket.once('connect', () => resolve(true)).on('error', () => resolve(false))
+    }).finally(() => socket.destroy())
+  }
+
   /** Closes the peer if it runs here. Another process opens it then. */
   async close(call?: Call): Promise<void> {
     this.#stop.abort()
@@ -122,6 +155,7 @@ export class PeerKeeper {
       const connection = await this.#reach()
       if (connection !== undefined) {
         looks = 0
+        this.#wasElsewhere = true
         this.#onFound('elsewhere')
         void this.#queue(connection)
         await this.#untilClosed(connection)

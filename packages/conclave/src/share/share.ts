@@ -22,6 +22,7 @@ import {
   type ReconfigureOptions,
 } from '../peer/reconfiguration.ts'
 import type { SharedPeer, SharedSessionOptions, SharedStatus } from '../peer/shared-peer.ts'
+import { closeTimeoutMs } from '../peer/peer-calls.ts'
 import { noteSession } from '../peer/sharer-sessions.ts'
 import { waitReasonsOf } from '../peer/wait-reasons.ts'
 import { cancelledBefore, cancellationError, onCancelled } from '../platform/cancellation.ts'
@@ -243,6 +244,14 @@ class KeptPeer implements SharedPeer, InspectedPeer {
   async #close(call: Call | undefined): Promise<void> {
     // While the peer is still there. If it is not, they expire.
     await Promise.allSettled([...this.#sessions].map((session) => session.close(call)))
-    await this.#keeper.close(call)
+    if (this.#options.discovery === null) return this.#keeper.close(call)
+    const limitMs = call?.timeoutMs ?? closeTimeoutMs(this.#options)
+    const begunMs = systemClock.nowMs()
+    await this.#keeper.inherit(
+      (limitMs === Infinity ? closeTimeoutMs(this.#options) : limitMs) / 2,
+      call?.signal,
+    )
+    const timeoutMs = Math.max(1, Math.round(limitMs - (systemClock.nowMs() - begunMs)))
+    await this.#keeper.close({ signal: call?.signal, timeoutMs })
   }
 }

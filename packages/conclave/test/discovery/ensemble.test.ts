@@ -177,3 +177,19 @@ test('replicas that discovery lists by host name form an ensemble, and the proce
   expect(members).toEqual(['voter at localhost', 'observer at localhost'])
   expect(codes).toContain('CONCLAVE_BOOTSTRAP')
 })
+
+test('a replica leaves if its last process closes just after the one that ran the shared peer', async () => {
+  const replicas = new Replicas()
+  const options = { ...(await replicas.next()), onWait: () => undefined }
+  const host = await share(options)
+  const heir = await share(options)
+  const [staying] = await replicas.add(2)
+  await heir.ready()
+
+  await host.close()
+  await heir.close({ timeoutMs: 60_000 })
+
+  await vi.waitFor(() => {
+    expect(staying!.peer.status().members.filter(({ hasLeft }) => hasLeft)).toHaveLength(1)
+  }, patience)
+})

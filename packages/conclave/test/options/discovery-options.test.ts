@@ -84,6 +84,7 @@ describe('the option ensemble', () => {
     [`${discover}?voters=2`, {}, 'odd number'],
     [`${discover}?name=`, {}, 'ensemble.name is ""'],
     [`${discover}?name=a?bootstrap=false`, {}, 'separate settings with &'],
+    [`${discover}?name=a;bootstrap=false`, {}, 'separate settings with &'],
     [`${discover}?name=a&name=b`, {}, 'also given as name=b'],
     [
       { discover: `${discover}?bootstrap=false`, bootstrap: true },

@@ -211,6 +211,7 @@ export class Steward {
       state.nowMs - one.atMs < freshMs &&
       memberWith(configuration, one.directoryId) === undefined
     const hasAnswered = roster.introduced.some(isSuccessor)
+    const closing = roster.heard.filter((one) => one.isLeaving && one.atMs > sinceMs - freshMs)
     const isStarting = (address: MemberAddress): boolean => {
       const { last = null, directoryId, listedMs = -Infinity } = roster.contactAt(address) ?? {}
       if (listedMs < sinceMs && !roster.isDiscovered(address)) return false
@@ -218,7 +219,8 @@ export class Steward {
         // If the last answers were samples without it, it is not introduced yet.
         return isSuccessor(roster.heardOf(directoryId))
       }
-      return !configuration.members.some(
+      // A replica that closes with this one is listed for a while after its removal.
+      return ![...configuration.members, ...closing].some(
         (one) => sameAddress(one.address, address) || one.directoryId === directoryId,
       )
     }
