@@ -134,7 +134,11 @@ export const sharedDataMutants: readonly Mutant[] = [
   mutant(
     'X199',
     'a function enters a lock that its caller has released',
-    { file: 'app/reentry.ts', from: '    this.isOver = true\n    await this.#left', to: '    await this.#left' },
+    {
+      file: 'app/reentry.ts',
+      from: '    this.isOver = true\n    await this.#left',
+      to: '    await this.#left',
+    },
     failing(`${tests}/app-locks.test.ts`, 'is kept for an inner function that outlasts'),
   ),
   mutant(
