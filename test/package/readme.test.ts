@@ -47,8 +47,9 @@ test("the README's examples are the programs that run here", () => {
 
 /** Starts the README's job in this folder, every second in place of every fifth. */
 function startJob(cwd: string, reports: Reports, env: NodeJS.ProcessEnv = {}): ChildProcess {
-  // On a busy machine, a process can wait so long for the others that it says so.
-  const args = [...flags, '--disable-warning=CONCLAVE_WAITING', 'job.mjs']
+  // On a busy machine, a process can wait so long for the others that it says so. A bootstrap is always announced.
+  const quiet = ['--disable-warning=CONCLAVE_WAITING', '--disable-warning=CONCLAVE_BOOTSTRAP']
+  const args = [...flags, ...quiet, 'job.mjs']
   const one = execFile(process.execPath, args, { cwd, env: { PATH: process.env['PATH'], ...env } })
   onTestFinished(() => void one.kill('SIGKILL'))
   reports.follow(one)

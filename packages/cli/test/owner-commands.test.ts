@@ -107,6 +107,8 @@ describe('the names of a service', () => {
     const { to } = shared()
     const app = await joinApp(to.includes('://') ? to : `zk://${to}`, path, { id: 'web-1' })
     onTestFinished(() => app.close())
+    await vi.waitFor(async () => expect(await app.members()).toHaveLength(1), patience)
+    await shared().session.sync()
     return app
   }
 
@@ -129,7 +131,7 @@ describe('the names of a service', () => {
   })
 
   test('--app refuses the path of a lock, and warns of a znode without members', async () => {
-    await (await service('/mistaken')).ready()
+    await service('/mistaken')
     const lock = (...words: string[]): Promise<Output> => ask('lock', ...words, '--', 'true')
 
     expect(await lock('a', '--app', '/mistaken')).toMatchObject({ code: 0, notes: '' })

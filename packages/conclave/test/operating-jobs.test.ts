@@ -77,7 +77,7 @@ test('the dashboard has stored plans page by page, and those that have failed be
 
   expect(await read(pages, '')).toMatch(/Stored plans.*30 plans.*1 failed/s)
   expect(first).toMatch(/Failed.*a\/&lt;b&gt;.*Error: &lt;script&gt;.*Plans/s)
-  expect(new Set((first + second).match(/<td>k\d+/g)).size).toBe(29)
+  expect(new Set((first + second).match(/>k\d+<\/a>/g)).size).toBe(29)
   expect(await read(pages, 'plans=/shop')).toContain('There are no stored plans at /shop')
 })
 

@@ -160,9 +160,11 @@ export function checkCall(call: object | undefined): void {
 function isMisspelling(key: string, name: string): boolean {
   const [a, b] = [stemOf(key), stemOf(name)]
   if (a === b || a === `abort${b}`) return true
-  if (b.length < 6 || Math.abs(a.length - b.length) > 1) return false
+  if (Math.abs(a.length - b.length) > 1) return false
   const sorted = (word: string): string => Array.from(word).sort().join('')
-  return editDistance(a, b) <= (sorted(a) === sorted(b) ? 2 : 1)
+  if (sorted(a) === sorted(b)) return editDistance(a, b) <= 2
+  // One other letter makes another word of a short name: `ready`, `lead`.
+  return b.length >= 6 && editDistance(a, b) <= 1
 }
 
 function stemOf(key: string): string {

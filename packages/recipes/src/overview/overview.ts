@@ -50,7 +50,12 @@ export interface Overview {
    * The znodes with children that the session may not read, and the number of those. The lists lack whatever is there.
    * Empty unless `isComplete`.
    */
-  readonly unreadable: readonly { readonly path: string; readonly count: number }[]
+  readonly unreadable: readonly {
+    /** The path of the parent. */
+    readonly path: string
+    /** The number of its children that are left out. */
+    readonly count: number
+  }[]
   /** Locks, read/write locks, semaphores and leaderships that somebody has. */
   readonly locks: readonly LockState[]
   /** Jobs of `schedule` and `once`. */

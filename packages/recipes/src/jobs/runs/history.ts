@@ -16,7 +16,14 @@ export interface JobRecord extends RunRecord {
    * Set if the scheduled times from `firstAt` to `plannedAt` have not run. `count` stops at 100. The state is `failed` then,
    * and `error` has the name `Skipped` and the reason.
    */
-  readonly skipped?: { readonly firstAt: Date; readonly count: number } | undefined
+  readonly skipped?:
+    | {
+        /** The first of these times. */
+        readonly firstAt: Date
+        /** Their number. */
+        readonly count: number
+      }
+    | undefined
 }
 
 /** Scheduled times that will not run. `lateMs` is set if the last of them is too late; otherwise a later time runs. */
