@@ -221,7 +221,7 @@ export const agreementMutants: readonly Mutant[] = [
     origin: 'ZOOKEEPER-1082, 335',
     expects: ['Z8', 'Z11', 'V1'],
     edits: voteIgnoresEpoch,
-    found: swarm(10, 15, 31),
+    found: swarm(200, 15, 60),
   },
   {
     id: 'M13+M14',
