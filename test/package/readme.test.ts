@@ -115,7 +115,8 @@ test(
     startJob(await projectWithJob(), reports, { NODE_ENV: 'production' })
     await reports.more(1)
 
-    expect(reports.lines[0]).toMatch(/\[CONCLAVE_STANDALONE\].*run their own jobs/)
+    await until('it has warned', () => reports.warnings.length > 0)
+    expect(reports.warnings[0]).toMatch(/\[CONCLAVE_STANDALONE\].*run their own jobs/)
   },
 )
 
@@ -146,17 +147,19 @@ test('the test in docs/testing.md passes under node:test', { timeout: 120_000 },
 /** The lines that several processes print. */
 class Reports {
   readonly lines: string[] = []
+  /** The lines of stderr, without stacks. */
+  readonly warnings: string[] = []
   #onLine: () => void = () => undefined
 
-  /** Adds the lines of a process, and its errors. */
+  /** Adds the lines of a process. */
   follow({ stdout, stderr }: ChildProcess): void {
-    for (const stream of [stdout, stderr]) {
-      if (stream === null) continue
-      createInterface(stream).on('line', (line) => {
-        this.lines.push(line)
-        this.#onLine()
-      })
-    }
+    createInterface(stdout!).on('line', (line) => {
+      this.lines.push(line)
+      this.#onLine()
+    })
+    createInterface(stderr!).on('line', (line) => {
+      if (!/^\s+at |--trace-warnings/.test(line)) this.warnings.push(line)
+    })
   }
 
   /** Resolves after so many further lines. */
@@ -176,5 +179,7 @@ class Reports {
     expect(this.lines.join('\n')).toMatch(/^(process \d+ writes the report of .+\n?)+$/)
     const times = this.lines.map((line) => line.split(' of ')[1])
     expect(new Set(times).size).toBe(times.length)
+    // A process can be stopped between its line and the record of its run. The others must report that run.
+    expect(this.warnings.filter((line) => !line.includes('was interrupted in'))).toEqual([])
   }
 }
