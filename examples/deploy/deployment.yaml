@@ -49,7 +49,7 @@ spec:
             matchLabels: { app: shop }
       containers:
         - name: shop
-          image: conclave:0.1.0
+          image: conclave:0.3.0
           command: [node, service.mjs]
           env:
             - { name: NODE_ENV, value: production }
