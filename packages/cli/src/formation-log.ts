@@ -3,7 +3,7 @@ import type { Status } from 'conclave'
 import type { Severity } from './log.ts'
 import { otherEnsembleText } from './text/discovery-text.ts'
 
-type Standing = Pick<
+type FormationStatus = Pick<
   Status,
   'id' | 'ensembleId' | 'waitsFor' | 'changes' | 'otherEnsembles' | 'discoveryFailure'
 >
@@ -11,17 +11,20 @@ type Standing = Pick<
 type Line = [Severity, string]
 
 export class FormationLog {
-  #last: Standing | undefined
+  #last: FormationStatus | undefined
 
   /** Returns what to log since the last check. */
-  check(now: Standing): Line[] {
+  check(now: FormationStatus): Line[] {
     const last = this.#last
     this.#last = now
     return [...memberLines(now, last), ...troubleLines(now, last), ...waitLines(now, last)]
   }
 }
 
-function memberLines({ id, ensembleId, changes }: Standing, last: Standing | undefined): Line[] {
+function memberLines(
+  { id, ensembleId, changes }: FormationStatus,
+  last: FormationStatus | undefined,
+): Line[] {
   const lines = changes
     .filter(
       ({ version, atMs }) =>
@@ -35,7 +38,7 @@ function memberLines({ id, ensembleId, changes }: Standing, last: Standing | und
   return lines
 }
 
-function troubleLines(now: Standing, last: Standing | undefined): Line[] {
+function troubleLines(now: FormationStatus, last: FormationStatus | undefined): Line[] {
   const lines = now.otherEnsembles
     .filter(
       ({ ensembleId, hasLeader }) =>
@@ -48,7 +51,7 @@ function troubleLines(now: Standing, last: Standing | undefined): Line[] {
   return [...lines, ['warning', `discovery fails: ${failure}`]]
 }
 
-function waitLines({ waitsFor }: Standing, last: Standing | undefined): Line[] {
+function waitLines({ waitsFor }: FormationStatus, last: FormationStatus | undefined): Line[] {
   if (last !== undefined && keyOf(waitsFor) === keyOf(last.waitsFor)) return []
   return [['info', waitsFor === undefined ? 'ready' : `not ready: ${waitsFor}`]]
 }

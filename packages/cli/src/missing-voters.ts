@@ -5,7 +5,7 @@
 import type { Member, Status } from 'conclave'
 import type { Severity } from './log.ts'
 
-interface Standing extends Pick<Status, 'silentVoters' | 'refusals'> {
+interface LinkStatus extends Pick<Status, 'silentVoters' | 'refusals'> {
   readonly members: readonly Pick<Member, 'id' | 'host' | 'port'>[]
 }
 
@@ -18,7 +18,7 @@ export class MissingVoters {
   readonly #reported = new Set<number>()
 
   /** Returns what to log. A voter is missing if it is silent at two checks in a row: links may be made anew. */
-  check({ silentVoters, members, refusals }: Standing): [Severity, string][] {
+  check({ silentVoters, members, refusals }: LinkStatus): [Severity, string][] {
     const lines: [Severity, string][] = []
     const nameOf = (id: number): string => {
       const { host, port } = members.find((member) => member.id === id) ?? {}

@@ -58,8 +58,8 @@ function discoveryLines({
   return [
     `a replica that discovers the others at ${String(discover)}`,
     bootstrap
-      ? `joins their ensemble, or begins one with ${String(voters)} empty replicas`
-      : 'joins their ensemble, and never begins one',
+      ? `joins their ensemble, or bootstraps one with ${String(voters)} empty replicas`
+      : 'joins their ensemble, and never bootstraps one',
     ...(address === undefined ? [] : [`reached at ${address}`]),
     ...(zone === '' ? [] : [`in zone ${zone}`]),
     ...(replaceAfterMs === undefined

@@ -100,7 +100,9 @@ test('serve --check shows the flags of discovery, and refuses those that do not 
   const [code, plan] = await check(`${dns} --no-bootstrap --zone a --replace-after 30`)
 
   expect(code).toBe(0)
-  expect(plan).toMatch(/at dns:\/\/shop.test:7000\n.*never begins one\nin zone a\n.* 30000 ms\n/s)
+  expect(plan).toMatch(
+    /at dns:\/\/shop.test:7000\n.*never bootstraps one\nin zone a\n.* 30000 ms\n/s,
+  )
   expect(await check(`${dns} --voters 4`)).toEqual([2, expect.stringContaining('odd number')])
   expect(await check(`${dns} --id 1`)).toEqual([2, expect.stringContaining('leave id out')])
   expect(await check('--zone a')).toEqual([2, expect.stringContaining('need discovery')])

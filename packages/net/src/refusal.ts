@@ -95,7 +95,7 @@ const sameAuthority =
   'have one authority sign the certificates of all peers, for servers and clients alike, and pass it as `tls.ca`'
 const nameHost =
   'have it issued for the host that `ensemble` lists for this peer (with discovery: for that name, or `tls.servername`), or turn `tls.hostnameVerification` off'
-const learnsMembers = 'this ends once both know the present members'
+const learnsMembers = 'this ends once both know the current members'
 const sameForm = 'restart every peer with discovery, one after the other'
 
 function refusedByUs(facts: RefusalFacts, them: string): [what: string, fix: string] {

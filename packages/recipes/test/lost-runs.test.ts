@@ -86,7 +86,7 @@ test.each<[string, (app: App, fn: typeof serve) => { stop(): Promise<void> }]>([
   expect(errors).toEqual([])
   begin(app, (owner) => serve(owner))
 
-  expect(errors.map(String)).toEqual([expect.stringContaining('a was begun twice')])
+  expect(errors.map(String)).toEqual([expect.stringContaining('a was started twice')])
 })
 
 describe('a record of once', () => {
@@ -139,7 +139,7 @@ describe('what a handler asks for in each request', () => {
     const { app, errors } = await memberOf(group)
     for (let request = 0; request < 120; request += 1) await app.cache('/routes')
 
-    expect(errors.map(String)).toEqual([expect.stringContaining('was begun more than 100 times')])
+    expect(errors.map(String)).toEqual([expect.stringContaining('was started more than 100 times')])
   })
 })
 

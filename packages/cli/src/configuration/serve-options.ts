@@ -22,7 +22,7 @@ export const serveFlags = {
       'discover replicas at dns://name:7000, srv://name or a:7000,b:7000,c:7000; or list all peers',
   },
   voters: { value: 'NUMBER', about: 'with discovery: how many replicas vote; default: 3' },
-  'no-bootstrap': { about: 'with discovery: only join an ensemble, and never begin one' },
+  'no-bootstrap': { about: 'with discovery: only join an ensemble, and never bootstrap one' },
   address: {
     value: 'HOST:PORT',
     about: 'with discovery: where the others reach this replica; default: it finds itself',

@@ -1,6 +1,6 @@
 /** The metrics of the jobs of an `App`. prom-client.ts and open-telemetry.ts report them. */
 import type { App, JobStats } from '@conclave/recipes'
-import type { MetricDefinition } from '../peer/readings.ts'
+import type { MetricDefinition } from '../peer/metrics.ts'
 
 /** A metric with one value for each job; none if `read` returns `undefined`. */
 export interface JobMetric extends MetricDefinition {
@@ -63,7 +63,7 @@ export const jobMetrics: readonly JobMetric[] = [
     name: 'conclave.job.overdue',
     kind: 'gauge',
     unit: '',
-    description: '1 if a scheduled time has not begun after a minute, or was skipped.',
+    description: '1 if a scheduled time has not started after a minute, or was skipped.',
     read: ({ isOverdue }) => Number(isOverdue),
   },
   {

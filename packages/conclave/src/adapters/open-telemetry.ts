@@ -9,7 +9,7 @@ import { bucketBoundsMs, type HistogramReading } from '../peer/driver/histogram.
 import { inspected, readingsOf, type MonitoredPeer } from '../peer/inspection.ts'
 import type { Peer } from '../peer/peer.ts'
 import type { SharedPeer } from '../peer/shared-peer.ts'
-import { metricDefinitions, type MetricDefinition, type Readings } from '../peer/readings.ts'
+import { metricDefinitions, type MetricDefinition, type Metrics } from '../peer/metrics.ts'
 import { checkHostVersion } from './host-versions.ts'
 import { isApp, jobMetrics, jobValues } from './job-metrics.ts'
 
@@ -27,7 +27,7 @@ const windowMs = 60_000
 
 interface Reported {
   readonly atMs: number
-  readonly values: Readings['values']
+  readonly values: Metrics['values']
 }
 
 const quantiles = { p50: 0.5, p99: 0.99 }

@@ -12,8 +12,8 @@ import {
   lockWaits,
   metricDefinitions,
   type MetricDefinition,
-  type Readings,
-} from '../peer/readings.ts'
+  type Metrics,
+} from '../peer/metrics.ts'
 import { histogramSamples, prometheusName } from '../admin/metrics/prometheus-text.ts'
 import { checkHostVersion } from './host-versions.ts'
 import { isApp, jobMetrics, jobValues } from './job-metrics.ts'
@@ -22,7 +22,7 @@ import { isApp, jobMetrics, jobValues } from './job-metrics.ts'
 class RegisteredPeers {
   readonly #peers = new Set<MonitoredPeer>()
   readonly #failed = new WeakSet<MonitoredPeer>()
-  #reading: Promise<readonly Readings[]> | undefined
+  #reading: Promise<readonly Metrics[]> | undefined
 
   /** Adds a peer until it is closed. One that has failed stays, and is shown as not ready. */
   add(peer: Peer | SharedPeer): void {
@@ -44,7 +44,7 @@ class RegisteredPeers {
   }
 
   /** Reads all peers. The registry asks all metrics at once, and they share one reading. */
-  read(): Promise<readonly Readings[]> {
+  read(): Promise<readonly Metrics[]> {
     this.#reading ??= Promise.all(Array.from(this.#peers.values(), readingsOf)).finally(() => {
       this.#reading = undefined
     })
@@ -126,7 +126,7 @@ function metricOf(
   return registeredMetric as unknown as Metric
 }
 
-function valuesOf(metric: MetricDefinition, { id, values }: Readings): object[] {
+function valuesOf(metric: MetricDefinition, { id, values }: Metrics): object[] {
   const name = prometheusName(metric)
   const value = values.get(metric.name)
   const labels = { peer: String(id) }

@@ -214,7 +214,7 @@ function votersOption({ voters }: Bag): number | undefined {
 
 function founderCountOption({ bootstrap = true }: Bag, voterCount: number): number {
   if (typeof bootstrap === 'boolean') return bootstrap ? voterCount : 0
-  const what = 'true, false, or the number of replicas that begin an ensemble'
+  const what = 'true, false, or the number of replicas that bootstrap an ensemble'
   return integerOption(bootstrap, 'ensemble.bootstrap', { min: 1, max: maxPeerId, what })
 }
 

@@ -10,7 +10,7 @@ import type { Peer, Status } from './peer.ts'
 import type { SharedPeer } from './shared-peer.ts'
 import { countLockWaits, readLockTimeouts, readLockWaits } from './lock-waits.ts'
 import { missing } from './ready-waits.ts'
-import { lockTimeouts, lockWaits, readMetrics, type Readings } from './readings.ts'
+import { lockTimeouts, lockWaits, readMetrics, type Metrics } from './metrics.ts'
 
 /** What the probes of an orchestrator need. */
 export interface Health {
@@ -25,16 +25,16 @@ export interface Health {
 }
 
 /** A request to a peer. */
-export type Inquiry =
+export type Query =
   | { readonly about: 'health' | 'status' | 'metrics' | 'sessions' }
   /** A command of ZooKeeper's AdminServer. */
   | { readonly about: 'command'; readonly name: string }
 
 /** The answers, by what the request is about. */
-export interface Findings {
+export interface QueryResults {
   readonly health: Health
   readonly status: Status
-  readonly metrics: Readings
+  readonly metrics: Metrics
   readonly sessions: readonly SessionInfo[]
   readonly command: Readonly<Record<string, unknown>>
 }
@@ -48,21 +48,21 @@ export interface SessionInfo {
   readonly ephemerals: readonly string[]
 }
 
-/** A peer that answers inquiries. Every peer of this package does, but the method is not public. */
+/** A peer that answers queries. Every peer of this package does, but the method is not public. */
 export interface InspectedPeer {
-  inspect<I extends Inquiry>(inquiry: I): Promise<Findings[I['about']]>
+  inspect<Q extends Query>(query: Q): Promise<QueryResults[Q['about']]>
 }
 
-/** A peer of `open()` or of `share()`, with its method for inquiries. */
+/** A peer of `open()` or of `share()`, with its method for queries. */
 export type MonitoredPeer = (Peer | SharedPeer) & InspectedPeer
 
-/** Returns the peer with its method for inquiries. Throws `BAD_ARGUMENT` unless `open()` or `share()` has returned it. */
+/** Returns the peer with its method for queries. Throws `BAD_ARGUMENT` unless `open()` or `share()` has returned it. */
 export function inspected(peer: Peer | SharedPeer): MonitoredPeer {
   const { inspect } = peer as Partial<InspectedPeer>
   countLockWaits()
   if (typeof inspect === 'function') return peer as MonitoredPeer
   const message =
-    'the peer has no method for inquiries: pass the peer that open() or share() returned'
+    'the peer has no method for queries: pass the peer that open() or share() returned'
   throw new CoordinationError('BAD_ARGUMENT', message)
 }
 
@@ -72,7 +72,7 @@ export function inspected(peer: Peer | SharedPeer): MonitoredPeer {
  */
 export async function readingsOf(
   peer: MonitoredPeer,
-): Promise<Readings & { readonly failure?: CoordinationError }> {
+): Promise<Metrics & { readonly failure?: CoordinationError }> {
   try {
     const { id, values } = await peer.inspect({ about: 'metrics' })
     const all = new Map(values).set(lockWaits.name, readLockWaits())
@@ -91,15 +91,15 @@ export function healthOfEnded(error: CoordinationError): Health {
 }
 
 /** Answers in the peer's thread. `over` is set if the peer is closing, closed or has failed. */
-export async function answerInquiry(
-  inquiry: Inquiry,
+export async function answerQuery(
+  query: Query,
   peer: Peer,
   driver: Driver,
   over: CoordinationError | undefined,
-): Promise<Findings[keyof Findings]> {
+): Promise<QueryResults[keyof QueryResults]> {
   const status = peer.status()
-  if (inquiry.about === 'status') return status
-  if (inquiry.about === 'health') {
+  if (query.about === 'status') return status
+  if (query.about === 'health') {
     if (over !== undefined) return healthOfEnded(over)
     const rival = status.otherEnsembles.find(({ hasLeader }) => hasLeader)
     if (rival !== undefined) {
@@ -110,13 +110,13 @@ export async function answerInquiry(
     return { isReady, hasFailed: false, reason: missing(status) }
   }
   if (over !== undefined) throw over
-  switch (inquiry.about) {
+  switch (query.about) {
     case 'metrics':
       return readMetrics(status, driver)
     case 'sessions':
       return sessionsOf(driver)
     case 'command':
-      return answerCommand(inquiry.name, driver.clients.view?.(), status)
+      return answerCommand(query.name, driver.clients.view?.(), status)
   }
 }
 

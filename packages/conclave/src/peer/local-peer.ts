@@ -27,7 +27,7 @@ import type { DriverListener } from './driver/driver-listener.ts'
 import type { Entropy } from '../platform/entropy.ts'
 import { ExceededQuotas } from './exceeded-quotas.ts'
 import { checkSuccessor, splitHandOver, type HandOverOptions } from './hand-over.ts'
-import { answerInquiry, type Findings, type InspectedPeer, type Inquiry } from './inspection.ts'
+import { answerQuery, type QueryResults, type InspectedPeer, type Query } from './inspection.ts'
 import { closedError, settled } from './driver/failures.ts'
 import { onCancelled } from '../platform/cancellation.ts'
 import type { LocalSession } from '../session/local/local-session.ts'
@@ -183,9 +183,9 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     }
   }
 
-  inspect<I extends Inquiry>(inquiry: I): Promise<Findings[I['about']]>
-  inspect(inquiry: Inquiry): Promise<unknown> {
-    return answerInquiry(inquiry, this, this.#started().driver, this.#tooLate())
+  inspect<Q extends Query>(query: Q): Promise<QueryResults[Q['about']]>
+  inspect(query: Query): Promise<unknown> {
+    return answerQuery(query, this, this.#started().driver, this.#tooLate())
   }
 
   async session(options?: SessionOptions): Promise<Session> {

@@ -57,7 +57,7 @@ export function cancelledBefore(call: Call | undefined): Cancellation | undefine
 export function refuseAborted(call: Call | undefined, what: string): void {
   const cancellation = cancelledBefore(call)
   if (cancellation === undefined) return
-  throw cancellationError(cancellation, what, { outcome: 'not-applied', so: 'it was not begun' })
+  throw cancellationError(cancellation, what, { outcome: 'not-applied', so: 'it was not started' })
 }
 
 /** Returns the error of a cancelled call. `what` names the call, and `so` says what that means for it. */

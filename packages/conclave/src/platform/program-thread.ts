@@ -1,4 +1,4 @@
-/** Starts threads that run thread/program.ts: for a peer, or for reading a large snapshot. */
+/** Starts threads that run thread/worker-side/program.ts: for a peer, or for reading a large snapshot. */
 import { createRequire } from 'node:module'
 import { Worker } from 'node:worker_threads'
 import { heapFlags, heapFlagsVariable } from './heap-limit.ts'

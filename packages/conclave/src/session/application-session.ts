@@ -254,10 +254,10 @@ export class ApplicationSession implements Session {
   }
 
   /** Performs a call that has no options but a signal and a timeout. */
-  #call<Asked extends SessionCall>(
-    checked: () => Asked,
+  #call<C extends SessionCall>(
+    checked: () => C,
     options: Call | undefined,
-  ): Promise<CallAnswers[Asked['type']]> {
+  ): Promise<CallAnswers[C['type']]> {
     return traced(() => {
       checkBag(options, callKeys)
       return this.#backend.perform(checked(), options)

@@ -80,10 +80,10 @@ export interface SessionBackend {
    * Carries out a call, whose arguments are checked, apart from credentials and quotas. Rejects, or
    * throws, as `Session` says; also if the session is over or the signal is already aborted.
    */
-  perform<Asked extends SessionCall>(
-    call: Asked,
+  perform<C extends SessionCall>(
+    call: C,
     options: ReadOptions | undefined,
-  ): Promise<CallAnswers[Asked['type']]>
+  ): Promise<CallAnswers[C['type']]>
   scan(path: string, depth: Depth, options: ReadOptions): Scan
   /** Begins a watch of a session that is not over. */
   watch(path: string, options: CheckedWatch): Watch

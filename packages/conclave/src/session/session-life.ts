@@ -112,7 +112,7 @@ export class SessionLife {
     return cancellationError(cancellation, what, {
       outcome: 'not-applied',
       path,
-      so: 'it was not begun',
+      so: 'it was not started',
     })
   }
 

@@ -15,7 +15,7 @@ import { clientLimitsOf } from '../options/raised-limits.ts'
 import { onWaitOption, type WaitOptions } from '../options/wait-options.ts'
 import { assertWanted } from '../peer/backups.ts'
 import { splitHandOver, type HandOverOptions } from '../peer/hand-over.ts'
-import type { Findings, InspectedPeer, Inquiry } from '../peer/inspection.ts'
+import type { QueryResults, InspectedPeer, Query } from '../peer/inspection.ts'
 import {
   checkReconfigureOptions,
   type Reconfigured,
@@ -127,9 +127,9 @@ class KeptPeer implements SharedPeer, InspectedPeer {
     await this.#reported('ready()', this.#inspection.ready(call), options?.onWait)
   }
 
-  inspect<I extends Inquiry>(inquiry: I): Promise<Findings[I['about']]>
-  inspect(inquiry: Inquiry): Promise<unknown> {
-    return this.#inspection.inspect(inquiry)
+  inspect<Q extends Query>(query: Q): Promise<QueryResults[Q['about']]>
+  inspect(query: Query): Promise<unknown> {
+    return this.#inspection.inspect(query)
   }
 
   async reconfigure(given: ReconfigureOptions): Promise<Reconfigured> {

@@ -1,12 +1,12 @@
 /**
- * The inquiries of probes, metrics and the dashboard, in any process that shares a peer. The process that runs the peer
+ * The queries of probes, metrics and the dashboard, in any process that shares a peer. The process that runs the peer
  * answers them. Only health belongs to this process: a move of the peer must not take all processes out of service.
  */
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
-import { healthOfEnded, type Health, type Inquiry } from '../peer/inspection.ts'
+import { healthOfEnded, type Health, type Query } from '../peer/inspection.ts'
 import type { Status } from '../peer/peer.ts'
-import type { Readings } from '../peer/readings.ts'
+import type { Metrics } from '../peer/metrics.ts'
 import { warn } from '../platform/warning.ts'
 import type { HostRequests } from './host-requests.ts'
 import type { PeerKeeper } from './peer-keeper.ts'
@@ -44,23 +44,23 @@ export class SharedInspection {
     this.wasReady = true
   }
 
-  async inspect(inquiry: Inquiry): Promise<unknown> {
-    if (inquiry.about === 'health') return this.#health()
-    const found = await this.#ask(inquiry, { timeoutMs: answerMs }).catch((error: unknown) => {
+  async inspect(query: Query): Promise<unknown> {
+    if (query.about === 'health') return this.#health()
+    const found = await this.#ask(query, { timeoutMs: answerMs }).catch((error: unknown) => {
       // A registry of metrics has no place for an error.
-      if (inquiry.about === 'metrics' && isFromOlderHost(error)) this.#warnOnce(error)
+      if (query.about === 'metrics' && isFromOlderHost(error)) this.#warnOnce(error)
       throw error
     })
-    if (inquiry.about === 'status' || inquiry.about === 'metrics') this.id = (found as Status).id
-    if (inquiry.about !== 'metrics') return found
-    const { values } = found as { readonly values: Readings['values'] }
+    if (query.about === 'status' || query.about === 'metrics') this.id = (found as Status).id
+    if (query.about !== 'metrics') return found
+    const { values } = found as { readonly values: Metrics['values'] }
     return { id: this.id, values: new Map(values) }
   }
 
-  #ask(inquiry: Inquiry | { readonly about: 'ready' }, call: Call): Promise<unknown> {
-    const { about } = inquiry
+  #ask(query: Query | { readonly about: 'ready' }, call: Call): Promise<unknown> {
+    const { about } = query
     const what = about === 'ready' ? 'ready()' : `reading the ${about}`
-    const asked = { path: '/v1/inquiry', body: inquiry, isUrgent: about === 'health' }
+    const asked = { path: '/v1/inquiry', body: query, isUrgent: about === 'health' }
     return this.#requests.json({ ...asked, what: `${what} of the shared peer` }, call)
   }
 

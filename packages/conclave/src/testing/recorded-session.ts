@@ -58,13 +58,13 @@ export class RecordedSession implements SessionBackend {
     return this.local.peek(path)
   }
 
-  perform<Asked extends SessionCall>(
-    call: Asked,
+  perform<C extends SessionCall>(
+    call: C,
     options: ReadOptions | undefined,
-  ): Promise<CallAnswers[Asked['type']]> {
+  ): Promise<CallAnswers[C['type']]> {
     const answered = attempt(() => this.local.perform(call, options))
-    const type: Asked['type'] = call.type
-    const resultOf: ResultOf<Asked['type']> | undefined = results[type]
+    const type: C['type'] = call.type
+    const resultOf: ResultOf<C['type']> | undefined = results[type]
     const recorded = entryOperations(call, options).map((operation, at) =>
       this.#recorder.call(
         this.id,

@@ -3,7 +3,7 @@ import type { Call, CoordinationError, Session, Zxid } from '@conclave/core'
 import type { LocalPeer } from '../peer/local-peer.ts'
 import type { SessionOptions } from '../options/session-options.ts'
 import type { WaitOptions } from '../options/wait-options.ts'
-import type { Findings, InspectedPeer, Inquiry } from '../peer/inspection.ts'
+import type { QueryResults, InspectedPeer, Query } from '../peer/inspection.ts'
 import type { HandOverOptions } from '../peer/hand-over.ts'
 import type { Peer, PeerEvents, Role, Status } from '../peer/peer.ts'
 import type { Reconfigured, ReconfigureOptions } from '../peer/reconfiguration.ts'
@@ -45,8 +45,8 @@ export class TestPeer implements Peer, InspectedPeer {
     return this.#peer.status()
   }
 
-  inspect<I extends Inquiry>(inquiry: I): Promise<Findings[I['about']]> {
-    return this.#peer.inspect(inquiry)
+  inspect<Q extends Query>(query: Q): Promise<QueryResults[Q['about']]> {
+    return this.#peer.inspect(query)
   }
 
   async session(options?: SessionOptions): Promise<Session> {

@@ -243,7 +243,7 @@ export class Link {
       ['liveness', liveness],
     ] as const) {
       if (this.#stalls[lane].tick(connection) * tickMs > limits.frameStallMs) {
-        const message = `a frame was begun and not continued for ${limits.frameStallMs} ms`
+        const message = `a frame was started and not continued for ${limits.frameStallMs} ms`
         return this.break(
           describeFault(
             new ProtocolError('FRAME_STALLED', message),

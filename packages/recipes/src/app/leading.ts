@@ -64,7 +64,7 @@ export class Leading {
     this.#hastyCount = isHasty ? this.#hastyCount + 1 : 0
     if (!isHasty) this.#problem = undefined
     if (this.#hastyCount !== hastyCount) return
-    const message = `the function of ${this.#name} keeps returning at once. A leadership ends with its function, so whatever that has started goes on in every process; let it last until its signal aborts`
+    const message = `the function of ${this.#name} keeps returning at once. A leadership ends with its function, so whatever that has started continues in every process; let it last until its signal aborts`
     this.#problem = { type: 'failing', error: new CoordinationError('BAD_ARGUMENT', message) }
     supervisor.onError(this.#problem.error, this.#name)
   }

@@ -317,7 +317,7 @@ export class ReconnectingSession {
       this.onError(new CoordinationError('BAD_ARGUMENT', message), name)
     if (named.size === leakCount) {
       report(
-        `${name} was begun more than ${String(leakCount)} times in this process, and each goes on until it is closed or stopped; begin it once, and keep it`,
+        `${name} was started more than ${String(leakCount)} times in this process, and each continues until it is closed or stopped; start it once, and keep it`,
       )
     }
     const [first, ...others] =
@@ -327,7 +327,7 @@ export class ReconnectingSession {
       first?.identity?.some((part, at) => part !== identity?.[at]) === true
     ) {
       report(
-        `${name} was begun twice in this process, with different functions or plans. A name is one piece of work, so each of them gets only a part of it; give each its own name`,
+        `${name} was started twice in this process, with different functions or schedules. A name is one task, so each of them gets only a part of it; give each its own name`,
       )
     }
   }

@@ -11,7 +11,7 @@ export interface OwnState {
   /** The partitions whose function runs. */
   readonly running: ReadonlySet<string>
   /** The partitions that it does not take now, because their function has just failed. */
-  readonly resting: ReadonlySet<string>
+  readonly backingOff: ReadonlySet<string>
   /** True if it takes nothing more. */
   readonly isLeaving: boolean
 }
@@ -36,7 +36,7 @@ export function nextSteps(state: PartitionState, own: OwnState): NextSteps {
   const assigned = new Set(own.isLeaving ? [] : state.assignment.get(own.id))
   const present = new Set(state.members.map(({ id }) => id))
   const wants = (partition: string): boolean =>
-    assigned.has(partition) && own.partitions.has(partition) && !own.resting.has(partition)
+    assigned.has(partition) && own.partitions.has(partition) && !own.backingOff.has(partition)
   const isAvailable = (partition: string): boolean => {
     const owner = state.owners.get(partition)?.owner ?? ''
     return owner === '' || owner === own.id || !present.has(owner)

@@ -26,7 +26,7 @@ import { nextSteps, planOf, type OwnState } from './next-steps.ts'
 import { PartitionRun } from './partition-run.ts'
 import { PartitionWrites, type WrittenPartition } from './partition-writes.ts'
 import { readState, type PartitionPaths, type PartitionState } from './partition-znodes.ts'
-import { Rests } from './rests.ts'
+import { Backoffs } from './backoffs.ts'
 
 /** After a change, waits for others that belong together, so that they are handled in one step. */
 const gatherMs = 5
@@ -37,7 +37,7 @@ const standInMs = 1_000
 /** The backoff after a conflict, if no change arrives before. */
 const retryMs = 100
 /** For how long a partition is left alone after its function has ended by itself. */
-const restBackoff = { fromMs: 1_000, upToMs: 60_000 }
+const partitionBackoff = { fromMs: 1_000, upToMs: 60_000 }
 /** For how long a member withdraws. Each return takes partitions from healthy members, so it is rare. */
 const withdrawalBackoff = { fromMs: 60_000, upToMs: 300_000 }
 
@@ -64,10 +64,10 @@ export class PartitionMember {
   readonly #view: ZnodeView
   readonly #writes: PartitionWrites
   readonly #wakeup: Wakeup
-  readonly #rests: Rests
+  readonly #backoffs: Backoffs
   readonly #runs = new Map<string, PartitionRun>()
   readonly #failures: Failures
-  readonly #withdrawals: Rests
+  readonly #withdrawals: Backoffs
   /** Why this member has withdrawn; `undefined` while it takes part. */
   #withdrawal: Problem | undefined
   /** When it joined, or returned last. */
@@ -83,9 +83,9 @@ export class PartitionMember {
     this.#view = new ZnodeView(session, paths.root, 'subtree')
     this.#writes = new PartitionWrites(session, paths, membership.id)
     this.#wakeup = new Wakeup(clock)
-    this.#rests = new Rests(restBackoff, clock, entropy)
+    this.#backoffs = new Backoffs(partitionBackoff, clock, entropy)
     this.#failures = new Failures(clock)
-    this.#withdrawals = new Rests(withdrawalBackoff, clock, entropy)
+    this.#withdrawals = new Backoffs(withdrawalBackoff, clock, entropy)
     this.#returnedMs = clock.now()
   }
 
@@ -147,8 +147,8 @@ export class PartitionMember {
   }
 
   #nextMs(): number {
-    const restEndMs = Math.min(this.#rests.nextEndMs(), this.#withdrawals.nextEndMs())
-    return Math.min(this.#planAtMs ?? Infinity, this.#retryAtMs, restEndMs)
+    const backoffEndMs = Math.min(this.#backoffs.nextEndMs(), this.#withdrawals.nextEndMs())
+    return Math.min(this.#planAtMs ?? Infinity, this.#retryAtMs, backoffEndMs)
   }
 
   async #step(): Promise<void> {
@@ -161,7 +161,7 @@ export class PartitionMember {
       id: membership.id,
       partitions,
       running: new Set(this.#runs.keys()),
-      resting: this.#rests.present(),
+      backingOff: this.#backoffs.current(),
       isLeaving: this.#isLeaving || this.#withdrawal !== undefined,
     }
     const { stop, lost, free, take } = nextSteps(state, own)
@@ -192,13 +192,13 @@ export class PartitionMember {
     if (this.#withdrawal === undefined) {
       if (!hasOthers || !this.#failures.keepFailing(assigned)) return false
       this.#withdrawal = this.#failures.problem
-      this.#withdrawals.begin(membership.id, this.#returnedMs)
+      this.#withdrawals.start(membership.id, this.#returnedMs)
     } else {
-      if (hasOthers && this.#withdrawals.present().size > 0) return false
+      if (hasOthers && this.#withdrawals.current().size > 0) return false
       this.#withdrawal = undefined
       this.#returnedMs = clock.now()
       this.#failures.keep([])
-      this.#rests.clear()
+      this.#backoffs.clear()
     }
     const details = { weight: this.#withdrawal === undefined ? weight : 0 }
     await this.#write(() => membership.update(details))
@@ -257,7 +257,7 @@ export class PartitionMember {
       void run.ended.then((result) => {
         this.#runs.delete(partition)
         this.#failures.onEnded(partition, result)
-        if (result.isEarly) this.#rests.begin(partition, beganMs)
+        if (result.isEarly) this.#backoffs.start(partition, beganMs)
         this.#wakeup.wake()
         if (result.failure !== undefined) supervisor.onError(result.failure.error, name)
       })

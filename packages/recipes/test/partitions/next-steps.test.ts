@@ -28,7 +28,7 @@ function stateOf(
 function ownState(id: string, changes: Partial<OwnState> = {}): OwnState {
   const nothing: ReadonlySet<string> = new Set()
   const partitions = new Set(['p', 'q'])
-  return { id, partitions, running: nothing, resting: nothing, isLeaving: false, ...changes }
+  return { id, partitions, running: nothing, backingOff: nothing, isLeaving: false, ...changes }
 }
 
 describe('nextSteps', () => {
@@ -53,11 +53,11 @@ describe('nextSteps', () => {
     expect(nextSteps(state, running)).toEqual({ stop: [], lost: ['p', 'q'], free: [], take: [] })
   })
 
-  test('leaves alone what it does not know, and what rests', () => {
+  test('leaves alone what it does not know, and what backs off', () => {
     const state = stateOf(['a'], { a: ['new', 'p', 'q'] }, { q: 'a' })
 
-    const resting = ownState('a', { resting: new Set(['q']) })
-    expect(nextSteps(state, resting)).toEqual({ stop: [], lost: [], free: ['q'], take: ['p'] })
+    const backingOff = ownState('a', { backingOff: new Set(['q']) })
+    expect(nextSteps(state, backingOff)).toEqual({ stop: [], lost: [], free: ['q'], take: ['p'] })
   })
 })
 

@@ -98,7 +98,7 @@ export const jobMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/jobs/schedule/job-loop.ts`,
-        from: "if (step.type === 'paused') return turn.changes.next()",
+        from: "if (step.type === 'paused') return context.changes.next()",
         to: "if (step.type === 'paused') return clock.sleep(3_600_000, turn.signal)",
       },
     ],

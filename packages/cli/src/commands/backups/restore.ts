@@ -72,7 +72,7 @@ const recoverFlags = {
   dir: { value: 'DIRECTORY', about: 'the data of the survivor' },
   ensemble: {
     value: 'WHERE',
-    about: 'where the replicas are, as for serve; default: only the former members are asked',
+    about: 'where the replicas are, as for serve; default: only the previous members are asked',
   },
   config: { value: 'FILE', about: 'read dir, ensemble, secret and TLS from the file of serve' },
   'secret-file': { value: 'FILE', about: 'the secret that all peers share' },
@@ -157,7 +157,9 @@ function reportOf(
   ])
   const steps = [
     ...(force || silent.length > 0
-      ? ['Make sure that the former replicas are stopped. A quorum that is only cut off works on.']
+      ? [
+          'Make sure that the previous replicas are stopped. A quorum that is only cut off keeps running.',
+        ]
       : []),
     'Start this replica with discovery, such as dns://NAME:PORT. At first it is the only voter.',
     'Start the other replicas with empty directories. They join it. Do not recover a second one.',
@@ -173,7 +175,7 @@ Writes that this replica does not have will be lost, and all sessions and locks 
 of the directory. If the recovery is refused, the replica starts as it is, and logs why.
 
 Next
-  1. Make sure that the former replicas are stopped. A quorum that is only cut off works on.
+  1. Make sure that the previous replicas are stopped. A quorum that is only cut off keeps running.
   2. Restart the process of this replica, and keep its directory.
   3. Start the other replicas with empty directories. They join it. Do not recover a second one.
 `

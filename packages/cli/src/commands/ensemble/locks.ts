@@ -30,7 +30,7 @@ export const unlock = defineCommand({
   about: 'Takes a lock from a holder that hangs',
   form: 'LOCK',
   details: `LOCK is the name that a service uses, or the path. The signal of the holder aborts, and the next in line gets the lock at once:
-only the fencing token keeps out a holder that goes on. All readers of a read/write lock lose it.`,
+only the fencing token keeps out a holder that continues. All readers of a read/write lock lose it.`,
   examples: ['unlock invoice/7', 'unlock /locks/backup'],
   isWriting: true,
   async run(invocation) {

@@ -18,7 +18,14 @@ import type { Peer, Status } from '../../peer/peer.ts'
 import { isShared, type SharedPeer } from '../../peer/shared-peer.ts'
 import { authOption, type ConnectOptions } from '../../session/remote/connect-options.ts'
 import { change, changeProblem } from './changes.ts'
-import { askedByFetch, askedByNode, responseOf, send, type Answer, type Asked } from './exchange.ts'
+import {
+  askedByFetch,
+  askedByNode,
+  responseOf,
+  send,
+  type Answer,
+  type PageRequest,
+} from './exchange.ts'
 import { contentSecurityPolicy, mainPart, wholePage } from './frame.ts'
 import { jobPage, type JobQuery } from './job-page.ts'
 import { html, type Markup } from './markup.ts'
@@ -110,7 +117,7 @@ class Pages {
   }
 
   /** Never rejects. */
-  async answer(asked: Asked): Promise<Answer> {
+  async answer(asked: PageRequest): Promise<Answer> {
     try {
       if (asked.method === 'POST') return await this.#change(asked)
       if (asked.method !== 'GET' && asked.method !== 'HEAD') return plain(405, 'Use GET or POST.')
@@ -234,7 +241,7 @@ class Pages {
    * Performs a change. A page of another site cannot cause one: it cannot send our header without the permission of this
    * server, and browsers say where a request comes from. Some applications give that permission to all sites.
    */
-  async #change(asked: Asked): Promise<Answer> {
+  async #change(asked: PageRequest): Promise<Answer> {
     if (!this.#isWritable) {
       return plain(403, 'This dashboard only reads. Its option writable allows changes.')
     }

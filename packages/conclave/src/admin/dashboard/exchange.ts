@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { CoordinationError } from '@conclave/core'
 
 /** A request. */
-export interface Asked {
+export interface PageRequest {
   readonly method: string
   readonly query: URLSearchParams
   header(name: string): string | undefined
@@ -31,7 +31,7 @@ interface FrameworkRequest extends IncomingMessage {
 }
 
 /** Returns a request of Node, also behind the parsers of a framework. */
-export function askedByNode(request: FrameworkRequest): Asked {
+export function askedByNode(request: FrameworkRequest): PageRequest {
   const { originalUrl, url = '' } = request
   return {
     method: request.method ?? '',
@@ -42,7 +42,7 @@ export function askedByNode(request: FrameworkRequest): Asked {
 }
 
 /** Returns a request of the Fetch API. */
-export function askedByFetch(request: Request): Asked {
+export function askedByFetch(request: Request): PageRequest {
   return {
     method: request.method,
     query: queryOf(request.url),

@@ -7,7 +7,7 @@ import { CoordinationError, messageOf, type ErrorCode } from '@conclave/core/int
 import { badOption } from '@conclave/runtime'
 import type { MonitoredPeer } from '../../peer/inspection.ts'
 
-export interface Asked {
+export interface RouteRequest {
   readonly peer: MonitoredPeer
   readonly isWritable: boolean
   readonly request: IncomingMessage

@@ -10,29 +10,32 @@ import { pipeline } from 'node:stream/promises'
 import { CoordinationError, formatZxid } from '@conclave/core'
 import { adminCommands, isWritingCommand } from '@conclave/zookeeper'
 import type { Status } from '../../peer/peer.ts'
-import { json, jsonBody, text, type Answer, type Asked } from './exchange.ts'
+import { json, jsonBody, text, type Answer, type RouteRequest } from './exchange.ts'
 
 /** Answers when the event loops of the application and of the peer run. Fails if the peer has stopped itself. */
-export async function live({ peer }: Asked): Promise<Answer> {
+export async function live({ peer }: RouteRequest): Promise<Answer> {
   const { hasFailed, reason } = await peer.inspect({ about: 'health' })
   return hasFailed ? text(503, reason) : text(200, 'ok')
 }
 
 /** Fails until the peer was ready once, and while it closes. The body says why. */
-export async function ready({ peer }: Asked): Promise<Answer> {
+export async function ready({ peer }: RouteRequest): Promise<Answer> {
   const { isReady, reason } = await peer.inspect({ about: 'health' })
   return isReady ? text(200, 'ok') : text(503, reason)
 }
 
 /** Returns links to all commands, as ZooKeeper does. They are relative, because a framework may add a prefix. */
-export function listCommands({ path }: Asked): Answer {
+export function listCommands({ path }: RouteRequest): Answer {
   const folder = path.endsWith('/') ? '' : 'commands/'
   const links = adminCommands.map((name) => `<a href="${folder}${name}">${name}</a>\n<br/>\n`)
   return { status: 200, type: 'text/html; charset=utf-8', body: links.join('') }
 }
 
 /** Runs a command. An unknown one has status 200 and an `error`, as in ZooKeeper. */
-export async function runCommand({ peer, isWritable }: Asked, name: string): Promise<Answer> {
+export async function runCommand(
+  { peer, isWritable }: RouteRequest,
+  name: string,
+): Promise<Answer> {
   if (isWritingCommand(name) && !isWritable) {
     const error = 'This command is refused: the handler is not writable'
     return json({ command: name, error }, 403)
@@ -46,7 +49,11 @@ const backupType = 'application/octet-stream'
  * Sends the bytes of `peer.backup()`, as fast as the client reads them. Resolves with an answer if there is no backup to
  * send. Rejects with an error before the first bytes, which then still has a status.
  */
-export async function sendBackup({ peer, request, response }: Asked): Promise<Answer | undefined> {
+export async function sendBackup({
+  peer,
+  request,
+  response,
+}: RouteRequest): Promise<Answer | undefined> {
   if (request.method === 'HEAD') return { status: 200, type: backupType, body: '' }
   if (request.httpVersionMajor === 1 && request.httpVersionMinor === 0) {
     return text(505, 'use HTTP/1.1: before it, a client cannot know whether a backup is complete')
@@ -67,7 +74,7 @@ export async function sendBackup({ peer, request, response }: Asked): Promise<An
 }
 
 /** Answers with the `Status` of the peer. */
-export async function showStatus({ peer }: Asked): Promise<Answer> {
+export async function showStatus({ peer }: RouteRequest): Promise<Answer> {
   return json(shown(await peer.inspect({ about: 'status' })))
 }
 
@@ -83,23 +90,23 @@ function shown(status: Status): object {
 }
 
 /** Answers with all sessions of the ensemble. */
-export async function showSessions({ peer }: Asked): Promise<Answer> {
+export async function showSessions({ peer }: RouteRequest): Promise<Answer> {
   return json({ sessions: await peer.inspect({ about: 'sessions' }) })
 }
 
 /** Lets another peer lead, and answers with the status after that. */
-export async function handOver({ peer, request }: Asked): Promise<Answer> {
+export async function handOver({ peer, request }: RouteRequest): Promise<Answer> {
   await peer.handOver(await jsonBody(request))
   return json(shown(await peer.inspect({ about: 'status' })))
 }
 
 /** Changes the members. The body has the options of `peer.reconfigure()`. */
-export async function changeMembers({ peer, request }: Asked): Promise<Answer> {
+export async function changeMembers({ peer, request }: RouteRequest): Promise<Answer> {
   return json(await peer.reconfigure(await jsonBody(request)))
 }
 
-/** Answers an inquiry of a process that shares the peer: see share/shared-inspection.ts. Zxids are numbers here. */
-export async function answerSharer({ peer, request, response }: Asked): Promise<Answer> {
+/** Answers a query of a process that shares the peer: see share/shared-inspection.ts. Zxids are numbers here. */
+export async function answerSharer({ peer, request, response }: RouteRequest): Promise<Answer> {
   const leaving = new AbortController()
   response.once('close', () => leaving.abort())
   const { about, name } = (await jsonBody(request)) as Record<string, unknown>
@@ -121,7 +128,7 @@ export async function answerSharer({ peer, request, response }: Asked): Promise<
     default:
       throw new CoordinationError(
         'UNIMPLEMENTED',
-        `this version of the peer has no inquiry about ${JSON.stringify(about)}`,
+        `this version of the peer has no query about ${JSON.stringify(about)}`,
       )
   }
 }

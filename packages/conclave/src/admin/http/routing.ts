@@ -15,7 +15,7 @@ import {
   send,
   text,
   type Answer,
-  type Asked,
+  type RouteRequest,
 } from './exchange.ts'
 import { foreignChange } from './foreign-change.ts'
 import { prometheusText, prometheusType } from '../metrics/prometheus-text.ts'
@@ -54,7 +54,7 @@ interface Route {
   /** True if only a writable handler has the route. */
   readonly isPrivileged?: boolean
   /** Returns `undefined` if it has sent the answer itself. */
-  answer(asked: Asked): Promise<Answer | undefined> | Answer
+  answer(asked: RouteRequest): Promise<Answer | undefined> | Answer
 }
 
 const routes: ReadonlyMap<string, Route> = new Map<string, Route>([
@@ -112,7 +112,7 @@ function routeAt(path: string): Route | undefined {
 }
 
 /** Also turns an error that is thrown at once into a rejection. */
-async function answerTo(route: Route, asked: Asked): Promise<Answer | undefined> {
+async function answerTo(route: Route, asked: RouteRequest): Promise<Answer | undefined> {
   return route.answer(asked)
 }
 
@@ -142,7 +142,7 @@ function refusalOf(
   return json({ error: { message: `this request is refused: ${problem}` } }, 403)
 }
 
-async function showMetrics({ peer }: Asked): Promise<Answer> {
+async function showMetrics({ peer }: RouteRequest): Promise<Answer> {
   const readings = await readingsOf(peer)
   if (readings.failure !== undefined) throw readings.failure
   return { status: 200, type: prometheusType, body: prometheusText(readings) }

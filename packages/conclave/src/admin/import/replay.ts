@@ -120,7 +120,7 @@ export class Replay {
     const { zxid, changes, digest } = txn
     const isContinuous = zxid === this.zxid + 1
     if (!isContinuous) {
-      const step = `goes on at zxid ${hex(zxid)}, but what comes before it ends at ${hex(this.zxid)}`
+      const step = `continues at zxid ${hex(zxid)}, but what comes before it ends at ${hex(this.zxid)}`
       if (epochOf(zxid) === epochOf(this.zxid) || counterOf(zxid) > 1) {
         const advice = 'A log is missing: put it back, or import another server of the ensemble'
         throw unusable(path, `it ${step}. ${advice}`)

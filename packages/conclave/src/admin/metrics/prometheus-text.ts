@@ -1,6 +1,6 @@
 /** Metrics in the text format of Prometheus, version 0.0.4. */
 import { bucketBoundsMs, type HistogramReading } from '../../peer/driver/histogram.ts'
-import { metricDefinitions, type MetricDefinition, type Readings } from '../../peer/readings.ts'
+import { metricDefinitions, type MetricDefinition, type Metrics } from '../../peer/metrics.ts'
 
 /** The content type of the format. */
 export const prometheusType = 'text/plain; version=0.0.4; charset=utf-8'
@@ -12,7 +12,7 @@ export function prometheusName({ name, kind, unit }: MetricDefinition): string {
 }
 
 /** Returns all metrics of a peer. Its id is a label. */
-export function prometheusText({ id, values }: Readings): string {
+export function prometheusText({ id, values }: Metrics): string {
   const label = `peer="${String(id)}"`
   const lines = metricDefinitions.flatMap((metric) => {
     const value = values.get(metric.name)

@@ -94,10 +94,10 @@ export class LocalSession implements SessionBackend, SessionListener {
     return this.#reads.peek(path)
   }
 
-  perform<Asked extends SessionCall>(
-    call: Asked,
+  perform<C extends SessionCall>(
+    call: C,
     options: ReadOptions | undefined,
-  ): Promise<CallAnswers[Asked['type']]>
+  ): Promise<CallAnswers[C['type']]>
   perform(call: SessionCall, options: ReadOptions | undefined): Promise<unknown> {
     switch (call.type) {
       case 'create':

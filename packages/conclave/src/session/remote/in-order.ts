@@ -6,7 +6,7 @@
 import { Fifo, type Zxid } from '@conclave/core/internal'
 
 /** A reserved place in the order, which is filled once. */
-export interface Place {
+export interface Position {
   fill(tell: () => void): void
 }
 
@@ -35,7 +35,7 @@ export class InOrder {
   }
 
   /** Reserves a place for a later delivery. */
-  hold(): Place {
+  hold(): Position {
     const place: { tell: (() => void) | undefined } = { tell: undefined }
     this.#line.push(place)
     return {

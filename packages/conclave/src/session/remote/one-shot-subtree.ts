@@ -20,7 +20,7 @@ import {
   type Watcher,
   type ZnodeEvent,
 } from '@conclave/zookeeper'
-import type { InOrder, Place } from './in-order.ts'
+import type { InOrder, Position } from './in-order.ts'
 import { isAbsence } from './remote-errors.ts'
 import type { RemoteChange } from './remote-watch.ts'
 import {
@@ -73,7 +73,7 @@ interface Round {
   /** Number of unanswered reads. */
   count: number
   /** Reserved for the changes that it finds. */
-  readonly place: Place | undefined
+  readonly place: Position | undefined
   /** Before this zxid, a znode may have existed that no read of this watch has seen; 0 if none has. */
   unseenBefore: number
 }
@@ -180,7 +180,7 @@ export class OneShotSubtree implements Watcher {
     for (const { place } of rounds) place?.fill(() => undefined)
   }
 
-  #roundWith(place: Place | undefined): Round {
+  #roundWith(place: Position | undefined): Round {
     this.#roundCount += 1
     return { number: this.#roundCount, count: 0, place, unseenBefore: 0 }
   }

@@ -34,7 +34,7 @@ export class RemoteCredentials {
       throw tooManyCredentials(maxSessionIdentities)
     return new Promise((resolve, reject: (error: Error) => void) => {
       const release = onCancelled(call, clock, (cancellation) => {
-        const so = 'it goes on to prove it, whenever there is a server'
+        const so = 'it keeps proving it, whenever there is a server'
         reject(cancellationError(cancellation, 'authenticate', { outcome: 'unknown', so }))
       })
       this.#client.authenticate(

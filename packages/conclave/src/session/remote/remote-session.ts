@@ -96,10 +96,10 @@ export class RemoteSession implements SessionBackend {
     throw new CoordinationError('UNIMPLEMENTED', message, { path })
   }
 
-  perform<Asked extends SessionCall>(
-    call: Asked,
+  perform<C extends SessionCall>(
+    call: C,
     options: ReadOptions | undefined,
-  ): Promise<CallAnswers[Asked['type']]>
+  ): Promise<CallAnswers[C['type']]>
   perform(call: SessionCall, options: ReadOptions | undefined): Promise<unknown> {
     switch (call.type) {
       case 'get':

@@ -20,7 +20,7 @@ import {
   type ZnodeEvent,
 } from '@conclave/zookeeper'
 import type { SessionWatch } from '../session-watch.ts'
-import type { InOrder, Place } from './in-order.ts'
+import type { InOrder, Position } from './in-order.ts'
 import { OneShotSubtree } from './one-shot-subtree.ts'
 import { isAbsence } from './remote-errors.ts'
 import { SubtreeReading, type Subtree } from './subtree-reading.ts'
@@ -71,7 +71,7 @@ export class RemoteWatch implements Watcher {
   /** What `client.breakCount` was then. */
   #breakCount: number
   readonly #pending = new Map<string, PendingPath>()
-  readonly #asked = new Map<ClientCall, Place>()
+  readonly #asked = new Map<ClientCall, Position>()
   /** False if the last event was dropped. */
   #hasCapacity = true
   /** False until the existing znodes were read, if the watch begins with them. */

@@ -11,9 +11,9 @@ import { onCancelled, refuseAborted } from '../../platform/cancellation.ts'
 import { resolveCall, type PeerOptions } from '../../options/options.ts'
 import {
   healthOfEnded,
-  type Findings,
+  type QueryResults,
   type InspectedPeer,
-  type Inquiry,
+  type Query,
 } from '../../peer/inspection.ts'
 import { assertWanted } from '../../peer/backups.ts'
 import { splitHandOver, type HandOverOptions } from '../../peer/hand-over.ts'
@@ -111,12 +111,12 @@ export class ThreadPeer implements Peer, InspectedPeer {
     return this.#status
   }
 
-  inspect<I extends Inquiry>(inquiry: I): Promise<Findings[I['about']]>
-  async inspect(inquiry: Inquiry): Promise<unknown> {
+  inspect<Q extends Query>(query: Q): Promise<QueryResults[Q['about']]>
+  async inspect(query: Query): Promise<unknown> {
     const tooLate = this.#tooLate()
-    if (inquiry.about === 'health' && tooLate !== undefined) return healthOfEnded(tooLate)
-    if (inquiry.about === 'status' && this.#over !== undefined) return this.#status
-    return this.#thread.ask({ type: 'inspect', inquiry })
+    if (query.about === 'health' && tooLate !== undefined) return healthOfEnded(tooLate)
+    if (query.about === 'status' && this.#over !== undefined) return this.#status
+    return this.#thread.ask({ type: 'inspect', query })
   }
 
   async session(options?: SessionOptions): Promise<Session> {

@@ -32,7 +32,7 @@ const messagesPerLook = 64
 /** Maximum time for which a request blocks the application's thread. */
 const maxUrgentMs = 5_000
 
-interface Asked {
+interface OpenRequest {
   readonly resolve: (value: unknown) => void
   readonly reject: (error: Error) => void
   readonly release: (() => void) | undefined
@@ -63,7 +63,7 @@ export class WorkerChannel {
   readonly #parts: ThreadParts
   readonly #clock: Clock
   readonly #outbox: Outbox<ToPeer>
-  readonly #asked = new Map<number, Asked>()
+  readonly #asked = new Map<number, OpenRequest>()
   readonly #reading = new TransientMap<number, Reading>()
   #onMessage: (message: PeerMessage) => void = () => undefined
   #afterTurn: () => void = () => undefined

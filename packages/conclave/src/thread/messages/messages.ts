@@ -16,7 +16,7 @@ import type {
 } from '@conclave/core/internal'
 import type { Change, Depth } from '@conclave/core'
 import type { StateRead } from '../../session/local/applied-state.ts'
-import type { Inquiry } from '../../peer/inspection.ts'
+import type { Query } from '../../peer/inspection.ts'
 import type { PeerEvents, Status } from '../../peer/peer.ts'
 import type { PackedError } from './packed-errors.ts'
 
@@ -33,7 +33,7 @@ export type WorkerRequest =
     }
   | { readonly type: 'reconfigure'; readonly options: unknown }
   | { readonly type: 'close'; readonly timeoutMs: number | undefined }
-  | { readonly type: 'inspect'; readonly inquiry: Inquiry }
+  | { readonly type: 'inspect'; readonly query: Query }
   /** Asks for the next bytes of a backup, and begins it with the first request. */
   | { readonly type: 'backup'; readonly backup: number; readonly timeoutMs: number | undefined }
   | { readonly type: 'end-backup'; readonly backup: number }

@@ -142,7 +142,7 @@ class PeerService {
       case 'close':
         return peer.close({ signal, timeoutMs: request.timeoutMs })
       case 'inspect':
-        return peer.inspect(request.inquiry)
+        return peer.inspect(request.query)
       case 'backup':
         return this.#backups.next(request.backup, { signal, timeoutMs: request.timeoutMs })
       case 'end-backup':

@@ -54,7 +54,7 @@ export interface JobDefinition {
 }
 
 /** What a loop uses in one session. */
-interface Turn {
+interface LoopContext {
   readonly session: Session
   readonly znode: RunZnode
   readonly changes: JobChanges
@@ -149,36 +149,36 @@ export class JobLoop {
   }
 
   /** Records skipped times, corrects the next time in the record, waits, or runs the function. */
-  async #step(turn: Turn, reading: JobReading): Promise<void> {
+  async #step(context: LoopContext, reading: JobReading): Promise<void> {
     const { clock, entropy } = this.#job.runner
     const nowMs = clock.now()
     const step = this.#nextStep(reading.record, reading.child.details, nowMs)
-    if (step.type === 'run') return this.#run(turn, reading, step, nowMs)
-    if (step.type === 'paused') return turn.changes.next()
+    if (step.type === 'run') return this.#run(context, reading, step, nowMs)
+    if (step.type === 'paused') return context.changes.next()
     if (step.type === 'wait') {
       const { outdated, missed } = step
-      if (missed !== undefined) return this.#skip(turn, reading, missed)
+      if (missed !== undefined) return this.#skip(context, reading, missed)
       if (outdated !== undefined && (outdated.cause === 'pause' || !this.#hasStoredPlan)) {
-        const isStored = await turn.znode.replace(outdated.stored, reading.record.version)
+        const isStored = await context.znode.replace(outdated.stored, reading.record.version)
         this.#hasStoredPlan ||= isStored && outdated.cause === 'plan'
-        if (!isStored) await clock.sleep(spreadMs, turn.signal)
+        if (!isStored) await clock.sleep(spreadMs, context.signal)
         return
       }
       this.monitor.onWaiting(nowMs)
     }
     const untilMs = step.untilMs + entropy.fraction() * spreadMs
-    await turn.changes.next(Math.min(untilMs, nowMs + maxSleepMs))
+    await context.changes.next(Math.min(untilMs, nowMs + maxSleepMs))
   }
 
   /** Runs the function, unless another member is faster. */
   async #run(
-    turn: Turn,
+    context: LoopContext,
     { record, child }: JobReading,
     { planned, missed }: NextStep & { type: 'run' },
     nowMs: number,
   ): Promise<void> {
     const { name, path, plan, rules, runner, grace } = this.#job
-    const { session, znode, fn, supervisor, signal } = turn
+    const { session, znode, fn, supervisor, signal } = context
     const { monitor } = this
     const certain = await certainty(session, signal)
     // After a wait for a quorum, it may be too late for this time.
@@ -217,7 +217,7 @@ export class JobLoop {
 
   /** Records times that are too late, unless another member is faster. */
   async #skip(
-    { session, signal }: Turn,
+    { session, signal }: LoopContext,
     { record, child }: JobReading,
     missed: MissedTimes,
   ): Promise<void> {

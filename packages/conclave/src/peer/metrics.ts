@@ -60,12 +60,7 @@ const ofEnsemble: readonly ReadMetric[] = [
   gauge('conclave.peer.leader', '', '1 if the peer leads the ensemble.', ({ status }) =>
     Number(status.role === 'leader'),
   ),
-  gauge(
-    'conclave.epoch',
-    '',
-    'Number of the present leader’s reign.',
-    ({ status }) => status.epoch,
-  ),
+  gauge('conclave.epoch', '', 'Epoch of the current leader.', ({ status }) => status.epoch),
   counter(
     'conclave.elections',
     '{election}',
@@ -242,13 +237,13 @@ export const lockTimeouts: MetricDefinition = {
 export const metricDefinitions: readonly MetricDefinition[] = [...metrics, lockWaits, lockTimeouts]
 
 /** The values of a peer's metrics, by their names. */
-export interface Readings {
+export interface Metrics {
   readonly id: number
   readonly values: ReadonlyMap<string, number | HistogramReading>
 }
 
 /** Reads all metrics. Must run in the peer's thread. */
-export async function readMetrics(status: Status, driver: Driver): Promise<Readings> {
+export async function readMetrics(status: Status, driver: Driver): Promise<Metrics> {
   const diskBytes = await driver.clients.view?.().host.diskUse()
   const values = new Map<string, number | HistogramReading>()
   for (const metric of metrics) {

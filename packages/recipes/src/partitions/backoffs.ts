@@ -3,8 +3,8 @@ import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import type { BackoffBounds } from '../support/backoff.ts'
 
-/** Each rest of a name is longer than the one before. At most one entry for each partition of the options. */
-export class Rests {
+/** Each backoff of a name is longer than the one before. At most one entry for each partition of the options. */
+export class Backoffs {
   readonly #bounds: BackoffBounds
   readonly #clock: Clock
   readonly #entropy: Entropy
@@ -16,8 +16,8 @@ export class Rests {
     this.#entropy = entropy
   }
 
-  /** Begins a rest after a run that began at `beganMs`. After a long run, it is a short rest again. */
-  begin(name: string, beganMs: number): void {
+  /** Starts a backoff after a run that began at `beganMs`. After a long run, it is a short backoff again. */
+  start(name: string, beganMs: number): void {
     const { fromMs, upToMs } = this.#bounds
     const nowMs = this.#clock.now()
     const isNew = nowMs - beganMs >= upToMs
@@ -26,27 +26,27 @@ export class Rests {
     this.#entries.set(name, { untilMs, nextMs: Math.min(ms * 2, upToMs) })
   }
 
-  /** Ends all rests, and forgets how long they were. */
+  /** Ends all backoffs, and forgets how long they were. */
   clear(): void {
     this.#entries.clear()
   }
 
-  /** Returns the names that rest now. */
-  present(): ReadonlySet<string> {
+  /** Returns the names that back off now. */
+  current(): ReadonlySet<string> {
     return new Set(
-      [...this.#entries].filter(([, one]) => this.#isResting(one)).map(([name]) => name),
+      [...this.#entries].filter(([, one]) => this.#isActive(one)).map(([name]) => name),
     )
   }
 
-  /** Returns when the next rest ends; `Infinity` if nothing rests. */
+  /** Returns when the next backoff ends; `Infinity` if there is none. */
   nextEndMs(): number {
-    const ends = [...this.#entries.values()].filter((one) => this.#isResting(one))
+    const ends = [...this.#entries.values()].filter((one) => this.#isActive(one))
     return ends.reduce((next, { untilMs }) => Math.min(next, untilMs), Infinity)
   }
 
-  #isResting({ untilMs }: { readonly untilMs: number }): boolean {
+  #isActive({ untilMs }: { readonly untilMs: number }): boolean {
     const leftMs = untilMs - this.#clock.now()
-    // If the clock was set back, a rest would seem longer than any is.
+    // If the clock was set back, a backoff would seem longer than any is.
     return leftMs > 0 && leftMs <= this.#bounds.upToMs
   }
 }
