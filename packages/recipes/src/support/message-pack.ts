@@ -1,0 +1,60 @@
+/**
+ * The values of maps and topics, as MessagePack. msgpackr changes some values in silence, such as a function or a `Set`,
+ * so each value is checked first: what is read equals what was written, or the write is refused.
+ */
+import { CoordinationError } from '@conclave/core'
+import { isBytes, messageOf } from '@conclave/core/internal'
+import { Packr } from 'msgpackr/index-no-eval'
+
+const packr = new Packr({ useRecords: false, mapsAsObjects: true, copyBuffers: true })
+const maxDepth = 100
+
+/**
+ * Returns the bytes of a value: what JSON has, and bytes, dates, `undefined` and integers of 64 bits. Throws
+ * `BAD_ARGUMENT` for anything else. `what` names the value in the error.
+ */
+export function packValue(value: unknown, what: string): Uint8Array {
+  try {
+    // A copy: msgpackr returns a part of a larger buffer.
+    return new Uint8Array(packr.pack(plain(value, 0)))
+  } catch (cause) {
+    const message = `${what} cannot be encoded: ${messageOf(cause)}; use objects, arrays, strings, numbers, booleans, dates and bytes`
+    throw new CoordinationError('BAD_ARGUMENT', message, { cause })
+  }
+}
+
+/** Returns the value that `packValue` has encoded. It shares no memory with `bytes`. */
+export function unpackValue(bytes: Uint8Array): unknown {
+  return packr.unpack(bytes)
+}
+
+/** Returns the value with objects of this realm only, which msgpackr recognizes. */
+function plain(value: unknown, depth: number): unknown {
+  if (typeof value === 'string') return plainText(value)
+  if (typeof value === 'function' || typeof value === 'symbol') {
+    throw new Error(`it contains a ${typeof value}`)
+  }
+  if (typeof value !== 'object' || value === null) return value
+  if (depth === maxDepth) throw new Error(`it is circular, or deeper than ${maxDepth} levels`)
+  if (Array.isArray(value)) return value.map((item) => plain(item, depth + 1))
+  if (isBytes(value)) return new Uint8Array(value.buffer, value.byteOffset, value.length)
+  const kind = Object.prototype.toString.call(value).slice('[object '.length, -1)
+  if (kind === 'Date') return new Date((value as Date).getTime())
+  if (kind === 'ArrayBuffer') return new Uint8Array(value as ArrayBuffer)
+  const fields = value as Record<string, unknown>
+  const { toJSON } = fields
+  if (typeof toJSON === 'function') return plain(toJSON.call(value), depth + 1)
+  if (kind !== 'Object') throw new Error(`it contains an object of the class ${kind}`)
+  const copy: Record<string, unknown> = {}
+  for (const key of Object.keys(fields)) {
+    if (key === '__proto__') throw new Error('it has a field named __proto__')
+    copy[plainText(key)] = plain(fields[key], depth + 1)
+  }
+  return copy
+}
+
+function plainText(text: string): string {
+  // msgpackr would drop it from a long text.
+  if (text.charCodeAt(0) === 0xfeff) throw new Error('a string begins with a byte order mark')
+  return text
+}
