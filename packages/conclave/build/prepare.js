@@ -1,6 +1,6 @@
 /**
- * `prepare`: builds the package where npm installs it from this folder into another project, by a git URL
- * or by a path. npm also runs it after `npm ci` in this folder, where nothing is built: tests and tools read
+ * `prepack` and `prepare`: builds the package for a tarball, and where npm installs it into another project by a git
+ * URL or a path. npm also runs `prepare` after `npm ci` in this folder, where nothing is built: tests and tools read
  * the sources. Plain JavaScript, because the tools may be missing yet.
  */
 import { execSync } from 'node:child_process'
@@ -14,8 +14,12 @@ function npm(args) {
   execSync(`npm ${args}`, { cwd: root, stdio: 'inherit' })
 }
 
-// Where npm was started.
-if (process.env.INIT_CWD !== root) {
+// INIT_CWD is where npm was started.
+const { INIT_CWD, npm_command: command, npm_lifecycle_event: script } = process.env
+// `npm pack` runs both scripts for a folder, and only `prepare` for a git URL.
+const isBuilt = command === 'pack' && existsSync(`${root}/dist/index.cjs`)
+
+if (script === 'prepack' || (INIT_CWD !== root && !isBuilt)) {
   if (!existsSync(`${root}/node_modules/tsx`)) npm('ci --include=dev --no-global')
   npm('run build --no-global')
 }

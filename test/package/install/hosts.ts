@@ -77,8 +77,10 @@ export async function checkHosts(project: Project, node: string, read = readText
     await writeExample(project, name, read(`examples/adapters/${name}.ts`))
   }
   project.write('metrics.mjs', ofMetrics)
+  // The examples of earlier versions list their peers.
+  const isListed = read('examples/adapters/peer.ts').includes('PORTS')
   await Promise.all([
-    ...examples.map((name) => checkHost(project, node, name)),
+    ...examples.map((name) => checkHost(project, node, name, isListed)),
     project.runFresh(node, 'metrics.mjs'),
   ])
 }
@@ -126,15 +128,24 @@ async function writeExample(project: Project, name: string, text: string): Promi
   project.write(`${name}.mjs`, code)
 }
 
-async function checkHost(project: Project, node: string, name: string): Promise<void> {
-  const cwd = mkdtempSync(join(project.folder, `${name}-`))
+async function checkHost(
+  project: Project,
+  node: string,
+  name: string,
+  isListed: boolean,
+): Promise<void> {
+  const newFolder = (): string => mkdtempSync(join(project.folder, `${name}-`))
   const ports = await freePorts(3)
-  const env = { PORTS: ports.join(), PORT: '0' }
+  const ENSEMBLE = ports.map((port) => `127.0.0.1:${port}`).join()
+  const env = { ENSEMBLE, PORTS: ports.join(), PORT: '0' }
   const services = ['1', '2'].map((id) =>
-    collect(project.start(node, `${name}.mjs`, { cwd, env: { ...env, PEER: id } })),
+    collect(project.start(node, `${name}.mjs`, { cwd: newFolder(), env: { ...env, PEER: id } })),
   )
-  const ensemble = ports.map((port, index) => ({ id: index + 1, host: '127.0.0.1', port }))
-  const peer = await open({ id: 3, dir: join(cwd, 'peer-3'), ensemble })
+  const members = ports.map((port, index) => ({ id: index + 1, host: '127.0.0.1', port }))
+  const dir = newFolder()
+  const peer = await open(
+    isListed ? { id: 3, dir, ensemble: members } : { dir, ensemble: ENSEMBLE },
+  )
   try {
     const session = await peer.session({ timeoutMs: 60_000 })
     const linesOf = (): string[] => services.flatMap((service) => service.lines)
