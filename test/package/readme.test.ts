@@ -39,10 +39,10 @@ async function run(args: readonly string[], cwd: string): Promise<string> {
   return (await promisify(execFile)(process.execPath, [...flags, ...args], { cwd })).stdout
 }
 
-test("the README's examples are the programs that run here", () => {
-  const programs = [reportJob, firstSteps, failoverTest].map(readText)
-
-  expect(readCode('README.md', 'ts')).toEqual(programs)
+test('the examples of the README and the manual are the programs that run here', () => {
+  expect(readCode('README.md', 'ts')).toEqual([readText(reportJob)])
+  expect(readCode('docs/sessions.md', 'ts')[0]).toBe(readText(firstSteps))
+  expect(readCode('docs/testing.md', 'ts')).toEqual([failoverTest, rolloutTest].map(readText))
 })
 
 /** Starts the README's job in this folder, every second in place of every fifth. */
@@ -138,9 +138,7 @@ test('the test of a service passes under node:test', { timeout: 120_000 }, async
   expect(report).toMatch(/^# fail 0$/m)
 })
 
-test('the test in docs/testing.md passes under node:test', { timeout: 120_000 }, async () => {
-  expect(readCode('docs/testing.md', 'ts')).toEqual([readText(rolloutTest)])
-
+test('the test of a deploy passes under node:test', { timeout: 120_000 }, async () => {
   expect(await run(['--test', '--test-reporter=tap', rolloutTest], root)).toMatch(/^# pass 1$/m)
 })
 

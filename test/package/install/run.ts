@@ -75,7 +75,7 @@ async function getNodes(): Promise<readonly string[]> {
   return names.map(([name]) => join(nodes.folder, 'node_modules', name, 'bin'))
 }
 
-/** The README's program for one process. */
+/** The first program of docs/sessions.md. */
 const firstProgram = readFileSync(join(root, 'examples/first-steps.ts'), 'utf8')
 
 /** Runs that program on each Node, every way it can be loaded; and the command. */
@@ -105,6 +105,9 @@ async function checkTarball(tarball: string, nodes: readonly string[]): Promise<
   const project = new Project(join(scratch, 'tarball'))
   // The adapters are not made for these versions, which must not keep the package out.
   await project.install([tarball, 'node-cron@3.0.3', 'prom-client@13.2.0', 'fastify@3.29.5'])
+  const installed = readFileSync(join(project.folder, 'node_modules/conclave/package.json'), 'utf8')
+  assert.doesNotMatch(installed, /"prepare":/, 'npm would warn of an install script')
+  assert.match(readText('package.json'), /"prepare":/, 'npm pack has not restored package.json')
   await checkOlderHosts(project)
   const tree = await run('npm', ['ls', '--all'], { cwd: project.folder })
   for (const name of ['level', 'msgpackr', 'croner']) assert.ok(tree.includes(` ${name}@`), tree)

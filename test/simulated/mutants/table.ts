@@ -3,7 +3,7 @@ import { medianOf, risen } from './medians.ts'
 import type { InTests, Mutant } from './mutant.ts'
 import type { Finding, Sweep, Trial, TrialOptions } from './trial.ts'
 
-/** Number of bugs in the first list (M). M13+M14 is two of them. */
+/** Number of bugs marked M. M13+M14 is two of them. */
 const rowCount = 50
 
 /** Returns a line about one mutant, and another one if unexpected invariants broke. */
@@ -35,7 +35,7 @@ export function summaryOf(
   const rows = rowsOf(planted.filter((trial) => !missed.includes(trial)))
   const lines = [
     `${planted.length} mutants planted, ${planted.length - missed.length} found; ` +
-      `of the first list's ${rowCount} rows, ${rows.size} are found`,
+      `of the ${rowCount} rows marked M, ${rows.size} are found`,
     ...missed.map(({ mutant }) => `not found: ${mutant.id}: ${mutant.bug}`),
     ...noisy.map(
       ({ mutant, fixed }) => `without any mutant, ${mutant.bug}: ${namesOf(fixed.strays)}`,
@@ -47,7 +47,7 @@ export function summaryOf(
   return { text: lines.join('\n'), passed: wrong === 0 }
 }
 
-/** Returns the bugs of the first list that these mutants cover. */
+/** Returns the bugs marked M that these mutants cover. */
 function rowsOf(trials: readonly Trial[]): Set<string> {
   return new Set(trials.flatMap(({ mutant }) => mutant.id.match(/\bM\d\d/g) ?? []))
 }
@@ -71,7 +71,7 @@ Written by \`npm run mutants -- --write\`. ${text.split('\n')[0] ?? ''}.
 ${measured}
 [test-suites.md](test-suites.md#mutants) explains the mutants.
 
-M: the list of bugs that this project began with. CM: bugs in the checks themselves. X: rules that only
+M: classic bugs of consensus and coordination. CM: bugs in the checks themselves. X: rules that only
 Conclave has. Mutants of one row have letters. *Masked*: the mutant also removes this second defence, which
 would hide the bug. *By*: \`simulator\` is one of its checks; \`assertion\` is one of the core; \`peer\` stopped itself
 and named the rule; \`test\` is a named test.

@@ -1,6 +1,6 @@
 /**
  * Checks creates of every mode, sequential or not, with or without missing parents. The checks and
- * their order are ZooKeeper's (docs/zookeeper-parity.md).
+ * their order are ZooKeeper's (docs/internals/zookeeper-parity.md).
  *
  * Invariants: D4 missing parents are created together with the znode, or not at all; Q1 the number of a
  * sequential name is the parent's count of creates, outstanding ones included; S3 an ephemeral is

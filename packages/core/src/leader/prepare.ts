@@ -1,7 +1,7 @@
 /**
  * Turns requests into txns, at the leader. Every accepted request becomes exactly one txn: its change
  * or a refusal. It is checked against the tree and the sessions with all outstanding changes. The
- * checks and their order are ZooKeeper's (docs/zookeeper-parity.md).
+ * checks and their order are ZooKeeper's (docs/internals/zookeeper-parity.md).
  *
  * Creates are in prepare-create.ts, size limits in capacity.ts. request-processor.ts and paginate.ts decide
  * which requests become txns, and when.

@@ -1,6 +1,6 @@
 /**
  * Validates a request against the model's state: returns the txn that it must become, or its
- * refusal. The checks are made in ZooKeeper's order, see docs/zookeeper-parity.md. All tests that
+ * refusal. The checks are made in ZooKeeper's order, see docs/internals/zookeeper-parity.md. All tests that
  * need these rules use this model. It shares no code with the core.
  */
 import type {

@@ -1,5 +1,5 @@
 /**
- * Quotas, written from ZooKeeper's rules and docs/zookeeper-parity.md. A quota has two znodes below
+ * Quotas, written from ZooKeeper's rules and docs/internals/zookeeper-parity.md. A quota has two znodes below
  * `/zookeeper/quota<path>`: one has the limits, the other the usage. The model counts the usage each time.
  */
 import type { Znodes } from './overlay.ts'
