@@ -62,7 +62,7 @@ test('jobs refuses an unknown verb, an unknown or ambiguous name, and a record o
   }
 })
 
-test('jobs counts stored plans, and lists them', async () => {
+test('jobs counts stored schedules, and lists them', async () => {
   const reports = (await service('/saas')).schedules('tenant-report')
   await reports.set('acme', '0 6 * * 1', { timeZone: 'Asia/Tokyo', data: { tier: 'pro' } })
 
@@ -136,7 +136,7 @@ test('jobs works beside more data than a scan can hold, and a list of children a
   expect((await jobs('pause', 'beside')).code).toBe(0)
 })
 
-test('jobs shows stored plans that were skipped, that nobody runs, or that cannot be read', async () => {
+test('jobs shows stored schedules that were skipped, that nobody runs, or that cannot be read', async () => {
   const app = await service('/lost')
   const yesterday = new Date(Date.now() - 86_400_000)
   const late = app.schedules('late', () => undefined)
@@ -157,7 +157,7 @@ test('jobs shows stored plans that were skipped, that nobody runs, or that canno
   expect((await jobs('history', 'late', '--key', 'order')).out).toMatch(/ - +skipped +- /)
 })
 
-test('jobs runs, pauses and removes one stored plan', async () => {
+test('jobs runs, pauses and removes one stored schedule', async () => {
   const plans = (await service('/keyed')).schedules('tenants', () => undefined)
   await plans.set('acme/eu', yearly)
   const ofPlan = (verb: string): ReturnType<typeof run> => jobs(verb, 'tenants', '--key', 'acme/eu')

@@ -1,4 +1,4 @@
-/** Jobs and stored plans on the dashboard and in metrics, in virtual time. */
+/** Jobs and stored schedules on the dashboard and in metrics, in virtual time. */
 import { dashboard, type Dashboard } from 'conclave/dashboard'
 import { instrument, register } from 'conclave/metrics'
 import { join } from 'conclave/recipes'
@@ -63,7 +63,7 @@ test('the page of a job has its attempts, and buttons that only a writable dashb
   expect(await read(pages, 'job=/shop')).toContain('There is no job at /shop')
 })
 
-test('the dashboard has stored plans page by page, and those that have failed before them', async () => {
+test('the dashboard has stored schedules page by page, and those that have failed before them', async () => {
   await using group = await ensemble({ peers: 1 })
   const app = await join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
   const reports = app.schedules('report', () => Promise.reject(new Error('<script>')))
@@ -75,10 +75,10 @@ test('the dashboard has stored plans page by page, and those that have failed be
   const [, next = ''] = /href="\?([^"]*)">Next/.exec(first) ?? []
   const second = await read(pages, next.replace('&amp;', '&'))
 
-  expect(await read(pages, '')).toMatch(/Stored plans.*30 plans.*1 failed/s)
+  expect(await read(pages, '')).toMatch(/Stored schedules.*30 plans.*1 failed/s)
   expect(first).toMatch(/Failed.*a\/&lt;b&gt;.*Error: &lt;script&gt;.*Plans/s)
   expect(new Set((first + second).match(/>k\d+<\/a>/g)).size).toBe(29)
-  expect(await read(pages, 'plans=/shop')).toContain('There are no stored plans at /shop')
+  expect(await read(pages, 'plans=/shop')).toContain('There are no stored schedules at /shop')
 })
 
 test('the jobs of an app have metrics in prom-client and OpenTelemetry, and a job that does not run is overdue', async () => {

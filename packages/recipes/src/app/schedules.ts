@@ -28,7 +28,7 @@ import { inSession } from '../support/sessions.ts'
 import type { JobMember } from './jobs.ts'
 import type { Work } from './work.ts'
 
-/** The function that runs for each scheduled time of each stored plan. */
+/** The function that runs for each scheduled time of each stored schedule. */
 export type PlanFunction<Data = unknown> = (run: PlanRun<Data>) => unknown
 
 /** Options of `schedules`. They hold for all of its plans, and mean the same as for `schedule`. */
@@ -42,7 +42,7 @@ export interface SchedulesOptions extends Omit<JobOptions, 'timeZone' | 'history
   readonly concurrency?: number | undefined
 }
 
-/** Options of one stored plan, and of the call that sets it. */
+/** Options of one stored schedule, and of the call that sets it. */
 export interface PlanOptions<Data = unknown> extends Call {
   /** The time zone of the cron expression, such as `Europe/Berlin`. Default: `UTC`. */
   readonly timeZone?: string | undefined
@@ -50,7 +50,7 @@ export interface PlanOptions<Data = unknown> extends Call {
   readonly data?: Data | undefined
 }
 
-/** The stored plans of one function. `stop()` ends only the runs in this process: the plans stay, and can be changed. */
+/** The stored schedules of one function. `stop()` ends only the runs in this process: the plans stay, and can be changed. */
 export interface Schedules<Data = unknown> extends Work {
   /**
    * Stores the plan `key`, or replaces it. Only times after now run, unless it had them already. Other times end the

@@ -49,7 +49,7 @@ export interface WorkHealth {
   readonly problem?: WorkProblem | undefined
 }
 
-/** The figures of a job of `schedule`, or of all stored plans of a function of `schedules`. */
+/** The figures of a job of `schedule`, or of all stored schedules of a function of `schedules`. */
 export interface JobStats extends JobFigures {
   /** The name of the job. */
   readonly name: string

@@ -13,7 +13,7 @@ test.each([
   ['Feb 1 09:00', 'no year'],
   ['Feb 30 2030 09:00', 'no such day'],
   ['2030-04-31 09:00', 'no such day'],
-])('jobs and stored plans refuse %s', async (when, fault) => {
+])('jobs and stored schedules refuse %s', async (when, fault) => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)
 
@@ -30,7 +30,7 @@ test.each([
   ['Feb 1 2030 09:00', '2030-02-01T08:00'],
   ['Fri, 01 Feb 2030 09:00:00 GMT', '2030-02-01T09:00'],
   ['2030-02-01 09:00:00 UTC', '2030-02-01T09:00'],
-])('jobs and stored plans in Berlin run %s at %s UTC', async (when, utc) => {
+])('jobs and stored schedules in Berlin run %s at %s UTC', async (when, utc) => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group)
   const plans = app.schedules('a')

@@ -11,7 +11,7 @@ import { tableOf, timeText } from '../../text/printable.ts'
 /** A table has the beginning of a message, JSON has all of it. */
 const maxErrorLength = 100
 
-/** Returns the table of the jobs, and that of the functions with stored plans; nothing if there are neither. */
+/** Returns the table of the jobs, and that of the functions with stored schedules; nothing if there are neither. */
 export function jobsText(
   jobs: readonly (JobState & { readonly condition: string })[],
   schedules: readonly (SchedulesState & { readonly condition: string })[],
@@ -22,13 +22,13 @@ export function jobsText(
   })
   const tables = [
     [['JOB', 'CONDITION', 'LAST RUN', 'BY', 'BEGAN', 'NEXT', 'ERROR'], jobs.map(rowOf)],
-    [['STORED PLANS', 'COUNT', 'FAILED', 'SKIPPED', 'PAUSED', 'NEXT', 'CONDITION'], plans],
+    [['STORED SCHEDULES', 'COUNT', 'FAILED', 'SKIPPED', 'PAUSED', 'NEXT', 'CONDITION'], plans],
   ] as const
   const shown = tables.filter(([, rows]) => rows.length > 0)
   return shown.map(([heading, rows]) => tableOf(rows, heading)).join('\n')
 }
 
-/** Returns the table of stored plans. */
+/** Returns the table of stored schedules. */
 export function plansText(plans: readonly StoredPlan[], hasHeading: boolean): string {
   const rows = plans.map(({ key, when, timeZone, nextAt, lastRun, skippedAt, isPaused }) => [
     key,

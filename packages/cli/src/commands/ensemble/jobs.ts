@@ -1,4 +1,4 @@
-/** `conclave jobs`: lists the jobs of `schedule`, starts and pauses one, and shows its history; lists stored plans. */
+/** `conclave jobs`: lists the jobs of `schedule`, starts and pauses one, and shows its history; lists stored schedules. */
 import type { JobControl, JobState, Overview, Place, PlanControl } from 'conclave/recipes'
 import { suggestion, UsageError } from '../../configuration/usage.ts'
 import { wallMs } from '../../frame/clock.ts'
@@ -26,13 +26,13 @@ export const jobs = defineCommand({
   flags: {
     key: {
       value: 'KEY',
-      about: 'operate this stored plan; PATH is then that of a function of app.schedules',
+      about: 'operate this stored schedule; PATH is then that of a function of app.schedules',
     },
   },
   details: `Without a verb, it lists the jobs below PATH, those in trouble first. With a verb, PATH is that of a job, or its name if no
 other job has it. run only stores the request: a process that schedules the job begins the run, also if the job is paused.
 remove deletes the record of a job that no process schedules any more.
-plans lists the stored plans of a function of app.schedules.`,
+plans lists the stored schedules of a function of app.schedules.`,
   examples: [
     'jobs',
     'jobs run invoices',
@@ -71,7 +71,7 @@ plans lists the stored plans of a function of app.schedules.`,
   },
 })
 
-/** Returns the control of a job, or of a stored plan. Throws if there is none. */
+/** Returns the control of a job, or of a stored schedule. Throws if there is none. */
 async function controlOf(
   invocation: Invocation,
   given: string,
@@ -91,7 +91,7 @@ async function controlOf(
 }
 
 function findPlans(invocation: Invocation, given: string): Promise<Place> {
-  const what = 'function with stored plans'
+  const what = 'function with stored schedules'
   return findPlace(invocation, given, { what, command: 'jobs', listOf: (one) => one.schedules })
 }
 
@@ -131,7 +131,7 @@ async function listStored(invocation: Invocation, given: string): Promise<undefi
   return undefined
 }
 
-/** Deletes a stored plan, or the record and the history of a job. A process that still schedules that creates them again. */
+/** Deletes a stored schedule, or the record and the history of a job. A process that still schedules that creates them again. */
 async function remove(
   invocation: Invocation,
   control: JobControl | PlanControl,
@@ -157,7 +157,7 @@ async function remove(
 
 function hintFor({ schedules }: Overview, given: string): string | undefined {
   if (!schedules.some(({ name, path }) => name === given || path === given)) return undefined
-  return `${given} has stored plans: name one with --key; conclave jobs plans ${given} lists them`
+  return `${given} has stored schedules: name one with --key; conclave jobs plans ${given} lists them`
 }
 
 function scheduledIn({ jobs: all }: Overview): readonly JobState[] {

@@ -185,7 +185,7 @@ class Pages {
 
   async #plans(path: string, after: string | undefined): Promise<Markup> {
     const found = (await this.#tree.overview()).schedules.find((one) => one.path === path)
-    if (found === undefined) throw new Error(`there are no stored plans at ${path}`)
+    if (found === undefined) throw new Error(`there are no stored schedules at ${path}`)
     return plansPage(await this.#tree.session(), found, after, this.#clock.wallMs())
   }
 

@@ -51,7 +51,7 @@ export async function jobPage(
   `
 }
 
-/** Returns the timeline and the table of the attempts of a job or a stored plan. */
+/** Returns the timeline and the table of the attempts of a job or a stored schedule. */
 export function attempts(
   history: readonly JobRecord[],
   query: URLSearchParams,
@@ -68,7 +68,7 @@ export function attempts(
   </section>`
 }
 
-/** Returns the buttons of the job at `znode`, or of its stored plan with this `key`. */
+/** Returns the buttons of the job at `znode`, or of its stored schedule with this `key`. */
 export function buttons(
   job: { readonly znode: string; readonly key?: string },
   isPaused: boolean,

@@ -19,7 +19,7 @@ export function jobHref(path: string): string {
   return `?${new URLSearchParams({ job: path }).toString()}`
 }
 
-/** Returns the address of the page with the stored plans at a path. */
+/** Returns the address of the page with the stored schedules at a path. */
 export function plansHref(path: string, more: Readonly<Record<string, string>> = {}): string {
   return `?${new URLSearchParams({ plans: path, ...more }).toString()}`
 }

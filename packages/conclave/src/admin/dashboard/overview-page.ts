@@ -39,7 +39,7 @@ const maxUnreadable = 5
 const lists = {
   locks: ['Leaders and locks', 'locks', 'No process has a lock or leads.'],
   jobs: ['Jobs', 'jobs', 'No job yet. Jobs of schedule() and once() appear here.'],
-  schedules: ['Stored plans', 'schedules', ''],
+  schedules: ['Stored schedules', 'schedules', ''],
   partitions: ['Partitions', 'partitions', ''],
   members: ['Members', 'members', 'No process has called join() yet.'],
 } as const

@@ -1,4 +1,4 @@
-/** Stored plans: their table on the first page, the page with the plans of one function, and that of one plan. */
+/** Stored schedules: their table on the first page, the page with the plans of one function, and that of one plan. */
 import { CoordinationError, type Session } from '@conclave/core'
 import { listPlans, PlanControl, type SchedulesState, type StoredPlan } from '@conclave/recipes'
 import { attempts, buttons, type JobQuery } from './job-page.ts'
@@ -13,7 +13,7 @@ const pageSize = 25
 const overdueMs = 60_000
 const planHeadings = ['Key', 'Last result', 'Began', 'Where', 'Next']
 
-/** Returns the table of the functions with stored plans. */
+/** Returns the table of the functions with stored schedules. */
 export function schedulesRows(all: readonly SchedulesState[], nowMs: number): Markup {
   const badge = (count: number, word: string, tone: string): Content =>
     count > 0 && html`<span class="badge ${tone}">${count} ${word}</span> `

@@ -1,4 +1,4 @@
-/** `PlanControl`: what operators do with one stored plan. It needs no function, so tools can use it. */
+/** `PlanControl`: what operators do with one stored schedule. It needs no function, so tools can use it. */
 import {
   CoordinationError,
   type Call,
@@ -17,7 +17,7 @@ import type { JobControlOptions } from '../schedule/job-control.ts'
 import { describePlan, readWithRecord, type StoredPlan } from './plan-list.ts'
 import { planPath, readPlan, runsOf, withRequests } from './plan-znodes.ts'
 
-/** Starts, pauses and inspects one stored plan, as `JobControl` does with a job. */
+/** Starts, pauses and inspects one stored schedule, as `JobControl` does with a job. */
 export class PlanControl {
   /** The path of the plan's znode. */
   readonly path: string

@@ -1,4 +1,4 @@
-/** Reads stored plans with their last runs, for applications and tools. */
+/** Reads stored schedules with their last runs, for applications and tools. */
 import type { ReadOptions, Session } from '@conclave/core'
 import { childPath, validatePath } from '@conclave/core/internal'
 import { callKeys, checkCallOptions, integerOption } from '@conclave/runtime'

@@ -1,5 +1,5 @@
 /**
- * One member's part in the stored plans of a function, in one session. A partitioner gives it buckets, and it watches each
+ * One member's part in the stored schedules of a function, in one session. A partitioner gives it buckets, and it watches each
  * of them. For a plan it keeps only the path and when it is due, in one heap with one timer.
  *
  * Invariant: each plan of its buckets is stale, in the heap, running, or has no more times. A change of a plan and the end

@@ -1,5 +1,5 @@
 /**
- * Reports stored plans that fail or do not run. One cause can affect thousands of plans, so each kind of report is made at
+ * Reports stored schedules that fail or do not run. One cause can affect thousands of plans, so each kind of report is made at
  * most once a minute, with the number of cases. Only the errors of the function are reported one by one.
  */
 import { CoordinationError } from '@conclave/core'

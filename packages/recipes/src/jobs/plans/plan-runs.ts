@@ -1,5 +1,5 @@
 /**
- * Reads and runs single stored plans in one session. plan-member.ts decides which, and when.
+ * Reads and runs single stored schedules in one session. plan-member.ts decides which, and when.
  *
  * Invariant: a scheduled time has each attempt at most once, and no two overlap. A run begins by replacing the record with
  * the version that was read, and checks the version of the plan in the same transaction. That holds whoever believes to
@@ -33,7 +33,7 @@ import {
 /** Each peer keeps the records of all plans in memory. */
 const maxHistoryBytes = 8_192
 
-/** What the function of stored plans gets: the proof that it owns this run, and the plan that it runs for. */
+/** What the function of stored schedules gets: the proof that it owns this run, and the plan that it runs for. */
 export interface PlanRun<Data = unknown> extends Owner {
   /** The key of the plan. */
   readonly key: string

@@ -1,4 +1,4 @@
-/** Decides what a member does next with one stored plan. It adds to next-step.ts: lost runs, and what counts as late. */
+/** Decides what a member does next with one stored schedule. It adds to next-step.ts: lost runs, and what counts as late. */
 import type { MissedTimes } from '../runs/history.ts'
 import { isLost } from '../runs/run-record.ts'
 import type { RunRules } from '../runs/run-rules.ts'

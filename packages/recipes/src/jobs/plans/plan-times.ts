@@ -1,4 +1,4 @@
-/** The scheduled times of stored plans. */
+/** The scheduled times of stored schedules. */
 import { CoordinationError } from '@conclave/core'
 import { badOption } from '@conclave/runtime'
 import { retryMsOf } from '../runs/run-record.ts'

@@ -1,4 +1,4 @@
-/** Sets and deletes stored plans. Both do no harm twice, so they are repeated until their result is known. */
+/** Sets and deletes stored schedules. Both do no harm twice, so they are repeated until their result is known. */
 import { CoordinationError, type ReadOptions } from '@conclave/core'
 import { childPath, messageOf, parentOf } from '@conclave/core/internal'
 import { orAborted } from '../../support/abort-signals.ts'

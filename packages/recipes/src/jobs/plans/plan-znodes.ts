@@ -1,5 +1,5 @@
 /**
- * The znodes of stored plans, below the path of their function:
+ * The znodes of stored schedules, below the path of their function:
  *
  * - `plans/<bucket>/<key>`: the plan, as JSON, with what operators have asked for.
  * - `plans/<bucket>/<key>/<id>`: the record of its last run, see run-znode.ts. The id is random and stays until the plan is

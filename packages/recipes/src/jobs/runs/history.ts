@@ -1,4 +1,4 @@
-/** The history of a job or a stored plan: its earlier attempts, and the scheduled times that have not run. */
+/** The history of a job or a stored schedule: its earlier attempts, and the scheduled times that have not run. */
 import { Buffer } from 'node:buffer'
 import type { Plan } from '../times/next-run.ts'
 import { recordOf, type RunRecord, type StoredRun } from './run-record.ts'

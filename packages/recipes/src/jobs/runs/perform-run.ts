@@ -1,4 +1,4 @@
-/** One attempt of a job or a stored plan, from the write that has begun it to the one that ends it. */
+/** One attempt of a job or a stored schedule, from the write that has begun it to the one that ends it. */
 import { CoordinationError } from '@conclave/core'
 import { attempt } from '../../support/attempt.ts'
 import { codeOf } from '../../support/error-codes.ts'

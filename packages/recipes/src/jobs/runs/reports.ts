@@ -1,4 +1,4 @@
-/** What the monitors of jobs and of stored plans share: their figures, and reports that can come thousands of times. */
+/** What the monitors of jobs and of stored schedules share: their figures, and reports that can come thousands of times. */
 import { CoordinationError } from '@conclave/core'
 import { asMinor } from '../../support/application-callbacks.ts'
 import type { Clock } from '../../support/clock.ts'
@@ -7,7 +7,7 @@ import { isLost, type StoredRun } from './run-record.ts'
 /** A scheduled time that has not begun after this time is overdue. Also the time between two reports of a kind. */
 export const overdueMs = 60_000
 
-/** The figures of a job, or of the stored plans of a function, as one process knows them. */
+/** The figures of a job, or of the stored schedules of a function, as one process knows them. */
 export interface JobFigures {
   /** The number of attempts that have ended in this process. */
   readonly attemptCount: number
@@ -18,13 +18,13 @@ export interface JobFigures {
   /** The number of scheduled times that this process has recorded as skipped. */
   readonly skippedCount: number
   /**
-   * When a run succeeded last, in ms since 1970; `undefined` if none is known. For a job in any process, for stored plans in
+   * When a run succeeded last, in ms since 1970; `undefined` if none is known. For a job in any process, for stored schedules in
    * this one.
    */
   readonly lastDoneMs: number | undefined
   /** When a scheduled time was lost last: skipped, or not done after its last attempt. Otherwise like `lastDoneMs`. */
   readonly lastLossMs: number | undefined
-  /** Whether the job is paused. Always false for stored plans. */
+  /** Whether the job is paused. Always false for stored schedules. */
   readonly isPaused: boolean
   /** Whether a scheduled time has not run, as in `health().works`. */
   readonly isOverdue: boolean

@@ -1,4 +1,4 @@
-/** What operators ask of a job or a stored plan: a run, a pause, or its end. Each keeps these fields in a znode of its own. */
+/** What operators ask of a job or a stored schedule: a run, a pause, or its end. Each keeps these fields in a znode of its own. */
 import type { Call, ReadOptions, Transaction } from '@conclave/core'
 import { checkCallOptions, readKeys } from '@conclave/runtime'
 import { Backoff } from '../../support/backoff.ts'

@@ -28,7 +28,7 @@ export type NextStep = NextAttempt & {
   readonly outdated?: { readonly cause: 'plan' | 'pause'; readonly stored: StoredRun }
 }
 
-/** What a member has read about a job or a stored plan. */
+/** What a member has read about a job or a stored schedule. */
 export interface Progress {
   readonly stored: StoredRun
   readonly details: Requests
@@ -43,7 +43,7 @@ export function excusedMs(times: ScheduledTimes, { resumedMs }: Requests): numbe
   return resumedMs === undefined || times.after(resumedMs) === undefined ? -Infinity : resumedMs
 }
 
-/** Decides the next step of a job or a stored plan. */
+/** Decides the next step of a job or a stored schedule. */
 export function nextAttempt(
   plan: Plan,
   rules: RunRules,
