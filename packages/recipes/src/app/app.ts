@@ -33,6 +33,8 @@ import type { Owner } from '../support/owner.ts'
 import { certainty } from '../support/ownership.ts'
 import type { Problem } from '../support/problem.ts'
 import { inSession } from '../support/sessions.ts'
+import { Topic, type TopicOptions } from '../topic/topic.ts'
+import { Topics } from '../topic/topics.ts'
 import { Counter } from '../value/counter.ts'
 import { Value, type ValueOptions } from '../value/value.ts'
 import { AppLocks, type LockCall, type Ran } from './app-locks.ts'
@@ -85,6 +87,7 @@ export class App implements AsyncDisposable {
   readonly id: string
   readonly #reconnecting: ReconnectingSession
   readonly #locks: AppLocks
+  #topics: Topics | undefined
 
   /** @internal Call `join`. */
   constructor(path: string, id: string, reconnecting: ReconnectingSession, details: MemberDetails) {
@@ -352,6 +355,17 @@ export class App implements AsyncDisposable {
   /** Returns a number that all members count up and down. Each `add` counts once, whatever fails. */
   counter(name: string): Counter {
     return new Counter(this.#reconnecting, this.#pathOf('counters', name), this.#around)
+  }
+
+  /**
+   * Returns the topic `name`, to publish and subscribe: all subscribers get its messages in one order, each once, or an
+   * explicit `gap`.
+   */
+  topic<T = unknown>(name: string, options?: TopicOptions): Topic<T> {
+    const sessions = this.#reconnecting
+    const dependencies = { sessions, onError: sessions.onError, ...this.#around }
+    this.#topics ??= new Topics(childPath(this.path, 'topics'), dependencies)
+    return new Topic(this.#topics, this.#pathOf('topics', name), options)
   }
 
   /**

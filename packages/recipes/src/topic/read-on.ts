@@ -1,0 +1,66 @@
+/** Finds what comes after a place in a topic, for a subscriber that the watch has not served. It is here that gaps are found. */
+import type { Session } from '@conclave/core'
+import { batchPath, isBefore, segmentPath, startOf, withBatch, type Position } from './position.ts'
+import type { RecentBatches } from './recent-batches.ts'
+import { batchCountOf, isSealed, readRoot } from './topic-znodes.ts'
+
+/**
+ * Why messages may be missing. `expired`: retention has deleted them. `unknown-offset`: the offset is of another topic, or
+ * of one that was deleted and made again. `unreadable`: a message cannot be decoded.
+ */
+export type GapReason = 'expired' | 'unknown-offset' | 'unreadable'
+
+/** What a subscriber does next: read a batch, go on at another place, or wait for a change. */
+export type Step =
+  | { readonly type: 'batch'; readonly data: Uint8Array }
+  | { readonly type: 'move'; readonly to: Position; readonly gap?: GapReason | undefined }
+  | { readonly type: 'wait' }
+
+/** Reads up to `aheadCount` batches, and keeps them in `recent`. The session must have seen `at` if it ever existed. */
+export async function readOn(
+  session: Session,
+  path: string,
+  at: Position,
+  aheadCount: number,
+  recent: RecentBatches,
+): Promise<Step> {
+  const segment = await session.exists(segmentPath(path, at))
+  if (segment === undefined) return afterMissingSegment(session, path, at)
+  const count = batchCountOf(segment)
+  if (at.batch > count) return { type: 'move', to: withBatch(at, count), gap: 'unknown-offset' }
+  if (at.batch === count) {
+    return isSealed(segment) ? { type: 'move', to: startOf(at, at.segment + 1) } : { type: 'wait' }
+  }
+  const [data] = await Promise.all(
+    Array.from({ length: Math.min(aheadCount, count - at.batch) }, async (_, ahead) => {
+      const batch = batchPath(path, withBatch(at, at.batch + ahead))
+      const found = await session.find(batch)
+      if (found !== undefined) recent.add(batch, found.data)
+      return found?.data
+    }),
+  )
+  if (data !== undefined) return { type: 'batch', data }
+  return { type: 'move', to: withBatch(at, at.batch + 1), gap: 'expired' }
+}
+
+async function afterMissingSegment(session: Session, path: string, at: Position): Promise<Step> {
+  const { header, segments = [] } = (await readRoot(session, path)) ?? {}
+  // The tail makes the topic again.
+  if (header === undefined) return { type: 'wait' }
+  const oldest = startOf(header, header.first)
+  if (header.incarnation !== at.incarnation)
+    return { type: 'move', to: oldest, gap: 'unknown-offset' }
+  if (at.segment < header.first) {
+    const [segment, batch] = header.sweptTo
+    const hasMissed = isBefore(at, { ...at, segment, batch })
+    return { type: 'move', to: oldest, gap: hasMissed ? 'expired' : undefined }
+  }
+  // It was deleted by hand, or the ensemble was restored from a backup that does not have it yet.
+  const own = segments.filter(({ incarnation }) => incarnation === at.incarnation)
+  const next = own.find(({ segment }) => segment > at.segment)
+  if (next !== undefined) return { type: 'move', to: startOf(at, next.segment), gap: 'expired' }
+  const newest = own.at(-1)
+  const stat = newest && (await session.exists(segmentPath(path, newest)))
+  if (newest === undefined || stat === undefined) return { type: 'wait' }
+  return { type: 'move', to: withBatch(newest, batchCountOf(stat)), gap: 'unknown-offset' }
+}

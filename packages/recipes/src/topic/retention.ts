@@ -1,0 +1,137 @@
+/**
+ * Measures a topic, and deletes what it need not keep. Any process may do that at any time: each deletion is one
+ * transaction that takes a whole sealed segment, and notes in the header how far the topic is deleted.
+ */
+import type { ReadOptions, ReadResult, Session, Stat, ZnodeSource } from '@conclave/core'
+import { childPath } from '@conclave/core/internal'
+import { ignoring } from '../support/error-codes.ts'
+import type { Dependencies } from '../support/repeated-write.ts'
+import { unusedMs, znodeBytes } from './limits.ts'
+import { batchPath, segmentPath, withBatch, type SegmentId } from './position.ts'
+import { batchCountOf, isSealed, readRoot, seal, type Header } from './topic-znodes.ts'
+
+/** A segment with its size. */
+interface Segment extends SegmentId {
+  readonly stat: Stat
+  /** What retention counts: the data of its batches, and `znodeBytes` for each. */
+  readonly bytes: number
+  /** True if its data says that. */
+  readonly isMeasured: boolean
+}
+
+/** A topic with its size. */
+export interface MeasuredTopic {
+  readonly path: string
+  readonly header: Header
+  readonly stat: Stat
+  readonly segments: readonly Segment[]
+  readonly bytes: number
+}
+
+/** Reads no batch, and writes nothing. Returns `undefined` if there is no topic at `path`. */
+export async function measureTopic(
+  session: Session,
+  path: string,
+): Promise<MeasuredTopic | undefined> {
+  const root = await readRoot(session, path)
+  if (root?.header === undefined) return undefined
+  const found = await Promise.all(root.segments.map((id) => session.find(segmentPath(path, id))))
+  const segments: Segment[] = []
+  for (const [at, id] of root.segments.entries()) {
+    const znode = found[at]
+    if (znode !== undefined) segments.push(await measureSegment(session, path, id, znode))
+  }
+  const bytes = segments.reduce((sum, segment) => sum + segment.bytes, 0)
+  return { path, header: root.header, stat: root.stat, segments, bytes }
+}
+
+/** A sealed segment has its size as its data, once somebody has noted it. */
+export async function measureSegment(
+  source: Pick<ZnodeSource, 'exists'>,
+  path: string,
+  id: SegmentId,
+  { data, stat }: ReadResult,
+  options?: ReadOptions,
+): Promise<Segment> {
+  const noted = Number.parseInt(Buffer.from(data).toString(), 10)
+  if (noted >= 0) return { ...id, stat, bytes: noted, isMeasured: true }
+  const batches = await Promise.all(
+    Array.from({ length: batchCountOf(stat) }, (_, batch) =>
+      source.exists(batchPath(path, withBatch(id, batch)), options),
+    ),
+  )
+  const bytes = batches.reduce((sum, one) => sum + (one ? one.dataLength + znodeBytes : 0), 0)
+  return { ...id, stat, bytes, isMeasured: false }
+}
+
+/**
+ * Deletes the oldest segments while the topic is too large, and those that are too old at `nowMs` of the ensemble's
+ * clock. `shareBytes` is what the app's other topics leave to it. Rejects with a conflict if another process was faster.
+ */
+export async function trimTopic(
+  { session }: Dependencies,
+  topic: MeasuredTopic,
+  nowMs: number,
+  shareBytes = Infinity,
+): Promise<void> {
+  const { path, segments } = topic
+  let { header, bytes } = topic
+  let { version } = topic.stat
+  let isKeeping = false
+  for (const [at, segment] of segments.entries()) {
+    const isOwn = segment.incarnation === header.incarnation
+    if (isOwn && !isSealed(segment.stat)) continue
+    // Subscribers get time for the segment that was just sealed, however large it is.
+    const isTooLarge = bytes > shareBytes || (bytes > header.maxBytes && at < segments.length - 2)
+    if (isOwn) isKeeping ||= !isTooLarge && nowMs - segment.stat.mtime < header.maxAgeMs
+    if (isOwn && isKeeping) {
+      if (!segment.isMeasured) await session.set(segmentPath(path, segment), String(segment.bytes))
+      continue
+    }
+    if (isOwn) header = headerWithout(header, segment)
+    await deleteSegment(session, path, segment, header, version)
+    version += 1
+    bytes -= segment.bytes
+  }
+}
+
+/** Seals the newest segment if it is in the way of retention. Deletes a topic that nobody uses. */
+export async function retireTopic(
+  dependencies: Dependencies,
+  { path, header, stat, segments }: MeasuredTopic,
+  nowMs: number,
+  shareBytes: number,
+): Promise<void> {
+  const { session } = dependencies
+  const newest = segments.findLast((one) => one.incarnation === header.incarnation)
+  if (newest !== undefined && newest.stat.numChildren > 0) {
+    const isOld = nowMs - newest.stat.ctime >= header.maxAgeMs / 4
+    const isLarge = newest.bytes > Math.min(shareBytes, header.maxBytes)
+    if (isOld || isLarge) await seal(dependencies, path, newest)
+  } else if (segments.length <= 1 && nowMs - stat.mtime >= unusedMs) {
+    const txn = session.txn()
+    for (const segment of segments) txn.delete(segmentPath(path, segment), segment.stat.version)
+    await txn.delete(path, stat.version).commit()
+  }
+}
+
+function headerWithout(header: Header, { segment, stat }: Segment): Header {
+  const count = batchCountOf(stat)
+  // After a segment that was deleted by hand, nobody knows what a subscriber has missed.
+  const isComplete = count === 0 && segment === header.first
+  return { ...header, first: segment + 1, sweptTo: isComplete ? header.sweptTo : [segment, count] }
+}
+
+async function deleteSegment(
+  session: Session,
+  path: string,
+  id: SegmentId,
+  header: Header,
+  version: number,
+): Promise<void> {
+  const segment = segmentPath(path, id)
+  const txn = session.txn().set(path, JSON.stringify(header), version)
+  const names = await session.children(segment).catch(ignoring('NO_NODE'))
+  for (const name of names ?? []) txn.delete(childPath(segment, name))
+  await txn.delete(segment).commit()
+}

@@ -1,0 +1,204 @@
+/**
+ * One subscriber's way through a topic. It has no queue, only its place and the batch there: a slow loop reads from the
+ * ensemble what it has not taken yet, and delays nobody.
+ */
+import type { Session } from '@conclave/core'
+import { listen, orAborted, type FollowingSignal } from '../support/abort-signals.ts'
+import { isEnding } from '../support/error-codes.ts'
+import { repeatWrite } from '../support/repeated-write.ts'
+import { BatchReader } from './batch.ts'
+import type { Gate } from './gate.ts'
+import { maxBatchBytes } from './limits.ts'
+import {
+  batchPath,
+  isBefore,
+  offsetOf,
+  offsetsIn,
+  withBatch,
+  type Cursor,
+  type Position,
+} from './position.ts'
+import { readOn, type GapReason, type Step } from './read-on.ts'
+import type { Tail, TailDependencies } from './tail.ts'
+
+/** The batches that the subscribers of a process read at a time. */
+export const maxReadCount = 16
+
+/** What a subscriber gets. */
+export type TopicEvent<T> =
+  | {
+      /** A message was published. */
+      readonly type: 'message'
+      /** The message. Each subscriber has its own copy. */
+      readonly message: T
+      /** What `publish` has returned for it. Pass it as `since` to go on after this message. */
+      readonly offset: string
+    }
+  | {
+      /** Messages may be missing here. Load again what you derive from them; the oldest that the topic still has follow. */
+      readonly type: 'gap'
+      /** Why they are missing. */
+      readonly reason: GapReason
+      /** Pass it as `since` to go on after this gap. */
+      readonly offset: string
+    }
+
+/** The events of a topic, in order. Loop over it: leaving the loop ends the subscription. */
+export interface Subscription<T> extends AsyncIterableIterator<TopicEvent<T>>, AsyncDisposable {
+  /** The offset of the last event that was taken, or that at which the subscription began. */
+  readonly offset: string
+  /** Waits for the next event. */
+  next(): Promise<IteratorResult<TopicEvent<T>, undefined>>
+  /** Ends the subscription. */
+  return(): Promise<IteratorResult<TopicEvent<T>, undefined>>
+  /** Returns the subscription itself. */
+  [Symbol.asyncIterator](): Subscription<T>
+  /** The same as `return()`. */
+  [Symbol.asyncDispose](): Promise<void>
+}
+
+/** What the subscribers of a process share. */
+export interface SubscriberDependencies extends TailDependencies {
+  readonly reads: Gate
+}
+
+type Result<T> = IteratorResult<TopicEvent<T>, undefined>
+
+export class Subscriber<T> implements Subscription<T> {
+  offset: string
+  readonly #tail: Tail
+  readonly #shared: SubscriberDependencies
+  readonly #over: FollowingSignal
+  #isOver = false
+  /** The place of the next batch. */
+  #at: Position
+  /** The messages of that batch that came before `since`. */
+  #skipCount: number
+  #batch: { reader: BatchReader; offsetAfter: ReturnType<typeof offsetsIn> } | undefined
+  #gap: TopicEvent<T> | undefined
+  #aheadCount = 1
+  #filling: Promise<void> | undefined
+  #hasChanged = false
+  #wake: (() => void) | undefined
+
+  /** Ends when `over` aborts, and aborts it when it ends. */
+  constructor(tail: Tail, from: Cursor, over: FollowingSignal, shared: SubscriberDependencies) {
+    this.#tail = tail
+    this.#at = from
+    this.#skipCount = from.index
+    this.offset = offsetsIn(from)(from.index, false)
+    this.#over = over
+    this.#shared = shared
+    tail.listeners.add(this.#onChange)
+    listen(over, () => {
+      this.#isOver = true
+      this.#batch = undefined
+      tail.listeners.delete(this.#onChange)
+      this.#onChange()
+    })
+  }
+
+  async next(): Promise<Result<T>> {
+    while (!this.#isOver) {
+      const value = this.#take()
+      if (value !== undefined) {
+        this.offset = value.offset
+        return { done: false, value }
+      }
+      await (this.#filling ??= this.#fill().finally(() => (this.#filling = undefined)))
+    }
+    return { done: true, value: undefined }
+  }
+
+  return(): Promise<Result<T>> {
+    this.#over.abort(undefined)
+    return Promise.resolve({ done: true, value: undefined })
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return()
+  }
+
+  #take(): TopicEvent<T> | undefined {
+    const gap = this.#gap
+    this.#gap = undefined
+    if (gap !== undefined || this.#batch === undefined) return gap
+    const { reader, offsetAfter } = this.#batch
+    if (reader.isAtEnd) {
+      this.#batch = undefined
+      return undefined
+    }
+    try {
+      const message = reader.read() as T
+      return { type: 'message', message, offset: offsetAfter(reader.count, reader.isAtEnd) }
+    } catch {
+      return {
+        type: 'gap',
+        reason: 'unreadable',
+        offset: offsetAfter(reader.count, reader.isAtEnd),
+      }
+    }
+  }
+
+  /** Takes one step through the topic. */
+  async #fill(): Promise<void> {
+    this.#hasChanged = false
+    const step = await this.#nextStep()
+    if (step.type === 'batch') this.#open(step.data)
+    else if (step.type === 'move') {
+      this.#at = step.to
+      this.#skipCount = 0
+      if (step.gap) this.#gap = { type: 'gap', reason: step.gap, offset: offsetOf(step.to) }
+    } else await this.#change()
+  }
+
+  async #nextStep(): Promise<Step> {
+    const { path, session, end } = this.#tail
+    const at = this.#at
+    const data = this.#shared.recent.get(batchPath(path, at))
+    if (data !== undefined) return { type: 'batch', data }
+    const isAtEnd = end?.incarnation === at.incarnation && !isBefore(at, end) && !isBefore(end, at)
+    if (session === undefined || isAtEnd) return { type: 'wait' }
+    try {
+      return await orAborted(this.#read(session), this.#over)
+    } catch (error) {
+      if (this.#isOver || session.alive.aborted || isEnding(error)) return { type: 'wait' }
+      this.#over.abort(error)
+      throw error
+    }
+  }
+
+  async #read(session: Session): Promise<Step> {
+    const { reads, recent } = this.#shared
+    const { path } = this.#tail
+    const count = this.#aheadCount
+    let step: Step = { type: 'wait' }
+    await repeatWrite({ ...this.#shared, session }, async () => {
+      step = await reads.pass(count, () => readOn(session, path, this.#at, count, recent))
+    })
+    return step
+  }
+
+  #open(data: Uint8Array): void {
+    const reader = new BatchReader(data)
+    while (reader.count < this.#skipCount && !reader.isAtEnd) reader.skip()
+    this.#batch = { reader, offsetAfter: offsetsIn(this.#at) }
+    this.#at = withBatch(this.#at, this.#at.batch + 1)
+    this.#skipCount = 0
+    this.#aheadCount = Math.min(maxReadCount, Math.ceil((4 * maxBatchBytes) / (data.length + 1)))
+  }
+
+  async #change(): Promise<void> {
+    if (!this.#hasChanged) await new Promise<void>((resolve) => (this.#wake = resolve))
+  }
+
+  readonly #onChange = (): void => {
+    this.#hasChanged = true
+    this.#wake?.()
+    this.#wake = undefined
+  }
+}

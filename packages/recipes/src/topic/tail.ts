@@ -1,0 +1,108 @@
+/**
+ * Follows the end of one topic for all subscribers of a process. Its watch only saves reads and says when to look: what a
+ * subscriber gets depends on its own place alone, so a lost event loses no message.
+ */
+import type { Change, Session } from '@conclave/core'
+import { follow, orAborted, whenAborted } from '../support/abort-signals.ts'
+import type { Clock } from '../support/clock.ts'
+import type { Entropy } from '../support/entropy.ts'
+import { isEnding } from '../support/error-codes.ts'
+import { repeatWrite } from '../support/repeated-write.ts'
+import type { Sessions } from '../support/sessions.ts'
+import { unusedMs } from './limits.ts'
+import { isBefore, positionOf, withBatch, type Position } from './position.ts'
+import type { RecentBatches } from './recent-batches.ts'
+import { openTopic, type Opening } from './topic-znodes.ts'
+
+/** What the tails of a process share. */
+export interface TailDependencies {
+  readonly sessions: Sessions
+  readonly clock: Clock
+  readonly entropy: Entropy
+  readonly recent: RecentBatches
+}
+
+export class Tail {
+  readonly path: string
+  /** Called after each change of `session` or `end`. */
+  readonly listeners = new Set<() => void>()
+  /** A session that sees all that this process has seen before; `undefined` while there is none. */
+  session: Session | undefined
+  /** The place of the next batch. The watch will report that one. */
+  end: Position | undefined
+  readonly #shared: TailDependencies
+  readonly #retention: Opening['retention']
+  readonly #work: { stop(): Promise<void> }
+
+  /** `retention` is for the case that the topic must be made again. */
+  constructor(path: string, retention: Opening['retention'], shared: TailDependencies) {
+    this.path = path
+    this.#retention = retention
+    this.#shared = shared
+    this.#work = shared.sessions.eachSession(`topic ${path}`, async (session, signal) => {
+      const own = follow(signal)
+      try {
+        await Promise.race([this.#follow(session, own.signal), this.#keep(session, own.signal)])
+      } catch (error) {
+        // Its error can arrive before the session says that it is over.
+        if (!isEnding(error)) throw error
+      } finally {
+        own.abort(undefined)
+        this.session = undefined
+      }
+      await whenAborted(signal, session.alive)
+    })
+  }
+
+  stop(): Promise<void> {
+    return this.#work.stop()
+  }
+
+  async #follow(session: Session, signal: AbortSignal): Promise<void> {
+    // The watch comes first, so that no batch is between the reading and the watch.
+    const changes = session.watch(this.path, { depth: 'subtree', signal })
+    await this.#readEnd(session, signal)
+    for await (const change of changes) {
+      if (!this.#apply(change)) await this.#readEnd(session, signal)
+    }
+  }
+
+  /** Returns false if the end must be read again. */
+  #apply(change: Change): boolean {
+    const { end } = this
+    if (change.type === 'gap' || end === undefined) return false
+    if (change.path === this.path) return change.type === 'changed'
+    if (change.type !== 'created') return true
+    const at = positionOf(change.path)
+    if (at === undefined) return true
+    if (at.incarnation !== end.incarnation) return false
+    if (at.isBatch) this.#shared.recent.add(change.path, change.data)
+    const next = withBatch(at, at.isBatch ? at.batch + 1 : 0)
+    if (isBefore(end, next)) this.#moveTo(next)
+    return true
+  }
+
+  async #readEnd(session: Session, signal: AbortSignal): Promise<void> {
+    const dependencies = { ...this.#shared, session }
+    // The peer of a new session can be behind that of the last one.
+    await repeatWrite(dependencies, () => session.sync({ signal }))
+    const opening = openTopic(dependencies, this.path, { initial: this.#retention })
+    const { end } = await orAborted(opening, signal)
+    this.session = session
+    this.#moveTo(end)
+  }
+
+  /** Keeps the topic from being deleted as unused. */
+  async #keep(session: Session, signal: AbortSignal): Promise<void> {
+    for (;;) {
+      await this.#shared.clock.sleep(unusedMs / 4, signal)
+      const opening = { initial: this.#retention, isTouching: true }
+      await orAborted(openTopic({ ...this.#shared, session }, this.path, opening), signal)
+    }
+  }
+
+  #moveTo(end: Position): void {
+    this.end = end
+    for (const listener of this.listeners) listener()
+  }
+}

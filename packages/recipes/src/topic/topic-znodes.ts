@@ -1,0 +1,199 @@
+/**
+ * The znodes of one topic: its root with a header, and segments whose children are the batches.
+ *
+ * Invariants: only the newest segment has version 0, and each batch is written with a check of that version. So a
+ * sealed segment never changes its batches, and the order of (segment, batch) is the order of the commits.
+ */
+import { CoordinationError, type Session, type Stat } from '@conclave/core'
+import { parentOf } from '@conclave/core/internal'
+import { isBag } from '@conclave/runtime'
+import { codeOf } from '../support/error-codes.ts'
+import { ensureZnode, repeatWrite, type Dependencies } from '../support/repeated-write.ts'
+import { maxTopics } from './limits.ts'
+import {
+  positionOf,
+  segmentPath,
+  startOf,
+  withBatch,
+  type Position,
+  type SegmentId,
+} from './position.ts'
+
+/** How much of a topic is kept. */
+export interface Retention {
+  readonly maxAgeMs: number
+  readonly maxBytes: number
+}
+
+export const defaultRetention: Retention = { maxAgeMs: 10 * 60_000, maxBytes: 32 * 1024 * 1024 }
+
+/** The data of a topic's root, as JSON. */
+export interface Header extends Retention {
+  readonly incarnation: string
+  /** The oldest segment that retention has not deleted. */
+  readonly first: number
+  /** The place after the last batch that retention has deleted. A subscriber that was there has missed nothing. */
+  readonly sweptTo: readonly [segment: number, batch: number]
+}
+
+/** A topic as it was read. */
+export interface Root {
+  /** `undefined` if the znode has other data. */
+  readonly header: Header | undefined
+  readonly stat: Stat
+  /** The oldest first. Those of another incarnation are the rest of a topic that was partly deleted by hand. */
+  readonly segments: readonly SegmentId[]
+}
+
+/** A topic that can be written. */
+export interface OpenTopic {
+  readonly header: Header
+  /** The place of the next batch. */
+  readonly end: Position
+}
+
+/** What `openTopic` writes to the root. */
+export interface Opening {
+  /** Replaces what the header says. */
+  readonly retention?: Partial<Retention> | undefined
+  /** The same, but only for a topic that does not exist. */
+  readonly initial?: Partial<Retention> | undefined
+  /** Keeps an empty topic from being deleted as unused. */
+  readonly isTouching?: boolean | undefined
+}
+
+export async function readRoot(session: Session, path: string): Promise<Root | undefined> {
+  try {
+    const [{ data, stat }, names] = await Promise.all([session.get(path), session.children(path)])
+    return { header: headerOf(data), stat, segments: names.flatMap((one) => positionOf(one) ?? []) }
+  } catch (error) {
+    if (codeOf(error) === 'NO_NODE') return undefined
+    throw error
+  }
+}
+
+/** Returns the number of batches that were ever written to a segment. `cversion` counts creates and deletes. */
+export function batchCountOf({ cversion, numChildren }: Stat): number {
+  return (cversion + numChildren) / 2
+}
+
+export function isSealed(segment: Stat): boolean {
+  return segment.version > 0
+}
+
+/** Returns true if another process has changed the topic since it was read. */
+export function isConflict(error: unknown): boolean {
+  return ['BAD_VERSION', 'NO_NODE', 'NODE_EXISTS', 'NOT_EMPTY'].includes(codeOf(error) ?? '')
+}
+
+/** Finds the end of a topic, and makes the topic if there is none. Rejects with `LIMIT_EXCEEDED` if there are too many. */
+export async function openTopic(
+  dependencies: Dependencies,
+  path: string,
+  opening: Opening,
+): Promise<OpenTopic> {
+  let opened: OpenTopic | undefined
+  while (opened === undefined) {
+    await repeatWrite(dependencies, async () => {
+      opened = await tryOpen(dependencies, path, opening).catch((error: unknown) => {
+        if (!isConflict(error)) throw error
+        return undefined
+      })
+    })
+  }
+  return opened
+}
+
+/** Seals a segment and begins the next one. Returns false if it was sealed or deleted before. */
+export async function seal(
+  dependencies: Dependencies,
+  path: string,
+  id: SegmentId,
+): Promise<boolean> {
+  const next = segmentPath(path, startOf(id, id.segment + 1))
+  try {
+    await repeatWrite(dependencies, () =>
+      dependencies.session.txn().set(segmentPath(path, id), '', 0).create(next).commit(),
+    )
+    return true
+  } catch (error) {
+    if (isConflict(error)) return false
+    throw error
+  }
+}
+
+/** Returns `undefined` if the topic must be read again. */
+async function tryOpen(
+  dependencies: Dependencies,
+  path: string,
+  { retention, initial = retention, isTouching = false }: Opening,
+): Promise<OpenTopic | undefined> {
+  const { session } = dependencies
+  const root = await readRoot(session, path)
+  const newest = root?.segments.findLast((one) => one.incarnation === root.header?.incarnation)
+  if (root?.header === undefined || newest === undefined) {
+    return begin(dependencies, path, root, initial)
+  }
+  const segment = await session.exists(segmentPath(path, newest))
+  if (segment === undefined) return undefined
+  if (isSealed(segment)) {
+    // Its successor was made in the same transaction. If the root has no new child, somebody has deleted that.
+    const isBroken = (await session.exists(path))?.pzxid === root.stat.pzxid
+    return isBroken ? begin(dependencies, path, root, initial) : undefined
+  }
+  const header = { ...root.header, ...retention }
+  const text = JSON.stringify(header)
+  if (text !== JSON.stringify(root.header) || (isTouching && segment.numChildren === 0)) {
+    await session.set(path, text, { version: root.stat.version })
+  }
+  return { header, end: withBatch(newest, batchCountOf(segment)) }
+}
+
+/** Begins an incarnation. `root` is what is left of a former one. */
+async function begin(
+  dependencies: Dependencies,
+  path: string,
+  root: Root | undefined,
+  retention: Partial<Retention> | undefined,
+): Promise<OpenTopic> {
+  const { session, entropy } = dependencies
+  if (root === undefined) await makeRoom(dependencies, path)
+  const incarnation = entropy.id().slice(-12)
+  const header: Header = {
+    ...(root?.header ?? defaultRetention),
+    ...retention,
+    incarnation,
+    first: 0,
+    sweptTo: [0, 0],
+  }
+  const end = startOf(header, 0)
+  const txn = session.txn()
+  if (root === undefined) txn.create(path, JSON.stringify(header))
+  else txn.set(path, JSON.stringify(header), root.stat.version)
+  await txn.create(segmentPath(path, end)).commit()
+  return { header, end }
+}
+
+async function makeRoom(dependencies: Dependencies, path: string): Promise<void> {
+  const parent = await dependencies.session.exists(parentOf(path))
+  if (parent === undefined) await ensureZnode(dependencies, parentOf(path))
+  else if (parent.numChildren >= maxTopics) {
+    const message = `topic ${path} cannot be made: the app has ${String(parent.numChildren)} topics, and the limit is ${String(maxTopics)}; use fewer topics, and put the key into the message`
+    throw new CoordinationError('LIMIT_EXCEEDED', message, { path })
+  }
+}
+
+export function headerOf(data: Uint8Array): Header | undefined {
+  let header: unknown
+  try {
+    header = JSON.parse(Buffer.from(data).toString())
+  } catch {
+    return undefined
+  }
+  const isValid =
+    isBag(header) &&
+    /^[\da-f]{12}$/.test(String(header['incarnation'])) &&
+    Array.isArray(header['sweptTo']) &&
+    [header['maxAgeMs'], header['maxBytes'], header['first']].every(Number.isSafeInteger)
+  return isValid ? (header as Header) : undefined
+}

@@ -1,0 +1,95 @@
+/** Publish and subscribe: the public face of a topic, and the checks of its arguments. */
+import { CoordinationError, type Call } from '@conclave/core'
+import { callKeys, checkCallOptions, checkOptions, integerOption } from '@conclave/runtime'
+import { encodeMessage } from './batch.ts'
+import { maxNameBytes, maxStoredBytes } from './limits.ts'
+import { cursorOf } from './position.ts'
+import type { Subscription } from './subscription.ts'
+import type { Retention } from './topic-znodes.ts'
+import type { Topics } from './topics.ts'
+
+/** How much of a topic is kept for subscribers that are behind. What is given is stored with the topic, for all processes. */
+export interface TopicOptions {
+  /** Older messages are deleted, in ms. From 1,000. Default: what the topic has, at first 600,000. */
+  readonly maxAgeMs?: number | undefined
+  /**
+   * The oldest messages are deleted when the topic is larger, in bytes. From 16,384 to 268,435,456. Default: what the topic
+   * has, at first 33,554,432.
+   */
+  readonly maxBytes?: number | undefined
+}
+
+/** Options of `subscribe`. */
+export interface SubscribeOptions {
+  /** Begins after this offset, or with the `oldest` message that the topic has. Default: after all that is committed now. */
+  readonly since?: string | undefined
+  /** Ends the subscription when it aborts. A loop over it then ends without an error. Default: none. */
+  readonly signal?: AbortSignal | undefined
+  /** Limits the wait until the subscription has begun, in ms. Default: 10,000. */
+  readonly timeoutMs?: number | undefined
+}
+
+const subscribeKeys = ['since', ...callKeys]
+const retentionBounds = {
+  maxAgeMs: { min: 1_000, max: Number.MAX_SAFE_INTEGER, what: 'a time in ms' },
+  maxBytes: { min: 16_384, max: maxStoredBytes, what: 'a size in bytes' },
+}
+
+/** Messages that all subscribers get in one order, each once. Get it from `app.topic`. It holds nothing, so it needs no closing. */
+export class Topic<T = unknown> {
+  /** The znode below which the messages are. */
+  readonly path: string
+  readonly #topics: Topics
+  readonly #retention: Partial<Retention> | undefined
+
+  /** @internal Call `app.topic`. */
+  constructor(topics: Topics, path: string, options: TopicOptions | undefined) {
+    const nameBytes = Buffer.byteLength(path.slice(path.lastIndexOf('/') + 1))
+    if (nameBytes > maxNameBytes) {
+      const message = `the name of a topic has ${String(nameBytes)} bytes, and the limit is ${String(maxNameBytes)}; use a shorter one`
+      throw new CoordinationError('BAD_ARGUMENT', message)
+    }
+    this.path = path
+    this.#topics = topics
+    this.#retention = options === undefined ? undefined : retentionOf(options)
+  }
+
+  /**
+   * Publishes a message, and returns its offset once it is committed. The messages of one process keep the order of the
+   * calls, also if nobody awaits them. Values are MessagePack, so binary data and dates pass.
+   *
+   * Rejects with `TIMEOUT` if the ensemble does not answer within `timeoutMs`. Default: 10,000. Rejects with `BUSY` if too
+   * many messages wait, and with `LIMIT_EXCEEDED` for one of more than 1,000,000 bytes.
+   */
+  publish(message: T, call?: Call): Promise<string> {
+    // Not `async`: that would cost each message another promise.
+    try {
+      if (call !== undefined) checkCallOptions(call)
+      const bytes = encodeMessage(message, this.path)
+      return this.#topics.publish(this.path, this.#retention, bytes, call)
+    } catch (error) {
+      // oxlint-disable-next-line typescript/prefer-promise-reject-errors
+      return Promise.reject(error)
+    }
+  }
+
+  /**
+   * Subscribes: `for await (const event of await topic.subscribe())`. Each message that is published after this has
+   * resolved arrives once, or a `gap` does. Goes on in each new session, until the loop is left or the app closes.
+   */
+  async subscribe(options: SubscribeOptions = {}): Promise<Subscription<T>> {
+    checkCallOptions(options, subscribeKeys)
+    const { since, signal, timeoutMs } = options
+    const from = since === undefined || since === 'oldest' ? since : cursorOf(since)
+    return this.#topics.subscribe(this.path, this.#retention, from, { signal, timeoutMs })
+  }
+}
+
+function retentionOf(options: TopicOptions): Partial<Retention> {
+  checkOptions(options, Object.keys(retentionBounds), 'a topic')
+  const given = (key: keyof Retention): Partial<Retention> =>
+    options[key] === undefined
+      ? {}
+      : { [key]: integerOption(options[key], key, retentionBounds[key]) }
+  return { ...given('maxAgeMs'), ...given('maxBytes') }
+}

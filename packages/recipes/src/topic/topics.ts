@@ -1,0 +1,135 @@
+/** What all topics of one process share: the bounds on memory and on requests, the watches, and the sweeper. */
+import type { Call, Session } from '@conclave/core'
+import { follow, orAborted, whenAborted } from '../support/abort-signals.ts'
+import type { Clock } from '../support/clock.ts'
+import { Deadline } from '../support/deadline.ts'
+import type { Entropy } from '../support/entropy.ts'
+import { codeOf } from '../support/error-codes.ts'
+import { repeatWrite } from '../support/repeated-write.ts'
+import { inSession, type Sessions } from '../support/sessions.ts'
+import { silenceError } from '../support/wait-timeout.ts'
+import { Backlog } from './backlog.ts'
+import { minWeight } from './batch-writer.ts'
+import { Gate } from './gate.ts'
+import { defaultTimeoutMs, maxSentBytes } from './limits.ts'
+import { startOf, type Cursor } from './position.ts'
+import { RecentBatches } from './recent-batches.ts'
+import {
+  maxReadCount,
+  Subscriber,
+  type SubscriberDependencies,
+  type Subscription,
+} from './subscription.ts'
+import { Sweeper } from './sweeper.ts'
+import { Tail } from './tail.ts'
+import { openTopic, type OpenTopic, type Retention } from './topic-znodes.ts'
+
+/** The time that `close()` gives to messages that were published before it. */
+const flushMs = 2_000
+
+/** What topics need of their app. */
+export interface TopicsDependencies {
+  readonly sessions: Sessions
+  readonly clock: Clock
+  readonly entropy: Entropy
+  readonly onError: (error: unknown, work: string) => void
+}
+
+export class Topics {
+  readonly #shared: SubscriberDependencies
+  readonly #writes = new Gate(maxSentBytes)
+  readonly #sweeper: Sweeper
+  readonly #backlog: Backlog
+  /** One for each topic that has a subscriber here. */
+  readonly #tails = new Map<string, Tail>()
+  readonly #closing = follow()
+  #hasBegun = false
+
+  /** `path` is the parent of the topics. Does nothing until one is used. */
+  constructor(path: string, dependencies: TopicsDependencies) {
+    const sweeper = new Sweeper(path, dependencies.clock, dependencies.entropy)
+    this.#shared = { ...dependencies, recent: new RecentBatches(), reads: new Gate(maxReadCount) }
+    this.#sweeper = sweeper
+    this.#backlog = new Backlog({ ...dependencies, sweeper, writes: this.#writes }, this.#closing)
+  }
+
+  publish(
+    path: string,
+    retention: Partial<Retention> | undefined,
+    bytes: Uint8Array,
+    call: Call | undefined,
+  ): Promise<string> {
+    if (!this.#hasBegun) this.#begin()
+    return this.#backlog.publish(path, retention, bytes, call)
+  }
+
+  async subscribe<T>(
+    path: string,
+    retention: Partial<Retention> | undefined,
+    since: Cursor | 'oldest' | undefined,
+    call: Call,
+  ): Promise<Subscription<T>> {
+    if (!this.#hasBegun) this.#begin()
+    const { header, end } = await this.#open(path, retention, call)
+    this.#sweeper.onOpened(header.maxAgeMs)
+    const from = since === 'oldest' ? startOf(header, header.first) : (since ?? end)
+    const over =
+      call.signal === undefined ? follow(this.#closing) : follow(this.#closing, call.signal)
+    over.throwIfAborted()
+    const tail = this.#tails.get(path) ?? new Tail(path, retention, this.#shared)
+    this.#tails.set(path, tail)
+    const subscriber = new Subscriber<T>(tail, { index: 0, ...from }, over, this.#shared)
+    over.onAbort(() => {
+      if (tail.listeners.size > 0) return
+      this.#tails.delete(path)
+      void tail.stop()
+    })
+    return subscriber
+  }
+
+  /** Returns the topic with all that was committed before the call. */
+  async #open(
+    path: string,
+    retention: Partial<Retention> | undefined,
+    { signal, timeoutMs = defaultTimeoutMs }: Call,
+  ): Promise<OpenTopic> {
+    const { sessions, clock } = this.#shared
+    const what = `subscribe to ${path}`
+    const open = async (session: Session, limits: AbortSignal): Promise<OpenTopic> => {
+      const dependencies = { ...this.#shared, session }
+      await repeatWrite(dependencies, () => session.sync({ signal: limits }))
+      return this.#writes.pass(minWeight, () => {
+        limits.throwIfAborted()
+        return openTopic(dependencies, path, { retention, isTouching: !this.#tails.has(path) })
+      })
+    }
+    try {
+      return await sessions.during(what, { signal, timeoutMs }, (limits) =>
+        orAborted(
+          inSession(sessions, limits, (session) => open(session, limits)),
+          limits,
+        ),
+      )
+    } catch (error) {
+      if (codeOf(error) !== 'TIMEOUT') throw error
+      throw silenceError({ what, timeoutMs, path, clock }, { outcome: 'not-applied', cause: error })
+    }
+  }
+
+  #begin(): void {
+    const { sessions, clock } = this.#shared
+    this.#hasBegun = true
+    const untilClosed = async (closing: AbortSignal): Promise<void> => {
+      sessions.eachSession('topics', (session, signal) => this.#sweeper.run(session, signal))
+      await whenAborted(closing)
+      this.#closing.abort(closing.reason)
+      await new Deadline({ timeoutMs: flushMs }, clock, 'topics').awaitAtMost(
+        this.#backlog.flushed(),
+      )
+    }
+    // It only fails if the app is closing.
+    sessions
+      .during('topics', undefined, untilClosed)
+      .catch((error: unknown) => this.#closing.abort(error))
+  }
+}
