@@ -67,6 +67,17 @@ describe('versions', () => {
     expect([...others, ...loose]).toEqual([])
   })
 
+  test('the command, the changelog and the install commands have that version', () => {
+    const { version } = readManifest('package.json')
+    const tarballs = files
+      .filter((path) => path.endsWith('.md'))
+      .flatMap((path) => readText(path).match(/conclave-[\d.]+\.tgz/g) ?? [])
+
+    expect(readText('packages/cli/src/frame/version.ts')).toContain(`'${version}'`)
+    expect(readText('CHANGELOG.md')).toContain(`\n## ${version}\n`)
+    expect(new Set(tarballs)).toEqual(new Set([`conclave-${version}.tgz`]))
+  })
+
   test('every dependency has one exact version', () => {
     const seen = new Map<string, string>()
     const loose: string[] = []

@@ -4,7 +4,7 @@
  * the sources. Plain JavaScript, because the tools may be missing yet.
  */
 import { execSync } from 'node:child_process'
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, renameSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url)).replace(/[\\/]$/, '')
@@ -30,9 +30,12 @@ function setPrepare(isPresent) {
       0,
       line,
     )
-  // Other processes may be reading the file.
-  writeFileSync(`${path}.${process.pid}`, lines.join(eol))
-  renameSync(`${path}.${process.pid}`, path)
+  // Other processes may be reading the file, and a newer time would make the build look outdated.
+  const draft = `${path}.${process.pid}`
+  const { atime, mtime } = statSync(path)
+  writeFileSync(draft, lines.join(eol))
+  utimesSync(draft, atime, mtime)
+  renameSync(draft, path)
 }
 
 function build() {

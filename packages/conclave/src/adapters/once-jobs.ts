@@ -152,7 +152,7 @@ export class OnceJobs {
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
 
-  /** Calls the method if this process shall run the present fire of the job. The grace of `close()` covers it. */
+  /** Calls the method if this process shall run the current fire of the job. The grace of `close()` covers it. */
   fire(name: string, method: () => unknown): Promise<unknown> {
     return this.#app.duringGrace(async () => ((await this.#claim(name)) ? method() : undefined))
   }

@@ -43,7 +43,7 @@ export interface EnsembleDiscovery {
    */
   readonly voters?: number | undefined
   /**
-   * How many empty replicas may begin a new ensemble; `true` means `voters`. A number at or below half of the replicas can
+   * How many empty replicas may form a new ensemble; `true` means `voters`. A number at or below half of the replicas can
    * make two ensembles. Set `false` after the first deploy: then a loss of all data, or a split of discovery, stops the
    * replicas instead of starting them empty. Default: true.
    */

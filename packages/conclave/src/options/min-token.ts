@@ -23,7 +23,7 @@ export function minEpochOption(minToken: unknown): number {
       `expected the highest fencing token that your database has stored, an integer from 0 to ${String(maxMinToken)}, as a bigint, a number or decimal text. A token is a zxid, which has 53 bits: reset larger fences in the database`,
     )
   }
-  // A paused owner of the former ensemble can have a higher token than the database has seen.
+  // A paused owner of the previous ensemble can have a higher token than the database has seen.
   return token === 0 ? 0 : epochOf(token as Zxid) + epochsSkipped
 }
 

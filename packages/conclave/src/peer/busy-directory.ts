@@ -43,7 +43,7 @@ export class BusyDirectory {
     return this.#refusal === null ? [] : [{ key: 'in use', text: this.#refusal.message }]
   }
 
-  /** Ends `retry` after the present attempt. */
+  /** Ends `retry` after the current attempt. */
   cancel(): void {
     this.#isCancelled = true
     this.#endBackoff?.()

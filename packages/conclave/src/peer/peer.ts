@@ -256,7 +256,7 @@ export interface Peer extends AsyncDisposable {
    * - `NEW_CONFIG_NO_QUORUM`: too few of the new voters are synced. Start them first.
    * - `RECONFIG_IN_PROGRESS`: another change is not committed yet.
    * - `BAD_VERSION`: another change came first.
-   * - `BAD_ARGUMENT`: the change does not fit the present members, or the ensemble uses discovery.
+   * - `BAD_ARGUMENT`: the change does not fit the current members, or the ensemble uses discovery.
    */
   reconfigure(options: ReconfigureOptions): Promise<Reconfigured>
   /**

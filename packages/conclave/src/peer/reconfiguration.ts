@@ -1,5 +1,5 @@
 /**
- * Checks the options of `reconfigure`, and makes the new list of members from the present one. The leader
+ * Checks the options of `reconfigure`, and makes the new list of members from the current one. The leader
  * decides whether the change is possible now.
  */
 import {
@@ -34,11 +34,11 @@ export interface ReconfigureOptions extends Call {
   readonly change?: readonly MemberChange[] | undefined
   /** The ids of members to remove. Default: none. */
   readonly remove?: readonly number[] | undefined
-  /** The complete new list, instead of changes to the present one. Default: none. */
+  /** The complete new list, instead of changes to the current one. Default: none. */
   readonly members?: readonly EnsembleMember[] | undefined
   /**
    * The version of the list that this change replaces, from `status().configurationVersion`. Rejects with
-   * `BAD_VERSION` if the ensemble has another one. Default: the present version.
+   * `BAD_VERSION` if the ensemble has another one. Default: the current version.
    */
   readonly version?: number | undefined
 }
@@ -105,7 +105,7 @@ export async function changeMembers(
   }
 }
 
-/** Returns the new list of members. Throws `BAD_ARGUMENT` if the change does not fit the present one. */
+/** Returns the new list of members. Throws `BAD_ARGUMENT` if the change does not fit the current one. */
 function membersAfter(
   { add = [], change = [], remove = [], members }: ReconfigureOptions,
   current: Configuration,

@@ -47,7 +47,7 @@ export class SocketFile {
   constructor(server: Server, path: string) {
     this.#server = server
     this.#path = path
-    // Concerns one connection that cannot be accepted. The others go on.
+    // Concerns one connection that cannot be accepted. The others continue.
     server.on('error', () => undefined)
   }
 

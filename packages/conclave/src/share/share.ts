@@ -34,7 +34,7 @@ import { SharedInspection } from './shared-inspection.ts'
 
 /**
  * Uses one peer in all processes of this machine that call it with the same `dir`. The first one opens the peer, as
- * `open` does. If its process ends, another one opens the peer, and the sessions of the others go on.
+ * `open` does. If its process ends, another one opens the peer, and the sessions of the others continue.
  *
  * Give the same options in each process. Resolves when the peer runs in any of them. Waits for that without a limit,
  * unless `timeoutMs` or `signal` is given; after 5 s, `onWait` says why. Rejects like `open`, but not because another process uses the directory.

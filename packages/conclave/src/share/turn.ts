@@ -1,5 +1,5 @@
 /**
- * The next in line: the process of the machine that opens the peer when the present one ends. Each attempt to open a peer
+ * The next in line: the process of the machine that opens the peer when the current one ends. Each attempt to open a peer
  * takes much time, and several at once would delay each other. This only saves work. The lock of the directory decides who
  * has the peer, so a mistake does no harm.
  *

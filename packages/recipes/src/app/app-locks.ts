@@ -229,7 +229,7 @@ export class AppLocks {
     )
   }
 
-  /** Takes one lock. If the session ends, the wait goes on in the next one, at the end of the queue. */
+  /** Takes one lock. If the session ends, the wait continues in the next one, at the end of the queue. */
   async #take(
     wanted: Wanted,
     deadline: Deadline,

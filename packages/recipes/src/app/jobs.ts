@@ -1,4 +1,4 @@
-/** `once` and `schedule` of an `App`: the recipes go on in its next session if one ends. */
+/** `once` and `schedule` of an `App`: the recipes continue in its next session if one ends. */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { checkOptions } from '@conclave/runtime'
@@ -32,7 +32,7 @@ export interface Job extends Work {
   /** Reads the last attempt and up to `historySize` records beside it, of all members, the newest first. Skipped times have a record, too. */
   history(options?: ReadOptions): Promise<readonly JobRecord[]>
   /**
-   * Reads when the next attempt or run is due: the present time if one is due already. Returns `undefined` if the job is
+   * Reads when the next attempt or run is due: the current time if one is due already. Returns `undefined` if the job is
    * paused, or its plan has no more times.
    */
   nextRun(options?: ReadOptions): Promise<Date | undefined>
@@ -41,7 +41,7 @@ export interface Job extends Work {
    * in a paused job. Requests that wait together cause one run. If a run waits for its next attempt, that begins instead.
    */
   runNow(call?: Call): Promise<void>
-  /** Lets no member begin a scheduled time or another attempt, until `resume()`. A run that lasts goes on. */
+  /** Lets no member begin a scheduled time or another attempt, until `resume()`. A run that lasts continues. */
   pause(call?: Call): Promise<void>
   /** Ends a pause for all members. Its scheduled times count as missed. */
   resume(call?: Call): Promise<void>
@@ -96,7 +96,7 @@ export function readOnce(
   )
 }
 
-/** Begins a job, which goes on until it is stopped. Throws if the plan is invalid. */
+/** Begins a job, which continues until it is stopped. Throws if the plan is invalid. */
 export function beginJob(
   { reconnecting, path, id }: JobMember,
   name: string,
@@ -123,7 +123,7 @@ export function beginJob(
     (session, signal, supervisor) => loop.runIn(session, fn, supervisor, signal),
     {
       problem: () => loop.monitor.problem,
-      stats: () => ({ name, ...loop.monitor.figures }),
+      stats: () => ({ name, ...loop.monitor.stats }),
       identity: [fn, JSON.stringify(when), given.timeZone],
     },
   )

@@ -55,7 +55,7 @@ export interface KeepingOptions {
 export interface CloseOptions extends Call {
   /**
    * The time that locks, `once` and runs of jobs get to finish before their signals abort, in ms. No run of a job begins
-   * here meanwhile, and everything else goes on. `timeoutMs` counts from its end. Default: 0.
+   * here meanwhile, and everything else continues. `timeoutMs` counts from its end. Default: 0.
    */
   readonly graceMs?: number | undefined
 }
@@ -120,7 +120,7 @@ export class ReconnectingSession {
     return this.closing.aborted
   }
 
-  /** The state of all work that goes on, and of the calls that are stuck. */
+  /** The state of all work that continues, and of the calls that are stuck. */
   get works(): readonly WorkHealth[] {
     const stuck = [...this.calls.stuck, ...this.longWaits.stuck].map(
       ({ name, problem }): WorkHealth => ({
@@ -133,7 +133,7 @@ export class ReconnectingSession {
     return [...this.#allWorks().map((work) => work.health), ...stuck]
   }
 
-  /** The figures of all jobs that go on. */
+  /** The figures of all jobs that continue. */
   get jobStats(): readonly JobStats[] {
     return this.#allWorks().flatMap((work) => work.stats?.() ?? [])
   }
@@ -159,7 +159,7 @@ export class ReconnectingSession {
   }
 
   /**
-   * Runs `work` in the present session, and again in each later one, until it resolves or is stopped. After an error it
+   * Runs `work` in the current session, and again in each later one, until it resolves or is stopped. After an error it
    * runs again, too, after a backoff. It never runs twice at the same time: an interrupted function
    * must end before the next session gets its turn. `name` is for errors and `health()`, such as
    * `lead poller`.
@@ -202,7 +202,7 @@ export class ReconnectingSession {
     return withCaller(this.#track(name, this.grace.during(task)))
   }
 
-  /** The same for what such a task leaves behind when its caller goes on. Its error is reported. */
+  /** The same for what such a task leaves behind when its caller continues. Its error is reported. */
   keepOwning(name: string, rest: Promise<unknown>): void {
     this.#track(
       name,

@@ -33,10 +33,10 @@ export type PlanFunction<Data = unknown> = (run: PlanRun<Data>) => unknown
 
 /** Options of `schedules`. They hold for all of its plans, and mean the same as for `schedule`. */
 export interface SchedulesOptions extends Omit<JobOptions, 'timeZone' | 'historySize'> {
-  /** The number of earlier attempts that each plan keeps, from 0 to 100, within 8 KiB. Default: 3. */
+  /** The number of earlier attempts that each schedule keeps, from 0 to 100, within 8 KiB. Default: 3. */
   readonly historySize?: number | undefined
   /**
-   * The maximum number of runs at a time in this process, from 1 to 1,000. Plans that are due wait, the oldest first. That
+   * The maximum number of runs at a time in this process, from 1 to 1,000. Schedules that are due wait, the oldest first. That
    * time does not count for `maxLateMs`. Default: 10.
    */
   readonly concurrency?: number | undefined
@@ -54,7 +54,7 @@ export interface PlanOptions<Data = unknown> extends Call {
 export interface Schedules<Data = unknown> extends Work {
   /**
    * Stores the plan `key`, or replaces it. Only times after now run, unless it had them already. Other times end the
-   * retries of an earlier run; a run that lasts goes on. A key has at most 200 bytes. Rejects with `BAD_ARGUMENT` or `BAD_OPTION` if the plan is invalid.
+   * retries of an earlier run; a run that lasts continues. A key has at most 200 bytes. Rejects with `BAD_ARGUMENT` or `BAD_OPTION` if the plan is invalid.
    */
   set(key: string, when: When | Date, options?: PlanOptions<Data>): Promise<void>
   /** Deletes the plan with its last run, if it exists. No run begins after that, and the signal of one that lasts aborts. */
@@ -199,7 +199,7 @@ function beginRuns(
       (session, signal, supervisor) => new PlanMember(session, plans, supervisor, signal).run(),
       {
         problem: () => monitor.problem,
-        stats: () => ({ name, ...monitor.figures }),
+        stats: () => ({ name, ...monitor.stats }),
         identity: [fn],
       },
     )

@@ -24,7 +24,7 @@ export interface WorkOptions {
   readonly isEndless?: boolean | undefined
 }
 
-/** Work that goes on until it is stopped. */
+/** Work that continues until it is stopped. */
 export interface Work extends AsyncDisposable {
   /** What it is, such as `lead poller`. */
   readonly name: string
@@ -64,7 +64,7 @@ export type SupervisedWork = (
 
 /** Options of work that the app defines itself. */
 export interface RepeatedWorkOptions extends WorkOptions {
-  /** Returns the present problem of a recipe that handles the errors of its functions itself. */
+  /** Returns the current problem of a recipe that handles the errors of its functions itself. */
   readonly problem?: () => Problem | undefined
   /** Returns the figures of a job. */
   readonly stats?: () => JobStats

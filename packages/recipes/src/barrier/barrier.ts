@@ -1,4 +1,4 @@
-/** `Barrier`: members wait until there are enough of them, and then go on together. waiter.ts has the znodes. */
+/** `Barrier`: members wait until there are enough of them, and then continue together. waiter.ts has the znodes. */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf, show, validatePath } from '@conclave/core/internal'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'

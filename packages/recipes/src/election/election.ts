@@ -40,7 +40,7 @@ export class Election {
   }
 
   /**
-   * Waits until this candidate leads. Returns the present leadership if it leads already. If its session was suspended
+   * Waits until this candidate leads. Returns the current leadership if it leads already. If its session was suspended
    * meanwhile, it keeps its place, and gets a new leadership that replaces the old one.
    *
    * Rejects with `TIMEOUT` or `ABORTED` if the caller cancels, and at once if the session ends. A

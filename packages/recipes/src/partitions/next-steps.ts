@@ -51,7 +51,7 @@ export function nextSteps(state: PartitionState, own: OwnState): NextSteps {
   }
 }
 
-/** A better assignment than the present one. */
+/** A better assignment than the current one. */
 export interface Plan {
   readonly assignment: Assignment
   /** The number of members that should write it before this one. */

@@ -72,11 +72,11 @@ export class PartitionWrites {
   ): Promise<WrittenPartition[]> {
     const txn = this.#session.txn()
     if (owner !== '') txn.check(this.#paths.member(owner), -1)
-    const formerOwners = new Set(partitions.map((one) => state.owners.get(one)?.owner ?? ''))
-    for (const former of formerOwners) {
-      if (former === '' || former === this.#id) continue
-      // The create fails if the former owner is still a member. Both together change nothing.
-      const path = this.#paths.member(former)
+    const previousOwners = new Set(partitions.map((one) => state.owners.get(one)?.owner ?? ''))
+    for (const previous of previousOwners) {
+      if (previous === '' || previous === this.#id) continue
+      // The create fails if the previous owner is still a member. Both together change nothing.
+      const path = this.#paths.member(previous)
       txn.create(path).delete(path)
     }
     for (const partition of partitions) {

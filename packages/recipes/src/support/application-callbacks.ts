@@ -1,4 +1,4 @@
-/** Calls functions that the application has given for its errors. If they fail, the recipe must go on. */
+/** Calls functions that the application has given for its errors. If they fail, the recipe must continue. */
 import { emitWarning } from 'node:process'
 import { messageOf, textPropertyOf } from '@conclave/core/internal'
 

@@ -14,7 +14,7 @@ export interface TimeLimits {
   /** After this time in ms, the signal of the function aborts with `TIMEOUT`, and that is reported. Default: no limit. */
   readonly maxRunMs?: number | undefined
   /**
-   * Lets the others go on if a function still runs this long after its signal aborted, in ms. The next owner has a higher
+   * Lets the others continue if a function still runs this long after its signal aborted, in ms. The next owner has a higher
    * token, and overlaps with that function. Default: they wait for it.
    */
   readonly abandonAfterMs?: number | undefined
@@ -41,7 +41,7 @@ export interface Task {
   readonly name: string
   /**
    * `call`: a caller waits for the result. `handle`: the same for a lock that was acquired, whose "function" lasts until
-   * its release. `run`: of a job, for which nobody waits. `lasting`: meant to go on until its signal aborts.
+   * its release. `run`: of a job, for which nobody waits. `lasting`: meant to continue until its signal aborts.
    */
   readonly kind: 'call' | 'handle' | 'run' | 'lasting'
   /** The signal of the function. */

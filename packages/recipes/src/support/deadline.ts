@@ -48,7 +48,7 @@ export class Deadline {
     }
   }
 
-  /** Settles like the promise, or resolves with `undefined` at the deadline. What the promise stands for goes on. */
+  /** Settles like the promise, or resolves with `undefined` at the deadline. What the promise stands for continues. */
   awaitAtMost<T>(promise: Promise<T>): Promise<T | undefined> {
     return this.during((signal) =>
       orAborted(promise, signal).catch((error: unknown) => {

@@ -1,4 +1,4 @@
-/** What keeps work from being done although it goes on. `health().works` shows it. */
+/** What keeps work from being done although it continues. `health().works` shows it. */
 
 /** A function or a holder is stuck after this time. */
 export const stuckMs = 60_000

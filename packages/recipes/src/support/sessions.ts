@@ -1,5 +1,5 @@
 /**
- * Where a recipe that goes on gets its sessions from: one session, with which it ends, or those that `join` keeps, each
+ * Where a recipe that continues gets its sessions from: one session, with which it ends, or those that `join` keeps, each
  * after the other.
  */
 import { CoordinationError, type Call, type Session } from '@conclave/core'

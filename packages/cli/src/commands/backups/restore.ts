@@ -61,7 +61,7 @@ async function placeFrom(given: FlagValues<typeof restoreFlags>): Promise<Restor
       `with discovery, restore on one replica only, without --ensemble and --config:
   conclave restore FILE --dir ${options.dir}
   conclave recover --dir ${options.dir}
-Then start it, and start the other replicas with empty directories. Stop the former ensemble first.`,
+Then start it, and start the other replicas with empty directories. Stop the previous ensemble first.`,
     )
   }
   const { id, dir, ensemble, minToken } = options

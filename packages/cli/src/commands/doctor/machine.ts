@@ -23,7 +23,7 @@ export async function diskFindings(dir: string): Promise<readonly Finding[]> {
   const times = await syncTimesIn(dir)
   times.sort((a, b) => a - b)
   const { bavail, bsize } = await statfs(dir)
-  // A peer that receives a snapshot writes it next to the present one.
+  // A peer that receives a snapshot writes it next to the current one.
   const neededBytes = (await sizeOf(dir)) + reserveBytes
   return [
     atMost(maxSyncMs, {
@@ -84,7 +84,7 @@ const minFiles = 4_096
 const maxDelayMs = 100
 
 /** What is known of a process. What is `undefined` cannot be measured there. */
-interface ProcessFigures {
+interface ProcessMetrics {
   readonly version: string | undefined
   readonly maxFiles: number | undefined
   readonly delayMs: number | undefined
@@ -99,7 +99,7 @@ export async function processFindings(
   limits: Limits,
 ): Promise<readonly Finding[]> {
   const { version, maxFiles, delayMs } =
-    directory === undefined ? await ownFigures() : await figuresOf(directory, limits)
+    directory === undefined ? await ownMetrics() : await metricsOf(directory, limits)
   const findings: Finding[] = []
   if (version !== undefined) {
     const remedy = 'install a newer version of Node.js'
@@ -128,7 +128,7 @@ export async function processFindings(
 const samplingMs = 1_000
 const resolutionMs = 10
 
-async function ownFigures(): Promise<ProcessFigures> {
+async function ownMetrics(): Promise<ProcessMetrics> {
   const histogram = monitorEventLoopDelay({ resolution: resolutionMs })
   histogram.enable()
   await setTimeout(samplingMs)
@@ -146,7 +146,7 @@ function openFilesLimit(): number | undefined {
   return soft === 'unlimited' ? Number.MAX_SAFE_INTEGER : soft
 }
 
-async function figuresOf(directory: PeerDirectory, limits: Limits): Promise<ProcessFigures> {
+async function metricsOf(directory: PeerDirectory, limits: Limits): Promise<ProcessMetrics> {
   const environment = (await directory.ask({ path: '/commands/environment', ...limits })) as {
     readonly 'node.version'?: string
   }

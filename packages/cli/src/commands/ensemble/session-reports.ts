@@ -139,13 +139,13 @@ async function reportsOfPeer(
 type ReportOf = (id: string) => SessionReport
 
 function readConnections(answer: string | undefined, peer: string, reportOf: ReportOf): void {
-  for (const [, client, figures = ''] of (answer ?? '').matchAll(/^ \/(\S+)\[\d+\]\((.*)\)$/gm)) {
-    const [, id] = /\bsid=(0x[\da-f]+)/.exec(figures) ?? []
+  for (const [, client, stats = ''] of (answer ?? '').matchAll(/^ \/(\S+)\[\d+\]\((.*)\)$/gm)) {
+    const [, id] = /\bsid=(0x[\da-f]+)/.exec(stats) ?? []
     if (id === undefined || id === '0x0') continue
     const report = reportOf(id)
     report.client = client
     report.peer = peer
-    report.timeoutMs = Number(/\bto=(\d+)/.exec(figures)?.[1])
+    report.timeoutMs = Number(/\bto=(\d+)/.exec(stats)?.[1])
   }
 }
 

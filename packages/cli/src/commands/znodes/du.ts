@@ -26,7 +26,7 @@ export const du = defineCommand({
     const depth = wholeNumber(flags.depth, '--depth') ?? 1
     const top = wholeNumber(flags.top, '--top', 1) ?? 20
     const biggest: Sum[] = []
-    /** The subtrees around the present znode, from the outermost. */
+    /** The subtrees around the current znode, from the outermost. */
     const around: Sum[] = []
     const leave = (level: number): void => {
       while ((around.at(-1)?.level ?? -1) >= level) keep(biggest, around.pop(), top)

@@ -32,7 +32,7 @@ import { corruptionError } from './read-directory.ts'
 export interface RecoverOptions {
   /** The directory of the survivor. */
   readonly dir: string
-  /** Where the replicas are. Default: only the addresses of the former members are asked. */
+  /** Where the replicas are. Default: only the addresses of the previous members are asked. */
   readonly ensemble?: string | readonly string[] | EnsembleDiscovery | undefined
   /** The secret of the replicas. Default: none. */
   readonly secret?: Bytes | readonly Bytes[] | undefined
@@ -40,7 +40,7 @@ export interface RecoverOptions {
   readonly tls?: LinkTlsOptions | undefined
   /**
    * The highest fencing token that your database has stored, as a bigint, a number or decimal text. New tokens are above
-   * those of the former ensemble anyway; give it if another survivor was recovered before. Default: 0.
+   * those of the previous ensemble anyway; give it if another survivor was recovered before. Default: 0.
    */
   readonly minToken?: bigint | number | string | undefined
   /** Recovers without asking the other replicas. Two ensembles may work afterwards. Default: false. */
@@ -51,15 +51,15 @@ export interface RecoverOptions {
 export interface Recovered {
   /** The id of the new ensemble. */
   readonly ensembleId: number
-  /** The id of the former one, whose peers stop when they meet one of the new ensemble. */
+  /** The id of the previous one, whose peers stop when they meet one of the new ensemble. */
   readonly formerEnsembleId: number
-  /** The last write that the survivor had. Later ones that the former ensemble has confirmed are lost. */
+  /** The last write that the survivor had. Later ones that the previous ensemble has confirmed are lost. */
   readonly lastZxid: Zxid
   /** The number of sessions that were ended, with their ephemeral znodes and locks. */
   readonly sessionCount: number
   /** The addresses that did not answer, without that of the survivor. */
   readonly silent: readonly string[]
-  /** The folder that has the former files. Delete it when you no longer need them. */
+  /** The folder that has the previous files. Delete it when you no longer need them. */
   readonly keptIn: string
 }
 
@@ -163,7 +163,7 @@ async function recoverWith(recovery: Recovery): Promise<Recovered> {
   }
 }
 
-/** Probes the discovered replicas and the former members, and returns those that do not answer. Throws a refusal (F8). */
+/** Probes the discovered replicas and the previous members, and returns those that do not answer. Throws a refusal (F8). */
 async function askOthers(survivor: Survivor, recovery: Recovery): Promise<readonly string[]> {
   const { dir, network } = recovery
   const discovered = await lookUp(recovery).catch((error: unknown) => {

@@ -241,10 +241,10 @@ export class OneShotSubtree implements Watcher {
       if (hasChildren && path === this.#options.path) this.#onUnseen(zxid)
       return
     }
-    const former = this.#known.get(path)?.reading.stat.czxid
-    if (czxid === former || czxid <= (this.#listed.get(path)?.zxid ?? zeroZxid)) return
+    const previous = this.#known.get(path)?.reading.stat.czxid
+    if (czxid === previous || czxid <= (this.#listed.get(path)?.zxid ?? zeroZxid)) return
     // The deletion of a known znode is reported. That suffices if nothing below it is watched.
-    if (former === undefined || hasChildren) this.#onUnseen(czxid)
+    if (previous === undefined || hasChildren) this.#onUnseen(czxid)
   }
 
   /**
@@ -314,10 +314,10 @@ export class OneShotSubtree implements Watcher {
 
   /** Notes the difference to the last read, unless the znode is hidden from this session. */
   #onRead(path: string, reading: ReadResult | undefined, zxid: Zxid, isHidden = false): void {
-    const former = this.#known.get(path)?.reading.stat
+    const previous = this.#known.get(path)?.reading.stat
     // A znode that replaces it was created after the deletion.
     const goneAt = reading?.stat.czxid ?? zxid
-    if (former?.czxid !== reading?.stat.czxid) this.#drop(path, goneAt)
+    if (previous?.czxid !== reading?.stat.czxid) this.#drop(path, goneAt)
     const isRoot = path === this.#options.path
     // If the parent is unknown, this znode will be read after it.
     if (reading === undefined || !(isRoot || this.#known.has(parentOf(path)))) return
@@ -330,10 +330,10 @@ export class OneShotSubtree implements Watcher {
   }
 
   #keep(path: string, reading: ReadResult, isReadable: boolean): void {
-    const former = this.#known.get(path)
-    if (former !== undefined) this.#bytes -= bytesOf(path, former.reading)
-    const isShown = isReadable || (!this.#wantsAll && former?.isShown === true)
-    const { children = new Set<string>(), list } = former ?? {}
+    const previous = this.#known.get(path)
+    if (previous !== undefined) this.#bytes -= bytesOf(path, previous.reading)
+    const isShown = isReadable || (!this.#wantsAll && previous?.isShown === true)
+    const { children = new Set<string>(), list } = previous ?? {}
     this.#known.set(path, { reading, children, list, isShown })
     if (path !== this.#options.path) this.#known.get(parentOf(path))?.children.add(path)
     this.#bytes += bytesOf(path, reading)
@@ -342,13 +342,13 @@ export class OneShotSubtree implements Watcher {
 
   /** Notes that a znode was deleted, and before it everything below. */
   #drop(path: string, zxid: Zxid): void {
-    const former = this.#known.get(path)
-    if (former === undefined) return
-    for (const child of [...former.children]) this.#drop(child, zxid)
+    const previous = this.#known.get(path)
+    if (previous === undefined) return
+    for (const child of [...previous.children]) this.#drop(child, zxid)
     this.#known.delete(path)
     if (path !== this.#options.path) this.#known.get(parentOf(path))?.children.delete(path)
-    this.#bytes -= bytesOf(path, former.reading)
-    if (former.isShown) this.#note({ type: 'deleted', path, zxid })
+    this.#bytes -= bytesOf(path, previous.reading)
+    if (previous.isShown) this.#note({ type: 'deleted', path, zxid })
   }
 
   #note(change: RemoteChange): void {

@@ -53,7 +53,7 @@ export interface StoredPlan<Data = unknown> {
 export interface PlanListOptions extends ReadOptions {
   /** Where to continue: `next` of the page before. Default: at the beginning. */
   readonly after?: string | undefined
-  /** The maximum number of plans, from 1 to 1,000. Default: 100. */
+  /** The maximum number of schedules, from 1 to 1,000. Default: 100. */
   readonly limit?: number | undefined
 }
 

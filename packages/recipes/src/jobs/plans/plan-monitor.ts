@@ -41,9 +41,9 @@ export class PlanMonitor {
     return this.#failing.size > 0 ? { type: 'failing', error: this.#failure } : undefined
   }
 
-  get figures(): JobFigures {
+  get stats(): JobFigures {
     const isOverdue = this.problem?.type === 'overdue'
-    return { ...this.#counts.figures, lastDoneMs: this.#lastDoneMs, isPaused: false, isOverdue }
+    return { ...this.#counts.stats, lastDoneMs: this.#lastDoneMs, isPaused: false, isOverdue }
   }
 
   onBegun(path: string, nextMs = Infinity): void {

@@ -3,7 +3,7 @@
  *
  * Invariant: a scheduled time has each attempt at most once, and no two overlap. A run begins by replacing the record with
  * the version that was read, and checks the version of the plan in the same transaction. That holds whoever believes to
- * have the bucket, so a run can go on while its bucket moves.
+ * have the bucket, so a run can continue while its bucket moves.
  */
 import type { Session } from '@conclave/core'
 import { codeOf } from '../../support/error-codes.ts'
@@ -70,7 +70,7 @@ export interface PlansDefinition {
 export class RunningPlans {
   /** The promises never reject. */
   readonly byPath = new Map<string, Promise<void>>()
-  /** Tells the member of the present session that a plan is free again. `error` is why it could not be read or written. */
+  /** Tells the member of the current session that a plan is free again. `error` is why it could not be read or written. */
   onEnded: (path: string, failure?: { readonly error: unknown }) => void = () => undefined
 }
 

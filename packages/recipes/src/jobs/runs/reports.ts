@@ -32,7 +32,7 @@ export interface JobFigures {
 
 /** Counts the runs of one process. */
 export class RunCounts {
-  readonly figures = {
+  readonly stats = {
     attemptCount: 0,
     failureCount: 0,
     totalMs: 0,
@@ -45,19 +45,19 @@ export class RunCounts {
     const { state, startedMs = 0, endedMs = 0, skipped } = stored
     this.see(stored)
     if (skipped !== undefined) {
-      this.figures.skippedCount += skipped.count
+      this.stats.skippedCount += skipped.count
       return
     }
-    this.figures.attemptCount += 1
-    if (state !== 'done') this.figures.failureCount += 1
+    this.stats.attemptCount += 1
+    if (state !== 'done') this.stats.failureCount += 1
     // The clock can go back.
-    this.figures.totalMs += Math.max(0, endedMs - startedMs)
+    this.stats.totalMs += Math.max(0, endedMs - startedMs)
   }
 
   /** Notes a record of any process. */
   see(stored: StoredRun): void {
     const { startedMs = 0, endedMs = startedMs } = stored
-    if (isLost(stored)) this.figures.lastLossMs = Math.max(this.figures.lastLossMs ?? 0, endedMs)
+    if (isLost(stored)) this.stats.lastLossMs = Math.max(this.stats.lastLossMs ?? 0, endedMs)
   }
 }
 

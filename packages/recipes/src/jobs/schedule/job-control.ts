@@ -48,7 +48,7 @@ export class JobControl {
     return this.#request('runNow', call)
   }
 
-  /** Lets no member begin a scheduled time or another attempt. A run that lasts goes on. Rejects like `runNow`. */
+  /** Lets no member begin a scheduled time or another attempt. A run that lasts continues. Rejects like `runNow`. */
   pause(call?: Call): Promise<void> {
     return this.#request('pause', call)
   }

@@ -21,7 +21,7 @@ export interface JobDetails extends Requests {
   readonly skipped?: StoredRun | undefined
   /** When a run succeeded last, before that of the record. */
   readonly doneMs?: number | undefined
-  /** The records before the present one, the newest first. */
+  /** The records before the current one, the newest first. */
   readonly history: readonly StoredRun[]
 }
 

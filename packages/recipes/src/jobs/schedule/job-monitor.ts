@@ -48,9 +48,9 @@ export class JobMonitor {
     return this.#overdue ?? this.#failing
   }
 
-  get figures(): JobFigures {
+  get stats(): JobFigures {
     return {
-      ...this.#counts.figures,
+      ...this.#counts.stats,
       lastDoneMs: this.#seen && lastDoneMs(this.#details, this.#seen),
       isPaused: this.#details.pausedMs !== undefined,
       isOverdue: this.#overdue !== undefined,

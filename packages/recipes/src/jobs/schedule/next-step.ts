@@ -127,6 +127,6 @@ export function planStart(
   const isChanged =
     nextMs !== undefined &&
     (times.after(nextMs - 1) !== nextMs || (times.after(writtenMs) ?? Infinity) < nextMs)
-  // If a time of the former plan was missed, the new plan makes up for it.
+  // If a time of the previous plan was missed, the new plan makes up for it.
   return { sinceMs: Math.min(isChanged ? nextMs - 1 : sinceMs, startedMs), isChanged }
 }
