@@ -18,9 +18,11 @@ import type { OnceRecord } from '../jobs/once/once.ts'
 import type { JobFunction } from '../jobs/runs/perform-run.ts'
 import type { JobOptions } from '../jobs/schedule/schedule.ts'
 import type { When } from '../jobs/times/scheduled-times.ts'
+import { Limiter, type LimiterOptions } from '../limiter/limiter.ts'
 import { checkHoldCall, type HoldCall } from '../lock/contend.ts'
 import type { HeldLock } from '../lock/held-lock.ts'
 import type { Contender, QueueOptions } from '../lock/queue.ts'
+import { SharedMap, type MapOptions } from '../map/shared-map.ts'
 import type { PartitionWork } from '../partitions/partition-run.ts'
 import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
 import { follow } from '../support/abort-signals.ts'
@@ -35,6 +37,7 @@ import type { Problem } from '../support/problem.ts'
 import { inSession } from '../support/sessions.ts'
 import { Topic, type TopicOptions } from '../topic/topic.ts'
 import { Topics } from '../topic/topics.ts'
+import { Tables } from '../table/table.ts'
 import { Counter } from '../value/counter.ts'
 import { Value, type ValueOptions } from '../value/value.ts'
 import { AppLocks, type LockCall, type Ran } from './app-locks.ts'
@@ -87,6 +90,7 @@ export class App implements AsyncDisposable {
   readonly id: string
   readonly #reconnecting: ReconnectingSession
   readonly #locks: AppLocks
+  readonly #tables: Tables
   #topics: Topics | undefined
 
   /** @internal Call `join`. */
@@ -95,6 +99,7 @@ export class App implements AsyncDisposable {
     this.id = id
     this.#reconnecting = reconnecting
     this.#locks = new AppLocks(reconnecting, path, this.#queueOptions)
+    this.#tables = new Tables(reconnecting)
     reconnecting.eachSession(announcing, async (session, signal) => {
       const membership = await new Group(session, this.#membersPath, this.#around).join({
         name: id,
@@ -366,6 +371,16 @@ export class App implements AsyncDisposable {
     const dependencies = { sessions, onError: sessions.onError, ...this.#around }
     this.#topics ??= new Topics(childPath(this.path, 'topics'), dependencies)
     return new Topic(this.#topics, this.#pathOf('topics', name), options)
+  }
+
+  /** Returns keys with values that all members share, and that can expire: `await app.map('codes').set(user, code, { ttlMs })`. */
+  map<T = unknown>(name: string, options?: MapOptions): SharedMap<T> {
+    return new SharedMap(this.#tables, name, this.#pathOf('maps', name), options)
+  }
+
+  /** Returns a rate limit for each key, over all members: `await app.limiter('search', { limit: 100, perMs: 60_000 }).take(ip)`. */
+  limiter(name: string, options: LimiterOptions): Limiter {
+    return new Limiter(this.#tables, name, this.#pathOf('limiters', name), options)
   }
 
   /**

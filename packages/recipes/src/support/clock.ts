@@ -11,6 +11,8 @@ export interface Clock {
   sleep(ms: number, signal?: AbortSignal): Promise<void>
   /** A sentence that the `TIMEOUT` of a wait by this clock ends with. The test kit says there that its time is virtual. */
   readonly timeoutNote?: string | undefined
+  /** @internal A time in ms that nobody can set, for durations. Default: `now`. */
+  readonly monotonic?: (() => number) | undefined
 }
 
 /** Returns the message of a `TIMEOUT` by this clock. */
@@ -24,6 +26,7 @@ const maxTimerMs = 2 ** 31 - 1
 /** The clock of the machine. */
 export const systemClock: Clock = {
   now: () => Date.now(),
+  monotonic: () => performance.now(),
   async sleep(ms, signal) {
     for (let left = ms; ; left -= maxTimerMs) {
       await timer(Math.min(left, maxTimerMs), signal)

@@ -63,6 +63,16 @@ export class Turn {
     }
   }
 
+  /**
+   * Waits for the tickets that were taken up to this zxid, without taking one. For writers that seldom collide: if each of
+   * them lined up behind a ticket, the line would never end.
+   */
+  async letPass(upTo: number, signal: AbortSignal): Promise<void> {
+    await this.#untilFirst(signal, upTo).catch((error: unknown) => {
+      if (signal.aborted || this.#session.alive.aborted) throw error
+    })
+  }
+
   /** Notes that another writer was faster. Returns true if lining up is the remedy, and false if backoff is. */
   onLost(attemptMs: number): boolean {
     const isFirst = this.#lostAfterMs === undefined
@@ -96,9 +106,9 @@ export class Turn {
     this.#ticket = 'held'
   }
 
-  async #untilFirst(signal: AbortSignal): Promise<void> {
+  async #untilFirst(signal: AbortSignal, upTo?: number): Promise<void> {
     // The usual case needs no watch.
-    let first = await this.#firstAhead(signal)
+    let first = await this.#firstAhead(signal, upTo)
     if (first === undefined) return
     const over = follow(signal, this.#session.alive)
     const wakeup = new Wakeup(this.#clock)
@@ -112,7 +122,7 @@ export class Turn {
       wakeOnChanges().catch(() => undefined)
       let untilMs = this.#clock.now() + first.patienceMs
       for (;;) {
-        const next = await this.#firstAhead(signal)
+        const next = await this.#firstAhead(signal, upTo)
         if (next === undefined) return
         if (next.czxid !== first.czxid) untilMs = this.#clock.now() + next.patienceMs
         else if (this.#clock.now() >= untilMs) await this.#remove(next, signal)
@@ -125,17 +135,18 @@ export class Turn {
     }
   }
 
-  /** Returns the oldest ticket, unless that is the own one, or that is gone. */
-  async #firstAhead(signal: AbortSignal): Promise<Ticket | undefined> {
+  /** Returns the oldest ticket, unless that is the own one, or that is gone. With `upTo`, no own one is needed. */
+  async #firstAhead(signal: AbortSignal, upTo?: number): Promise<Ticket | undefined> {
     const names = await this.#session.children(this.#folder, { signal })
     const paths = names.map((name) => childPath(this.#folder, name))
     if (!paths.includes(this.#path)) this.#ticket = 'none'
-    if (paths.length < 2 || !this.isTaken) return undefined
+    if (upTo === undefined && (paths.length < 2 || !this.isTaken)) return undefined
     const found = await Promise.all(paths.map((path) => this.#session.find(path, { signal })))
     const [first] = paths
       .flatMap((path, at) => {
         const znode = found[at]
         if (znode?.stat.ephemeralOwner === undefined) return []
+        if (znode.stat.czxid > (upTo ?? Infinity)) return []
         const askedMs = Number(new TextDecoder().decode(znode.data)) || 0
         const patienceMs = Math.min(Math.max(askedMs, patience.minMs), patience.maxMs)
         return [{ path, czxid: znode.stat.czxid, patienceMs }]

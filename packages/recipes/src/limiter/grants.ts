@@ -1,0 +1,65 @@
+/**
+ * What a limiter stores for a key: when how much was allowed, by the leader's clock, and to which processes last. The time of
+ * the latest grant is the `mtime` of its znode, so no process has to know it in advance.
+ */
+import { packValue, unpackValue } from '../support/message-pack.ts'
+import type { Entry } from '../table/layout.ts'
+
+/** Beyond so many grants, those within one of `slotCount` parts of the window count as the latest of them. */
+const exactCount = 32
+const slotCount = 64
+const maxTakers = 16
+
+export interface Grant {
+  /** When it was written; `Infinity` while it is not. */
+  readonly atMs: number
+  readonly cost: number
+}
+
+export interface Grants {
+  /** The oldest first. */
+  readonly grants: readonly Grant[]
+  /** The tags of the processes that were allowed last, the latest at the end. */
+  readonly takers: readonly number[]
+}
+
+type Stored = [times: number[], costs: number[], takers: number[]]
+
+/** Returns the grants in an entry. */
+export function readGrants(entry: Entry | undefined): Grants {
+  if (entry === undefined) return { grants: [], takers: [] }
+  const [times, costs, takers] = unpackValue(entry.payload) as Stored
+  // A new leader's clock can be behind.
+  const lastMs = Math.max(entry.writtenMs ?? Infinity, times.at(-1) ?? 0)
+  return { grants: costs.map((cost, at) => ({ atMs: times[at] ?? lastMs, cost })), takers }
+}
+
+/** Returns the payload with one more grant. It leaves out the grants up to `expiredMs`. */
+export function withGrant(
+  { grants, takers }: Grants,
+  { cost, taker }: { readonly cost: number; readonly taker: number },
+  { expiredMs, perMs }: { readonly expiredMs: number; readonly perMs: number },
+): Uint8Array {
+  const kept = [...grants.filter(({ atMs }) => atMs > expiredMs), { atMs: Infinity, cost }]
+  const slotMs = kept.length > exactCount ? Math.max(1, perMs / slotCount) : 1
+  const [times, costs]: [number[], number[]] = [[], []]
+  for (const grant of kept) {
+    const isMerged = Math.floor((times.at(-1) ?? NaN) / slotMs) === Math.floor(grant.atMs / slotMs)
+    if (isMerged) times.pop()
+    times.push(grant.atMs)
+    costs.push(grant.cost + (isMerged ? (costs.pop() ?? 0) : 0))
+  }
+  const latest = [...takers.filter((one) => one !== taker), taker].slice(-maxTakers)
+  return packValue([times.slice(0, -1), costs, latest] satisfies Stored, 'the state of a limiter')
+}
+
+/** Returns the sum of the grants after a time. */
+export function costAfter({ grants }: Grants, ms: number): number {
+  return grants.reduce((sum, { atMs, cost }) => (atMs > ms ? sum + cost : sum), 0)
+}
+
+/** Returns the time of the latest grant that must leave the window before at most `allowed` is in it. */
+export function blockingMs({ grants }: Grants, allowed: number): number {
+  let sum = 0
+  return grants.findLast(({ cost }) => (sum += cost) > allowed)?.atMs ?? -Infinity
+}

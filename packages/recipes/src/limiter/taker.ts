@@ -1,0 +1,86 @@
+/**
+ * Decides the takes of one process from one limiter.
+ *
+ * Invariant: a take is only allowed by a time that the leader has shown, and is stamped with a later one. So no window of the
+ * leader's clock has more than the limit, whatever the clock of this process does.
+ *
+ * When room becomes free, the process next to the leader would win each race for it. So a process that is being refused
+ * holds back for a moment, and the longer the more recently it was allowed. They take turns without any write.
+ */
+import type { Entropy } from '../support/entropy.ts'
+import type { Entry } from '../table/layout.ts'
+import type { Step, Time } from '../table/plan.ts'
+import { blockingMs, costAfter, readGrants, withGrant, type Grants } from './grants.ts'
+
+/** A process holds back for at most this part of the window, and this time. */
+const courtesy = { part: 1 / 20, maxMs: 100 }
+const maxRefusedKeys = 10_000
+
+/** The answer of a limiter. */
+export interface Take {
+  /** True if the cost was taken. Otherwise nothing was. */
+  readonly isAllowed: boolean
+  /** How much the key may still take now. */
+  readonly remaining: number
+  /** After a refusal, the time until this cost has room, in ms, unless others take that first. Otherwise 0. */
+  readonly retryAfterMs: number
+}
+
+export interface Rate {
+  readonly limit: number
+  readonly perMs: number
+}
+
+export class Taker {
+  readonly #tag: number
+  /** When each key was refused last. */
+  readonly #refused = new Map<string, number>()
+  /** A flood asks about the same entry again and again. */
+  #last: { readonly entry: Entry | undefined; readonly grants: Grants } | undefined
+
+  constructor(entropy: Entropy) {
+    this.#tag = Math.floor(entropy.fraction() * 2 ** 30)
+  }
+
+  take(key: string, cost: number, rate: Rate, entry: Entry | undefined, time: Time): Step<Take> {
+    const { limit, perMs } = rate
+    const nowMs = Math.max(time.earliestMs, time.provenMs)
+    if (this.#last === undefined || this.#last.entry !== entry) {
+      this.#last = { entry, grants: readGrants(entry) }
+    }
+    const { grants } = this.#last
+    // The leader's times are rounded down.
+    const windowMs = perMs + 1
+    const remaining = Math.max(0, limit - costAfter(grants, nowMs - windowMs))
+    const blockedMs = blockingMs(grants, limit - cost)
+    const freeMs = (blockedMs === Infinity ? nowMs : blockedMs) + windowMs
+    const maxHoldMs = Math.min(perMs * courtesy.part, courtesy.maxMs)
+    const turnMs = freeMs + maxHoldMs * this.#placeAmong(grants, blockedMs)
+    const isRacing = nowMs - (this.#refused.get(key) ?? -Infinity) <= maxHoldMs
+    if (nowMs >= (isRacing ? turnMs : freeMs) && time.hasPassed(freeMs)) {
+      const window = { expiredMs: time.provenMs - windowMs, perMs }
+      const payload = withGrant(grants, { cost, taker: this.#tag }, window)
+      const result = { isAllowed: true, remaining: remaining - cost, retryAfterMs: 0 }
+      return { entry: { payload, ttlMs: windowMs, expiresMs: Infinity }, result }
+    }
+    // Otherwise it only waits for the leader's word, and is asked again.
+    if (nowMs < freeMs || isRacing) this.#onRefused(key, nowMs)
+    const retryAfterMs = Math.max(1, Math.ceil(turnMs - nowMs))
+    const left = remaining < cost ? remaining : 0
+    return { entry, result: { isAllowed: false, remaining: left, retryAfterMs } }
+  }
+
+  /** Returns 1 if this process was allowed last, and less for each that was allowed after it. */
+  #placeAmong({ takers }: Grants, blockedMs: number): number {
+    const at = takers.indexOf(this.#tag)
+    if (at >= 0) return (at + 1) / takers.length
+    // Those that are not listed draw lots, anew for each grant.
+    const lot = (Math.imul(this.#tag ^ blockedMs, 0x9e3779b1) >>> 0) / 2 ** 32
+    return lot / (2 * takers.length + 1)
+  }
+
+  #onRefused(key: string, nowMs: number): void {
+    if (this.#refused.size >= maxRefusedKeys) this.#refused.clear()
+    this.#refused.set(key, nowMs)
+  }
+}

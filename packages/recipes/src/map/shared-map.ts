@@ -1,0 +1,204 @@
+/** A map that all members share. table/ stores it, and keeps the promises about time and lost answers. */
+import { CoordinationError, type Call, type ReadOptions } from '@conclave/core'
+import {
+  callKeys,
+  checkCallOptions,
+  checkOptions,
+  integerOption,
+  readKeys,
+  wordOption,
+} from '@conclave/runtime'
+import { packValue, unpackValue } from '../support/message-pack.ts'
+import { checkFunction } from '../support/option-checks.ts'
+import { checkKey, keyOf, type Entry } from '../table/layout.ts'
+import { unexpired, type Change, type Room } from '../table/plan.ts'
+import { roomOf, type SizeLimits, type Table, type Tables } from '../table/table.ts'
+
+const maxValueBytes = 512 * 1024
+const ttlBounds = { min: 1, max: 2 ** 40 - 1, what: 'a time in ms' }
+const writeKeys = ['ttlMs', ...callKeys]
+
+/** Options of a map. Give all processes the same. */
+export interface MapOptions extends SizeLimits {
+  /** Time until a key expires if its write has no `ttlMs`, in ms. Default: it never does. */
+  readonly ttlMs?: number | undefined
+}
+
+/** Options of `set`, `add` and `update`. Without `timeoutMs`, a call gives up after 4 s without an answer of the ensemble. */
+export interface MapWriteOptions extends Call {
+  /**
+   * Time from the write until the key expires, in ms, by the clock of the ensemble's leader. Default: that of the map;
+   * `update` keeps the time of an existing key.
+   */
+  readonly ttlMs?: number | undefined
+}
+
+const remove: Change<boolean> = {
+  isStrict: true,
+  apply: (entry, time) => ({ entry: undefined, result: unexpired(entry, time) !== undefined }),
+}
+
+/** Keys with values and optional expiry. Get it from `app.map`. Each write takes effect once, also if its answer is lost. */
+export class SharedMap<T = unknown> {
+  readonly #tables: Tables
+  readonly #name: string
+  readonly #path: string
+  readonly #room: Room
+  readonly #ttlMs: number | undefined
+
+  /** @internal Call `app.map`. */
+  constructor(tables: Tables, name: string, path: string, options: MapOptions = {}) {
+    this.#name = `map ${name}`
+    checkOptions(options, ['ttlMs', 'maxKeys', 'maxBytes'], this.#name)
+    this.#tables = tables
+    this.#path = path
+    this.#room = roomOf(options)
+    this.#ttlMs = ttlOf(options)
+  }
+
+  /**
+   * Returns the value, or `undefined` if the key is absent or has expired. It sees all writes of this process that have
+   * resolved. With `read: 'linearizable'`, it also sees those of the others.
+   */
+  async get(key: string, options?: ReadOptions): Promise<T | undefined> {
+    return this.#valueOf(await this.#find(key, options))
+  }
+
+  /** Returns true if `get` would return a value. */
+  async has(key: string, options?: ReadOptions): Promise<boolean> {
+    return (await this.#find(key, options)) !== undefined
+  }
+
+  /** Stores a value, and replaces the earlier one and its expiry. */
+  async set(key: string, value: T, options?: MapWriteOptions): Promise<void> {
+    const entry = this.#entryOf(value, writeTtlOf(options))
+    const apply = () => ({ entry, result: undefined })
+    await this.#write('set', key, apply, entry.payload.length, options)
+  }
+
+  /** Stores a value if the key is absent or has expired, and returns true. Of several callers, exactly one gets true. */
+  async add(key: string, value: T, options?: MapWriteOptions): Promise<boolean> {
+    const own = this.#entryOf(value, writeTtlOf(options))
+    const apply: Change<boolean>['apply'] = (entry, time) =>
+      unexpired(entry, time) === undefined ? { entry: own, result: true } : { entry, result: false }
+    return this.#write('add', key, apply, own.payload.length, options)
+  }
+
+  /**
+   * Replaces the value with what `change` returns for it, atomically, and returns that. `undefined` stands for an absent key, in
+   * both directions. `change` must be synchronous and without side effects: it is called again if the key changes meanwhile.
+   */
+  async update<Next extends T | undefined>(
+    key: string,
+    change: (value: T | undefined) => Next,
+    options?: MapWriteOptions,
+  ): Promise<Next> {
+    checkFunction(change, `update of ${this.#name}`)
+    const ttlMs = writeTtlOf(options)
+    const apply: Change<Next>['apply'] = (entry, time) => {
+      const old = unexpired(entry, time)
+      const result = this.#refusePromise(change(this.#valueOf(old)))
+      if (result === undefined) return { entry: undefined, result }
+      const next = this.#entryOf(result, ttlMs)
+      if (old === undefined || ttlMs !== undefined) return { entry: next, result }
+      return { entry: { ...next, expiresMs: old.expiresMs, ttlMs: old.ttlMs }, result }
+    }
+    return this.#write('update', key, apply, 0, options)
+  }
+
+  /** Removes a key. Returns false if it was absent or had expired. */
+  async delete(key: string, call?: Call): Promise<boolean> {
+    checkKey(key, this.#name)
+    checkCallOptions(call)
+    const table = this.#table
+    return table.change(`delete of ${this.#name}`, table.store.layout.pathOf(key), remove, call)
+  }
+
+  /**
+   * Returns the keys with their values, in no fixed order. A key that is there during the whole loop comes once; one that is
+   * added or removed meanwhile may be missing. `timeoutMs` limits each step.
+   */
+  async *entries(options?: ReadOptions): AsyncIterableIterator<[string, T]> {
+    checkRead(options)
+    const what = `entries of ${this.#name}`
+    const table = this.#table
+    for await (const found of table.chunks(what, options)) {
+      for (const { path, znode, entry } of found) {
+        if (await table.isLive(what, entry, options)) {
+          yield [keyOf(path, znode), unpackValue(entry.payload) as T]
+        }
+      }
+    }
+  }
+
+  /** Removes all keys that were written before the call. It takes several writes, and `timeoutMs` limits each. */
+  async clear(call?: Call): Promise<void> {
+    checkCallOptions(call)
+    const what = `clear of ${this.#name}`
+    const options = { signal: call?.signal, timeoutMs: call?.timeoutMs }
+    for await (const found of this.#table.chunks(what, { ...options, read: 'linearizable' })) {
+      const table = this.#table
+      await Promise.all(found.map(async ({ path }) => table.change(what, path, remove, options)))
+    }
+  }
+
+  get #table(): Table {
+    return this.#tables.use(this.#name, this.#path)
+  }
+
+  #find(key: string, options: ReadOptions | undefined): Promise<Entry | undefined> {
+    checkKey(key, this.#name)
+    if (options !== undefined) checkRead(options)
+    return this.#table.find(`a read of ${this.#name}`, key, options)
+  }
+
+  #write<Result>(
+    verb: string,
+    key: string,
+    apply: Change<Result>['apply'],
+    bytes: number,
+    call: Call | undefined,
+  ): Promise<Result> {
+    checkKey(key, this.#name)
+    const table = this.#table
+    const adds = { key, room: this.#room, bytes: bytes + key.length }
+    const change = { apply, adds, isStrict: true }
+    return table.change(`${verb} of ${this.#name}`, table.store.layout.pathOf(key), change, call)
+  }
+
+  #valueOf(entry: Entry | undefined): T | undefined {
+    return entry && (unpackValue(entry.payload) as T)
+  }
+
+  #entryOf(value: unknown, ttlMs = this.#ttlMs): Entry {
+    const what = `the value for ${this.#name}`
+    if (value === undefined) {
+      throw new CoordinationError('BAD_ARGUMENT', `${what} is undefined: delete the key instead`)
+    }
+    const payload = packValue(value, what)
+    if (payload.length <= maxValueBytes) return { payload, ttlMs, expiresMs: Infinity }
+    const message = `${what} has ${payload.length} bytes, and the limit is ${maxValueBytes}: keep large data elsewhere`
+    throw new CoordinationError('LIMIT_EXCEEDED', message)
+  }
+
+  #refusePromise<Next>(result: Next): Next {
+    if (typeof (result as Partial<PromiseLike<unknown>> | undefined)?.then !== 'function') {
+      return result
+    }
+    Promise.resolve(result).catch(() => undefined)
+    const message = `the function of an update of ${this.#name} has returned a promise: make it synchronous, or use app.lock around get and set`
+    throw new CoordinationError('BAD_ARGUMENT', message)
+  }
+}
+
+function ttlOf({ ttlMs }: MapOptions): number | undefined {
+  return ttlMs === undefined ? undefined : integerOption(ttlMs, 'ttlMs', ttlBounds)
+}
+
+function writeTtlOf(options: MapWriteOptions | undefined): number | undefined {
+  return ttlOf(checkCallOptions(options, writeKeys))
+}
+
+function checkRead(options: ReadOptions | undefined): void {
+  wordOption(checkCallOptions(options, readKeys)['read'], 'read', ['local', 'linearizable'])
+}

@@ -1,0 +1,157 @@
+/**
+ * Ends calls that get no answer from the ensemble. One timer serves all calls of an app, so a call costs little more than its
+ * promise. A long queue is no reason to give up: each answer of a quorum renews the patience of all calls.
+ */
+import { CoordinationError, type Call } from '@conclave/core'
+import { messageOf, TransientSet } from '@conclave/core/internal'
+import { after, follow, listen, type Abortable, type FollowingSignal } from './abort-signals.ts'
+import { withNote, type Clock } from './clock.ts'
+import { codeOf } from './error-codes.ts'
+import { noQuorum } from './wait-timeout.ts'
+
+/** The limit of a call without `timeoutMs`, as for `tryLock`. */
+const patienceMs = 4_000
+const tickMs = 250
+
+type WaitingCall = Pick<PendingCall<unknown>, 'sinceTick' | 'giveUp'>
+
+/** A call that has not settled yet. */
+export class PendingCall<T> {
+  readonly promise: Promise<T>
+  /** What the call does, such as `set of map codes`. */
+  readonly what: string
+  /** The tick at which it began; `Infinity` if it has a limit of its own. */
+  readonly sinceTick: number
+  /** True while a write that has this call in it may take effect. */
+  isSent = false
+  isSettled = false
+  readonly #onSettled: (call: WaitingCall) => void
+  #resolve: (result: T) => void = ignore
+  #reject: (error: unknown) => void = ignore
+  #over: FollowingSignal | undefined
+
+  constructor(what: string, sinceTick: number, onSettled: (call: WaitingCall) => void) {
+    this.what = what
+    this.sinceTick = sinceTick
+    this.#onSettled = onSettled
+    this.promise = new Promise((resolve, reject) => {
+      this.#resolve = resolve
+      this.#reject = reject
+    })
+  }
+
+  /** Is released when the call resolves, and aborts when it rejects. */
+  get over(): FollowingSignal {
+    return (this.#over ??= follow())
+  }
+
+  resolve(result: T): void {
+    if (!this.#settle()) return
+    this.#over?.release()
+    this.#resolve(result)
+  }
+
+  reject(error: unknown): void {
+    if (!this.#settle()) return
+    this.#over?.abort(error)
+    this.#reject(error)
+  }
+
+  /** Rejects because of an error that is not about this call alone. */
+  fail(cause: unknown): void {
+    if (this.isSettled) return
+    const message = `${this.what} failed: ${messageOf(cause)}`
+    this.reject(new CoordinationError(codeOf(cause) ?? 'ABORTED', message, this.#details(cause)))
+  }
+
+  /** Rejects because the signal of the caller has aborted. */
+  cancel(cause: unknown): void {
+    const message = `${this.what} was cancelled: its signal aborted`
+    this.reject(new CoordinationError('ABORTED', message, this.#details(cause)))
+  }
+
+  /** Rejects with a `WaitTimeout`. */
+  giveUp(ms: number, clock: Clock): void {
+    const message = `${this.what} got no answer within ${ms} ms (timeoutMs): ${noQuorum}, or it is overloaded; try again later`
+    const error = new CoordinationError('TIMEOUT', withNote(clock, message), this.#details())
+    this.reject(Object.assign(error, { waitedFor: 'quorum', holder: undefined }))
+  }
+
+  #details(cause?: unknown): Pick<CoordinationError, 'outcome' | 'cause'> {
+    return { outcome: this.isSent ? 'unknown' : 'not-applied', cause }
+  }
+
+  #settle(): boolean {
+    if (this.isSettled) return false
+    this.isSettled = true
+    this.#onSettled(this)
+    return true
+  }
+}
+
+export class Patience {
+  readonly #clock: Clock
+  readonly #closing: Abortable
+  readonly #calls = new TransientSet<WaitingCall>()
+  /** Counts timers, not time: a blocked event loop is not the fault of the ensemble. */
+  #tick = 0
+  #answeredTick = 0
+  #timer: FollowingSignal | undefined
+
+  /** After `closing` has aborted, no timer outlasts the last call. */
+  constructor(clock: Clock, closing: Abortable) {
+    this.#clock = clock
+    this.#closing = closing
+    listen(closing, () => this.#maybeStop())
+  }
+
+  /** Begins a call, whose options are checked. If its signal has aborted, it is settled already. */
+  begin<T>(what: string, options: Call | undefined): PendingCall<T> {
+    const { signal, timeoutMs } = options ?? noOptions
+    const sinceTick = timeoutMs === undefined ? this.#tick : Infinity
+    const call = new PendingCall<T>(what, sinceTick, this.#onSettled)
+    this.#calls.add(call)
+    if (this.#timer === undefined) this.#startTimer()
+    if (timeoutMs !== undefined && timeoutMs !== Infinity) {
+      after(this.#clock, timeoutMs, call.over, () => call.giveUp(timeoutMs, this.#clock))
+    }
+    if (signal?.aborted === true) call.cancel(signal.reason)
+    else if (signal) call.over.onRelease(listen(signal, () => call.cancel(signal.reason)))
+    return call
+  }
+
+  /** Notes that a quorum has answered. */
+  onAnswer(): void {
+    this.#answeredTick = this.#tick
+  }
+
+  readonly #onSettled = (call: WaitingCall): void => {
+    this.#calls.delete(call)
+    this.#maybeStop()
+  }
+
+  #maybeStop(): void {
+    if (this.#calls.size > 0 || !this.#closing.aborted) return
+    this.#timer?.release()
+    this.#timer = undefined
+  }
+
+  #startTimer(): void {
+    this.#timer = follow()
+    after(this.#clock, tickMs, this.#timer, () => {
+      this.#tick += 1
+      const lastTick = this.#tick - 1 - patienceMs / tickMs
+      for (const call of this.#answeredTick <= lastTick ? this.#calls : []) {
+        if (call.sinceTick <= lastTick) call.giveUp(patienceMs, this.#clock)
+      }
+      this.#timer = undefined
+      if (this.#calls.size > 0) this.#startTimer()
+    })
+  }
+}
+
+const noOptions: Call = {}
+
+function ignore(): void {
+  // The constructor replaces it.
+}

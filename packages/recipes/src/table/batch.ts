@@ -1,0 +1,174 @@
+/**
+ * Carries out changes of several keys in one transaction, each exactly once. It reads the keys, plans, and commits with the
+ * versions that it has read. Processes that change different keys do not wait for each other. A batch that loses a race
+ * takes a ticket, and later batches of all processes let it pass.
+ */
+import type { Session } from '@conclave/core'
+import { orAborted } from '../support/abort-signals.ts'
+import { Backoff } from '../support/backoff.ts'
+import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
+import { Turn } from '../value/turns.ts'
+import { answer, Plan, removeExpired, type Job, type KeyPlan, type Room } from './plan.ts'
+import { sign, wasApplied, type Receipt } from './receipt.ts'
+import type { BatchReading, Store } from './store.ts'
+
+const afterConflict = { fromMs: 1, upToMs: 100 }
+const conflicts: readonly unknown[] = ['BAD_VERSION', 'NODE_EXISTS', 'NO_NODE', 'BUSY']
+/** The time of an attempt says how long others wait for a ticket. One that has lasted through an election says nothing. */
+const maxAttemptMs = 300
+
+/** The changes of each key, by the path of its entry, in the order of their calls. */
+export type Jobs = Map<string, Set<Job>>
+
+export class Batch {
+  /** What is not answered yet. After `run`, the keys that did not fit. */
+  jobs: Jobs
+  /** True if it has waited for a quorum, and so has let the event loop turn. */
+  hasWaited = false
+  readonly #store: Store
+  /** The last write, if it is unknown whether it took effect. */
+  #open: { readonly receipt: Receipt; readonly keys: readonly KeyPlan[] } | undefined
+  #isSynced = false
+  #hasSearched = false
+
+  constructor(store: Store, jobs: Jobs) {
+    this.#store = store
+    this.jobs = jobs
+  }
+
+  /** Answers the calls. If it rejects because the session has ended, call it again with another session. */
+  async run(session: Session, signal: AbortSignal): Promise<void> {
+    const { host, layout, writerId, clock } = this.#store
+    const backoff = new Backoff(afterConflict, host.clock, host.entropy)
+    const turn = new Turn(session, layout.turns, writerId, host.clock)
+    try {
+      let hasQueued = false
+      while (!(await orAborted(this.#settleOpen(session), signal))) {
+        const beganMs = clock.localMs
+        const { plan, reading } = await orAborted(this.#plan(session), signal)
+        this.#answer(plan.unwritten)
+        if (plan.written.length === 0) return
+        if (!hasQueued && turn.isDue(reading.tickets.numChildren)) {
+          await (turn.isDue(0) ? turn.wait(signal) : turn.letPass(reading.tickets.pzxid, signal))
+          hasQueued = true
+          continue
+        }
+        if (await host.inOrder(() => this.#commit(session, plan, reading, turn, signal))) return
+        hasQueued = false
+        const attemptMs = Math.min(clock.localMs - beganMs, maxAttemptMs)
+        if (!turn.onLost(attemptMs)) await backoff.wait(signal)
+      }
+    } finally {
+      turn.leave()
+    }
+  }
+
+  /** Returns true if a write whose answer was lost has taken effect. */
+  async #settleOpen(session: Session): Promise<boolean> {
+    if (this.#open === undefined) return false
+    const { receipt, keys } = this.#open
+    const isApplied = await wasApplied(this.#store.dependenciesOf(session), receipt)
+    this.#open = undefined
+    this.#onAnswer()
+    if (isApplied) this.#answer(keys)
+    else markSent(keys, false)
+    return isApplied
+  }
+
+  /** Reads and plans, and again after it has got what the plan lacks. */
+  async #plan(session: Session): Promise<{ plan: Plan; reading: BatchReading }> {
+    const { name, clock } = this.#store
+    for (let isProven = false; ;) {
+      const reading = await this.#store.read(session, [...this.jobs.keys()], roomOf(this.jobs))
+      const { provenMs, earliestMs, latestMs } = clock
+      const doubted: number[] = []
+      const hasPassed = (ms: number): boolean => {
+        if (ms > provenMs && ms <= latestMs) doubted.push(ms)
+        return ms <= provenMs
+      }
+      const plan = new Plan(name, this.jobs, reading, { provenMs, earliestMs, hasPassed })
+      if (plan.full !== undefined && (await this.#maybeMakeRoom(session))) continue
+      if (doubted.length > 0 && !isProven) {
+        await clock.probe(session)
+        isProven = true
+      } else if (plan.needsSync && !this.#isSynced) await session.sync()
+      else return { plan, reading }
+      this.#isSynced = true
+      this.#onAnswer()
+    }
+  }
+
+  /** Puts the removal of expired keys before the changes. Returns false if there are none. */
+  async #maybeMakeRoom(session: Session): Promise<boolean> {
+    if (this.#hasSearched) return false
+    this.#hasSearched = true
+    const paths = await this.#store.findExpired(session)
+    const removal = { change: removeExpired, call: undefined }
+    this.jobs = new Map([...paths.map((path) => [path, new Set([removal])] as const), ...this.jobs])
+    return paths.length > 0
+  }
+
+  /** Returns false if another attempt is necessary. */
+  async #commit(
+    session: Session,
+    plan: Plan,
+    { receipt }: BatchReading,
+    turn: Turn,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const keys = plan.written
+    // A call that was cancelled since the plan was told that it has no effect.
+    if (keys.some(({ answers }) => answers.some(({ call }) => call?.isSettled))) return false
+    const { clock } = this.#store
+    const txn = session.txn()
+    sign(txn, receipt, plan.growth)
+    plan.addTo(txn)
+    turn.endWith(txn)
+    markSent(keys, true)
+    const sentMs = clock.localMs
+    try {
+      const [signed] = (await txn.commit({ signal })).results
+      if (signed?.type === 'set') clock.onWritten(session, signed.stat.mtime, sentMs)
+      turn.onWrite('none')
+      this.#onAnswer()
+      this.#answer(keys)
+      return true
+    } catch (error) {
+      const isUnknown = isOutcomeUnknown(error)
+      if (isUnknown) this.#open = { receipt, keys }
+      else markSent(keys, false)
+      if (isUnknown || codeOf(error) === 'NO_NODE') turn.onWrite('unknown')
+      const isPassing = isUnknown || conflicts.includes(codeOf(error))
+      if (!isPassing || signal.aborted || session.alive.aborted) throw error
+      return false
+    }
+  }
+
+  #answer(keys: readonly KeyPlan[]): void {
+    for (const key of keys) {
+      this.jobs.delete(key.path)
+      answer(key)
+    }
+  }
+
+  #onAnswer(): void {
+    this.hasWaited = true
+    this.#store.host.patience.onAnswer()
+  }
+}
+
+function markSent(keys: readonly KeyPlan[], isSent: boolean): void {
+  for (const { answers } of keys) for (const { call } of answers) if (call) call.isSent = isSent
+}
+
+/** Returns the lowest limits of these changes. */
+function roomOf(jobs: Jobs): Room {
+  const lowest = { maxKeys: Infinity, maxBytes: Infinity }
+  for (const ofKey of jobs.values()) {
+    for (const { change } of ofKey) {
+      lowest.maxKeys = Math.min(lowest.maxKeys, change.adds?.room.maxKeys ?? Infinity)
+      lowest.maxBytes = Math.min(lowest.maxBytes, change.adds?.room.maxBytes ?? Infinity)
+    }
+  }
+  return lowest
+}

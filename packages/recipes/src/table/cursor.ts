@@ -1,0 +1,55 @@
+/** Reads all entries of a table, a few at a time. It can continue in another session. Its entries are not of one zxid. */
+import type { ReadResult, Session } from '@conclave/core'
+import { ignoring } from '../support/error-codes.ts'
+import { decodeEntry, type Entry, type Layout } from './layout.ts'
+
+const chunkSize = 256
+
+export interface Found {
+  readonly path: string
+  readonly znode: ReadResult
+  readonly entry: Entry
+}
+
+export class Cursor {
+  readonly #layout: Layout
+  readonly #start: number
+  /** The buckets that are not listed yet. */
+  #buckets: string[] | undefined
+  /** The entries that are listed, and not read yet. */
+  #paths: string[] = []
+
+  /** `start` says at which bucket it begins, from 0 to below 1. */
+  constructor(layout: Layout, start = 0) {
+    this.#layout = layout
+    this.#start = start
+  }
+
+  get isDone(): boolean {
+    return this.#buckets?.length === 0 && this.#paths.length === 0
+  }
+
+  /** Reads the next entries. If it rejects, none is skipped. */
+  async next(session: Session): Promise<Found[]> {
+    const list = async (path: string): Promise<string[]> => {
+      const names = await session.children(path).catch(ignoring('NO_NODE'))
+      return names?.map((name) => `${path}/${name}`) ?? []
+    }
+    if (this.#buckets === undefined) {
+      const all = await list(this.#layout.keys)
+      this.#buckets = [...all.splice(Math.floor(this.#start * all.length)), ...all]
+    }
+    while (this.#paths.length < chunkSize && this.#buckets[0] !== undefined) {
+      this.#paths = this.#paths.concat(await list(this.#buckets[0]))
+      this.#buckets.shift()
+    }
+    const paths = this.#paths.slice(0, chunkSize)
+    const znodes = await Promise.all(paths.map((path) => session.find(path)))
+    this.#paths = this.#paths.slice(chunkSize)
+    return paths.flatMap((path, at) => {
+      const znode = znodes[at]
+      const entry = decodeEntry(znode)
+      return znode && entry ? [{ path, znode, entry }] : []
+    })
+  }
+}

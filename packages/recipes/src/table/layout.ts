@@ -1,0 +1,126 @@
+/**
+ * The znodes of a table, which holds the keys of one map or limiter. docs/decisions/0039-maps-and-limiters-are-tables.md
+ * has the reasons.
+ *
+ *     keys/0 … keys/255   buckets. The version of one grows with each deletion in it
+ *     keys/7/NAME         an entry
+ *     writers/ID          a receipt: see size.ts and receipt.ts
+ *     turns/turn-ID       a ticket: see value/turns.ts
+ *     clock               is set to learn the leader's time
+ */
+import { Buffer } from 'node:buffer'
+import { createHash } from 'node:crypto'
+import { CoordinationError, type ReadResult } from '@conclave/core'
+import { showType } from '@conclave/core/internal'
+
+const bucketCount = 256
+/** With names of at most 96 bytes, the list of a bucket fits into ZooKeeper's frame of 1 MiB. */
+export const maxBucketKeys = 8_192
+const maxKeyLength = 4_096
+/** A key that is its own name. Any other is named by its hash, and stored in the entry. */
+const plainKey = /^[\w:@+=,-][\w:@+=,.-]{0,95}$/
+
+/** What is stored for a key. */
+export interface Entry {
+  readonly payload: Uint8Array
+  /** When it expires, by the leader's clock; `Infinity` if never, or if it has `ttlMs`. */
+  readonly expiresMs: number
+  /** In an entry that is not written yet: it expires this long after its write. */
+  readonly ttlMs?: number | undefined
+  /** When it was written, by the leader's clock; `undefined` if it is not written yet. */
+  readonly writtenMs?: number | undefined
+}
+
+/** The paths of a table. */
+export class Layout {
+  readonly root: string
+  readonly keys: string
+  readonly writers: string
+  readonly turns: string
+  readonly clock: string
+
+  constructor(root: string) {
+    this.root = root
+    this.keys = `${root}/keys`
+    this.writers = `${root}/writers`
+    this.turns = `${root}/turns`
+    this.clock = `${root}/clock`
+  }
+
+  /** Returns the path of the entry of a key. */
+  pathOf(key: string): string {
+    const name = plainKey.test(key)
+      ? key
+      : `#${createHash('sha256').update(key, 'utf16le').digest('base64url')}`
+    return `${this.keys}/${bucketOf(name)}/${name}`
+  }
+}
+
+/** Throws unless the key is a string that is short enough. Keys can be secrets, so no error shows one. */
+export function checkKey(key: unknown, what: string): void {
+  if (typeof key !== 'string') {
+    const message = `the key for ${what} is ${showType(key)}: expected a string`
+    throw new CoordinationError('BAD_ARGUMENT', message)
+  }
+  if (key.length <= maxKeyLength) return
+  const message = `the key for ${what} has ${key.length} characters, and the limit is ${maxKeyLength}: use its hash`
+  throw new CoordinationError('LIMIT_EXCEEDED', message)
+}
+
+/** The FNV-1a hash, folded. */
+function bucketOf(name: string): number {
+  let hash = 0x811c9dc5
+  for (let at = 0; at < name.length; at += 1)
+    hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193)
+  return ((hash >>> 16) ^ (hash & 0xffff)) % bucketCount
+}
+
+/** The first byte of an entry. Then follow the time in 6 bytes, the size of the key in 2, the key, and the payload. */
+const kinds = { lasting: 1, afterWrite: 2, atTime: 3 }
+const headerBytes = 9
+
+/** Returns the data of the znode of an entry. */
+export function encodeEntry(key: string, { payload, ttlMs, expiresMs }: Entry): Uint8Array {
+  const keyBytes = plainKey.test(key) ? 0 : 2 * key.length
+  const data = Buffer.allocUnsafe(headerBytes + keyBytes + payload.length)
+  const lasts = expiresMs === Infinity
+  data[0] = ttlMs === undefined ? (lasts ? kinds.lasting : kinds.atTime) : kinds.afterWrite
+  data.writeUIntBE(ttlMs ?? (lasts ? 0 : expiresMs), 1, 6)
+  data.writeUInt16BE(keyBytes, 7)
+  if (keyBytes > 0) data.write(key, headerBytes, 'utf16le')
+  data.set(payload, headerBytes + keyBytes)
+  return data
+}
+
+/** Returns the entry in a znode; `undefined` if there is none, or if something else has written it. */
+export function decodeEntry(znode: ReadResult | undefined): Entry | undefined {
+  if (znode === undefined || znode.data.length < headerBytes) return undefined
+  const { data, stat } = znode
+  const kind = data[0] ?? 0
+  if (kind < kinds.lasting || kind > kinds.atTime) return undefined
+  const timeMs = integerAt(data, 1, 7) + (kind === kinds.afterWrite ? stat.mtime : 0)
+  return {
+    payload: data.subarray(headerBytes + integerAt(data, 7, headerBytes)),
+    expiresMs: kind === kinds.lasting ? Infinity : timeMs,
+    writtenMs: stat.mtime,
+  }
+}
+
+/** Returns the key of the entry in a znode. */
+export function keyOf(path: string, { data }: ReadResult): string {
+  const name = path.slice(path.lastIndexOf('/') + 1)
+  if (!name.startsWith('#')) return name
+  const key = data.subarray(headerBytes, headerBytes + integerAt(data, 7, headerBytes))
+  return Buffer.from(key).toString('utf16le')
+}
+
+/** Returns true for the data of an entry that expires. */
+export function isExpiring(data: Uint8Array): boolean {
+  return data[0] === kinds.afterWrite || data[0] === kinds.atTime
+}
+
+function integerAt(data: Uint8Array, from: number, end: number): number {
+  let value = 0
+  for (let at = from; at < end; at += 1) value = value * 256 + (data[at] ?? 0)
+  return value
+}

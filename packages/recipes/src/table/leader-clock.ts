@@ -1,0 +1,107 @@
+/**
+ * The clock of the ensemble's leader, which decides about expiry and limits. Each write tells its time in `mtime`. Between
+ * writes, this process knows an interval that the time lies in. Its own time of day is never used.
+ */
+import type { Session } from '@conclave/core'
+import type { Clock } from '../support/clock.ts'
+import type { Entropy } from '../support/entropy.ts'
+import { codeOf } from '../support/error-codes.ts'
+import { ensureZnode, repeatWrite } from '../support/repeated-write.ts'
+
+/** How much two clocks may differ in speed. */
+const drift = 1e-4
+/** After this time a sample is renewed in the background, and after twice this time it is no longer used. */
+const renewMs = 30_000
+/** A wider interval comes from a slow write, and is renewed after a second. */
+const maxWidthMs = 50
+
+export class LeaderClock {
+  /** The last time that the leader has shown. It has certainly passed. */
+  provenMs = 0
+  readonly #path: string
+  readonly #around: { readonly clock: Clock; readonly entropy: Entropy }
+  /** A sample ends with its session: the machine may have slept. */
+  #session: Session | undefined
+  #sampledMs = 0
+  /** The bounds of the leader's time minus `localMs`, when the sample was taken. */
+  #lowMs = -Infinity
+  #highMs = Infinity
+  #learning: Promise<void> | undefined
+
+  constructor(path: string, around: { readonly clock: Clock; readonly entropy: Entropy }) {
+    this.#path = path
+    this.#around = around
+  }
+
+  /** The time of this process, for durations only. */
+  get localMs(): number {
+    const { clock } = this.#around
+    return clock.monotonic?.() ?? clock.now()
+  }
+
+  /** The leader's clock shows at least this. */
+  get earliestMs(): number {
+    const { localMs } = this
+    return localMs + this.#lowMs - (localMs - this.#sampledMs) * drift
+  }
+
+  /** The leader's clock shows at most this. */
+  get latestMs(): number {
+    const { localMs } = this
+    return localMs + this.#highMs + (localMs - this.#sampledMs) * drift
+  }
+
+  /** Returns false if `learn` must be awaited first. `seenMs` is the time of some write, which a new leader may have made. */
+  isKnown(session: Session, seenMs = 0): boolean {
+    const ageMs = this.localMs - this.#sampledMs
+    if (session !== this.#session || ageMs < 0 || ageMs > 2 * renewMs) return false
+    // A write of an earlier leader can stay in the future, so it asks for one sample a second at most.
+    const isDoubtful = ageMs > 1_000 && (this.#isWide || seenMs > this.latestMs)
+    if (isDoubtful || ageMs > renewMs) this.learn(session).catch(() => undefined)
+    return true
+  }
+
+  /** Takes a sample. Callers share one that is on its way. */
+  learn(session: Session): Promise<void> {
+    const learn = async (): Promise<void> => {
+      await this.probe(session)
+      if (this.#isWide) await this.probe(session)
+    }
+    return (this.#learning ??= learn().finally(() => (this.#learning = undefined)))
+  }
+
+  /** Writes, so that `provenMs` is a time after this call. */
+  async probe(session: Session): Promise<void> {
+    const dependencies = { ...this.#around, session }
+    const set = async (): Promise<void> => {
+      const sentMs = this.localMs
+      this.onWritten(session, (await session.set(this.#path, '')).mtime, sentMs)
+    }
+    await repeatWrite(dependencies, set).catch(async (error: unknown) => {
+      if (codeOf(error) !== 'NO_NODE') throw error
+      await ensureZnode(dependencies, this.#path)
+      await repeatWrite(dependencies, set)
+    })
+  }
+
+  /** Takes a sample from a write that was sent at `sentMs` of `localMs`, and has just been answered. */
+  onWritten(session: Session, mtime: number, sentMs: number): void {
+    const { localMs } = this
+    // `mtime` is rounded down.
+    const own = { lowMs: mtime - localMs, highMs: mtime + 1 - sentMs }
+    const driftMs = Math.abs(localMs - this.#sampledMs) * drift
+    const lowMs = Math.max(own.lowMs, this.#lowMs - driftMs)
+    const highMs = Math.min(own.highMs, this.#highMs + driftMs)
+    // Otherwise the leader's clock was set, or another peer leads.
+    const agrees = session === this.#session && lowMs <= highMs
+    this.#lowMs = agrees ? lowMs : own.lowMs
+    this.#highMs = agrees ? highMs : own.highMs
+    this.#session = session
+    this.#sampledMs = localMs
+    this.provenMs = mtime
+  }
+
+  get #isWide(): boolean {
+    return this.#highMs - this.#lowMs > maxWidthMs
+  }
+}

@@ -1,0 +1,201 @@
+/** Decides what a batch of changes answers and writes, from the znodes that were read. It does no I/O: batch.ts does. */
+import { CoordinationError, type ReadResult, type Stat, type Transaction } from '@conclave/core'
+import { parentOf } from '@conclave/core/internal'
+import type { PendingCall } from '../support/patience.ts'
+import { decodeEntry, encodeEntry, isExpiring, maxBucketKeys, type Entry } from './layout.ts'
+import { noSize, sumOf, type Size } from './size.ts'
+
+/** A batch ends after this many bytes, so with one more entry it fits into ZooKeeper's frame of 1 MiB. */
+const maxBatchBytes = 256 * 1024
+
+/** The leader's time, as a change sees it. */
+export interface Time {
+  /** It has certainly passed. */
+  readonly provenMs: number
+  /** It has passed, unless a clock was set. Nothing may be allowed or deleted because of it. */
+  readonly earliestMs: number
+  /** Returns true if this time has certainly passed. If it only may have, the batch asks the leader and is planned again. */
+  hasPassed(ms: number): boolean
+}
+
+/** What a table may hold. */
+export interface Room {
+  readonly maxKeys: number
+  readonly maxBytes: number
+}
+
+/** A change of one key. */
+export interface Change<T> {
+  /** Returns the next entry, or the same one. It also gets an entry that has expired, and may be called again. */
+  readonly apply: (entry: Entry | undefined, time: Time) => Step<T>
+  /** True if a result without a write must still have seen all writes before the call. */
+  readonly isStrict: boolean
+  /** `undefined` if it only removes. */
+  readonly adds?: { readonly key: string; readonly room: Room; readonly bytes: number } | undefined
+}
+
+export interface Step<T> {
+  readonly entry: Entry | undefined
+  readonly result: T
+}
+
+/** A change with its caller. */
+export interface Job {
+  readonly change: Change<unknown>
+  /** `undefined` if nobody waits for it. */
+  readonly call: PendingCall<unknown> | undefined
+}
+
+/** What was read. Each bucket was read before its entries. */
+export interface Reading {
+  readonly buckets: ReadonlyMap<string, Stat | undefined>
+  readonly znodes: ReadonlyMap<string, ReadResult | undefined>
+  readonly size: Size
+}
+
+/** What becomes of one key. */
+export interface KeyPlan {
+  readonly path: string
+  readonly before: ReadResult | undefined
+  /** The data afterwards; `undefined` if there is no znode. */
+  readonly data: Uint8Array | undefined
+  readonly answers: readonly Answer[]
+}
+
+type Answer = Pick<Job, 'call'> & ({ readonly result: unknown } | { readonly error: unknown })
+
+/** Removes an entry if it has expired. */
+export const removeExpired: Change<undefined> = {
+  isStrict: false,
+  apply: (entry, time) => ({ entry: unexpired(entry, time), result: undefined }),
+}
+
+/** Returns the entry unless it has expired. */
+export function unexpired(entry: Entry | undefined, time: Time): Entry | undefined {
+  return entry === undefined || time.hasPassed(entry.expiresMs) ? undefined : entry
+}
+
+export class Plan {
+  readonly written: KeyPlan[] = []
+  readonly unwritten: KeyPlan[] = []
+  growth = noSize
+  /** True if an answer without a write is only right if the reading was up to date. */
+  needsSync = false
+  /** The refusal of all changes that the table has no room for. */
+  full: CoordinationError | undefined
+  readonly #name: string
+  readonly #reading: Reading
+  readonly #time: Time
+  readonly #createdCounts = new Map<string, number>()
+
+  /** Plans the keys in their order, and leaves out those that do not fit into one write. `name` is that of the table. */
+  constructor(name: string, jobs: Iterable<[string, Iterable<Job>]>, reading: Reading, time: Time) {
+    this.#name = name
+    this.#reading = reading
+    this.#time = time
+    let bytes = 0
+    for (const [path, ofKey] of jobs) {
+      if (bytes >= maxBatchBytes) break
+      bytes += this.#planKey(path, ofKey)
+    }
+  }
+
+  /** Adds the writes. The transaction fails if any of their keys has changed since it was read. */
+  addTo(txn: Transaction): void {
+    const { buckets } = this.#reading
+    const guarded = new Set<string>()
+    const shrunk = new Set<string>()
+    for (const { path, before, data } of this.written) {
+      const bucket = parentOf(path)
+      const stat = buckets.get(bucket)
+      if ((stat === undefined || before !== undefined) && !guarded.has(bucket)) {
+        guarded.add(bucket)
+        // The version of an entry begins again when it is deleted and created. That of its bucket shows it.
+        if (stat === undefined) txn.create(bucket)
+        else txn.check(bucket, stat.version)
+      }
+      if (before === undefined) txn.create(path, data)
+      else if (data !== undefined) txn.set(path, data, before.stat.version)
+      else {
+        txn.delete(path, before.stat.version)
+        shrunk.add(bucket)
+      }
+    }
+    for (const bucket of shrunk) txn.set(bucket, '')
+  }
+
+  /** Returns the size of the write. */
+  #planKey(path: string, jobs: Iterable<Job>): number {
+    const before = this.#reading.znodes.get(path)
+    let entry = decodeEntry(before)
+    let data = before?.data
+    let isStrict = false
+    const answers: Answer[] = []
+    for (const { change, call } of jobs) {
+      if (call?.isSettled === true) continue
+      isStrict ||= change.isStrict
+      try {
+        const step = change.apply(entry, this.#time)
+        if (step.entry !== entry) data = this.#replace(path, data, step.entry, change)
+        entry = step.entry
+        answers.push({ call, result: step.result })
+      } catch (error) {
+        answers.push({ call, error })
+      }
+    }
+    const isWritten = data !== before?.data
+    ;(isWritten ? this.written : this.unwritten).push({ path, before, data, answers })
+    this.needsSync ||= isStrict && !isWritten
+    return isWritten ? 2 * path.length + (data?.length ?? 0) : 0
+  }
+
+  /** Returns the data of the next entry, and counts it. Throws if there is no room for it. */
+  #replace(
+    path: string,
+    old: Uint8Array | undefined,
+    entry: Entry | undefined,
+    { adds }: Change<unknown>,
+  ): Uint8Array | undefined {
+    const data = entry && adds && encodeEntry(adds.key, entry)
+    const step = sumOf([sizeOf(path, data, 1), sizeOf(path, old, -1)])
+    const growth = sumOf([this.growth, step])
+    const bucket = parentOf(path)
+    const createdCount = (this.#createdCounts.get(bucket) ?? 0) + step.keyCount
+    if (adds !== undefined) {
+      const { size, buckets } = this.#reading
+      const { maxKeys, maxBytes } = adds.room
+      if (step.keyCount > 0 && size.keyCount + growth.keyCount > maxKeys) {
+        throw this.#refusal(`${maxKeys} keys (maxKeys)`)
+      }
+      if (step.bytes > 0 && size.bytes + growth.bytes > maxBytes) {
+        throw this.#refusal(`${maxBytes} bytes (maxBytes)`)
+      }
+      const keyCount = (buckets.get(bucket)?.numChildren ?? 0) + createdCount
+      if (step.keyCount > 0 && keyCount > maxBucketKeys) {
+        throw this.#refusal(`${maxBucketKeys} keys with the same hash`)
+      }
+    }
+    this.growth = growth
+    this.#createdCounts.set(bucket, createdCount)
+    return data
+  }
+
+  #refusal(limit: string): CoordinationError {
+    const message = `${this.#name} is full: it may have ${limit}; wait until keys expire, remove some, or raise the limit`
+    return (this.full ??= new CoordinationError('LIMIT_EXCEEDED', message))
+  }
+}
+
+/** Settles the calls of a key. */
+export function answer({ answers }: KeyPlan): void {
+  for (const one of answers) {
+    if ('error' in one) one.call?.reject(one.error)
+    else one.call?.resolve(one.result)
+  }
+}
+
+function sizeOf(path: string, data: Uint8Array | undefined, sign: 1 | -1): Size {
+  if (data === undefined) return noSize
+  const bytes = path.length - path.lastIndexOf('/') - 1 + data.length
+  return { keyCount: sign, bytes: sign * bytes, expiringCount: isExpiring(data) ? sign : 0 }
+}

@@ -1,0 +1,113 @@
+/** One table, as the batches and the sweeper of this process see it: what they read, and what they remember. */
+import type { Session, Stat } from '@conclave/core'
+import { parentOf } from '@conclave/core/internal'
+import { ensureZnode, type Dependencies } from '../support/repeated-write.ts'
+import { Cursor } from './cursor.ts'
+import type { Host } from './host.ts'
+import { Layout } from './layout.ts'
+import { LeaderClock } from './leader-clock.ts'
+import type { Reading, Room } from './plan.ts'
+import { createReceipt, type Receipt } from './receipt.ts'
+import { noSize, readLedger, type Size } from './size.ts'
+
+/** A size is used again for this long if the table is this far from its limits. */
+const reuse = { ms: 50, keyCount: 10_000, bytes: 16 * 1024 * 1024 }
+/** A search for expired keys ends when it has found so many, or has read so many chunks. */
+const search = { keyCount: 128, chunkCount: 8 }
+
+/** What a batch reads. */
+export interface BatchReading extends Reading {
+  readonly receipt: Receipt
+  /** The stat of `turns`. */
+  readonly tickets: Stat
+}
+
+export class Store {
+  /** Such as `map codes`. */
+  readonly name: string
+  readonly host: Host
+  readonly layout: Layout
+  readonly clock: LeaderClock
+  /** The name of its tickets. */
+  readonly writerId: string
+  #receiptPath: string | undefined
+  #size = noSize
+  #sizeReadMs = -Infinity
+  #cursor: Cursor | undefined
+  #nextSearchMs = -Infinity
+
+  constructor(host: Host, name: string, root: string) {
+    this.name = name
+    this.host = host
+    this.layout = new Layout(root)
+    this.clock = new LeaderClock(this.layout.clock, { clock: host.clock, entropy: host.entropy })
+    this.writerId = host.entropy.id().slice(0, 16)
+  }
+
+  dependenciesOf(session: Session): Dependencies {
+    return { session, clock: this.host.clock, entropy: this.host.entropy }
+  }
+
+  /** Reads what a batch of these keys needs. Creates the table and the receipt if they are missing. */
+  async read(session: Session, paths: readonly string[], room: Room): Promise<BatchReading> {
+    if (!this.clock.isKnown(session)) await this.clock.learn(session)
+    const bucketPaths = [...new Set(paths.map(parentOf))]
+    for (;;) {
+      const path = this.#receiptPath
+      // In this order: then a bucket shows each deletion after its entry was read.
+      const [buckets, znodes, receipt, keys, tickets, size] = await Promise.all([
+        Promise.all(bucketPaths.map((one) => session.exists(one))),
+        Promise.all(paths.map((one) => session.find(one))),
+        path === undefined ? undefined : session.find(path),
+        session.exists(this.layout.keys),
+        session.exists(this.layout.turns),
+        this.#readSize(session, room),
+      ])
+      const dependencies = this.dependenciesOf(session)
+      if (keys === undefined) await ensureZnode(dependencies, this.layout.keys)
+      if (tickets === undefined) await ensureZnode(dependencies, this.layout.turns)
+      if (path === undefined || receipt === undefined) {
+        this.#receiptPath = await createReceipt(dependencies, this.layout.writers)
+      } else if (tickets !== undefined) {
+        return {
+          buckets: new Map(bucketPaths.map((one, at) => [one, buckets[at]])),
+          znodes: new Map(paths.map((one, at) => [one, znodes[at]])),
+          receipt: { path, ...receipt },
+          tickets,
+          size,
+        }
+      }
+    }
+  }
+
+  /** Returns the paths of some expired entries, to make room. Searches that find few take a tenth of the time at most. */
+  async findExpired(session: Session): Promise<string[]> {
+    const beganMs = this.clock.localMs
+    if (this.#size.expiringCount <= 0 || beganMs < this.#nextSearchMs) return []
+    const paths: string[] = []
+    // A small table is searched whole, and a large one from where the last search has ended.
+    const isSmall = this.#size.keyCount < search.keyCount * search.chunkCount
+    if (isSmall || this.#cursor?.isDone !== false) {
+      this.#cursor = new Cursor(this.layout, this.host.entropy.fraction())
+    }
+    for (let count = 0; count < search.chunkCount && !this.#cursor.isDone; count += 1) {
+      const found = await this.#cursor.next(session)
+      const { latestMs } = this.clock
+      for (const { path, entry } of found) if (entry.expiresMs <= latestMs) paths.push(path)
+      if (paths.length >= search.keyCount) return paths
+    }
+    this.#nextSearchMs = beganMs + 10 * (this.clock.localMs - beganMs)
+    return paths
+  }
+
+  async #readSize(session: Session, { maxKeys, maxBytes }: Room): Promise<Size> {
+    const { localMs } = this.clock
+    const { keyCount, bytes } = this.#size
+    const isRoomy = keyCount + reuse.keyCount < maxKeys && bytes + reuse.bytes < maxBytes
+    if (!isRoomy || Math.abs(localMs - this.#sizeReadMs) > reuse.ms) {
+      this.#size = (await readLedger(session, this.layout)).size
+      this.#sizeReadMs = localMs
+    }
+    return this.#size
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * Deletes expired entries and old receipts. Nothing depends on when it does: reads and changes look at the time themselves.
+ *
+ * Each process that uses a table runs one. They take turns, because a pass begins by setting `writers`, and none begins soon
+ * after that. An unused table is looked at less and less often, and not at all once nothing in it expires.
+ */
+import type { Session } from '@conclave/core'
+import { listen } from '../support/abort-signals.ts'
+import { codeOf, isEnding } from '../support/error-codes.ts'
+import { isPassing } from '../support/repeated-write.ts'
+import { inSession } from '../support/sessions.ts'
+import { Wakeup } from '../support/wakeup.ts'
+import { Cursor } from './cursor.ts'
+import { removeExpired } from './plan.ts'
+import { formatSize, noSize, parseSize, readLedger, sumOf, type Ledger, type Size } from './size.ts'
+import type { Store } from './store.ts'
+import type { Writer } from './writer.ts'
+
+/** The time between two passes. It grows with the table, so that they take a small part of the time. */
+const pause = { minMs: 10_000, perKeyMs: 0.1, maxIdleMs: 3_600_000 }
+/** A writer has this long to find out what became of a batch. */
+const receiptMs = 600_000
+/** So many receipts are no reason for a pass, and so many are deleted by one. */
+const receiptCounts = { tolerated: 16, perPass: 1_000 }
+const unreported: readonly unknown[] = ['TIMEOUT', 'BAD_VERSION', 'NO_NODE']
+
+export class Sweeper {
+  readonly #store: Store
+  readonly #writer: Writer
+  readonly #wakeup: Wakeup
+  #isUsed = true
+  #size: Size = noSize
+  #reportedCode: string | undefined
+
+  constructor(store: Store, writer: Writer) {
+    this.#store = store
+    this.#writer = writer
+    this.#wakeup = new Wakeup(store.host.clock)
+  }
+
+  /** Notes a call of the application. */
+  onUsed(): void {
+    if (!this.#isUsed) this.#wakeup.wake()
+    this.#isUsed = true
+  }
+
+  /** Sweeps until the table is unused and nothing in it expires. Rejects when the app closes. */
+  async run(): Promise<void> {
+    const { sessions, clock } = this.#store.host
+    const { signal } = sessions.closing
+    const release = listen(signal, this.#wakeup.wake)
+    try {
+      for (let idleMs = 0; ;) {
+        await inSession(sessions, signal, (session) => this.#look(session, signal)).catch(
+          (error: unknown) => this.#onFailed(error, signal),
+        )
+        const isUsed = this.#isUsed || this.#writer.isBusy
+        if (!isUsed && this.#size.expiringCount <= 0) return
+        this.#isUsed = false
+        idleMs = isUsed ? 0 : Math.min(2 * idleMs + pause.minMs, pause.maxIdleMs)
+        await clock.sleep(pauseMsOf(this.#size), signal)
+        await this.#wakeup.wait(clock.now() + idleMs)
+      }
+    } finally {
+      release()
+    }
+  }
+
+  async #look(session: Session, signal: AbortSignal): Promise<void> {
+    const { layout, clock, host, name } = this.#store
+    const ledger = await readLedger(session, layout)
+    const { expiringCount } = (this.#size = ledger.size)
+    if (expiringCount <= 0 && ledger.receipts.length <= receiptCounts.tolerated) return
+    if (!clock.isKnown(session)) await clock.learn(session)
+    if (!(await this.#beginPass(session, ledger)) || expiringCount <= 0) return
+    const what = `the sweep of ${name}`
+    for (const cursor = new Cursor(layout, host.entropy.fraction()); !cursor.isDone;) {
+      const found = await cursor.next(session)
+      const { earliestMs } = clock
+      const expired = found.filter(({ entry }) => entry.expiresMs <= earliestMs)
+      await Promise.all(
+        expired.map(async ({ path }) => this.#writer.submit(what, path, removeExpired)),
+      )
+      // The reads of an inline peer never let the event loop turn.
+      await host.clock.sleep(0, signal)
+    }
+  }
+
+  /** Sets `writers`, and moves old receipts into it. Returns false if the last pass is too recent. */
+  async #beginPass(session: Session, { base, receipts, size }: Ledger): Promise<boolean> {
+    const { layout, clock } = this.#store
+    if (base === undefined || Math.abs(clock.latestMs - base.stat.mtime) < pauseMsOf(size)) {
+      return false
+    }
+    const old = receipts
+      .filter(({ stat }) => stat.mtime + receiptMs < clock.earliestMs)
+      .slice(0, receiptCounts.perPass)
+    const sum = sumOf([base, ...old].map(({ data }) => parseSize(data)))
+    const txn = session.txn().set(layout.writers, formatSize(sum), base.stat.version)
+    for (const { path, stat } of old) txn.delete(path, stat.version)
+    await txn.commit()
+    return true
+  }
+
+  /** The next look tries again. Reports what that will not mend, such as an ACL. */
+  #onFailed(error: unknown, signal: AbortSignal): void {
+    signal.throwIfAborted()
+    const code = codeOf(error) ?? 'ABORTED'
+    if (isPassing(error) || isEnding(error) || unreported.includes(code)) return
+    if (code === this.#reportedCode) return
+    this.#reportedCode = code
+    this.#store.host.sessions.onError(error, `the sweep of ${this.#store.name}`)
+  }
+}
+
+function pauseMsOf({ keyCount }: Size): number {
+  return pause.minMs + Math.max(0, keyCount) * pause.perKeyMs
+}

@@ -1,0 +1,159 @@
+/** The keys of one map or limiter, for the calls of one app: reads, changes, and a walk over all. */
+import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
+import { integerOption, withCaller } from '@conclave/runtime'
+import { orAborted } from '../support/abort-signals.ts'
+import { certainty } from '../support/ownership.ts'
+import type { PendingCall } from '../support/patience.ts'
+import { inSession } from '../support/sessions.ts'
+import { Cursor, type Found } from './cursor.ts'
+import { Host, type TableSessions } from './host.ts'
+import { decodeEntry, type Entry } from './layout.ts'
+import type { Change, Room } from './plan.ts'
+import { Store } from './store.ts'
+import { Sweeper } from './sweeper.ts'
+import { Writer } from './writer.ts'
+
+const maxOpenTables = 1_000
+
+/** The limits of a map or a limiter. All of it is in the memory of every peer. */
+export interface SizeLimits {
+  /** Maximum number of keys, from 1 to 1,000,000. A new key beyond it rejects with `LIMIT_EXCEEDED`. Default: 100,000. */
+  readonly maxKeys?: number | undefined
+  /** Maximum size of all keys and values together, in bytes, up to 1 GiB. Default: 67,108,864. */
+  readonly maxBytes?: number | undefined
+}
+
+/** Checks the limits. Throws `BAD_OPTION`. */
+export function roomOf({ maxKeys = 100_000, maxBytes = 2 ** 26 }: SizeLimits): Room {
+  return {
+    maxKeys: integerOption(maxKeys, 'maxKeys', { min: 1, max: 1e6, what: 'a number of keys' }),
+    maxBytes: integerOption(maxBytes, 'maxBytes', { min: 1, max: 2 ** 30, what: 'a size' }),
+  }
+}
+
+export class Table {
+  readonly store: Store
+  readonly sweeper: Sweeper
+  readonly #writer: Writer
+
+  constructor(store: Store) {
+    this.store = store
+    this.#writer = new Writer(store)
+    this.sweeper = new Sweeper(store, this.#writer)
+  }
+
+  /** Makes a change of the entry at `path`, exactly once. */
+  change<T>(what: string, path: string, change: Change<T>, options?: Call): Promise<T> {
+    return withCaller(this.#writer.submit(what, path, change, options))
+  }
+
+  /** Reads the entry of a key, unless it may have expired. */
+  find(what: string, key: string, options: ReadOptions | undefined): Promise<Entry | undefined> {
+    const { host, layout } = this.store
+    const path = layout.pathOf(key)
+    const call = host.patience.begin<Entry | undefined>(what, options)
+    const read = options?.read
+    const inAnySession = (): void =>
+      this.#ask(call, (session, signal) => this.#find(session, path, { read, signal }))
+    const { present } = host.sessions
+    // The usual case needs no signal, which would cost more than the read.
+    if (read === undefined && present?.state === 'connected') {
+      this.#find(present, path, undefined).then(
+        (entry) => call.resolve(entry),
+        (error: unknown) => (present.alive.aborted ? inAnySession() : call.fail(error)),
+      )
+    } else inAnySession()
+    return call.promise
+  }
+
+  /** Reads all entries, also those that have expired. `options` limit each step. */
+  async *chunks(what: string, options: ReadOptions | undefined): AsyncGenerator<Found[]> {
+    const { host, layout } = this.store
+    if (options?.read === 'linearizable') {
+      await this.#step(what, options, (session, signal) => session.sync({ signal }))
+    }
+    for (const cursor = new Cursor(layout); ;) {
+      yield await this.#step(what, options, (session) => cursor.next(session))
+      if (cursor.isDone) return
+      // The reads of an inline peer never let the event loop turn.
+      await host.clock.sleep(0)
+    }
+  }
+
+  /** Returns true if the entry has certainly not expired. */
+  async isLive(what: string, entry: Entry, options: Call | undefined): Promise<boolean> {
+    if (entry.expiresMs === Infinity) return true
+    const { clock, host } = this.store
+    const { present } = host.sessions
+    if (present === undefined || !clock.isKnown(present)) {
+      await this.#step(what, options, (session) => clock.learn(session))
+    }
+    return entry.expiresMs > clock.latestMs
+  }
+
+  async #find(session: Session, path: string, options?: ReadOptions): Promise<Entry | undefined> {
+    const entry = decodeEntry(await session.find(path, options))
+    if (entry === undefined || entry.expiresMs === Infinity) return entry
+    const { clock } = this.store
+    if (!clock.isKnown(session, entry.writtenMs)) await clock.learn(session)
+    return entry.expiresMs > clock.latestMs ? entry : undefined
+  }
+
+  #step<T>(what: string, options: Call | undefined, task: Task<T>): Promise<T> {
+    const call = this.store.host.patience.begin<T>(what, options)
+    this.#ask(call, task)
+    return call.promise
+  }
+
+  /** Settles the call with the result of the task, in a session that is certain to live. */
+  #ask<T>(call: PendingCall<T>, task: Task<T>): void {
+    if (call.isSettled) return
+    const { sessions } = this.store.host
+    const options = { signal: call.over.signal }
+    sessions
+      .during(call.what, options, (signal) =>
+        inSession(sessions, signal, async (session) => {
+          await certainty(session, signal)
+          return orAborted(task(session, signal), signal)
+        }),
+      )
+      .then(
+        (result) => call.resolve(result),
+        (error: unknown) => call.reject(error),
+      )
+  }
+}
+
+type Task<T> = (session: Session, signal: AbortSignal) => Promise<T>
+
+/** The tables that an app uses. One that is no longer used or swept is forgotten. */
+export class Tables {
+  readonly host: Host
+  readonly #open = new Map<string, Table>()
+
+  constructor(sessions: TableSessions) {
+    this.host = new Host(sessions)
+  }
+
+  /** Returns the table at `path`, for one call. `name` is for errors, such as `map codes`. */
+  use(name: string, path: string): Table {
+    const table = this.#open.get(path) ?? this.#begin(name, path)
+    table.sweeper.onUsed()
+    return table
+  }
+
+  #begin(name: string, path: string): Table {
+    if (this.#open.size >= maxOpenTables) {
+      const message = `${name} cannot be used: this process uses ${maxOpenTables} maps and limiters already; put what varies into the key, not into the name`
+      throw new CoordinationError('LIMIT_EXCEEDED', message, { path })
+    }
+    const table = new Table(new Store(this.host, name, path))
+    this.#open.set(path, table)
+    table.sweeper.run().then(
+      () => this.#open.delete(path),
+      // The app closes. Functions that it waits for can still use the table.
+      () => undefined,
+    )
+    return table
+  }
+}
