@@ -13,8 +13,11 @@ import type { Project } from './project.ts'
 
 /** What the program prints for each scheduled time. */
 const report = /^process \d+ writes the report of (.+)$/
-/** On a busy machine, the first process can wait so long for the others that it says so. */
-const waitWarning = /\[CONCLAVE_WAITING\]|--trace-warnings/
+/**
+ * On a busy machine, the first process can wait so long for the others that it says so. And a process can be stopped
+ * within its run, which the others report, with a stack.
+ */
+const expectedWarning = /\[CONCLAVE_WAITING\]|--trace-warnings|was interrupted in|^\s*at /
 
 /** `runtime` is the command before the name of the file. */
 export async function checkReportJob(
@@ -37,7 +40,7 @@ export async function checkReportJob(
     })
     started.stderr?.on('data', (text: Buffer) => {
       const all = text.toString().trim().split('\n')
-      errors.push(...all.filter((line) => !waitWarning.test(line)))
+      errors.push(...all.filter((line) => !expectedWarning.test(line)))
     })
     return started
   }
