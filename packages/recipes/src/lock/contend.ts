@@ -164,7 +164,7 @@ export class LockSide {
     const supervisor = new Supervisor(queue.clock, safely('onError', this.#onError ?? warnOfError))
     const task = { name, kind: 'call', signal: held.ending, limits } as const
     const ending = await attempt(supervisor, task, () => fn(held))
-    await held.release()
+    await held.releaseAfterFunction()
     return resultOf(ending)
   }
 

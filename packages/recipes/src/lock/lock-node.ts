@@ -19,6 +19,7 @@ import type { ContenderKind } from './layout.ts'
 import type { Listing } from './listing.ts'
 import { LocalQueue } from './local-queue.ts'
 import type { ContenderQueue, QueuedName } from './queue.ts'
+import { inherit, Predecessor, type Ahead } from './succession.ts'
 
 /**
  * How long a caller that has cancelled waits for the deletion of its znode. After that it goes on
@@ -48,6 +49,7 @@ interface Look {
 
 export class LockNode {
   readonly queue: ContenderQueue
+  readonly #kind: ContenderKind
   readonly #local: LocalQueue
   readonly #entered: Promise<Entered>
   /** Set while the ownership can begin without a look at the queue: `certain()` from before the znode's creation. */
@@ -57,10 +59,14 @@ export class LockNode {
   #leaving: Promise<void> | undefined
   /** True once it is in a queue that it has not created. */
   #hasWaited = false
+  /** For the next contender of the session, if this one wants to be alone. */
+  #predecessor: Predecessor | undefined
+  #handsOver = false
 
   /** Enters the queue. The methods wait until the znode exists. End with `leave` or `cancel`. */
   constructor(queue: ContenderQueue, kind: ContenderKind) {
     this.queue = queue
+    this.#kind = kind
     this.#local = LocalQueue.of(queue)
     this.#local.hold()
     this.#certainSinceEntry = queue.session.certain()
@@ -80,17 +86,47 @@ export class LockNode {
     const entered = await orAborted(this.#entered, signal)
     const certain = this.#certainSinceEntry
     this.#certainSinceEntry = undefined
+    const ahead = this.#succeed(entered)
+    let ownership: Ownership | 'busy' | 'gone'
     if (entered.isFirst && certain?.aborted === false) {
-      const ownership = new Ownership(certain, entered.path, entered.stat)
+      ownership = new Ownership(certain, entered.path, entered.stat)
       void ownership.endWhenDeleted(this.queue.session, this.queue.path)
-      return ownership
+    } else ownership = await this.#queueUp(entered, ahead, turn, signal, onEntered)
+    const onEnd = (): void => {
+      if (!this.#handsOver) this.#predecessor?.end(false)
     }
+    if (typeof ownership === 'string' || ownership.hasEnded) onEnd()
+    else ownership.ending.onAbort(onEnd)
+    return ownership
+  }
+
+  /** Lets the next contender start as soon as `leave` has sent the deletion, if it is of this session. */
+  handOver(): void {
+    this.#handsOver = true
+  }
+
+  /** Returns the contenders of the session that are directly before this one, if it may inherit the lock from them. */
+  #succeed({ path }: Entered): Ahead | undefined {
+    if (this.#kind !== 'lock' || this.#predecessor !== undefined) return undefined
+    this.#predecessor = new Predecessor(path)
+    return this.#local.succession.add(this.queue.layout, this.#predecessor)
+  }
+
+  async #queueUp(
+    entered: Entered,
+    ahead: Ahead | undefined,
+    turn: Turn,
+    signal: Abortable,
+    onEntered: (() => Promise<void>) | undefined,
+  ): Promise<Ownership | 'busy' | 'gone'> {
     this.#hasWaited = true
     // Before `onEntered`, whose reads can overtake each other: a contender that lines up late lists the queue by itself.
     const place = turn.waits ? this.#local.lineUp(entered.stat.czxid) : undefined
     try {
       if (onEntered !== undefined && !entered.isFirst) await orAborted(onEntered(), signal)
       if (place === undefined) return await this.#await(entered, turn, signal, () => undefined)
+      const inherited = ahead && (await inherit(this.queue, entered, ahead, signal))
+      if (inherited !== undefined) return inherited
       await orAborted(place.reached, signal)
       while (this.#local.listed !== undefined) await orAborted(this.#local.listed, signal)
       return await this.#await(entered, turn, signal, place.pass)
@@ -214,7 +250,9 @@ export class LockNode {
   async #leave(): Promise<void> {
     try {
       const entered = await this.#entered.catch(() => undefined)
-      if (entered !== undefined) await leave(this.queue, this.#local, entered)
+      const leaving = entered && leave(this.queue, this.#local, entered)
+      this.#predecessor?.end(this.#handsOver)
+      await leaving
     } finally {
       this.#local.release()
     }
