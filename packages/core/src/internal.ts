@@ -148,6 +148,8 @@ export {
 export {
   WireWatches,
   type WatchedZnode,
+  type ReadBefore,
+  type WireWatchChange,
   type WireWatchEvent,
   type WireWatchMode,
   type WireWatchRestoration,

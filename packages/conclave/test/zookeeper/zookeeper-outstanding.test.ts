@@ -9,6 +9,11 @@ import {
 } from '@conclave/core/internal'
 import {
   defaultEndpointLimits,
+  addWatchModes,
+  opcodes,
+  watcherTypes,
+  writeAddWatchRequest,
+  writeRemoveWatchesRequest,
   openEndpoint,
   wireErrors,
   type ClientEvent,
@@ -137,6 +142,31 @@ test('at maxAllOutstanding, each connection has one request at a time, and all a
 
   expect(new Set(answers.map(({ error }) => error))).toEqual(new Set([wireErrors.operationTimeout]))
   expect(most).toBeLessThanOrEqual(52)
+})
+
+test('requests about watches hold no later write', async () => {
+  const host = new SilentHost()
+  const { client } = await WireClient.open(await host.listen({}))
+  const path = '/a'
+  const replies = client.inOnePiece(() => [
+    set(client, path, 'x'),
+    client.ask(opcodes.addWatch, (writer) =>
+      writeAddWatchRequest(writer, { path, mode: addWatchModes.persistent }),
+    ),
+    client.ask(opcodes.removeWatches, (writer) =>
+      writeRemoveWatchesRequest(writer, { path, watcherType: watcherTypes.any }),
+    ),
+    set(client, path, 'y'),
+  ])
+  for (const reply of replies) reply.catch(() => undefined)
+
+  await vi.waitFor(() => expect(host.asked).toHaveLength(2), patience)
+  expect(host.asked[1]).toMatchObject({
+    readsBefore: [
+      { path, adds: 'persistent' },
+      { path, removes: 'any' },
+    ],
+  })
 })
 
 test('a long request counts once per KiB', async () => {

@@ -15,6 +15,7 @@ import type { ErrorCode, Outcome } from '../errors.ts'
 import type { CallId } from '../step/events.ts'
 import type { RequestId, SessionId } from '../ids.ts'
 import type { Limits } from '../limits.ts'
+import type { ReadBefore, WireWatchChange } from '../session/wire-watches.ts'
 import type { ReadingBefore } from '../step/effects.ts'
 import type { Outbox } from '../step/outbox.ts'
 import { advanceZxid, type Zxid } from '../zxid.ts'
@@ -29,14 +30,22 @@ import type { Replica } from '../state/replica.ts'
 import { requestBytes } from '../state/txn-bytes.ts'
 import type { Tree } from '../tree/tree.ts'
 
-const noPaths: readonly string[] = []
+const noReads: readonly ReadBefore[] = []
+
+/** What the reads before a write need. */
+export interface ReadSource {
+  /** Returns the current state. */
+  applied(): Replica
+  /** Returns false if there are too many watches, or none to remove. */
+  changeWatches(session: HostedSession, change: WireWatchChange): boolean
+}
 
 export class ForwardedWrites {
   /** Answers for clients that count their requests. */
   readonly kept = new ReplyCache()
   readonly #limits: Limits
   readonly #outbox: Outbox
-  readonly #applied: (() => Replica) | undefined
+  readonly #source: ReadSource | undefined
   readonly #sessions = new Map<SessionId, HostedSession>()
   /** Every write whose caller still waits. */
   readonly #writes = new CallQueue<Write>()
@@ -47,11 +56,10 @@ export class ForwardedWrites {
   /** Number of abandoned writes in `#waiting`. */
   #overCount = 0
 
-  /** `applied` returns the current state. */
-  constructor(limits: Limits, outbox: Outbox, applied?: () => Replica) {
+  constructor(limits: Limits, outbox: Outbox, source?: ReadSource) {
     this.#limits = limits
     this.#outbox = outbox
-    this.#applied = applied
+    this.#source = source
   }
 
   /** Number of writes in the queue, including abandoned ones that are not removed yet. */
@@ -93,7 +101,7 @@ export class ForwardedWrites {
     session: HostedSession,
     call: CallId,
     request: WriteRequest,
-    readsBefore: readonly string[] = noPaths,
+    readsBefore: readonly ReadBefore[] = noReads,
     requestId?: RequestId,
   ): void {
     if (requestId !== undefined && !this.#isNext(session, call, requestId, readsBefore)) return
@@ -203,15 +211,24 @@ export class ForwardedWrites {
     this.#read(session, write.call, write.readsBefore, zxid, tree)
   }
 
+  /** Forgets the reads before the unanswered writes: their connection has ended, and must set no more watches. */
+  forgetReads(session: HostedSession): void {
+    for (const write of session.forwarded) write.readsBefore = noReads
+    for (let write = session.firstWaiting; write !== null; write = write.after) {
+      write.readsBefore = noReads
+    }
+  }
+
   #read(
     session: HostedSession,
     call: CallId,
-    paths: readonly string[],
+    reads: readonly ReadBefore[],
     zxid: Zxid,
     tree: Tree,
   ): void {
-    const readings = paths.map((path): ReadingBefore => {
-      const znode = tree.get(path)
+    const readings = reads.map((read): ReadingBefore => {
+      if (typeof read !== 'string') return this.#source?.changeWatches(session, read)
+      const znode = tree.get(read)
       if (znode === undefined) return undefined
       return mayRead(znode, session.identities) ? readingOf(znode) : 'forbidden'
     })
@@ -282,12 +299,12 @@ export class ForwardedWrites {
     session: HostedSession,
     call: CallId,
     requestId: RequestId,
-    readsBefore: readonly string[],
+    readsBefore: readonly ReadBefore[],
   ): boolean {
     session.isNumbered = true
     const next = session.lastForwarded + session.waitingCount + 1
     if (requestId === next) return true
-    const replica = this.#applied?.()
+    const replica = this.#source?.applied()
     if (requestId < next && readsBefore.length > 0 && replica !== undefined) {
       // The write is applied already, so these reads can only see the present state.
       this.#read(session, call, readsBefore, advanceZxid(replica.end.last, 1), replica.tree)

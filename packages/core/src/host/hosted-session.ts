@@ -2,6 +2,7 @@
 import type { Identity } from '../access/acl.ts'
 import { Fifo } from '../fifo.ts'
 import type { RequestId, SessionId } from '../ids.ts'
+import type { ReadBefore } from '../session/wire-watches.ts'
 import type { ForwardedRequest, WriteRequest } from '../state/request.ts'
 import type { CallId } from '../step/events.ts'
 import type { Zxid } from '../zxid.ts'
@@ -14,8 +15,8 @@ export interface Write {
   /** The session's identities at the time of the call. */
   readonly identities: readonly Identity[]
   readonly bytes: number
-  /** The znodes that the session reads right before this write. */
-  readonly readsBefore: readonly string[]
+  /** What the session does right before this write. */
+  readsBefore: readonly ReadBefore[]
   /** The request as it was sent, to be sent again unchanged; `null` while the write waits. */
   forwarded: ForwardedRequest | null
   /**

@@ -12,7 +12,7 @@ import { isReadOnlySession, type PeerId, type SessionId } from '../ids.ts'
 import type { Limits } from '../limits.ts'
 import type { Outbox } from '../step/outbox.ts'
 import { WatchTable, type WatchLimit } from '../session/watch-table.ts'
-import { WireWatches } from '../session/wire-watches.ts'
+import { WireWatches, type WireWatchMode } from '../session/wire-watches.ts'
 import { zeroZxid, type Zxid } from '../zxid.ts'
 import { ArrivingSessions } from './arriving-sessions.ts'
 import { ForwardedWrites } from './forwarded-writes.ts'
@@ -71,7 +71,13 @@ export class Hosting {
     this.#applied = applied
     this.#limits = limits
     this.outbox = outbox
-    this.sessions = new ForwardedWrites(limits, outbox, applied)
+    this.sessions = new ForwardedWrites(limits, outbox, {
+      applied,
+      changeWatches: (session, change) =>
+        'adds' in change
+          ? this.#addWireWatch(session, change.path, change.adds) === null
+          : this.wireWatches.remove(session.id, change.path, change.removes),
+    })
     this.arriving = new ArrivingSessions(id, limits, outbox, this.sessions, this.deadlines)
   }
 
@@ -219,11 +225,9 @@ export class Hosting {
     const { id } = session
     switch (event.type) {
       case 'wire-watch-added': {
-        const isSet = this.wireWatches.has(id, event.path, event.mode)
-        const limit = isSet ? null : this.#watchLimit(session)
-        if (limit === null) this.wireWatches.add(id, event.path, event.mode)
+        const limit = this.#addWireWatch(session, event.path, event.mode)
         // Also without other watches: the client believes that this one is set.
-        else this.breakWireWatches(id, this.#tooManyWatches(limit))
+        if (limit !== null) this.breakWireWatches(id, this.#tooManyWatches(limit))
         return
       }
       case 'wire-watches-asked': {
@@ -245,7 +249,15 @@ export class Hosting {
       }
       case 'wire-watches-dropped':
         this.wireWatches.removeSession(id)
+        this.sessions.forgetReads(session)
     }
+  }
+
+  /** Returns the limit that forbids the watch, or `null`. Setting a watch again needs no capacity. */
+  #addWireWatch(session: HostedSession, path: string, mode: WireWatchMode): WatchLimit | null {
+    const limit = this.wireWatches.has(session.id, path, mode) ? null : this.#watchLimit(session)
+    if (limit === null) this.wireWatches.add(session.id, path, mode)
+    return limit
   }
 
   #endWireWatches(id: SessionId, detail: string): void {

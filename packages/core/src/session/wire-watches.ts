@@ -25,6 +25,14 @@ export type WireWatchMode = 'data' | 'child' | 'persistent' | 'recursive'
 /** The type in a request to check or remove watches. `any` stands for every mode. */
 export type WireWatchType = WireWatchMode | 'any'
 
+/** A watch to add, or watches to remove. */
+export type WireWatchChange =
+  | { readonly path: string; readonly adds: WireWatchMode }
+  | { readonly path: string; readonly removes: WireWatchType }
+
+/** What a client does right before one of its writes: it reads the znode with this path, or changes a watch. */
+export type ReadBefore = string | WireWatchChange
+
 /** An event for one session. `children-changed` names the parent. */
 export interface WireWatchEvent {
   readonly session: SessionId

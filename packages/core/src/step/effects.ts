@@ -82,8 +82,11 @@ export type Delivery =
   /** The session has ended by a committed txn. Nothing follows. */
   | { readonly type: 'ended'; readonly reason: 'closed' | 'expired' | 'moved' }
 
-/** A znode right before a write; `undefined` if there was none, and 'forbidden' if the session may not read it. */
-export type ReadingBefore = ZnodeReading | 'forbidden' | undefined
+/**
+ * A znode right before a write; `undefined` if there was none, and 'forbidden' if the session may not read it. For a change
+ * of watches, whether it was made: false if there are too many, or none to remove.
+ */
+export type ReadingBefore = ZnodeReading | 'forbidden' | undefined | boolean
 
 /** The state of a peer for `status()` and events. A new object after every change. */
 export interface Standing {

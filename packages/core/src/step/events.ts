@@ -6,7 +6,12 @@ import type { DirectoryId, PeerId, RequestId, SessionId } from '../ids.ts'
 import type { Replica } from '../state/replica.ts'
 import type { WriteRequest } from '../state/request.ts'
 import type { WatchDepth } from '../session/watch-table.ts'
-import type { WireWatchMode, WireWatchRestoration, WireWatchType } from '../session/wire-watches.ts'
+import type {
+  ReadBefore,
+  WireWatchMode,
+  WireWatchRestoration,
+  WireWatchType,
+} from '../session/wire-watches.ts'
 import type { Message } from './messages.ts'
 import type { Page } from '../state/page.ts'
 import type { PageEnd } from '../zxid.ts'
@@ -110,8 +115,8 @@ export type Event =
       readonly session: SessionId
       readonly call: CallId
       readonly request: WriteRequest
-      /** Znodes to read right before the write is applied. Answered with `wire-readings`. */
-      readonly readsBefore?: readonly string[]
+      /** Done right before the write is applied. Answered with `wire-readings`. */
+      readonly readsBefore?: readonly ReadBefore[]
       readonly requestId?: RequestId | undefined
     }
   /** A caller wants to read everything that was committed before this event. */

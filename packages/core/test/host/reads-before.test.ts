@@ -1,6 +1,6 @@
 /** Reads that a ZooKeeper client sent before a write: they see the state right before that write. */
 import { expect, test } from 'vitest'
-import { anyVersion, type WriteRequest } from '../../src/internal.ts'
+import { anyVersion, type ReadBefore, type WriteRequest } from '../../src/internal.ts'
 import { create, remove, set, transaction } from '../leader/requests.ts'
 import { TestPeers, wordsOf } from './test-peers.ts'
 
@@ -15,7 +15,7 @@ function host() {
   const peer = peers.peer(2)
   const session = peers.session(2)
   let call = 0
-  const write = (request: WriteRequest, ...readsBefore: readonly string[]): void => {
+  const write = (request: WriteRequest, ...readsBefore: readonly ReadBefore[]): void => {
     call += 1
     peer.server.handle({ type: 'request-received', session, call, request, readsBefore })
   }
@@ -68,4 +68,27 @@ test('a znode that the session may not read is forbidden', () => {
   peers.settle()
 
   expect(told()).toContain('2 wire readings forbidden')
+})
+
+test('a watch is set and removed between writes, also within one page', () => {
+  const { peers, peer, session, write, told } = host()
+  write(create('/a'))
+  write(written('/a', 'seen'), { path: '/a', adds: 'persistent' })
+  write(written('/a', 'unseen'), { path: '/a', removes: 'any' }, { path: '/a', removes: 'any' })
+  peers.settle()
+
+  expect(told().filter((word) => word.includes('readings'))).toEqual([
+    '2 wire readings true',
+    '3 wire readings true false',
+  ])
+  expect(peer.toldTo(session).filter(({ type }) => type === 'wire-event')).toHaveLength(1)
+})
+
+test('a connection that has ended sets no watch', () => {
+  const { peers, peer, session, write } = host()
+  write(create('/a'), { path: '/a', adds: 'persistent' })
+  peer.server.handle({ type: 'wire-watches-dropped', session })
+  peers.settle()
+
+  expect(peer.toldTo(session).map(({ type }) => type)).not.toContain('wire-event')
 })

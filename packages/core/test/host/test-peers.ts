@@ -330,5 +330,6 @@ export function wordsOf(items: readonly Delivery[]): string[] {
 /** The data of a reading, or why there is none. */
 function textOfReading(reading: ReadingBefore): string {
   if (reading === undefined) return 'absent'
-  return reading === 'forbidden' ? reading : new TextDecoder().decode(reading.data ?? undefined)
+  if (typeof reading !== 'object') return String(reading)
+  return new TextDecoder().decode(reading.data ?? undefined)
 }

@@ -5,8 +5,9 @@
  * the present state if all earlier requests are answered. Meanwhile later writes are sent, too. The peer does the
  * open reads right before it applies the next write of the session.
  *
- * That is so for reads of one znode. All others, requests about watches and refused ones wait until no earlier request
- * is open, and all later requests wait for them.
+ * That is so for reads of one znode, and for `addWatch` and `removeWatches`. These two must happen exactly once, so once a
+ * later write carries them, they wait for it. All other reads, other requests about watches and refused ones wait until no
+ * earlier request is open, and all later requests wait for them.
  *
  * Invariants: C5 replies come in the order of requests; C6 a session reads its own writes, and none that it sent
  * later.
@@ -15,8 +16,10 @@ import {
   Fifo,
   type CallId,
   type Delivery,
+  type ReadBefore,
   type ReadingBefore,
   type SessionId,
+  type WireWatchChange,
   type WriteRequest,
   type Zxid,
 } from '@conclave/core/internal'
@@ -28,8 +31,7 @@ import { weightOf, type Outstanding } from './outstanding.ts'
 import {
   errorOfRead,
   errorOfReading,
-  isOfOneZnode,
-  pathToRead,
+  readBeforeOf,
   writeEarlierReading,
   writeReading,
   type ReadContext,
@@ -41,7 +43,12 @@ import type { ClientEvent, EndpointHost } from './words/endpoint-host.ts'
 export type PeerRequest =
   | { readonly type: 'write'; readonly request: WriteRequest; readonly parts: readonly MultiPart[] }
   | { readonly type: 'sync'; readonly path: string | null }
-  | { readonly type: 'watches'; readonly event: (call: CallId) => ClientEvent }
+  | {
+      readonly type: 'watches'
+      readonly event: (call: CallId) => ClientEvent
+      /** What it does, if it only removes watches. */
+      readonly removal: WireWatchChange | null
+    }
 
 /** A request that is not answered yet. */
 export interface OpenRequest {
@@ -52,6 +59,11 @@ export interface OpenRequest {
   readonly weight: number
   /** A request for the peer, a read, or the error code of a request that is already refused. */
   readonly what: PeerRequest | WireRead | number
+  /** What the peer can do for it right before a later write, if anything. */
+  readonly read: ReadBefore | null
+  /** True once that is done, or the peer has it. */
+  isTaken: boolean
+  /** 0 unless it was submitted to the peer. */
   call: CallId
   answer: Answer | null
   /** Maximum zxid of the reply. It is below that of a later write that was answered first. */
@@ -73,7 +85,7 @@ export interface RequestingSession extends ReadContext {
 type Readings = Delivery & { readonly type: 'wire-readings' }
 
 const noRequests: readonly OpenRequest[] = []
-const noPaths: readonly string[] = []
+const noReads: readonly ReadBefore[] = []
 
 export class OpenRequests {
   readonly #host: EndpointHost
@@ -83,8 +95,8 @@ export class OpenRequests {
   readonly #asked = new Fifo<OpenRequest>()
   /** The reads in `#asked` after its last write. */
   #lastReads: OpenRequest[] = []
-  /** Number of requests in `#asked` that are not writes. */
-  #otherCount = 0
+  /** Number of `sync` requests in `#asked`. */
+  #syncCount = 0
   /** Later requests. The first one waits until `#asked` is empty. */
   readonly #waiting = new Fifo<OpenRequest>()
   /** The weight of all. */
@@ -118,6 +130,8 @@ export class OpenRequests {
       receivedMs: this.#host.clock.nowMs(),
       weight: weightOf(connection.frameBytes),
       what,
+      read: readOf(what),
+      isTaken: false,
       call: 0,
       answer: null,
       upTo: Infinity,
@@ -125,7 +139,7 @@ export class OpenRequests {
       reading: null,
     }
     this.#weigh(request.weight)
-    if (this.#waiting.size > 0 || !this.#mayEnter(what)) this.#waiting.push(request)
+    if (this.#waiting.size > 0 || !this.#mayEnter(request)) this.#waiting.push(request)
     else this.#enter(request)
     if (this.#outstanding.isOverLimit(this.#weight)) connection.hold('requests')
   }
@@ -145,15 +159,20 @@ export class OpenRequests {
   /** Stores what the peer has read right before it applied a write. */
   onReadings({ call, zxid, readings }: Readings): void {
     const reads = this.#asking(call)?.readsBefore ?? noRequests
+    let hasWatch = false
     for (const [index, read] of reads.entries()) {
       const znode = readings[index]
+      hasWatch ||= znode === true
       read.reading = { znode }
       read.upTo = zxid - 1
       if (read.connection.takesAnswers || typeof znode !== 'object') continue
       this.#untakenBytes += znode.stat.dataLength
     }
-    this.#sendReplies(false)
-    if (this.#untakenBytes > this.#session.maxAnswerBytes) this.#session.connection?.destroy()
+    // A client drops the events that come before the reply of their watch. So that cannot wait until it takes replies.
+    this.#sendReplies(false, hasWatch)
+    const { connection, maxAnswerBytes } = this.#session
+    const unwrittenBytes = hasWatch ? (connection?.unwrittenBytes ?? 0) : 0
+    if (Math.max(this.#untakenBytes, unwrittenBytes) > maxAnswerBytes) connection?.destroy()
   }
 
   /**
@@ -164,8 +183,8 @@ export class OpenRequests {
     if (this.size > 0) this.#session.connection?.beginTurn()
     this.#sendReplies(true)
     for (let next = this.#waiting.first; next !== undefined; next = this.#waiting.first) {
-      if (!this.#mayEnter(next.what)) break
-      // Only reads of one znode may wait in `#asked`.
+      if (!this.#mayEnter(next)) break
+      // Only what the peer can do before a write may wait in `#asked`.
       if (this.#asked.size === 0 && !isPeerRequest(next.what) && !isReady(next, true)) break
       this.#waiting.shift()
       this.#enter(next)
@@ -190,49 +209,57 @@ export class OpenRequests {
     this.#weigh(-this.#weight)
   }
 
-  #mayEnter(what: OpenRequest['what']): boolean {
+  #mayEnter({ what, read }: OpenRequest): boolean {
     if (this.#asked.size === 0) return true
+    if (read !== null) return this.#syncCount === 0
     // A request about watches waits for earlier writes, as a read does: they may trigger watches.
-    if (isPeerRequest(what)) return what.type !== 'watches'
-    return typeof what === 'object' && this.#otherCount === 0 && isOfOneZnode(what)
+    return isPeerRequest(what) && what.type !== 'watches'
   }
 
   #enter(request: OpenRequest): void {
-    const { what } = request
+    const { what, read } = request
+    const isFirst = this.#asked.size === 0
     this.#asked.push(request)
-    if (isPeerRequest(what)) this.#submit(request, what)
-    else this.#lastReads.push(request)
+    if (isPeerRequest(what) && (read === null || isFirst)) this.#submit(request, what)
+    else if (read !== null) this.#lastReads.push(request)
   }
 
   #submit(request: OpenRequest, peerRequest: PeerRequest): void {
     const call = this.#host.nextCall()
     const session = this.#session.sessionId
     request.call = call
-    if (peerRequest.type !== 'write') this.#otherCount += 1
+    request.isTaken = true
     switch (peerRequest.type) {
       case 'write': {
-        const reads = this.#lastReads
-        if (reads.length > 0) {
-          this.#lastReads = []
-          request.readsBefore = reads
-        }
+        const reads = this.#takeLastReads()
+        request.readsBefore = reads
         this.#host.submit({
           type: 'request-received',
           session,
           call,
           request: peerRequest.request,
-          readsBefore:
-            reads.length === 0 ? noPaths : reads.map(({ what }) => pathToRead(what as WireRead)),
+          readsBefore: reads.length === 0 ? noReads : reads.map(({ read }) => read as ReadBefore),
           requestId: this.#numberOf(request, peerRequest.request),
         })
         return
       }
       case 'sync':
+        this.#syncCount += 1
         this.#host.submit({ type: 'sync-requested', session, call })
         return
       case 'watches':
         this.#host.submit(peerRequest.event(call))
     }
+  }
+
+  #takeLastReads(): readonly OpenRequest[] {
+    if (this.#lastReads.length === 0) return noRequests
+    const reads = this.#lastReads.filter(
+      ({ isTaken, connection }) => !isTaken && !connection.isClosed,
+    )
+    this.#lastReads = []
+    for (const read of reads) read.isTaken = true
+    return reads
   }
 
   /** Returns the number of a write; `undefined` if its client does not count. */
@@ -252,12 +279,18 @@ export class OpenRequests {
   }
 
   /** Sends the replies that are next in order. Removes each request first, because a reply can end the connection. */
-  #sendReplies(isStateCurrent: boolean): void {
+  #sendReplies(isStateCurrent: boolean, isUrgent = false): void {
     for (let next = this.#asked.first; next !== undefined; next = this.#asked.first) {
-      if (!isReady(next, isStateCurrent)) return
+      const { what } = next
+      if (!isReady(next, isStateCurrent, isUrgent)) {
+        // No later write has come to carry this removal of watches.
+        if (isStateCurrent && isPeerRequest(what) && !next.isTaken) this.#submit(next, what)
+        return
+      }
       this.#asked.shift()
       this.#weigh(-next.weight)
-      if (isPeerRequest(next.what) && next.what.type !== 'write') this.#otherCount -= 1
+      next.isTaken = true
+      if (isPeerRequest(what) && what.type === 'sync') this.#syncCount -= 1
       if (!next.connection.isClosed) this.#reply(next)
     }
     this.#onIdle()
@@ -275,8 +308,9 @@ export class OpenRequests {
       this.#replyFromState(connection, xid, opcode, what, receivedMs)
     } else {
       const { znode } = reading
-      const writer = connection.beginReply(xid, upTo as Zxid, errorOfReading(znode))
-      if (typeof znode === 'object') writeEarlierReading(writer, opcode, znode)
+      const error = errorOfReading(opcode, znode)
+      const writer = connection.beginReply(xid, upTo as Zxid, error)
+      if (error === wireErrors.ok) writeEarlierReading(writer, opcode, znode)
       connection.end()
       connection.noteAnswer(opcode, xid, receivedMs)
     }
@@ -309,9 +343,13 @@ export class OpenRequests {
     if (unread.length === 0) return
     let last = this.#asked.size - 1
     while (!isWrite(this.#asked.at(last)?.what)) last -= 1
-    if (this.#asked.at(last) === write) this.#lastReads.unshift(...unread)
-    // The next write is under way already, and may be applied before these reads.
-    else write.connection.destroy()
+    if (this.#asked.at(last) !== write) {
+      // The next write is under way already, and may be applied before these reads.
+      write.connection.destroy()
+      return
+    }
+    for (const read of unread) read.isTaken = false
+    this.#lastReads.unshift(...unread)
   }
 
   /**
@@ -327,7 +365,7 @@ export class OpenRequests {
 
   #onIdle(): void {
     if (this.#lastReads.length > 0) this.#lastReads = []
-    this.#otherCount = 0
+    this.#syncCount = 0
     this.#untakenBytes = 0
   }
 
@@ -346,9 +384,17 @@ function isWrite(what: OpenRequest['what'] | undefined): boolean {
 }
 
 /** Returns true if a request can be answered. A read needs the present state, unless the peer has done it. */
-function isReady(request: OpenRequest, isStateCurrent: boolean): boolean {
-  const { connection, what, answer, reading } = request
-  if (isPeerRequest(what)) return answer !== null
+function isReady(request: OpenRequest, isStateCurrent: boolean, isUrgent = false): boolean {
+  const { connection, what, call, answer, read, reading, isTaken } = request
+  if (call !== 0) return answer !== null
   if (connection.isClosed) return true
-  return connection.takesAnswers && (isStateCurrent || reading !== null)
+  if (reading !== null) return isUrgent || connection.takesAnswers
+  const isWithWrite = isTaken && typeof read === 'object'
+  return isStateCurrent && connection.takesAnswers && !isWithWrite && !isPeerRequest(what)
+}
+
+function readOf(what: OpenRequest['what']): ReadBefore | null {
+  if (typeof what === 'number') return null
+  if (!isPeerRequest(what)) return readBeforeOf(what)
+  return what.type === 'watches' ? what.removal : null
 }

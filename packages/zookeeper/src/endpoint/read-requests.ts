@@ -10,12 +10,12 @@ import {
   permissions,
   statOf,
   type Identity,
+  type ReadBefore,
   type ReadingBefore,
   type Replica,
   type SessionId,
   type WireWatchMode,
   type Znode,
-  type ZnodeReading,
 } from '@conclave/core/internal'
 import type { JuteReader } from '../jute/reader.ts'
 import type { JuteWriter } from '../jute/writer.ts'
@@ -103,31 +103,33 @@ export function readWireRead(opcode: number, reader: JuteReader): WireRead | und
   }
 }
 
-/** True if the read needs one znode, and nothing else. The peer can do it right before a later write. */
-export function isOfOneZnode({ opcode, path, watch }: WireRead): boolean {
-  if (watch !== null || path.includes('\0')) return false
-  return opcode === opcodes.getData || opcode === opcodes.exists
+/**
+ * Returns what the peer can do for this read right before a later write: read one znode, or add a persistent watch.
+ * Returns `null` for all other reads.
+ */
+export function readBeforeOf({ opcode, path, watch }: WireRead): ReadBefore | null {
+  if (watch !== null) return opcode === opcodes.addWatch ? { path, adds: watch } : null
+  const isOfZnode = opcode === opcodes.getData || opcode === opcodes.exists
+  return isOfZnode && !path.includes('\0') ? rooted(path) : null
 }
 
-/** The path that the peer reads for `isOfOneZnode`. */
-export function pathToRead({ path }: WireRead): string {
-  return rooted(path)
-}
-
-/** Returns the error code of a read that the peer has done before a write. */
-export function errorOfReading(reading: ReadingBefore): number {
+/** Returns the error code of a request that the peer has done before a write. */
+export function errorOfReading(opcode: number, reading: ReadingBefore): number {
   if (reading === undefined) return wireErrors.noNode
+  if (reading === false) return opcode === opcodes.addWatch ? limitError : wireErrors.noWatcher
   return reading === 'forbidden' ? wireErrors.noAuth : wireErrors.ok
 }
 
-/** Writes what the peer has read before a write. */
+/** Writes the result of such a request, which has no error. */
 export function writeEarlierReading(
   writer: JuteWriter,
   opcode: number,
-  { data, stat }: ZnodeReading,
+  reading: ReadingBefore,
 ): void {
-  if (opcode === opcodes.getData) writeGetDataResponse(writer, data, stat)
-  else writeStat(writer, stat)
+  if (opcode === opcodes.addWatch) writeAddWatchResponse(writer, wireErrors.ok)
+  else if (typeof reading !== 'object') return
+  else if (opcode === opcodes.getData) writeGetDataResponse(writer, reading.data, reading.stat)
+  else writeStat(writer, reading.stat)
 }
 
 function watching(

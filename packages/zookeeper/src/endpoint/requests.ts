@@ -207,6 +207,7 @@ function watchesAsked(session: SessionId, removes: boolean, reader: JuteReader):
   const watches = watchesOf(watcherType)
   return {
     type: 'watches',
+    removal: removes ? { path, removes: watches } : null,
     event: (call) => ({ type: 'wire-watches-asked', session, call, path, watches, removes }),
   }
 }
@@ -227,6 +228,7 @@ function watchesRestored(
   }
   return {
     type: 'watches',
+    removal: null,
     event: (call) => ({ type: 'wire-watches-restored', session, call, restoration }),
   }
 }

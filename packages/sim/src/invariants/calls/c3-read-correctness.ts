@@ -33,7 +33,7 @@ export class ReadCorrectness implements Invariant {
     for (const [index, path] of paths.entries()) {
       const reading = item.readings[index]
       // The access tests decide who may read.
-      if (reading === 'forbidden') continue
+      if (reading === 'forbidden' || typeof reading === 'boolean') continue
       const known = this.#observed.model.tree.at(path, item.zxid - 1)
       const isRight =
         known === null || reading === undefined
