@@ -188,6 +188,7 @@ const messages: { readonly [T in Message['type']]: Arbitrary<Of<T>> } = {
       .map(([counter, size]) => samplePage(counter, size)),
   }),
   ack: message('ack', { upTo: zxid }),
+  'leader-ack': message('leader-ack', { upTo: zxid }),
   commit: message('commit', { upTo: zxid, digest: fc.string({ maxLength: 64 }) }),
   requests: message('requests', { requests: fc.array(forwarded, { maxLength: 12 }) }),
   'session-requests': message('session-requests', {

@@ -15,6 +15,7 @@ import { reapingMutants } from './catalogue/reaping.ts'
 import { recipeMutants } from './catalogue/recipes.ts'
 import { capacityMutants } from './catalogue/capacity.ts'
 import { sharedDataMutants } from './catalogue/shared-data.ts'
+import { shortcutMutants } from './catalogue/shortcuts.ts'
 import { stateMutants } from './catalogue/state.ts'
 import { toldMutants } from './catalogue/told.ts'
 import type { Mutant } from './mutant.ts'
@@ -39,6 +40,7 @@ export const allMutants: readonly Mutant[] = [
   ...jobMutants,
   ...sharedDataMutants,
   ...endingMutants,
+  ...shortcutMutants,
   ...planMutants,
   ...accessMutants,
   ...checkerMutants,

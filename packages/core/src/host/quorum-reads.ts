@@ -2,7 +2,8 @@
  * Linearizable reads and `sync()`, on the peer that hosts the session:
  *
  *   1. The host sends the leader one read index request for all waiting callers.
- *   2. The leader confirms in a quorum round that it still leads, and replies with its last committed zxid.
+ *   2. The leader confirms in a quorum round that it still leads, and replies with the last zxid that any peer can
+ *      have committed.
  *   3. The host answers the callers once it has applied that zxid.
  *
  * The leader's half is leader/read-index-queue.ts.

@@ -238,9 +238,9 @@ export class RequestProcessor {
     this.#readIndexes.forget(peer)
   }
 
-  /** The last committed zxid. This peer may not have applied it yet. */
-  get lastCommitted(): Zxid {
-    return this.#agreement.lastCommitted
+  /** See `Agreement`. */
+  get readIndex(): Zxid {
+    return this.#agreement.readIndex
   }
 
   /** Drafts the page after `previous`. Returns `null` if there is nothing to propose. */

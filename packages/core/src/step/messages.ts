@@ -83,7 +83,7 @@ export type LivenessMessage =
     }
   /** Host to leader: asks for a quorum round, for linearizable reads and `sync`. */
   | { readonly type: 'sync-request'; readonly epoch: number; readonly sync: number }
-  /** Leader to host: a quorum has confirmed the leader, and everything up to `upTo` was committed then. */
+  /** Leader to host: a quorum has confirmed the leader, and nothing after `upTo` was committed then. */
   | {
       readonly type: 'sync-reply'
       readonly epoch: number
@@ -184,6 +184,11 @@ export type DataMessage =
    * the leader's state there; otherwise it is empty.
    */
   | { readonly type: 'commit'; readonly upTo: Zxid; readonly digest: string }
+  /**
+   * Leader to follower: everything up to `upTo` is durable in my log, and the two of us are a quorum. So it is committed
+   * as soon as it is durable in yours. Peers with a version of the protocol before 5 do not receive it.
+   */
+  | { readonly type: 'leader-ack'; readonly upTo: Zxid }
   /** Host to leader: writes, in the order of their request ids. */
   | { readonly type: 'requests'; readonly requests: readonly ForwardedRequest[] }
   /** Host to leader: requests for new sessions. */

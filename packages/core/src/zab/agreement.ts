@@ -7,8 +7,8 @@ import type { Member } from '../ensemble/configuration.ts'
 import type { Zxid } from '../zxid.ts'
 
 export interface Agreement {
-  /** The end of the last committed page. This peer may not have applied it yet. */
-  readonly lastCommitted: Zxid
+  /** No peer has committed a page after this zxid. This peer may not have committed or applied it yet. */
+  readonly readIndex: Zxid
   /** Returns the number of the next round, which begins after all that has happened so far. */
   nextRound(): number
   /** Asks for a round at once, or right after the running one, and returns its number. */

@@ -7,12 +7,17 @@
  *   leader     quorum reached       → COMMIT to every synced learner: together with the next
  *                                     PROPOSAL if the next step sends one, otherwise alone
  *
+ * A follower that waits for its own writes need not wait for that round trip, if it is a quorum together with the leader:
+ *
+ *   leader     log synced up to it  → LEADER-ACK to that follower
+ *   follower   log synced up to it  → commits
+ *
  * Nothing here looks inside a page. Invariants: Z5, pages are sent in zxid order, without gaps; Z9,
  * a page is committed only when a quorum has it durably, and commits are sent in page order.
  */
 import { assert } from '../assert.ts'
 import type { PeerId } from '../ids.ts'
-import type { Zxid } from '../zxid.ts'
+import { zeroZxid, type Zxid } from '../zxid.ts'
 import type { Learner } from './learner.ts'
 import type { ZabState } from './state.ts'
 
@@ -30,6 +35,8 @@ export class Broadcast {
   #unannounced: 'no' | 'new' | 'due' = 'no'
   /** When a commit carries the digest again (D1). */
   #nextDigestMs = 0
+  /** The highest zxid that a LEADER-ACK has named. */
+  #leaderAckedUpTo = zeroZxid
 
   constructor(state: ZabState, learners: ReadonlyMap<PeerId, Learner>) {
     this.#state = state
@@ -39,6 +46,11 @@ export class Broadcast {
   /** Number of pages that are proposed but not committed. */
   get outstandingCount(): number {
     return this.#outstanding.length
+  }
+
+  /** No peer has committed a page after this one. A follower can be ahead of its leader (C7). */
+  get readIndex(): Zxid {
+    return Math.max(this.#state.lastCommitted, this.#leaderAckedUpTo) as Zxid
   }
 
   /** Notes that the log of a voter that counts is durable up to `upTo`. */
@@ -65,6 +77,22 @@ export class Broadcast {
     while ((this.#outstanding[0] ?? Infinity) <= reached) this.#outstanding.shift()
     if (this.#unannounced === 'no') this.#unannounced = 'new'
     if (this.#state.quorum !== quorum) this.advanceCommit()
+  }
+
+  /** Sends LEADER-ACK to the followers that wait for pages which are durable here, but not committed. */
+  acknowledge(): void {
+    const { id, configurations, quorum, lastCommitted } = this.#state
+    const upTo = (this.#positions.get(id) ?? 0) as Zxid
+    // Only the leader commits a configuration (Z18).
+    if (upTo <= lastCommitted || configurations.before !== null) return
+    for (const learner of this.#learners.values()) {
+      const known = Math.max(lastCommitted, learner.leaderAckedUpTo)
+      if (learner.awaitsUpTo <= known || upTo <= known || learner.stage !== 'synced') continue
+      if (!quorum.includes([id, learner.peer])) continue
+      learner.leaderAckedUpTo = upTo
+      this.#leaderAckedUpTo = upTo
+      this.#state.send(learner.peer, { type: 'leader-ack', upTo })
+    }
   }
 
   /**
@@ -125,8 +153,11 @@ export class Broadcast {
       this.#state.append({ type: 'page', page })
       this.#outstanding.push(page.last)
       const proposal = { type: 'proposal', page } as const
-      for (const { peer, sync } of this.#learners.values()) {
+      for (const learner of this.#learners.values()) {
+        const { peer, sync } = learner
         if (sync?.enrolled === true) this.#state.send(peer, proposal)
+        if (learner.hasNewRequests) learner.awaitsUpTo = page.last
+        learner.hasNewRequests = false
       }
     }
   }

@@ -3,7 +3,7 @@
  *
  *   DISCOVERY         FOLLOWERINFO → , ← LEADERINFO, epoch durable, ACKEPOCH →
  *   SYNCHRONIZATION   ← DIFF | TRUNC | SNAP, ← pages, ← NEWLEADER, history and epoch durable, ACK-LD →
- *   BROADCAST         ← UPTODATE, then ← PROPOSAL, durable, ACK →, ← COMMIT
+ *   BROADCAST         ← UPTODATE, then ← PROPOSAL, durable, ACK →, ← COMMIT or LEADER-ACK
  *
  * The leader's side is in leading.ts. The conversation ends with its link, or with the first
  * message that does not fit. Then the peer goes back to election.
@@ -47,6 +47,8 @@ export class Following {
   /** The commit that UPTODATE named. The peer is synced once it has applied that. */
   #upToDateAt: Zxid | null = null
   #lastAcked = 0
+  /** What the last LEADER-ACK has named. */
+  #leaderAckedUpTo = 0
   #lastHeardMs: number
   #leaderProgress = 0
   #ownProgress = 0
@@ -121,6 +123,7 @@ export class Following {
     if (this.#phase !== 'broadcast') this.#progress()
     while ((this.#waiting[0]?.seq ?? Infinity) <= seq) this.#waiting.shift()?.then()
     this.#ackDurable()
+    this.#commitEarly()
   }
 
   endStep(): void {
@@ -161,6 +164,9 @@ export class Following {
         return
       case 'commit':
         this.#onCommit(message)
+        return
+      case 'leader-ack':
+        this.#onLeaderAck(message)
         return
       case 'sync-reply':
         if (this.#phase === 'broadcast' && message.epoch === this.#epoch) {
@@ -363,6 +369,21 @@ export class Following {
   #onCommit({ upTo, digest }: Received<'commit'>): void {
     if (this.#phase !== 'broadcast') this.#progress()
     this.#commit(upTo, digest)
+  }
+
+  #onLeaderAck({ upTo }: Received<'leader-ack'>): void {
+    if (this.#upToDateAt === null) {
+      this.#end('Z14: LEADER-ACK before UPTODATE')
+      return
+    }
+    this.#leaderAckedUpTo = upTo
+    this.#commitEarly()
+  }
+
+  /** Commits what is durable both here and at the leader (Z9). */
+  #commitEarly(): void {
+    const upTo = Math.min(this.#leaderAckedUpTo, this.#state.history.durable.last) as Zxid
+    if (upTo > this.#state.lastCommitted && this.#ended === null) this.#commit(upTo, '')
   }
 
   #commit(upTo: Zxid, digest: string): void {

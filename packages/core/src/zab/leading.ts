@@ -88,6 +88,11 @@ export class Leading {
     return pinned
   }
 
+  /** See `Agreement`. */
+  get readIndex(): Zxid {
+    return this.#broadcast.readIndex
+  }
+
   nextRound(): number {
     return this.#heartbeat.nextRound
   }
@@ -189,6 +194,7 @@ export class Leading {
     this.#maybeEstablish()
     if (this.#phase !== 'broadcast') return
     this.#broadcast.advanceCommit()
+    this.#broadcast.acknowledge()
     this.#broadcast.propose()
     if (this.#heartbeat.endStep(this.epoch)) {
       machine.onRoundConfirmed(this.#heartbeat.confirmedRound)
@@ -264,6 +270,7 @@ export class Leading {
       case 'up-to-date':
       case 'proposal':
       case 'commit':
+      case 'leader-ack':
       case 'goodbye':
       case 'ping':
       case 'sync-reply':
@@ -277,6 +284,7 @@ export class Leading {
   ): string | null {
     const { machine } = this.#state
     if (learner.stage !== 'synced') return `Z14: ${message.type} before UPTODATE`
+    learner.hasNewRequests ||= message.type === 'requests'
     if (message.type === 'requests') return machine.onRequests(learner.peer, message.requests)
     const { peer } = learner
     if (message.type === 'session-requests') machine.onSessionRequests(peer, message.requests)

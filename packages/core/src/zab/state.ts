@@ -371,7 +371,12 @@ export class ZabState {
    * a reason if `upTo` is no page end of this history (Z15), otherwise `null`.
    */
   commit(upTo: Zxid, digest: string): string | null {
-    if (upTo <= this.lastCommitted) return null
+    if (upTo <= this.lastCommitted) {
+      // A follower that has committed early still compares its state.
+      if (digest !== '' && upTo === this.lastCommitted) this.#expectedDigest = { at: upTo, digest }
+      this.#compareDigest()
+      return null
+    }
     if (this.history.find(upTo) === undefined) {
       return `Z15: ${formatZxid(upTo)} is committed, but is no page end of this log`
     }

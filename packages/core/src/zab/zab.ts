@@ -93,8 +93,8 @@ export class Zab implements Agreement {
     return `${reason}; no member by version ${String(configuration.version)} of the configuration`
   }
 
-  get lastCommitted(): Zxid {
-    return this.#state.lastCommitted
+  get readIndex(): Zxid {
+    return this.#phase instanceof Leading ? this.#phase.readIndex : this.#state.lastCommitted
   }
 
   nextRound(): number {

@@ -67,7 +67,7 @@ describe('quorum reads', () => {
     peers.step(leader)
     peers.propose()
     peers.committed = peers.history.length
-    leader.agreement.lastCommitted = peers.end.last
+    leader.agreement.readIndex = peers.end.last
 
     sync(peers, 1, own, 2)
     peers.confirmRound()

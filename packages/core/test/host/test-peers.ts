@@ -29,7 +29,7 @@ import { KeptPages } from '../state/kept-pages.ts'
 import { password } from '../leader/requests.ts'
 
 class TestAgreement implements Agreement {
-  lastCommitted = 0 as Zxid
+  readIndex = 0 as Zxid
   begun = 0
   nextRound(): number {
     return this.begun + 1
@@ -206,7 +206,7 @@ export class TestPeers {
   commit(count = Infinity): void {
     const upTo = Math.min(this.history.length, this.committed + count)
     this.committed = upTo
-    for (const { agreement } of this.peers) agreement.lastCommitted = this.committedEnd.last
+    for (const { agreement } of this.peers) agreement.readIndex = this.committedEnd.last
     if (this.leader !== null) this.apply(this.leader)
   }
 

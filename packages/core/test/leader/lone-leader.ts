@@ -46,7 +46,7 @@ export class LoneLeader {
     this.end = replica.end
     const { rounds } = this
     const agreement = {
-      lastCommitted: 0 as Zxid,
+      readIndex: 0 as Zxid,
       nextRound: () => rounds.last + 1,
       requestRound: () => rounds.last + 1,
       hasSyncedQuorum: (members: readonly Member[]) => this.isSynced(members),

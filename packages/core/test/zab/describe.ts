@@ -38,6 +38,7 @@ export function describeMessage(message: Message): string {
     case 'ack':
     case 'diff-ack':
     case 'ack-new-leader':
+    case 'leader-ack':
     case 'commit':
       return `${message.type} ${formatZxid(message.upTo)}`
     case 'new-leader':

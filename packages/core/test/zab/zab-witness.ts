@@ -113,6 +113,7 @@ export class ZabWitness implements Witness {
         check(disk.currentEpoch === message.epoch, 'Z12: ACK-LD before currentEpoch is durable')
         check(disk.end.last >= message.upTo, 'Z12: ACK-LD before the history is durable')
         return
+      case 'leader-ack':
       case 'ack':
         check(disk.end.last >= message.upTo, 'Z12: an ACK of what is not durable')
         return

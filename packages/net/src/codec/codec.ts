@@ -81,7 +81,7 @@ export class Codec {
         pieces.push(...this.#encodeBulk(message))
       } else if (message.type === 'goodbye' && version < 2) {
         batch.add({ type: 'goodbye' })
-      } else {
+      } else if (message.type !== 'leader-ack' || version >= 5) {
         batch.add(message)
       }
     }

@@ -236,6 +236,11 @@ const shapes: { readonly [T in TupleMessage['type']]: Shape<Extract<TupleMessage
         digest: tuple.string('digest', maxDigestLength),
       }),
     },
+    'leader-ack': {
+      number: 33,
+      write: (m) => [m.upTo],
+      read: (tuple) => ({ type: 'leader-ack', upTo: tuple.zxid('upTo') }),
+    },
     requests: {
       number: 28,
       write: (m) => writeForwardedRequests(m.requests),

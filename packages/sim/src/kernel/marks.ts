@@ -45,6 +45,7 @@ export const marks = [
   'store-healed',
   'counter-ran-out',
   'goodbye',
+  'leader-ack',
   'session-expired',
   'session-expired-in-later-epoch',
   'session-closed',

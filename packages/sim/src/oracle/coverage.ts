@@ -215,8 +215,9 @@ export class Coverage implements Invariant {
         if ((this.#unannounced.get(from.id) ?? Infinity) <= message.upTo)
           this.#unannounced.delete(from.id)
         break
+      case 'leader-ack':
       case 'goodbye':
-        this.reach('goodbye')
+        this.reach(message.type)
         break
       default:
         break

@@ -336,7 +336,7 @@ export const ownMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/peer/request-router.ts`,
-        from: 'const upTo = processor.lastCommitted',
+        from: 'const upTo = processor.readIndex',
         to: 'const upTo = this.#replica.end.last',
       },
     ],

@@ -145,7 +145,7 @@ export const stateMutants: readonly Mutant[] = [
       {
         file: `${core}/peer/request-router.ts`,
         from: 'if (upstream instanceof RequestProcessor) upstream.receiveReadIndex(this.#hosting.id, sync)',
-        to: 'if (upstream instanceof RequestProcessor) this.onSyncReply(sync, upstream.lastCommitted)',
+        to: 'if (upstream instanceof RequestProcessor) this.onSyncReply(sync, upstream.readIndex)',
       },
     ],
     found: scenario('deposed-leaders', 20, 20),

@@ -44,6 +44,7 @@ export class CommitMatch implements Invariant {
       case 'new-leader':
         this.#demandSent(link, message.end, message.end === this.#sentUpTo.get(link), 'NEWLEADER')
         break
+      case 'leader-ack':
       case 'commit': {
         const sent = this.#sentUpTo.get(link) ?? 0
         this.#demandSent(link, message.upTo, message.upTo <= sent, 'COMMIT')

@@ -1,9 +1,9 @@
 /**
  * Z3: the committed histories of two peers are equal, as far as both go. Each page that a peer
- * commits is in the committed log, with the same zxid and CRC, or extends that log. Only a leader
- * extends it: the others commit what their leader has committed.
+ * commits is in the committed log, with the same zxid and CRC, or extends that log. A follower extends it only
+ * as far as a LEADER-ACK allows; otherwise it commits what its leader has committed.
  */
-import { formatZxid, type Page } from '@conclave/core/internal'
+import { formatZxid, type Message, type Page, type PeerId } from '@conclave/core/internal'
 import type { Invariant, Observed, ObservedPeer, Step } from '../../observed/observation.ts'
 import { demand } from '../../kernel/violation.ts'
 
@@ -12,6 +12,8 @@ export class PrefixConsistency implements Invariant {
   readonly #observed: Observed
   /** True if the present step extends the committed log. */
   #isFirst = false
+  /** What the last LEADER-ACK to each peer has named. */
+  readonly #allowed = new Map<PeerId, number>()
 
   constructor(observed: Observed) {
     this.#observed = observed
@@ -20,7 +22,9 @@ export class PrefixConsistency implements Invariant {
   onStep({ peer, before, after }: Step): void {
     if (after.lastCommitted === before.lastCommitted) return
     demand(
-      !this.#isFirst || before.standing.role === 'leader',
+      !this.#isFirst ||
+        before.standing.role === 'leader' ||
+        after.lastCommitted <= (this.#allowed.get(peer.id) ?? 0),
       this.id,
       () => `peer ${peer.id} commits ${formatZxid(after.lastCommitted)} before its leader does`,
     )
@@ -39,6 +43,11 @@ export class PrefixConsistency implements Invariant {
       this.id,
       () => `peer ${peer.id} commits up to ${formatZxid(after.lastCommitted)}, where no page ends`,
     )
+  }
+
+  onSend(_from: ObservedPeer, to: PeerId, message: Message): void {
+    if (message.type !== 'leader-ack') return
+    this.#allowed.set(to, Math.max(message.upTo, this.#allowed.get(to) ?? 0))
   }
 
   /** Called before `onStep` of the same step. */
