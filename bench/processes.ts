@@ -19,10 +19,13 @@ export async function benchLaunch(
   script: string,
   nodeArgs: readonly string[] = [],
 ): Promise<Launch> {
+  return launchOf(await asOneFile(`bench/${script}`), nodeArgs)
+}
+
+/** The same for a program that is bundled already. */
+export function launchOf(program: URL, nodeArgs: readonly string[] = []): Launch {
   // Without source maps: both threads would hold that of the whole bundle, which is no memory of Conclave.
-  const command = nodeCommand(await asOneFile(`bench/${script}`)).filter(
-    (word) => word !== '--enable-source-maps',
-  )
+  const command = nodeCommand(program).filter((word) => word !== '--enable-source-maps')
   command.splice(-1, 0, ...nodeArgs)
   // With `BENCH_DIR`, its files are deleted with ours.
   return { command, env: { ...process.env, BENCH_DIR: benchDirectory() }, deadlineMs: Infinity }

@@ -20,6 +20,7 @@ import { stub } from './systems/stub.ts'
 import { MissingProgram, type System } from './systems/system.ts'
 import { headOf, textOf } from './report/table.ts'
 import { findZooKeeper } from './systems/zookeeper.ts'
+import { modelThreeZones } from './zones/three-zones.ts'
 
 /** Returns the systems that can be started here, and says why one is left out. */
 async function findSystems(without: readonly string[]): Promise<readonly System[]> {
@@ -84,11 +85,12 @@ process.once('exit', () =>
 )
 
 const options = compareOptions()
+if (options.zones) modelThreeZones()
 const earlier =
   options.from === undefined ? {} : (JSON.parse(readFileSync(options.from, 'utf8')) as Results)
 const results = { ...earlier }
 for (const [kind, lines, measure] of [
-  ['recipes', recipeLines, compareRecipes],
+  [options.zones ? 'zones' : 'recipes', recipeLines, compareRecipes],
   ['requests', groups.flatMap((group) => group.lines), compare],
 ] as const) {
   if (!lines.some(({ name }) => options.names.includes(name))) continue

@@ -8,6 +8,12 @@ export interface CompareOptions extends LineOptions {
   readonly names: readonly string[]
   /** The systems that are not started. */
   readonly without: readonly string[]
+  /** Whether the last release is measured, too. */
+  readonly released: boolean
+  /** Whether round trips and durable writes take as long as between three zones. */
+  readonly zones: boolean
+  /** For how long each system makes a kind of call before that is measured. */
+  readonly warmUpSeconds: number
   /** The folder for the results. */
   readonly out: string
   /** A file with earlier results, which stay unless they are measured again. */
@@ -25,15 +31,21 @@ export function compareOptions(): CompareOptions {
       docs: { type: 'boolean', default: false },
       from: { type: 'string' },
       out: { type: 'string', default: 'bench/results' },
+      released: { type: 'boolean', default: false },
       rounds: { type: 'string', default: '5' },
       seconds: { type: 'string', default: '2' },
+      'warm-up': { type: 'string', default: '15' },
+      zones: { type: 'boolean', default: false },
       without: { type: 'string', multiple: true, default: [] },
     },
   })
   const rounds = Number(values.rounds)
   const seconds = Number(values.seconds)
-  if (!(seconds > 0) || !(Number.isInteger(rounds) && rounds > 0)) {
-    throw new Error('--seconds must be a number above 0, --rounds a whole number above 0')
+  const warmUpSeconds = Number(values['warm-up'])
+  if (!(seconds > 0 && warmUpSeconds > 0) || !(Number.isInteger(rounds) && rounds > 0)) {
+    throw new Error(
+      '--seconds and --warm-up must be numbers above 0, --rounds a whole number above 0',
+    )
   }
   const ofRecipes = recipeLines.map(({ name }) => name)
   const lines = [
@@ -51,6 +63,11 @@ export function compareOptions(): CompareOptions {
   const usual = lines.filter(({ isSlow }) => !isSlow).map(({ name }) => name)
   const unnamed = values.all ? known : values.from === undefined ? usual : []
   const names = named.length > 0 ? named : unnamed
-  const { without, out, from, docs } = values
-  return { names, rounds, seconds, without, out, from, docs }
+  const { out, from, docs, released, zones } = values
+  if (zones && names.some((name) => !ofRecipes.includes(name))) {
+    throw new Error('--zones needs lines of the recipes, such as lock-1')
+  }
+  // Programs in Go do not call libc, so nothing would delay etcd.
+  const without = zones ? [...values.without, 'etcd'] : values.without
+  return { names, rounds, seconds, warmUpSeconds, without, out, from, docs, released, zones }
 }

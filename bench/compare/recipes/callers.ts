@@ -8,9 +8,13 @@ import type { Turn } from '../load/requests.ts'
  *   own, or the same for all
  * - `lock-signal`: as `lock-new`, but the function reads its abort signal
  * - `try-lock`, `once`: with a new name each time
+ * - `try-refused`, `once-done`: with a lock that is held, and a key that has run
  * - `counter`: adds to one counter, which it names each time
  * - `set`: writes the caller's own key
  * - `announce`: writes the time into a shared value
+ * - `publish`, `publish-time`: publishes 100 B or the time in a topic, to which all processes subscribe
+ * - `map-get`, `map-set`: with the caller's own key
+ * - `limit-allowed`, `limit-refused`: asks a limiter, with the caller's own key or one that is used up
  */
 export type Call =
   | 'lock-new'
@@ -22,6 +26,14 @@ export type Call =
   | 'counter'
   | 'set'
   | 'announce'
+  | 'try-refused'
+  | 'once-done'
+  | 'publish'
+  | 'publish-time'
+  | 'map-get'
+  | 'map-set'
+  | 'limit-allowed'
+  | 'limit-refused'
 
 export type CallersRequest =
   /** Answers with a `Turn`. */
@@ -31,11 +43,14 @@ export type CallersRequest =
       readonly outstanding: number
       readonly seconds: number
     }
-  /** Answers with the percentiles of the time from `announce` until it was seen here, since the last such request. */
+  /** Answers with the percentiles of the time from `announce` or `publish-time` until it was seen here, since the last such request. */
   | { readonly type: 'seen' }
 
 /** Makes one call with this name. It may give up after `endMs` of `performance.now()`, when nothing counts any more. */
 export type Calls = Partial<Record<Call, (name: string, endMs: number) => Promise<unknown>>>
+
+const withNewNames: readonly Call[] = ['lock-new', 'lock-signal', 'try-lock', 'once']
+const withOwnName: readonly Call[] = ['lock-reused', 'set', 'map-get', 'map-set', 'limit-allowed']
 
 let nameCount = 0
 let delays = new Latencies()
@@ -57,10 +72,12 @@ export function answerCallers(request: CallersRequest, calls: Calls): unknown {
   return seen
 }
 
-function nameFor(operation: Call, caller: number): string {
-  if (operation === 'lock-reused' || operation === 'set') return `own-${process.pid}-${caller}`
-  if (operation === 'lock-contended' || operation === 'counter') return 'shared'
-  return `invoice-${process.pid}-${(nameCount += 1)}`
+/** Returns the names of one caller. */
+function namesOf(operation: Call, caller: number): () => string {
+  const own = `own-${process.pid}-${caller}`
+  if (withOwnName.includes(operation)) return () => own
+  if (withNewNames.includes(operation)) return () => `invoice-${process.pid}-${(nameCount += 1)}`
+  return () => 'shared'
 }
 
 async function run(
@@ -73,14 +90,18 @@ async function run(
   const warmMs = performance.now() + seconds * 100
   const endMs = warmMs + seconds * 1_000
   let answers = 0
+  let count = 0
   const repeat = async (_: unknown, caller: number): Promise<void> => {
+    const nextName = namesOf(operation, caller)
     for (let nowMs = performance.now(); nowMs < endMs; answers += 1) {
       const begunMs = nowMs
-      await call(nameFor(operation, caller), endMs)
+      await call(nextName(), endMs)
       nowMs = performance.now()
-      if (nowMs >= warmMs && nowMs < endMs) latencies.add(nowMs - begunMs)
+      if (nowMs >= warmMs && nowMs < endMs) count += 1
+      // Also a call that outlasts the round: it may have starved.
+      if (nowMs >= warmMs) latencies.add(nowMs - begunMs)
     }
   }
   await Promise.all(Array.from({ length: outstanding }, repeat))
-  return { perSecond: latencies.count / seconds, ...latencies.percentiles(), errors: 0, answers }
+  return { perSecond: count / seconds, ...latencies.percentiles(), errors: 0, answers }
 }

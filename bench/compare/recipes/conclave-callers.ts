@@ -1,4 +1,4 @@
-/** A service that calls the recipes of Conclave: on its own peer, on the peer of another process, or over `zk://`. */
+/** A service that calls the recipes of Conclave: with `share()`, with `open()`, or over `zk://`. */
 import { connect, open, share, type OpenOptions } from 'conclave'
 import { join, type SessionSource } from 'conclave/recipes'
 import { answerRequests } from '../../../test/support/processes/ipc.ts'
@@ -30,6 +30,9 @@ async function callsOf(source: SessionSource, path: string): Promise<Calls> {
     for await (const announcedMs of announced.changes()) if (announcedMs > 0) onSeen(announcedMs)
   })()
   const created = new Set<string>()
+  const held = `held-${String(process.pid)}`
+  await app.acquire(held)
+  await app.once('shared', () => 1)
   const lock = (name: string): Promise<unknown> => app.lock(name, () => 1)
   return {
     'lock-new': lock,
@@ -38,6 +41,8 @@ async function callsOf(source: SessionSource, path: string): Promise<Calls> {
     'lock-signal': (name) => app.lock(name, ({ signal }) => signal.aborted),
     'try-lock': (name) => app.tryLock(name, () => 1),
     once: (name) => app.once(name, () => 1, { keepMs: 5_000 }),
+    'try-refused': () => app.tryLock(held, () => 1),
+    'once-done': (name) => app.once(name, () => 1),
     counter: (name) => app.counter(name).add(),
     set(name) {
       if (created.has(name)) return session.set(`${path}/${name}`, value)

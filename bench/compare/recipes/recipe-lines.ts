@@ -2,6 +2,7 @@
 import type { Turn } from '../load/requests.ts'
 import type { Unit } from '../report/rows.ts'
 import type { Call } from './callers.ts'
+import type { Shape } from './rivals.ts'
 
 /** One row of a line, from the turns of all processes. */
 interface Figure {
@@ -10,11 +11,9 @@ interface Figure {
   readonly of: (turns: readonly Turn[]) => number
 }
 
-export interface RecipeLine {
+export interface RecipeLine extends Shape {
   readonly name: string
   readonly title: string
-  readonly operation: Call
-  readonly callers: number
   readonly figures: readonly Figure[]
 }
 
@@ -35,21 +34,46 @@ function line(
   name: string,
   title: string,
   operation: Call,
-  callers: number,
+  [processes, callers]: readonly [Shape['processes'], number],
   figures = [rate],
 ): RecipeLine {
-  return { name, title, operation, callers, figures }
+  return { name, title, operation, processes, callers, figures }
 }
 
-export const recipeLines: readonly RecipeLine[] = [
-  line('lock', 'lock, new names', 'lock-new', 32),
-  line('lock-1', 'lock, new names', 'lock-new', 1),
-  line('lock-signal', 'lock that reads its signal', 'lock-signal', 32),
-  line('lock-reused', 'lock, reused names', 'lock-reused', 32),
-  line('lock-contended', 'lock, one name', 'lock-contended', 32, [rate, p99]),
-  line('try-lock', 'tryLock, new names', 'try-lock', 32),
-  line('app-set', 'set 100 B', 'set', 32),
-  line('counter', 'counter by name', 'counter', 32, [rate, p99]),
-  line('value', 'changed value is seen', 'announce', 1, [p50, p99]),
-  line('once', 'once, new keys', 'once', 32),
+const one = [1, 1] as const
+const many = [3, 32] as const
+
+/** Lines of a group use the same code, so they share a warm-up: that of their first line. */
+export const recipeGroups: readonly (readonly RecipeLine[])[] = [
+  [
+    line('lock', 'lock, new names', 'lock-new', many),
+    line('lock-1', 'lock, new names', 'lock-new', one),
+    line('lock-signal', 'lock that reads its signal', 'lock-signal', many),
+    line('lock-reused', 'lock, reused names', 'lock-reused', many),
+    line('lock-contended', 'lock, one name', 'lock-contended', many, [rate, p99]),
+    line('lock-alternating', 'lock, one name', 'lock-contended', [3, 1]),
+    line('try-lock', 'tryLock, new names', 'try-lock', many),
+    line('try-refused', 'tryLock, refused', 'try-refused', many),
+    line('once', 'once, new keys', 'once', many),
+    line('once-done', 'once, finished', 'once-done', many),
+    line('app-set', 'set 100 B', 'set', many, [rate, p99]),
+    line('counter', 'counter by name', 'counter', many, [rate, p99]),
+    line('value', 'changed value is seen', 'announce', one, [p50, p99]),
+  ],
+  [
+    line('topic', 'topic, 100 B', 'publish', [3, 500]),
+    line('topic-32', 'topic, 100 B', 'publish', many),
+    line('topic-1', 'message is received', 'publish-time', one, [p50, p99]),
+  ],
+  [
+    line('map-set', 'map, set 100 B', 'map-set', many),
+    line('map-get', 'map, get 100 B', 'map-get', many),
+    line('limiter', 'limiter, allowed', 'limit-allowed', many, [rate, p50]),
+    line('limiter-refused', 'limiter, refused', 'limit-refused', many),
+  ],
 ]
+
+/** The first locks of processes that have just started: one round, without a warm-up. */
+export const coldLine = line('lock-cold', 'lock, cold start', 'lock-new', many)
+
+export const recipeLines: readonly RecipeLine[] = [coldLine, ...recipeGroups.flat()]

@@ -11,6 +11,11 @@ export type RedisRequest =
 /** As long as the default timeout of a session. */
 const lockMs = 10_000
 const value = Buffer.alloc(100)
+const message = 'x'.repeat(100)
+/** What most limiters for Redis run. */
+const fixedWindow = `local count = redis.call('INCR', KEYS[1])
+if count == 1 then redis.call('PEXPIRE', KEYS[1], 60000) end
+return {count, redis.call('PTTL', KEYS[1])}`
 let calls: Calls = {}
 
 answerRequests(async (request: RedisRequest): Promise<unknown> => {
@@ -28,8 +33,15 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
     return undefined
   }
   const [redis] = servers as [Redis]
-  const subscriber = redis.duplicate().on('message', (_, text) => onSeen(Number(text)))
-  await subscriber.subscribe('announced')
+  const subscriber = redis.duplicate().on('message', (channel, text) => {
+    if (channel === 'announced') onSeen(Number(text))
+  })
+  await subscriber.subscribe('announced', 'messages')
+  const held = `held-${String(process.pid)}`
+  await redlock.acquire([`locks/${held}`], 24 * 3_600_000)
+  const script = (await redis.script('LOAD', fixedWindow)) as string
+  const take = (name: string): Promise<unknown> => redis.evalsha(script, 1, `limits/${name}`)
+  const announce = (): Promise<unknown> => redis.publish('announced', String(machineMs()))
   calls = {
     'lock-new': (name) => lock(name),
     'lock-reused': (name) => lock(name),
@@ -41,7 +53,14 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
     'try-lock': (name) => lock(name, { retryCount: 0 }),
     counter: (name) => redis.incr(name),
     set: (name) => redis.set(name, value),
-    announce: () => redis.publish('announced', String(machineMs())),
+    announce,
+    'try-refused': () => lock(held, { retryCount: 0 }).catch(() => undefined),
+    publish: () => redis.publish('messages', message),
+    'publish-time': announce,
+    'map-get': (name) => redis.get(`map/${name}`),
+    'map-set': (name) => redis.set(`map/${name}`, message),
+    'limit-allowed': take,
+    'limit-refused': take,
   }
   return 'ready'
 })

@@ -6,11 +6,13 @@ import { promisify } from 'node:util'
 import { javaCommand } from '../../../test/compat/programs.ts'
 import { modeOf } from '../../../test/support/processes/apache-zookeeper.ts'
 import { Ensemble, type Member } from '../../../test/support/processes/ensemble.ts'
-import { ServiceProcess } from '../../../test/support/processes/service-process.ts'
+import { releasedProgram } from '../../../test/system/acceptance/released-program.ts'
+import { ServiceProcess, type Launch } from '../../../test/support/processes/service-process.ts'
 import { benchDirectory } from '../../harness.ts'
-import { benchLaunch, startScript } from '../../processes.ts'
+import { benchLaunch, launchOf, startScript } from '../../processes.ts'
 import { portsOf } from '../lines/contenders.ts'
 import type { Turn } from '../load/requests.ts'
+import type { CompareOptions } from '../options.ts'
 import { findEtcd } from '../systems/etcd.ts'
 import { requireProgram, type System } from '../systems/system.ts'
 import { findZooKeeper } from '../systems/zookeeper.ts'
@@ -18,9 +20,10 @@ import type { Call } from './callers.ts'
 import type { ConclaveRequest } from './conclave-callers.ts'
 import type { RedisRequest } from './redis-callers.ts'
 
-/** Three processes with this many callers each, or a single caller, who is not at the leader. */
+/** Processes with this many callers each. A single process is not at the leader. */
 export interface Shape {
   readonly operation: Call
+  readonly processes: 1 | 3
   readonly callers: number
 }
 
@@ -29,12 +32,15 @@ export interface Rival {
   readonly name: string
   /** The calls that it has; `undefined` for all. */
   readonly calls?: readonly Call[] | undefined
-  /** Returns the turn of each process. For `announce`, its percentiles are those of the time until another one sees it. */
+  /** Returns the turn of each process. For calls that send the time, its percentiles are those of the time until another one sees it. */
   run(shape: Shape, seconds: number): Promise<readonly Turn[]>
 }
 
 /** Starts a system, and adds what must be ended to `endings`. Throws `MissingProgram`. */
-export type StartRivals = (endings: (() => Promise<unknown>)[]) => Promise<{
+export type StartRivals = (
+  endings: (() => Promise<unknown>)[],
+  options: CompareOptions,
+) => Promise<{
   readonly about: string
   readonly rivals: readonly Rival[]
 }>
@@ -42,6 +48,23 @@ export type StartRivals = (endings: (() => Promise<unknown>)[]) => Promise<{
 type Callers = { ask<T>(request: never): Promise<T> }
 
 const locks: readonly Call[] = ['lock-new', 'lock-reused', 'lock-contended', 'try-lock']
+const sharedData: readonly Call[] = ['counter', 'set', 'announce']
+const realTime: readonly Call[] = [
+  'publish',
+  'publish-time',
+  'map-get',
+  'map-set',
+  'limit-allowed',
+  'limit-refused',
+]
+const ofRelease: readonly Call[] = [
+  ...locks,
+  ...sharedData,
+  'lock-signal',
+  'try-refused',
+  'once',
+  'once-done',
+]
 
 /** Returns a rival with three processes of Node. `ordered` returns them with the leader's first. */
 function nodeRival(
@@ -49,55 +72,67 @@ function nodeRival(
   ordered: () => Promise<readonly Callers[]>,
   calls?: readonly Call[],
 ): Rival {
-  const run: Rival['run'] = async ({ operation, callers }, seconds) => {
+  const run: Rival['run'] = async ({ operation, processes, callers }, seconds) => {
+    const isTimed = operation === 'announce' || operation === 'publish-time'
     const all = await ordered()
     const seen = (): Promise<object> | undefined => all[2]?.ask({ type: 'seen' } as never)
-    if (operation === 'announce') await seen()
+    if (isTimed) await seen()
     const request = { type: 'run', operation, outstanding: callers, seconds } as never
     const turns = await Promise.all(
-      (callers === 1 ? all.slice(1, 2) : all).map((one) => one.ask<Turn>(request)),
+      (processes === 1 ? all.slice(1, 2) : all).map((one) => one.ask<Turn>(request)),
     )
-    const delays = operation === 'announce' ? await seen() : undefined
+    const delays = isTimed ? await seen() : undefined
     return turns.map((turn) => ({ ...turn, ...delays }))
   }
   return { name, calls, run }
 }
 
-/** One ensemble of three services. Three other processes share their peers, and three more connect to them. */
-const startConclave: StartRivals = async (endings) => {
-  const script = 'compare/recipes/conclave-callers.ts'
-  const optionsOf = (member: Member<ConclaveRequest>): Member['options'] & object => {
-    const options = { ...member.options, zookeeper: { port: member.clientPort } }
-    return options
-  }
+const script = 'compare/recipes/conclave-callers.ts'
+
+/** Starts three services with a peer each. Returns their members, with the leader first. */
+async function startServices(
+  type: 'open' | 'share',
+  launch: Launch,
+  endings: (() => Promise<unknown>)[],
+): Promise<() => Promise<readonly Member<ConclaveRequest>[]>> {
   const ensemble = await Ensemble.start<ConclaveRequest>({
     parent: benchDirectory(),
-    launch: () => benchLaunch(script),
-    started: (member) => member.ask({ type: 'open', options: optionsOf(member) }),
+    launch: () => launch,
+    started: (member) =>
+      member.ask({ type, options: { ...member.options, zookeeper: { port: member.clientPort } } }),
     leads: async ({ clientPort }) => (await modeOf(clientPort)) === 'leader',
   })
   endings.push(() => ensemble.end())
-  const leaderFirst = async <T>(all: readonly T[]): Promise<readonly T[]> => {
-    const leader = ensemble.members.indexOf(await ensemble.leader())
-    return [...all.slice(leader), ...all.slice(0, leader)]
+  return async () => {
+    const { members } = ensemble
+    const leader = members.indexOf(await ensemble.leader())
+    return [...members.slice(leader), ...members.slice(0, leader)]
   }
-  const guests = async (
-    requestOf: (member: Member<ConclaveRequest>) => ConclaveRequest,
-  ): Promise<() => Promise<readonly Callers[]>> => {
-    const started: Callers[] = []
-    for (const member of ensemble.members) {
-      const guest = await startScript<ConclaveRequest>(script)
-      endings.push(() => guest.kill())
-      await guest.ask(requestOf(member))
-      started.push(guest)
-    }
-    return () => leaderFirst(started)
+}
+
+/** An ensemble for `share()`, and one for `open()`, to which three more processes connect. */
+const startConclave: StartRivals = async (endings, { released }) => {
+  const launch = await benchLaunch(script)
+  const sharing = await startServices('share', launch, endings)
+  const opening = await startServices('open', launch, endings)
+  const guests = new Map<Callers, Callers>()
+  for (const member of await opening()) {
+    const guest = await startScript<ConclaveRequest>(script)
+    endings.push(() => guest.kill())
+    await guest.ask({ type: 'connect', port: member.clientPort })
+    guests.set(member, guest)
   }
   const rivals = [
-    nodeRival('embedded', () => leaderFirst(ensemble.members.map((member) => member.process))),
-    nodeRival('share()', await guests((one) => ({ type: 'share', options: optionsOf(one) }))),
-    nodeRival('zk://', await guests(({ clientPort }) => ({ type: 'connect', port: clientPort }))),
+    nodeRival('share()', sharing),
+    nodeRival('open()', opening),
+    nodeRival('zk://', async () => (await opening()).map((one) => guests.get(one) as Callers)),
   ]
+  if (released) {
+    const old = launchOf(await releasedProgram(`bench/${script}`, '3cd0727'))
+    for (const type of ['share', 'open'] as const) {
+      rivals.push(nodeRival(`0.2 ${type}()`, await startServices(type, old, endings), ofRelease))
+    }
+  }
   return { about: `Conclave on Node.js ${process.versions.node}`, rivals }
 }
 
@@ -127,17 +162,12 @@ const startRedis: StartRivals = async (endings) => {
   const durable = await start(3, ['--appendonly', 'yes', '--appendfsync', 'always'])
   const inMemory = await start(1, [])
   const { stdout } = await promisify(execFile)('redis-server', ['--version'])
-  const redlock: readonly Call[] = [...locks, 'lock-signal']
+  const redlock: readonly Call[] = [...locks, 'lock-signal', 'try-refused']
   return {
     about: `Redis ${/v=(\S+)/.exec(stdout)?.[1] ?? ''} with Redlock 5`,
     rivals: [
       nodeRival('Redlock', () => Promise.resolve(durable), redlock),
-      nodeRival('Redis', () => Promise.resolve(inMemory), [
-        ...redlock,
-        'counter',
-        'set',
-        'announce',
-      ]),
+      nodeRival('Redis', () => Promise.resolve(inMemory), [...redlock, ...sharedData, ...realTime]),
     ],
   }
 }
@@ -153,8 +183,7 @@ async function startWithLoad(
   const load: Callers & { kill(): Promise<void> } = await system.startLoad()
   endings.push(() => load.kill())
   let connected = 0
-  const run: Rival['run'] = async ({ operation, callers }, seconds) => {
-    const connections = callers === 1 ? 1 : 3
+  const run: Rival['run'] = async ({ operation, processes: connections, callers }, seconds) => {
     if (connections !== connected) {
       const ports = (await portsOf(ensemble)).toReversed()
       await load.ask({ type: 'connect', ports, connections } as never)

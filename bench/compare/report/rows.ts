@@ -24,10 +24,12 @@ export interface Comparison {
   readonly rows: readonly Row[]
 }
 
-/** The two comparisons, as far as they were measured. They have different columns. */
+/** The comparisons, as far as they were measured. They have different columns. */
 export interface Results {
   requests?: Comparison
   recipes?: Comparison
+  /** The recipes with `--zones`. */
+  zones?: Comparison
 }
 
 /** Returns the earlier results with new ones, which replace those with the same title. */
@@ -36,7 +38,8 @@ export function joined(earlier: Comparison | undefined, latest: Comparison): Com
   const rows = new Map(
     [...(earlier?.rows ?? []), ...latest.rows].map((row) => [keyOf(row), row] as const),
   )
-  return { ...latest, rows: [...rows.values()] }
+  const systems = [...new Set([...(earlier?.systems ?? []), ...latest.systems])]
+  return { ...latest, systems, rows: [...rows.values()] }
 }
 
 /** Returns the median of a system's rounds, or `undefined` if it was not measured. */

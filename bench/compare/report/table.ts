@@ -1,8 +1,8 @@
 /** The results as a table: as text for terminals, and in Markdown for the documents. */
 import { format, resultOf, stubName, type Comparison, type Row } from './rows.ts'
 
-const titleWidth = 42
-const cellWidth = 13
+const titleWidth = 46
+const cellWidth = 14
 
 /** Returns the first line of the text. */
 export function headOf(columns: readonly string[]): string {
