@@ -11,6 +11,7 @@
  * Source: ZooKeeper 3.9, DataTree and WatchManager; zookeeper.md, "Watches".
  */
 import type { SessionId } from '../ids.ts'
+import { TransientMap, TransientSet } from '../transient.ts'
 import { AncestorIndex } from '../tree/ancestor-index.ts'
 import { parentOf } from '../tree/path.ts'
 import type { Zxid } from '../zxid.ts'
@@ -126,23 +127,22 @@ export class WireWatches {
 
   onCreated(path: string): readonly WireWatchEvent[] {
     if (this.size === 0) return noEvents
-    const created = this.#data.trigger(path, (session) => ({ session, type: 'created', path }))
-    return [...created, ...this.#onChildrenChanged(path)]
+    return this.#withParent(this.#data.trigger(path, 'created'), path)
   }
 
   onChanged(path: string): readonly WireWatchEvent[] {
     if (this.size === 0) return noEvents
-    return this.#data.trigger(path, (session) => ({ session, type: 'changed', path }))
+    return this.#data.trigger(path, 'changed')
   }
 
   /** A session that is in both tables gets one event for the deletion. */
   onDeleted(path: string): readonly WireWatchEvent[] {
     if (this.size === 0) return noEvents
-    const tell = (session: SessionId): WireWatchEvent => ({ session, type: 'deleted', path })
-    const told = this.#data.trigger(path, tell)
+    const told = this.#data.trigger(path, 'deleted')
+    const more = this.#child.trigger(path, 'deleted')
+    if (more.length === 0) return this.#withParent(told, path)
     const has = new Set(told.map(({ session }) => session))
-    const more = this.#child.trigger(path, tell).filter(({ session }) => !has.has(session))
-    return [...told, ...more, ...this.#onChildrenChanged(path)]
+    return this.#withParent([...told, ...more.filter(({ session }) => !has.has(session))], path)
   }
 
   /**
@@ -182,19 +182,18 @@ export class WireWatches {
     return missed
   }
 
-  #onChildrenChanged(path: string): readonly WireWatchEvent[] {
-    if (path.length === 1) return noEvents
-    const parent = parentOf(path)
-    return this.#child.trigger(parent, (session) => {
-      return { session, type: 'children-changed', path: parent }
-    })
+  /** Adds the events about the list of children that the path is in. */
+  #withParent(events: readonly WireWatchEvent[], path: string): readonly WireWatchEvent[] {
+    if (path.length === 1 || this.#child.size === 0) return events
+    const more = this.#child.trigger(parentOf(path), 'children-changed')
+    return more.length === 0 ? events : [...events, ...more]
   }
 }
 
 /** The watching sessions of each path, with their modes as bits. */
 class ModeTable {
-  readonly #byPath = new Map<string, Map<SessionId, number>>()
-  readonly #bySession = new Map<SessionId, Set<string>>()
+  readonly #byPath = new TransientMap<string, Map<SessionId, number>>()
+  readonly #bySession = new Map<SessionId, TransientSet<string>>()
   /** The paths of recursive watches. */
   readonly #subtrees = new AncestorIndex()
   size = 0
@@ -236,20 +235,24 @@ class ModeTable {
   /**
    * Returns one event for each session that watches the path, or watches an ancestor recursively.
    */
-  trigger(path: string, tell: (session: SessionId) => WireWatchEvent): readonly WireWatchEvent[] {
-    const told = new Map<SessionId, WireWatchEvent>()
+  trigger(path: string, type: WireWatchEvent['type']): readonly WireWatchEvent[] {
+    // Most changes have no watcher.
+    let told: Map<SessionId, WireWatchEvent> | undefined
     const own = this.#byPath.get(path)
     for (const [session, modes] of own ?? []) {
-      told.set(session, tell(session))
+      told ??= new Map()
+      told.set(session, { session, type, path })
       if ((modes & standard) !== 0) this.remove(session, path, standard)
     }
     for (const above of this.#subtrees.upwardsFrom(path)) {
       if (above === path) continue
       for (const [session, modes] of this.#byPath.get(above) ?? []) {
-        if ((modes & recursive) !== 0 && !told.has(session)) told.set(session, tell(session))
+        if ((modes & recursive) === 0 || told?.has(session) === true) continue
+        told ??= new Map()
+        told.set(session, { session, type, path })
       }
     }
-    return told.size === 0 ? noEvents : [...told.values()]
+    return told === undefined ? noEvents : [...told.values()]
   }
 
   #write(session: SessionId, path: string, ofPath: Map<SessionId, number>, modes: number): void {
@@ -275,7 +278,7 @@ class ModeTable {
     this.size += 1
     let paths = this.#bySession.get(session)
     if (paths === undefined) {
-      paths = new Set<string>()
+      paths = new TransientSet<string>()
       this.#bySession.set(session, paths)
     }
     paths.add(path)

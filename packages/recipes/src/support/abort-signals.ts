@@ -2,18 +2,12 @@
  * Abort signals of recipes: signals that follow others, and waits that end with them. deadline.ts has the limits of a call.
  */
 import { createAskingController, onAbort } from '@conclave/runtime'
-import type { Clock } from './clock.ts'
-
-// Taken now, because a test environment may replace the globals later.
-const { AbortController } = globalThis
+import { startTimer, type Clock } from './clock.ts'
 
 type Callback = () => void
 
 /** What a wait can be cancelled by. */
 export type Abortable = AbortSignal | FollowingSignal
-
-/** The reason with which timers are stopped. Without one, each abort makes a `DOMException` with its stack. */
-const noLongerNeeded = new Error('the timer is no longer needed')
 
 /**
  * Aborts with others, or when `abort` is called. Its `AbortSignal` is only made for those who ask: making and aborting
@@ -116,12 +110,7 @@ export function listen(signal: Abortable, callback: Callback): Callback {
 
 /** Calls back after `ms`, unless `over` aborts or is released first, or the clock of a test ends with its ensemble. */
 export function after(clock: Clock, ms: number, over: FollowingSignal, callback: Callback): void {
-  const timer = new AbortController()
-  clock.sleep(ms, timer.signal).then(
-    () => timer.signal.aborted || callback(),
-    () => undefined,
-  )
-  over.onRelease(() => timer.abort(noLongerNeeded))
+  over.onRelease(startTimer(clock, ms, callback))
 }
 
 /** Settles like the promise. Rejects with the reason of the signal if that aborts first. */

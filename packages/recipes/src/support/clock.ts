@@ -3,6 +3,9 @@
  * that tests can control the time.
  */
 
+// Taken now, because a test environment may replace the globals later.
+const { AbortController } = globalThis
+
 /** A clock with timers. */
 export interface Clock {
   /** The time in ms since 1970. */
@@ -33,6 +36,24 @@ export const systemClock: Clock = {
       if (left <= maxTimerMs) return
     }
   },
+}
+
+/** The reason with which timers are stopped. Without one, each abort makes a `DOMException` with its stack. */
+const noLongerNeeded = new Error('the timer is no longer needed')
+
+/** Calls back after `ms`, unless the returned function is called first, or the clock of a test ends with its ensemble. */
+export function startTimer(clock: Clock, ms: number, callback: () => void): () => void {
+  // Most calls with a timeout end long before it. To abort a `sleep` would cost more than the rest of such a call.
+  if (clock === systemClock && ms <= maxTimerMs) {
+    const handle = setTimeout(callback, ms)
+    return () => clearTimeout(handle)
+  }
+  const stopping = new AbortController()
+  clock.sleep(ms, stopping.signal).then(
+    () => stopping.signal.aborted || callback(),
+    () => undefined,
+  )
+  return () => stopping.abort(noLongerNeeded)
 }
 
 function timer(ms: number, signal?: AbortSignal): Promise<void> {

@@ -10,7 +10,7 @@
  * Servers before 3.6 have no persistent watches, only those that fire once. After the first refusal this
  * client asks for no more of them. Instead, watchers read with a watch, and read again when it fires.
  */
-import { parentOf, type Zxid } from '@conclave/core/internal'
+import { parentOf, TransientMap, type Zxid } from '@conclave/core/internal'
 import {
   addWatchModes,
   eventTypes,
@@ -71,7 +71,7 @@ const eventOf = new Map<number, ZnodeEvent>([
 
 export class ArmedWatches {
   readonly #calls: CallSink
-  readonly #byPath = new Map<string, ArmedPath>()
+  readonly #byPath = new TransientMap<string, ArmedPath>()
   /** False while the connection is broken, and with it all confirmed watches. */
   #areKept = true
   /** True once a server has refused persistent watches. */
@@ -90,8 +90,13 @@ export class ArmedWatches {
     const mode = isRecursive ? addWatchModes.persistentRecursive : addWatchModes.persistent
     let armed = this.#byPath.get(path)
     if (armed === undefined) {
-      const nothing = { asked: undefined, confirmed: undefined, call: undefined, wasAsked: false }
-      armed = { watchers: new Map(), ...nothing }
+      armed = {
+        watchers: new Map(),
+        asked: undefined,
+        confirmed: undefined,
+        call: undefined,
+        wasAsked: false,
+      }
       this.#byPath.set(path, armed)
     }
     const isConfirmed = isReader || covers(armed.confirmed, mode)

@@ -38,6 +38,8 @@ export interface RequestFrame {
 }
 
 const prefixBytes = 4
+/** For the frames of all calls: memory of its own for each costs more than to write it. */
+const writer = new JuteWriter(16 * 1024)
 
 export class ClientCall {
   readonly isWrite: boolean
@@ -58,7 +60,8 @@ export class ClientCall {
     this.isWrite = request.isWrite
     this.isRecent = recentOpcodes.has(request.opcode)
     this.#taker = taker
-    const writer = new JuteWriter(firstBytes)
+    // The last request may have thrown.
+    writer.abandon()
     writer.begin()
     writeRequestHeader(writer, 0, request.opcode)
     request.write(writer)
@@ -111,6 +114,3 @@ export class ClientCall {
     this.#taker = undefined
   }
 }
-
-/** Initial buffer size. Most requests are short. */
-const firstBytes = 256

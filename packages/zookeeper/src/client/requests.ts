@@ -295,30 +295,19 @@ function partOf(operation: Operation): MultiPart {
   }
 }
 
-function createPart({ path, data, mode, sequential, acl }: CreateOperation): MultiPart & {
-  readonly request: CreateRequest
-} {
-  const request = { path, data, acl: acl ?? openAcl }
+/** No object spread: V8 gives each such object a hidden class of its own, and all reads of it are slow. */
+function createPart(operation: CreateOperation): MultiPart & { readonly request: CreateRequest } {
+  const { path, data, mode, sequential } = operation
+  const acl = operation.acl ?? openAcl
   if (typeof mode === 'object') {
     const { persistentWithTtl, persistentSequentialWithTtl } = createFlags
     const flags = sequential ? persistentSequentialWithTtl : persistentWithTtl
-    return { opcode: opcodes.createTtl, request: { ...request, flags, ttlMs: mode.ttlMs } }
+    return { opcode: opcodes.createTtl, request: { path, data, acl, flags, ttlMs: mode.ttlMs } }
   }
-  switch (mode) {
-    case 'persistent': {
-      const flags = sequential ? createFlags.persistentSequential : createFlags.persistent
-      return { opcode: opcodes.create2, request: { ...request, flags } }
-    }
-    case 'ephemeral': {
-      const flags = sequential ? createFlags.ephemeralSequential : createFlags.ephemeral
-      return { opcode: opcodes.create2, request: { ...request, flags } }
-    }
-    case 'container':
-      return {
-        opcode: opcodes.createContainer,
-        request: { ...request, flags: createFlags.container },
-      }
-  }
+  const opcode = mode === 'container' ? opcodes.createContainer : opcodes.create2
+  const flags =
+    sequential && mode !== 'container' ? createFlags[`${mode}Sequential`] : createFlags[mode]
+  return { opcode, request: { path, data, acl, flags } }
 }
 
 function texts(values: readonly (string | null)[] | null): string[] {

@@ -53,7 +53,8 @@ function afterReading(act: () => void): void {
 class SocketWire implements Wire {
   readonly #socket: Socket
   readonly #soon: (act: () => void) => void
-  #isCorked = false
+  /** The frames of this tick. */
+  #frames: Buffer[] = []
 
   /** `soon` calls its argument when the frames of this tick are to be sent. */
   constructor(
@@ -81,15 +82,13 @@ class SocketWire implements Wire {
   }
 
   write(frame: Buffer): void {
-    if (!this.#isCorked) {
-      this.#isCorked = true
-      this.#socket.cork()
-      this.#soon(() => {
-        this.#isCorked = false
-        this.#socket.uncork()
-      })
-    }
-    this.#socket.write(frame)
+    if (this.#frames.push(frame) > 1) return
+    this.#soon(() => {
+      const frames = this.#frames
+      this.#frames = []
+      // A copy is cheaper than a write of the stream for each frame.
+      if (!this.#socket.destroyed) this.#socket.write(Buffer.concat(frames))
+    })
   }
 
   close(): void {

@@ -1,5 +1,5 @@
 /** The watches of a session over the wire. */
-import type { CoordinationError } from '@conclave/core/internal'
+import { TransientMap, type CoordinationError } from '@conclave/core/internal'
 import type { Watch } from '@conclave/core'
 import type { Chroot, Client } from '@conclave/zookeeper'
 import { onAbort } from '@conclave/runtime'
@@ -18,7 +18,7 @@ export class RemoteWatches {
   readonly #life: SessionLife
   readonly #order: InOrder
   readonly #chroot: Chroot
-  readonly #open = new Map<SessionWatch<RemoteChange>, string>()
+  readonly #open = new TransientMap<SessionWatch<RemoteChange>, string>()
   /** True once a watch has reported a change. */
   #hasTold = false
 

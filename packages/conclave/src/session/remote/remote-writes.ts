@@ -15,7 +15,7 @@ import {
   type TreeRequest,
   type Zxid,
 } from '@conclave/core/internal'
-import type { Call, Stat } from '@conclave/core'
+import type { Call, Stat, TransactionResult } from '@conclave/core'
 import {
   childrenRequest,
   createRequest,
@@ -76,7 +76,7 @@ export class RemoteWrites {
 
   async #create(request: Request<'create'>, call: Call | undefined): Promise<CreatedZnode> {
     refuseSequentialContainer(request)
-    const whole = { ...request, path: this.#chroot.whole(request.path) }
+    const whole = this.#whole(request)
     const created = request.parents
       ? await this.#createWithParents(whole, request, call)
       : await this.#single(createRequest(whole), request, call)
@@ -106,9 +106,7 @@ export class RemoteWrites {
     for (const operation of request.operations) {
       if (operation.type === 'create') refuseSequentialContainer(operation)
     }
-    const whole = request.operations.map((operation) => {
-      return { ...operation, path: this.#chroot.whole(operation.path) }
-    })
+    const whole = request.operations.map((operation) => this.#whole(operation))
     const outcome = await this.#single(multiRequest(whole), request, call)
     if (outcome.type === 'refused') {
       const { index, error } = outcome
@@ -116,12 +114,16 @@ export class RemoteWrites {
       throw writeRefusal(error, request, request.operations[index]?.path ?? '/', index)
     }
     const { zxid, results } = outcome
-    const told = results.map(async (result) => {
-      if (result.type !== 'create') return result
-      const created = await this.#created(result, zxid, request, () => call)
-      return { type: 'create', ...created, path: this.#own(created.path) } as const
-    })
-    return { zxid, results: await Promise.all(told) }
+    const own = ({ path, stat }: CreatedZnode): TransactionResult => {
+      return { type: 'create', path: this.#own(path), stat }
+    }
+    if (results.every(isComplete)) {
+      return { zxid, results: results.map((one) => (one.type === 'create' ? own(one) : one)) }
+    }
+    const completed = results.map(async (one) =>
+      one.type === 'create' ? own(await this.#created(one, zxid, request, () => call)) : one,
+    )
+    return { zxid, results: await Promise.all(completed) }
   }
 
   async #single<T>(
@@ -284,9 +286,19 @@ export class RemoteWrites {
     )
   }
 
+  /** Returns the operation with the chroot in its path. */
+  #whole<Given extends Operation>(operation: Given): Given {
+    const path = this.#chroot.whole(operation.path)
+    return path === operation.path ? operation : { ...operation, path }
+  }
+
   #own(path: string): string {
     return this.#chroot.own(path) ?? path
   }
+}
+
+function isComplete(result: MultiPartOutcome): result is TransactionResult {
+  return result.type !== 'create' || result.stat !== undefined
 }
 
 function lastCreated({ results }: Committing): Creating {
