@@ -341,6 +341,26 @@ describe('a follower', () => {
     expect(follower.peer.machine.applied).toEqual(['a', 'b'])
   })
 
+  test('Z9: commits what a LEADER-ACK names as soon as its own disk has it, and no more', () => {
+    const follower = followerOf()
+
+    follower.receive(3, ...proposals, { type: 'leader-ack', upTo: makeZxid(2, 1) })
+    expect(follower.peer.machine.applied).toEqual(['a'])
+    follower.sync()
+
+    expect(follower.peer.machine.applied).toEqual(['a', 'b'])
+  })
+
+  test('D1: compares its state also with the COMMIT of a page that it has committed early', () => {
+    const follower = followerOf()
+    const upTo = makeZxid(2, 1)
+    follower.receive(3, proposals[0]!, { type: 'leader-ack', upTo }).sync()
+
+    follower.receive(3, { type: 'commit', upTo, digest: 'a x' })
+
+    expect(follower.done().at(-1)).toContain('fails: D1: at 2:1 this peer')
+  })
+
   test('D1: fails if its state differs from its leader’s at the same zxid', () => {
     const follower = followerOf()
 

@@ -65,7 +65,7 @@ export const shortcutMutants: readonly Mutant[] = [
       from: 'second.sequence === first.sequence + 1',
       to: 'second.sequence > first.sequence',
     },
-    failing('test/simulated/recipes/seeds.test.ts', 'faults > lock keeps its invariant'),
+    failing('test/simulated/recipes/seeds.test.ts', 'lock keeps its invariant'),
   ),
   mutant(
     'X355',
