@@ -24,6 +24,7 @@ const entries = {
   'conclave-dashboard': 'dashboard',
   'conclave-fastify': 'fastify',
   'conclave-http': 'http',
+  'conclave-keyv': 'keyv',
   'conclave-metrics': 'metrics',
   'conclave-nest': 'nest',
   'conclave-node-cron': 'node-cron',
