@@ -109,6 +109,7 @@ describe('errors that other elections had', { timeout: 30_000 }, () => {
     const first = new Election(a, '/e', { id: 'a' })
     const old = await first.campaign()
     void new Election(b, '/e', { id: 'b' }).campaign().catch(() => undefined)
+    await c.sync()
     const seen = await noteLeaders(group, c)
     await suspend(group, a)
     expect([a.state, old.signal.aborted]).toEqual(['connected', true])

@@ -9,7 +9,7 @@
  *
  * A follower that waits for its own writes need not wait for that round trip, if it is a quorum together with the leader:
  *
- *   leader     log synced up to it  → LEADER-ACK to that follower
+ *   leader     log synced up to it  → LEADER-ACK to every such follower
  *   follower   log synced up to it  → commits
  *
  * Nothing here looks inside a page. Invariants: Z5, pages are sent in zxid order, without gaps; Z9,
@@ -35,6 +35,10 @@ export class Broadcast {
   #unannounced: 'no' | 'new' | 'due' = 'no'
   /** When a commit carries the digest again (D1). */
   #nextDigestMs = 0
+  /** True if a learner has forwarded writes since the last proposal. */
+  #hasForwarded = false
+  /** The end of the page that was proposed after the last such writes. */
+  #awaitedUpTo = zeroZxid
   /** The highest zxid that a LEADER-ACK has named. */
   #leaderAckedUpTo = zeroZxid
 
@@ -79,19 +83,26 @@ export class Broadcast {
     if (this.#state.quorum !== quorum) this.advanceCommit()
   }
 
-  /** Sends LEADER-ACK to the followers that wait for pages which are durable here, but not committed. */
+  /** Notes that a learner has forwarded writes, and so waits for the next page. */
+  noteForwarded(): void {
+    this.#hasForwarded = true
+  }
+
+  /**
+   * Sends LEADER-ACK if a learner waits for pages that are durable here, but not committed. All followers get it: whoever
+   * hears of a write from its caller should find it at any of them, as after a COMMIT.
+   */
   acknowledge(): void {
-    const { id, configurations, quorum, lastCommitted } = this.#state
+    const { id, configurations, quorum } = this.#state
     const upTo = (this.#positions.get(id) ?? 0) as Zxid
     // Only the leader commits a configuration (Z18).
-    if (upTo <= lastCommitted || configurations.before !== null) return
-    for (const learner of this.#learners.values()) {
-      const known = Math.max(lastCommitted, learner.leaderAckedUpTo)
-      if (learner.awaitsUpTo <= known || upTo <= known || learner.stage !== 'synced') continue
-      if (!quorum.includes([id, learner.peer])) continue
-      learner.leaderAckedUpTo = upTo
+    if (Math.min(upTo, this.#awaitedUpTo) <= this.readIndex || configurations.before !== null)
+      return
+    for (const { peer, stage } of this.#learners.values()) {
+      if (stage !== 'synced') continue
+      if (!quorum.includes([id, peer])) continue
       this.#leaderAckedUpTo = upTo
-      this.#state.send(learner.peer, { type: 'leader-ack', upTo })
+      this.#state.send(peer, { type: 'leader-ack', upTo })
     }
   }
 
@@ -153,12 +164,11 @@ export class Broadcast {
       this.#state.append({ type: 'page', page })
       this.#outstanding.push(page.last)
       const proposal = { type: 'proposal', page } as const
-      for (const learner of this.#learners.values()) {
-        const { peer, sync } = learner
+      for (const { peer, sync } of this.#learners.values()) {
         if (sync?.enrolled === true) this.#state.send(peer, proposal)
-        if (learner.hasNewRequests) learner.awaitsUpTo = page.last
-        learner.hasNewRequests = false
       }
+      if (this.#hasForwarded) this.#awaitedUpTo = page.last
+      this.#hasForwarded = false
     }
   }
 }

@@ -284,7 +284,7 @@ export class Leading {
   ): string | null {
     const { machine } = this.#state
     if (learner.stage !== 'synced') return `Z14: ${message.type} before UPTODATE`
-    learner.hasNewRequests ||= message.type === 'requests'
+    if (message.type === 'requests') this.#broadcast.noteForwarded()
     if (message.type === 'requests') return machine.onRequests(learner.peer, message.requests)
     const { peer } = learner
     if (message.type === 'session-requests') machine.onSessionRequests(peer, message.requests)

@@ -25,12 +25,6 @@ export interface Learner {
   sync: LearnerSync | null
   /** The end of the durable part of its log, in this leader's history; 0 before ACK-LD. */
   ackedUpTo: number
-  /** True if it has forwarded writes since the last proposal. */
-  hasNewRequests: boolean
-  /** The end of the page that was proposed after its last writes. */
-  awaitsUpTo: number
-  /** What the last LEADER-ACK to it has named. */
-  leaderAckedUpTo: number
   lastHeardMs: number
   lastProgressMs: number
   /** The learner's own progress counter, from its last PONG. */
@@ -52,9 +46,6 @@ export function meetLearner(
     history: null,
     sync: null,
     ackedUpTo: 0,
-    hasNewRequests: false,
-    awaitsUpTo: 0,
-    leaderAckedUpTo: 0,
     lastHeardMs: nowMs,
     lastProgressMs: nowMs,
     progress: 0,

@@ -195,8 +195,8 @@ export const agreementMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${zab}/broadcast.ts`,
-        from: 'if (sync?.enrolled === true)',
-        to: "if (learner.stage === 'acked' || learner.stage === 'synced')",
+        from: 'for (const { peer, sync } of this.#learners.values()) {\n        if (sync?.enrolled === true)',
+        to: "for (const { peer, stage } of this.#learners.values()) {\n        if (stage === 'acked' || stage === 'synced')",
       },
     ],
     found: swarm(20),

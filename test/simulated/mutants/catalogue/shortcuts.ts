@@ -42,7 +42,7 @@ export const shortcutMutants: readonly Mutant[] = [
   mutant(
     'X352',
     'a follower commits early although it is no quorum together with the leader',
-    { file: broadcast, from: '      if (!quorum.includes([id, learner.peer])) continue\n', to: '' },
+    { file: broadcast, from: '      if (!quorum.includes([id, peer])) continue\n', to: '' },
     swarm(20),
     ['Z9'],
   ),
