@@ -1,6 +1,6 @@
 /** A service that calls the recipes of Conclave: with `share()`, with `open()`, or over `zk://`. */
 import { connect, open, share, type OpenOptions } from 'conclave'
-import { join, type SessionSource } from 'conclave/recipes'
+import { join, type App, type SessionSource } from 'conclave/recipes'
 import { answerRequests } from '../../../test/support/processes/ipc.ts'
 import { answerCallers, machineMs, onSeen, type CallersRequest, type Calls } from './callers.ts'
 
@@ -35,6 +35,8 @@ async function callsOf(source: SessionSource, path: string): Promise<Calls> {
   await app.once('shared', () => 1)
   const lock = (name: string): Promise<unknown> => app.lock(name, () => 1)
   return {
+    // Version 0.2 has none of them.
+    ...(Reflect.has(app, 'topic') ? await realTimeCallsOf(app) : {}),
     'lock-new': lock,
     'lock-reused': lock,
     'lock-contended': lock,
@@ -50,5 +52,28 @@ async function callsOf(source: SessionSource, path: string): Promise<Calls> {
       return session.create(`${path}/${name}`, value)
     },
     announce: () => announced.update(machineMs),
+  }
+}
+
+async function realTimeCallsOf(app: App): Promise<Calls> {
+  const message = 'x'.repeat(100)
+  const topic = app.topic<string | number>('messages')
+  const subscription = await topic.subscribe()
+  void (async () => {
+    for await (const event of subscription) {
+      if (event.type === 'gap') throw new Error('a subscriber has missed messages')
+      if (typeof event.message === 'number') onSeen(event.message)
+    }
+  })()
+  const map = app.map<string>('keys')
+  const generous = app.limiter('generous', { limit: 1_000_000, perMs: 60_000 })
+  const strict = app.limiter('strict', { limit: 1, perMs: 3_600_000 })
+  return {
+    publish: () => topic.publish(message),
+    'publish-time': () => topic.publish(machineMs()),
+    'map-get': (name) => map.get(name),
+    'map-set': (name) => map.set(name, message),
+    'limit-allowed': (name) => generous.take(name),
+    'limit-refused': (name) => strict.take(name),
   }
 }
