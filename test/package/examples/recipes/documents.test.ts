@@ -9,7 +9,10 @@ const flat = (text: string): string => text.replace(/^ +/gm, '')
 test('every example in the guides is run by a test', () => {
   const files = listFiles()
   const tests = files.filter((path) => /^test\/package\/examples\/.+\.test\.ts$/.test(path))
-  const tested = tests.map((path) => flat(readText(path))).join('\n')
+  // readme.test.ts runs this program.
+  const tested = [...tests, 'examples/first-steps.ts']
+    .map((path) => flat(readText(path)))
+    .join('\n')
   const pages = files.filter((path) =>
     /^docs\/(recipes\/|sessions|security|coming-from)/.test(path),
   )
