@@ -1,8 +1,8 @@
 /** Which tests run, and how. */
 import { defineConfig } from 'vitest/config'
 
-/** Tests use the sources, so they need no build (export condition `@conclave/source`). */
-const conditions = ['@conclave/source', 'node', 'import', 'default']
+/** Tests use the sources, so they need no build. Node gets these too: with `import`, `require` would load the wrong files. */
+const conditions = ['@conclave/source', 'node']
 
 /** The server for `npm run test:compat -- session`. Then only the suite that needs it runs. */
 const server = process.env['CONCLAVE_ZOOKEEPER']

@@ -116,6 +116,7 @@ export {
   type SubscribeOptions,
   type Subscription,
   type SizeLimits,
+  type StoreState,
   type Take,
   type TakeOptions,
   type TimeLimits,

@@ -85,3 +85,4 @@ export { SharedMap, type MapOptions, type MapWriteOptions } from './map/shared-m
 export { Limiter, type LimiterOptions, type TakeOptions } from './limiter/limiter.ts'
 export type { Take } from './limiter/taker.ts'
 export type { SizeLimits } from './table/table.ts'
+export type { StoreState } from './overview/stores.ts'

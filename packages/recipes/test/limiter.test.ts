@@ -67,6 +67,20 @@ test('processes that flood one key get its room by turns', async () => {
   expect(counts.sort((a, b) => a - b)).toEqual([8, 8, 12])
 })
 
+test('a process whose clock jumps ahead is allowed no more', async () => {
+  await using group = await ensemble({ peers: 1 })
+  let aheadMs = 0
+  const clock = { ...group.clock, now: () => group.clock.now() + aheadMs }
+  const limiter = (await join(group.peer(1), '/shop', { clock })).limiter('l', {
+    limit: 1,
+    perMs: 5_000,
+  })
+  await limiter.take('k')
+  aheadMs = 6_000
+
+  expect((await limiter.take('k')).isAllowed).toBe(false)
+})
+
 test('waiting calls go in their order, and a cancelled one takes nothing', async () => {
   await using group = await ensemble()
   const limiter = (await appsOf(group))[0]!.limiter('l', { limit: 3, perMs: 10_000 })

@@ -1,7 +1,7 @@
 /** Maps, as applications use them. Times are virtual. */
 import { join, type App, type SharedMap } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 
 /** Returns an app at each peer. Their clocks are wrong by hours. */
 function appsOf(group: TestEnsemble): Promise<App[]> {
@@ -129,6 +129,41 @@ test('processes that update one key without pause lose nothing, and none waits l
 
   expect(await maps[0]!.get('n', linearizable)).toBe(sum)
   for (const count of counts) expect(count).toBeGreaterThan(sum / 8)
+})
+
+test('an update sees that its key was deleted and added again meanwhile', async () => {
+  await using group = await ensemble()
+  const other = (await appsOf(group))[0]!.map<string>('m')
+  const session = await group.peer(2).session()
+  const map = (
+    await join(() => Promise.resolve(session), '/shop', { clock: group.clock })
+  ).map<string>('m')
+  await map.set('k', 'first')
+  const txn = session.txn()
+  const commit = txn.commit.bind(txn)
+  txn.commit = async (call) => {
+    await other.delete('k')
+    await other.add('k', 'second')
+    return commit(call)
+  }
+  vi.spyOn(session, 'txn').mockReturnValueOnce(txn)
+
+  expect(await map.update('k', (old = '') => `${old}!`)).toBe('second!')
+})
+
+test('a delete at a peer that lags removes what another process has just set', async () => {
+  await using group = await ensemble()
+  const maps = (await appsOf(group)).map((app) => app.map('m'))
+  const at = group.peers.findIndex(({ role }) => role === 'follower')
+  const [lagging, other] = [maps[at]!, maps[(at + 1) % 3]!]
+  await lagging.set('warm', 1)
+  group.partition([group.peers[at]!.id])
+  await other.set('k', 1)
+  const deleted = lagging.delete('k', { timeoutMs: 30_000 })
+  await group.advance(10)
+  group.heal()
+
+  expect(await deleted).toBe(true)
 })
 
 test('bad input is refused at the call, and harms no other call', async () => {

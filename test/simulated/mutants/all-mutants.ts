@@ -17,6 +17,7 @@ import { capacityMutants } from './catalogue/capacity.ts'
 import { sharedDataMutants } from './catalogue/shared-data.ts'
 import { shortcutMutants } from './catalogue/shortcuts.ts'
 import { stateMutants } from './catalogue/state.ts'
+import { tableMutants } from './catalogue/tables.ts'
 import { toldMutants } from './catalogue/told.ts'
 import type { Mutant } from './mutant.ts'
 
@@ -42,6 +43,7 @@ export const allMutants: readonly Mutant[] = [
   ...endingMutants,
   ...shortcutMutants,
   ...planMutants,
+  ...tableMutants,
   ...accessMutants,
   ...checkerMutants,
 ]

@@ -4,6 +4,7 @@
  */
 import { blockedOwner } from './blocked-owner.ts'
 import { cutOffOwners } from './cut-off-owners.ts'
+import { expiringKeys } from './expiring-keys.ts'
 import { jobRetries } from './job-retries.ts'
 import { largeValue, largeValueOnApache } from './large-value.ts'
 import { partitions } from './partitions.ts'
@@ -42,11 +43,19 @@ const all: Readonly<Record<string, programs.Program>> = {
   partitions,
   'large-value': largeValue,
   'large-value-apache': largeValueOnApache,
+  'expiring-keys': expiringKeys,
   import: zooKeeperImport,
 }
 const runner = new Runner(all, programs.fullExtent, programs.shortExtent)
 /** Only in full runs, because they take minutes. packages/conclave/test/sharing has the same without PM2. */
-const longOnly = ['job-retries', 'large-value', 'large-value-apache', 'pm2', 'shared-monitoring']
+const longOnly = [
+  'expiring-keys',
+  'job-retries',
+  'large-value',
+  'large-value-apache',
+  'pm2',
+  'shared-monitoring',
+]
 const usual = Object.keys(all).filter((name) => !runner.isShort || !longOnly.includes(name))
 await runner.run(runner.named.length > 0 ? runner.named : usual)
 runner.finish()

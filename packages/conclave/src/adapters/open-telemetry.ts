@@ -12,6 +12,7 @@ import type { SharedPeer } from '../peer/shared-peer.ts'
 import { metricDefinitions, type MetricDefinition, type Metrics } from '../peer/metrics.ts'
 import { checkHostVersion } from './host-versions.ts'
 import { isApp, jobMetrics, jobValues } from './job-metrics.ts'
+import { storeMetrics, storesOf } from './store-metrics.ts'
 
 /** Options of `instrument`. */
 export interface InstrumentOptions {
@@ -33,7 +34,7 @@ interface Reported {
 const quantiles = { p50: 0.5, p99: 0.99 }
 
 /**
- * Reports the metrics of a peer, or of the jobs of an `App`, to OpenTelemetry until that is closed. Call it after the SDK
+ * Reports the metrics of a peer, or of the jobs and stores of an `App`, to OpenTelemetry until that is closed. Call it after the SDK
  * has started: without a provider, there is nowhere to report to.
  */
 export async function instrument(
@@ -46,8 +47,32 @@ export async function instrument(
   const known = isApp(source) ? source : inspected(source)
   const provider = options.meterProvider ?? (await globalProvider())
   const meter = provider.getMeter('conclave')
-  if (isApp(known)) instrumentJobs(known, meter)
-  else instrumentPeer(known, meter)
+  if (isApp(known)) {
+    instrumentJobs(known, meter)
+    instrumentStores(known, meter)
+  } else instrumentPeer(known, meter)
+}
+
+function instrumentStores(app: App, meter: Meter): void {
+  const instruments = storeMetrics.flatMap((metric) =>
+    instrumentsOf(meter, metric).map(([, instrument]) => ({ metric, instrument })),
+  )
+  const observed = instruments.map(({ instrument }) => instrument)
+  const report: BatchObservableCallback = async (result) => {
+    for (const store of await storesOf([app])) {
+      const attributes = {
+        'conclave.group': app.path,
+        'conclave.store.kind': store.kind,
+        'conclave.store.name': store.name,
+      }
+      for (const { metric, instrument } of instruments) {
+        const value = metric.read(store)
+        if (value !== undefined) result.observe(instrument, value, attributes)
+      }
+    }
+    if (app.health().state === 'closed') meter.removeBatchObservableCallback(report, observed)
+  }
+  meter.addBatchObservableCallback(report, observed)
 }
 
 function instrumentJobs(app: App, meter: Meter): void {

@@ -17,6 +17,7 @@ import {
 import { histogramSamples, prometheusName } from '../admin/metrics/prometheus-text.ts'
 import { checkHostVersion } from './host-versions.ts'
 import { isApp, jobMetrics, jobValues } from './job-metrics.ts'
+import { storeMetrics, storesOf } from './store-metrics.ts'
 
 /** The peers of a registry. Their ids are a label of each value. */
 class RegisteredPeers {
@@ -56,7 +57,7 @@ const registered = new WeakMap<Registry, RegisteredPeers>()
 const registeredApps = new WeakMap<Registry, Set<App>>()
 
 /**
- * Adds the metrics of a peer, or of the jobs of an `App`, to a registry of prom-client, until that is closed. Several can
+ * Adds the metrics of a peer, or of the jobs and stores of an `App`, to a registry of prom-client, until that is closed. Several can
  * share a registry. Throws if another metric has one of the names.
  */
 export function register(source: Peer | SharedPeer | App, registry: Registry): void {
@@ -89,6 +90,15 @@ function appsOf(registry: Registry): Set<App> {
     const values = (): object[] =>
       jobValues(metric, apps).map(({ value, ...labels }) => ({ value, labels }))
     registry.registerMetric(metricOf(metric, ['group', 'name'], values))
+  }
+  for (const metric of storeMetrics) {
+    const values = async (): Promise<object[]> =>
+      (await storesOf(apps)).flatMap((store) => {
+        const { group, kind, name } = store
+        const value = metric.read(store)
+        return value === undefined ? [] : [{ value, labels: { group, kind, name } }]
+      })
+    registry.registerMetric(metricOf(metric, ['group', 'kind', 'name'], values))
   }
   registeredApps.set(registry, apps)
   return apps

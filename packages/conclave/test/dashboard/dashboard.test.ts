@@ -65,6 +65,15 @@ describe('the dashboard', { timeout: 30_000 }, () => {
     expect(await read(pages, '')).toContain('1 of 1 voter, peer 1 leads')
   })
 
+  test('a map is listed with its size', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const app = await join(group.peer(1), '/shop', { clock: group.clock })
+    await app.map('<b>codes').set('k', new Uint8Array(2_048))
+    const pages = dashboard(group.peer(1))
+
+    expect(await read(pages, 'find=codes')).toMatch(/&lt;b&gt;codes[^]*map[^]*2\.0 KiB[^]*1 key/)
+  })
+
   test('jobs that do not run come before more jobs than the page shows', async () => {
     await using group = await ensemble({ peers: 1 })
     const session = await group.peer(1).session()

@@ -20,7 +20,7 @@ class OwnClock implements Clock {
   }
 }
 
-/** A peer whose scans take `takesMs`, and are counted. */
+/** A peer whose scans of a subtree take `takesMs`, and are counted. */
 async function slowPeer(clock: OwnClock, takesMs: number) {
   const peer = await openPeer({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
   const session = await peer.session()
@@ -28,8 +28,10 @@ async function slowPeer(clock: OwnClock, takesMs: number) {
   const slow = Object.create(session, {
     scan: {
       value: (...args: Parameters<Session['scan']>) => {
-        counts.scans += 1
-        clock.ms += takesMs
+        if (args[1]?.depth === 'subtree') {
+          counts.scans += 1
+          clock.ms += takesMs
+        }
         return session.scan(...args)
       },
     },

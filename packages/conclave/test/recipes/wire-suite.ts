@@ -33,6 +33,32 @@ export function wireSuite(name: string, servers: () => string | Promise<string>)
       expect(owned[1]?.size).toBe(0)
     })
 
+    test('members share a map and a limiter, and sweep what has expired when they need room', async () => {
+      const address = await servers()
+      const apps = await Promise.all([join(address, '/tables'), join(address, '/tables')])
+      const call = { timeoutMs: 25_000 }
+      const maps = apps.map((app) => app.map('m'))
+      const added = await Promise.all(maps.map((map, at) => map.add('a/😀', at, call)))
+      const count = (old: unknown): number => Number(old ?? 0) + 1
+      await Promise.all([...maps, ...maps].map((map) => map.update('n', count, call)))
+      const large = new Uint8Array(500_000)
+      await Promise.all(['x', 'y', 'z'].map((key) => maps[0]!.set(key, large, call)))
+      const limiters = apps.map((app) => app.limiter('l', { limit: 5, perMs: 3_600_000 }))
+      const takes = limiters.flatMap((one) => [1, 2, 3, 4].map(() => one.take('ip', call)))
+
+      expect((await Promise.all(takes)).filter(({ isAllowed }) => isAllowed)).toHaveLength(5)
+      expect(added.filter(Boolean)).toHaveLength(1)
+      expect(await maps[1]!.get('n', { read: 'linearizable', ...call })).toBe(4)
+      await maps[1]!.clear(call)
+      const small = apps[1].map('small', { maxKeys: 1 })
+      await small.set('brief', 1, { ttlMs: 20, ...call })
+      const addsNext = (): Promise<boolean> => small.add('next', 1, call).catch(() => false)
+      await expect.poll(addsNext, { timeout: 20_000 }).toBe(true)
+      expect(await small.has('brief', call)).toBe(false)
+      expect((await apps[1].stores()).map(({ keyCount }) => keyCount)).toEqual([1, 0, 1])
+      await Promise.all(apps.map((app) => app.close()))
+    })
+
     test('once: one member runs the function, another one if it is interrupted, all get the result', async () => {
       const address = await servers()
       const apps = await Promise.all([join(address, '/billing'), join(address, '/billing')])

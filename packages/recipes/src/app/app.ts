@@ -23,6 +23,7 @@ import { checkHoldCall, type HoldCall } from '../lock/contend.ts'
 import type { HeldLock } from '../lock/held-lock.ts'
 import type { Contender, QueueOptions } from '../lock/queue.ts'
 import { SharedMap, type MapOptions } from '../map/shared-map.ts'
+import { FoundStores, type StoreState } from '../overview/stores.ts'
 import type { PartitionWork } from '../partitions/partition-run.ts'
 import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
 import { follow } from '../support/abort-signals.ts'
@@ -381,6 +382,17 @@ export class App implements AsyncDisposable {
   /** Returns a rate limit for each key, over all members: `await app.limiter('search', { limit: 100, perMs: 60_000 }).take(ip)`. */
   limiter(name: string, options: LimiterOptions): Limiter {
     return new Limiter(this.#tables, name, this.#pathOf('limiters', name), options)
+  }
+
+  /** Reads the sizes of all topics, maps and limiters of the members, and none of their contents. */
+  stores(call?: Call): Promise<readonly StoreState[]> {
+    return this.#reconnecting.during('stores()', call, (signal) =>
+      inSession(this.#reconnecting, signal, async (session) => {
+        const found = new FoundStores(session, { signal })
+        await found.addGroup(this.path)
+        return found.read()
+      }),
+    )
   }
 
   /**

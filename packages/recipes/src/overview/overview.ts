@@ -1,6 +1,7 @@
 /**
  * `overview`: what the recipes have written into the tree, for people and tools. It reads the tree in one scan, at one
- * zxid, so all that it says was true at the same time. Only a tree that exceeds a scan is read znode by znode.
+ * zxid, so all that it says was true at the same time. Only a tree that exceeds a scan is read znode by znode, and one
+ * with large topics, maps or limiters in parts: see stores.ts.
  *
  * It recognizes znodes by their names and data, and leaves out what could be something else.
  */
@@ -18,6 +19,7 @@ import { lockAt, type FoundContender, type LockState } from './locks.ts'
 import { groupOwners, partitionsAt, type PartitionsState } from './partitions.ts'
 import { byPath, lastOf, parentOf } from './places.ts'
 import { FoundPlans, type SchedulesState } from './schedules.ts'
+import { FoundStores, scanAround, type StoreState } from './stores.ts'
 import { canWalk, walk, type Walked } from './walk.ts'
 
 /** Options of `overview`. */
@@ -40,7 +42,7 @@ export interface GroupState {
 
 /** What the recipes have written. All lists are sorted by path. */
 export interface Overview {
-  /** The zxid that it shows; 0 if there was nothing to read, or if the tree exceeded a scan and was read znode by znode. */
+  /** The zxid that it shows; 0 if there was nothing to read, or if the tree was read in parts: it exceeded a scan, or has large `stores`. */
   readonly zxid: Zxid
   /** The number of znodes that were read. */
   readonly znodeCount: number
@@ -66,9 +68,13 @@ export interface Overview {
   readonly partitions: readonly PartitionsState[]
   /** Processes that have joined others. */
   readonly groups: readonly GroupState[]
+  /** Topics, maps and limiters, up to 5,000. Their sizes are not of `zxid`. */
+  readonly stores: readonly StoreState[]
 }
 
 const znodeBounds = { min: 1, max: 10_000_000, what: 'a number of znodes' }
+/** Stores with more znodes than this together are left out of the scan. */
+const maxStoreZnodes = 1_000
 const maxTextLength = 1_000
 const memberId = /^[0-9a-f]{32}$/
 const ownerId = /^([0-9a-f]{32})?$/
@@ -77,7 +83,7 @@ const semaphoreSize = /^[1-9]\d{0,6}$/
 
 /**
  * Reads who has which lock, which jobs have run, who has which partitions, and who is there. It costs one scan of the
- * znodes below `path`. Rejects with `NO_NODE` if that does not exist.
+ * znodes below `path`, without the contents of large topics, maps and limiters. Rejects with `NO_NODE` if that does not exist.
  */
 export async function overview(
   session: ZnodeSource,
@@ -86,20 +92,25 @@ export async function overview(
   checkCallOptions(options, ['path', 'maxZnodes', 'read', ...callKeys])
   const { path = '/', maxZnodes = 200_000, read, signal, timeoutMs } = options
   integerOption(maxZnodes, 'maxZnodes', znodeBounds)
-  const call = { read, signal, timeoutMs }
-  try {
-    return await overviewOf(session.scan(path, { ...call, depth: 'subtree' }), maxZnodes)
-  } catch (error) {
+  const call = { signal, timeoutMs }
+  // Later reads of the session are at least as fresh.
+  if (read !== undefined) await session.exists(path, { ...call, read })
+  const stores = new FoundStores(session, call)
+  await stores.search(path)
+  const skipped = stores.znodeCount > maxStoreZnodes ? stores.paths : new Set<string>()
+  const scan = scanAround(session, path, skipped, call)
+  const found = await overviewOf(scan, stores, maxZnodes).catch((error: unknown) => {
     if (codeOf(error) !== 'LIMIT_EXCEEDED' || !canWalk(session)) throw error
-    // The scan has waited for the leader already, if it had to.
-    return overviewOf(walk(session, path, { signal, timeoutMs }), maxZnodes)
-  }
+    return overviewOf(walk(session, path, skipped, call), stores, maxZnodes)
+  })
+  return { ...found, zxid: skipped.size > 0 ? zeroZxid : found.zxid, stores: await stores.read() }
 }
 
 async function overviewOf(
   znodes: AsyncIterable<ScannedZnode | Walked>,
+  stores: FoundStores,
   maxZnodes: number,
-): Promise<Overview> {
+): Promise<Omit<Overview, 'stores'>> {
   const found = new FoundZnodes()
   /** By the path of their parent. A scan skips what it may not read, and only `numChildren` shows that. */
   const unseen = new Map<string, number>()
@@ -125,6 +136,7 @@ async function overviewOf(
     }
     znodeCount += 1
     found.add(znode)
+    stores.add(znode.path)
   }
   const unreadable = Array.from(unseen, ([path, count]) => ({ path, count })).sort(byPath)
   return { zxid, znodeCount, isComplete: true, unreadable, ...found.describe() }

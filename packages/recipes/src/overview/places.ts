@@ -20,7 +20,15 @@ const folders = new Set([
   'once',
   'partitions',
   'schedules',
+  'topics',
+  'maps',
+  'limiters',
 ])
+
+/** Returns true for the name of such a znode. */
+export function isFolder(name: string): boolean {
+  return folders.has(name)
+}
 
 /** Returns the last element of a path. */
 export function lastOf(path: string): string {

@@ -19,13 +19,14 @@ export function canWalk(source: ZnodeSource): source is ZnodeSource & Reader {
   return 'find' in source && 'children' in source
 }
 
-/** Goes level by level, so that jobs and locks come before the depths of a large subtree. */
+/** Goes level by level, so that jobs and locks come before the depths of a large subtree. Leaves out the subtrees of `skipped`. */
 export async function* walk(
   reader: Reader,
   root: string,
+  skipped: ReadonlySet<string>,
   options: ReadOptions,
 ): AsyncGenerator<Walked> {
-  for (let level = [root]; level.length > 0;) {
+  for (let level = skipped.has(root) ? [] : [root]; level.length > 0;) {
     const below: (readonly string[])[] = []
     for (let from = 0; from < level.length; from += batchSize) {
       const batch = level.slice(from, from + batchSize).map((path) => read(reader, path, options))
@@ -35,7 +36,7 @@ export async function* walk(
         yield found.znode
       }
     }
-    level = below.flat()
+    level = below.flat().filter((path) => !skipped.has(path))
   }
 }
 

@@ -14,6 +14,7 @@ import { peerCards } from './peer-cards.ts'
 import { cell, html, moment, visible, type Content, type Markup } from './markup.ts'
 import { schedulesRows } from './plans-page.ts'
 import type { RecentEvent } from './recent-events.ts'
+import { storeRows } from './store-rows.ts'
 import { capitalized, counted, listed } from './words.ts'
 
 /** What the page shows. */
@@ -41,6 +42,7 @@ const lists = {
   jobs: ['Jobs', 'jobs', 'No job yet. Jobs of schedule() and once() appear here.'],
   schedules: ['Stored schedules', 'schedules', ''],
   partitions: ['Partitions', 'partitions', ''],
+  stores: ['Topics, maps and limiters', 'stores', ''],
   members: ['Members', 'members', 'No process has called join() yet.'],
 } as const
 
@@ -96,6 +98,9 @@ function treeSections(overview: Overview, { status, query, nowMs, readMs }: Over
   const partitions = overview.partitions.filter(({ path, name, members }) =>
     isShown(path, name, ...members.map((one) => one.name)),
   )
+  const stores = overview.stores
+    .filter(({ path, name }) => isShown(path, name))
+    .toSorted((a, b) => b.bytes - a.bytes)
   const members = overview.groups.flatMap(({ path, members: all }) =>
     all.filter(({ name, address }) => isShown(path, name, address)).map((one) => ({ path, one })),
   )
@@ -117,6 +122,7 @@ function treeSections(overview: Overview, { status, query, nowMs, readMs }: Over
     ${list(lists.jobs, troubledFirst(jobs, nowMs), (shown) => jobRows(shown, nowMs))}
     ${schedules.length > 0 && list(lists.schedules, schedules, (shown) => schedulesRows(shown, nowMs))}
     ${partitions.length > 0 && list(lists.partitions, unservedFirst(partitions), (shown) => shown.map(partitionRow))}
+    ${stores.length > 0 && list(lists.stores, stores, storeRows)}
     ${list(lists.members, members, groupTables)}
   `
 }

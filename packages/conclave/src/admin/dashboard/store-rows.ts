@@ -1,0 +1,37 @@
+/** The table of topics, maps and limiters. */
+import type { StoreState } from '@conclave/recipes'
+import { znodeLink } from './links.ts'
+import { cell, html, type Markup } from './markup.ts'
+import { counted } from './words.ts'
+
+const units = ['KiB', 'MiB', 'GiB']
+
+/** Returns the table. */
+export function storeRows(stores: readonly StoreState[]): Markup {
+  return html`<table>
+    <thead>
+      <tr>
+        <th>Name</th>
+        <th>Size</th>
+        <th>Keys</th>
+      </tr>
+    </thead>
+    <tbody>
+      ${stores.map(
+        ({ path, name, group, kind, keyCount, bytes }) =>
+          html`<tr>
+            <td>${znodeLink(path, name)} <small>${group} · ${kind}</small></td>
+            ${cell('Size', size(bytes))}
+            ${cell('Keys', keyCount !== undefined && counted(keyCount, 'key'))}
+          </tr>`,
+      )}
+    </tbody>
+  </table>`
+}
+
+function size(bytes: number): string {
+  const at = units.findLastIndex((_, index) => bytes >= 1024 ** (index + 1))
+  const unit = units[at]
+  if (unit === undefined) return counted(bytes, 'byte')
+  return `${(bytes / 1024 ** (at + 1)).toFixed(1)} ${unit}`
+}

@@ -1,0 +1,126 @@
+/** Mutants of maps and limiters: a value after its time, two winners, a change that counts twice, more than the limit. */
+import { failing, type InTests, type Mutant } from '../mutant.ts'
+
+const seeds = 'test/simulated/recipes/seeds.test.ts'
+const inMaps = failing(seeds, 'map keeps its invariant')
+const inLimiters = failing(seeds, 'limiter keeps its invariant')
+const mapTest = (name: string): InTests => failing('packages/recipes/test/map.test.ts', name)
+const limiterTest = (name: string): InTests =>
+  failing('packages/recipes/test/limiter.test.ts', name)
+
+function mutant(id: string, bug: string, edit: [string, string, string], found: InTests): Mutant {
+  const [file, from, to] = edit
+  const edits = [{ file: `packages/recipes/src/${file}`, from, to }]
+  return { id, bug, origin: '', expects: [], edits, found }
+}
+
+export const tableMutants: readonly Mutant[] = [
+  mutant(
+    'X330',
+    'a map returns a key until it is swept',
+    ['table/table.ts', 'entry.expiresMs > clock.latestMs ? entry : undefined', 'entry'],
+    inMaps,
+  ),
+  mutant(
+    'X331',
+    'expiry is decided by the clock of the reader',
+    [
+      'table/leader-clock.ts',
+      'localMs + this.#highMs + (localMs - this.#sampledMs) * drift',
+      'localMs',
+    ],
+    inMaps,
+  ),
+  mutant(
+    'X332',
+    'add replaces a key that has not expired',
+    ['table/plan.ts', 'time.hasPassed(entry.expiresMs)', 'entry.expiresMs < Infinity'],
+    inMaps,
+  ),
+  mutant(
+    'X333',
+    'a change of a key ignores its version',
+    ['table/plan.ts', 'txn.set(path, data, before.stat.version)', 'txn.set(path, data)'],
+    inMaps,
+  ),
+  mutant(
+    'X334',
+    'a batch whose answer was lost is written again',
+    ['table/receipt.ts', 'parseSize(latest.data).batch > parseSize(data).batch', 'false'],
+    inMaps,
+  ),
+  mutant(
+    'X335',
+    'a batch whose answer was lost counts as written',
+    ['table/receipt.ts', '    return false\n', '    return true\n'],
+    inMaps,
+  ),
+  mutant(
+    'X336',
+    'an update overwrites a key that was deleted and added meanwhile',
+    ['table/plan.ts', "    for (const bucket of shrunk) txn.set(bucket, '')\n", ''],
+    mapTest('was deleted and added again meanwhile'),
+  ),
+  mutant(
+    'X337',
+    'expired keys are never swept',
+    ['table/sweeper.ts', 'entry.expiresMs <= earliestMs', 'entry.expiresMs < 0'],
+    inMaps,
+  ),
+  mutant(
+    'X338',
+    'the sweeper forgets the size in the receipts that it deletes',
+    ['table/sweeper.ts', '[base, ...old].map', '[base].map'],
+    mapTest('the receipt of one that has left'),
+  ),
+  mutant(
+    'X339',
+    'a delete trusts a peer that lags',
+    ['table/plan.ts', '    this.needsSync ||= isStrict && !isWritten\n', ''],
+    mapTest('a peer that lags'),
+  ),
+  mutant(
+    'X340',
+    'a limiter ignores the cost of a take',
+    ['limiter/taker.ts', 'blockingMs(grants, limit - cost)', 'blockingMs(grants, limit - 1)'],
+    inLimiters,
+  ),
+  mutant(
+    'X341',
+    'a limiter forgets grants that are still in the window',
+    [
+      'limiter/taker.ts',
+      'expiredMs: time.provenMs - windowMs',
+      'expiredMs: time.provenMs - windowMs / 2',
+    ],
+    inLimiters,
+  ),
+  mutant(
+    'X342',
+    'takes that share a write count as one',
+    [
+      'limiter/grants.ts',
+      '(isMerged ? (costs.pop() ?? 0) : 0)',
+      '(isMerged ? 0 * (costs.pop() ?? 0) : 0)',
+    ],
+    inLimiters,
+  ),
+  mutant(
+    'X343',
+    'a limiter allows by the clock of its process',
+    ['limiter/taker.ts', ' && time.hasPassed(freeMs)', ''],
+    limiterTest('clock jumps ahead'),
+  ),
+  mutant(
+    'X344',
+    'the process next to the leader wins all room of a limiter',
+    ['limiter/taker.ts', '(isRacing ? turnMs : freeMs)', 'freeMs'],
+    limiterTest('by turns'),
+  ),
+  mutant(
+    'X345',
+    'a wait that was allowed never lets the next one go',
+    ['limiter/limiter.ts', '        letNextGo(taken.remaining)\n', ''],
+    inLimiters,
+  ),
+]
