@@ -35,6 +35,7 @@ const mayDependOn: Readonly<Record<string, readonly string[]>> = {
     'fastify',
     'node-cron',
     'prom-client',
+    'socket.io-adapter',
   ],
 }
 const files = listFiles()
@@ -55,6 +56,8 @@ const testTools = [
   'fast-check',
   'esbuild',
   '@nestjs/terminus',
+  'socket.io',
+  'socket.io-client',
   '@opentelemetry/sdk-metrics',
 ]
 

@@ -29,6 +29,7 @@ const entries = {
   'conclave-nest': 'nest',
   'conclave-node-cron': 'node-cron',
   'conclave-recipes': 'recipes',
+  'conclave-socket-io': 'socket-io',
   'conclave-testing': 'testing',
   'conclave-zookeeper': 'zookeeper',
 }

@@ -75,6 +75,8 @@ const chapters: Record<string, Record<string, string>> = {
     DiscoveryOptions: 'For `app.discover()`.',
     ValueOptions: 'For `app.value()`.',
     ValueFormat: 'How a value is stored as text.',
+    TopicOptions: 'For `app.topic()`.',
+    SubscribeOptions: 'For `subscribe()` of a topic.',
     CacheOptions: 'For `app.cache()`.',
     MapOptions: 'For `app.map()`.',
     MapWriteOptions: 'For `set()`, `add()` and `update()` of a map.',
@@ -101,6 +103,7 @@ const chapters: Record<string, Record<string, string>> = {
     HostedAppOptions: 'For `ConclaveModule.forRoot()` of `conclave/nest`.',
     ConclaveModuleAsyncOptions: "For `ConclaveModule.forRootAsync()`, beside NestJS's `imports`.",
     ConclavePluginOptions: 'For the plugin of `conclave/fastify`.',
+    SocketIoOptions: 'For `createAdapter()` of `conclave/socket.io`.',
     RunCoordinatorOptions: 'For `runCoordinator()` of `conclave/node-cron`.',
   },
   Monitoring: {

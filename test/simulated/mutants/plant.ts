@@ -60,7 +60,7 @@ export async function buildProgram(
     format: 'esm',
     target: 'node20',
     conditions: ['@conclave/source'],
-    external: ['level', 'msgpackr', 'pg', 'ioredis', 'redlock'],
+    external: ['level', 'msgpackr', 'pg', 'ioredis', 'redlock', 'socket.io', 'socket.io-adapter'],
     plugins: [...plugins, planting, worker],
     logLevel: 'silent',
     sourcemap: true,

@@ -16,6 +16,7 @@ export const hostVersions = {
   fastify: ['4.0.0', '5.0.0'],
   'node-cron': ['4.4.1'],
   'prom-client': ['14.0.0', '15.0.0'],
+  'socket.io-adapter': ['2.5.5'],
 } as const
 
 type Host = keyof typeof hostVersions

@@ -455,6 +455,11 @@ export class App implements AsyncDisposable {
     return this.#reconnecting.grace.during(fn)
   }
 
+  /** @internal Passes an adapter's error, which no caller can receive, to `onError`. */
+  reportError(error: unknown, work: string): void {
+    this.#reconnecting.onError(error, work)
+  }
+
   /** Waits until there is a session that is certain to live. */
   async ready(call?: Call): Promise<void> {
     this.#reconnecting.refuseClosed('ready()')

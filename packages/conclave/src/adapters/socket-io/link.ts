@@ -1,0 +1,184 @@
+/**
+ * Connects one Socket.IO server with the others, for all its namespaces: a topic carries the messages, and a group says
+ * who is there. So a namespace costs nothing in the ensemble, and there are no heartbeats.
+ */
+import { randomBytes } from 'node:crypto'
+import { CoordinationError, type Session } from '@conclave/core'
+import { childPath, messageOf } from '@conclave/core/internal'
+import {
+  Deadline,
+  encodeName,
+  Group,
+  systemClock,
+  type App,
+  type Subscription,
+  type Topic,
+  type Work,
+} from '@conclave/recipes'
+import { decode, encode } from './wire.ts'
+
+/** A part of a message. `to` is null for all servers. */
+export type Part = readonly [
+  from: string,
+  to: string | null,
+  index: number,
+  count: number,
+  bytes: Uint8Array,
+]
+
+/** Below the limit of a topic's message. */
+const partBytes = 512 * 1024
+/** The longest wait for the ensemble when a server starts or closes. */
+const patienceMs = 3_000
+
+/** What a link tells its server. */
+export interface LinkListener {
+  onMessage(message: unknown, from: string): void
+  /** These servers have closed, or their sessions have ended. */
+  onLeft(servers: readonly string[]): void
+  /** Messages are missing. */
+  onGap(): void
+}
+
+export class Link {
+  /** The other servers that listen. */
+  others: ReadonlySet<string> = new Set()
+  /** After this time, the ensemble has noticed that a server with a session like ours has crashed. */
+  sessionTimeoutMs = 0
+  /** Resolves when this server listens and knows the others, or has waited long enough. */
+  readonly started: Promise<unknown>
+  readonly #id = randomBytes(8).toString('hex')
+  readonly #app: App
+  readonly #name: string
+  readonly #topic: Topic<Part>
+  readonly #listener: LinkListener
+  readonly #work: Work
+  /** For each server, the parts of its present message that have arrived. */
+  readonly #parts = new Map<string, Uint8Array[]>()
+  #events: Subscription<Part> | undefined
+  #lastSent: Promise<unknown> = Promise.resolve()
+  #lastFailure: string | undefined
+
+  constructor(app: App, name: string, topic: Topic<Part>, listener: LinkListener) {
+    this.#app = app
+    this.#name = name
+    this.#topic = topic
+    this.#listener = listener
+    let onStarted = (): void => undefined
+    const started = new Promise<void>((resolve) => (onStarted = resolve))
+    this.#work = app.eachSession(`adapter ${name}`, (session, signal) =>
+      this.#run(session, signal, onStarted),
+    )
+    this.started = briefly(started)
+  }
+
+  /** Resolves when the message is committed, or its failure is reported. */
+  send(message: object, to: string | null = null): Promise<unknown> {
+    let bytes: Buffer
+    try {
+      bytes = encode(message)
+    } catch (cause) {
+      const text = `a message of Socket.IO cannot be sent to the other servers: ${messageOf(cause)}; emit, and keep in socket.data, only what JSON can hold, and binary data`
+      this.report(new CoordinationError('BAD_ARGUMENT', text, { cause }))
+      return Promise.resolve()
+    }
+    const count = Math.ceil(bytes.length / partBytes)
+    for (let index = 0; index < count; index += 1) {
+      const part = bytes.subarray(index * partBytes, (index + 1) * partBytes)
+      this.#lastSent = this.#topic
+        .publish([this.#id, to, index, count, part])
+        .then(this.#onSent, this.#onFailed)
+    }
+    return this.#lastSent
+  }
+
+  report(error: unknown): void {
+    this.#app.reportError(error, `adapter ${this.#name}`)
+  }
+
+  async close(): Promise<void> {
+    await briefly(this.#lastSent.then(() => this.#work.stop()))
+    void this.#work.stop()
+  }
+
+  async #run(session: Session, signal: AbortSignal, onStarted: () => void): Promise<void> {
+    const failed = new AbortController()
+    const either = AbortSignal.any([signal, failed.signal])
+    // First, so that the others only wait for a server that hears them.
+    const since = this.#events?.offset
+    const events = await this.#topic.subscribe({ since, signal: either, timeoutMs: Infinity })
+    this.#events = events
+    this.sessionTimeoutMs = session.timeoutMs
+    const loops = [this.#listen(events), this.#attend(session, either, onStarted)]
+    await Promise.all(loops).finally(() => {
+      failed.abort()
+      return Promise.allSettled(loops)
+    })
+  }
+
+  async #attend(session: Session, signal: AbortSignal, onKnown: () => void): Promise<void> {
+    const folder = childPath(this.#app.path, 'socket.io')
+    const group = new Group(session, childPath(folder, encodeName(this.#name, 'an adapter')))
+    const membership = await group.join({ name: this.#app.id, data: this.#id })
+    const changes = group.changes({ signal })
+    try {
+      while ((await changes.next()).done !== true) {
+        this.#onServers((await group.members({ signal })).map(({ data }) => String(data)))
+        onKnown()
+      }
+    } finally {
+      await membership.leave()
+    }
+  }
+
+  #onServers(servers: readonly string[]): void {
+    const left = [...this.others].filter((server) => !servers.includes(server))
+    this.others = new Set(servers.filter((server) => server !== this.#id))
+    for (const server of left) this.#parts.delete(server)
+    this.#listener.onLeft(left)
+  }
+
+  async #listen(events: Subscription<Part>): Promise<void> {
+    for await (const event of events) {
+      try {
+        if (event.type === 'message') this.#onPart(event.message)
+        else this.#onGap(event.reason)
+      } catch (error) {
+        // Of the application's listener, or of a foreign message.
+        this.report(error)
+      }
+    }
+  }
+
+  #onPart([from, to, index, count, bytes]: Part): void {
+    if (from === this.#id || (to !== null && to !== this.#id)) return
+    const parts = index === 0 ? [] : (this.#parts.get(from) ?? [])
+    this.#parts.delete(from)
+    // Its sender has reported that an earlier part has failed.
+    if (parts.length !== index) return
+    if (parts.push(bytes) < count) this.#parts.set(from, parts)
+    else this.#listener.onMessage(decode(Buffer.concat(parts)), from)
+  }
+
+  #onGap(reason: string): void {
+    this.#parts.clear()
+    const message = `this server has missed messages of Socket.IO (${reason}), so it makes its clients reconnect; if it was cut off or too slow, raise maxAgeMs or maxBytes`
+    this.report(new CoordinationError('LIMIT_EXCEEDED', message, { path: this.#topic.path }))
+    this.#listener.onGap()
+  }
+
+  readonly #onSent = (): void => {
+    this.#lastFailure = undefined
+  }
+
+  /** An outage is reported once, and not for each broadcast. */
+  readonly #onFailed = (error: unknown): void => {
+    const { code } = error as CoordinationError
+    if (code !== this.#lastFailure) this.report(error)
+    this.#lastFailure = code
+  }
+}
+
+function briefly(promise: Promise<unknown>): Promise<unknown> {
+  return new Deadline({ timeoutMs: patienceMs }, systemClock, 'the adapter').awaitAtMost(promise)
+}
