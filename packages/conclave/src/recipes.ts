@@ -11,6 +11,7 @@ export {
   Counter,
   Election,
   encodeName,
+  followTopic,
   Group,
   isWaitTimeout,
   jobCondition,

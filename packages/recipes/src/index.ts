@@ -63,6 +63,7 @@ export {
 } from './jobs/plans/plan-list.ts'
 export type { PlanRun } from './jobs/plans/plan-runs.ts'
 export type { WorkProblem } from './support/problem.ts'
+export { followTopic } from './topic/follow-topic.ts'
 export type { GapReason } from './topic/read-on.ts'
 export type { Subscription, TopicEvent } from './topic/subscription.ts'
 export { Topic, type SubscribeOptions, type TopicOptions } from './topic/topic.ts'

@@ -13,6 +13,7 @@ import { locks, unlock } from './ensemble/locks.ts'
 import { members } from './ensemble/members.ts'
 import { sessions } from './ensemble/sessions.ts'
 import { status } from './ensemble/status.ts'
+import { follow } from './owners/follow.ts'
 import { lead } from './owners/lead.ts'
 import { lock } from './owners/lock.ts'
 import { once } from './owners/once.ts'
@@ -31,7 +32,7 @@ import { tree } from './znodes/tree.ts'
 import { watch } from './znodes/watch.ts'
 
 const groups: readonly CommandGroup[] = [
-  { title: 'Znodes', commands: [get, ls, tree, stat, set, create, rm, watch, find, du] },
+  { title: 'Znodes', commands: [get, ls, tree, stat, set, create, rm, watch, follow, find, du] },
   { title: 'ACLs and quotas', commands: [getAcl, setAcl, getQuota, setQuota] },
   { title: 'Programs that only one process may run', commands: [lock, lead, once] },
   {

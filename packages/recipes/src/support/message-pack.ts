@@ -14,18 +14,22 @@ const maxDepth = 100
  * `BAD_ARGUMENT` for anything else. `what` names the value in the error.
  */
 export function packValue(value: unknown, what: string): Uint8Array {
+  return new Uint8Array(packView(value, what))
+}
+
+/** The same without a copy, for bytes that are kept only briefly: they are a part of a larger buffer. */
+export function packView(value: unknown, what: string): Uint8Array {
   try {
-    // A copy: msgpackr returns a part of a larger buffer.
-    return new Uint8Array(packr.pack(plain(value, 0)))
+    return packr.pack(plain(value, 0))
   } catch (cause) {
     const message = `${what} cannot be encoded: ${messageOf(cause)}; use objects, arrays, strings, numbers, booleans, dates and bytes`
     throw new CoordinationError('BAD_ARGUMENT', message, { cause })
   }
 }
 
-/** Returns the value that `packValue` has encoded. It shares no memory with `bytes`. */
-export function unpackValue(bytes: Uint8Array): unknown {
-  return packr.unpack(bytes)
+/** Returns the value that `packValue` has encoded, in `bytes` or a range of them. It shares no memory with `bytes`. */
+export function unpackValue(bytes: Uint8Array, range?: { start: number; end: number }): unknown {
+  return packr.unpack(bytes, range)
 }
 
 /** Returns the value with objects of this realm only, which msgpackr recognizes. */

@@ -92,6 +92,7 @@ export class PendingCall<T> {
 export class Patience {
   readonly #clock: Clock
   readonly #closing: Abortable
+  readonly #limitMs: number
   readonly #calls = new TransientSet<WaitingCall>()
   /** Counts timers, not time: a blocked event loop is not the fault of the ensemble. */
   #tick = 0
@@ -99,7 +100,8 @@ export class Patience {
   #timer: FollowingSignal | undefined
 
   /** After `closing` has aborted, no timer outlasts the last call. */
-  constructor(clock: Clock, closing: Abortable) {
+  constructor(clock: Clock, closing: Abortable, limitMs = patienceMs) {
+    this.#limitMs = limitMs
     this.#clock = clock
     this.#closing = closing
     listen(closing, () => this.#maybeStop())
@@ -140,9 +142,9 @@ export class Patience {
     this.#timer = follow()
     after(this.#clock, tickMs, this.#timer, () => {
       this.#tick += 1
-      const lastTick = this.#tick - 1 - patienceMs / tickMs
+      const lastTick = this.#tick - 1 - this.#limitMs / tickMs
       for (const call of this.#answeredTick <= lastTick ? this.#calls : []) {
-        if (call.sinceTick <= lastTick) call.giveUp(patienceMs, this.#clock)
+        if (call.sinceTick <= lastTick) call.giveUp(this.#limitMs, this.#clock)
       }
       this.#timer = undefined
       if (this.#calls.size > 0) this.#startTimer()

@@ -3,7 +3,7 @@
  * length. So a message that cannot be decoded takes no other one with it.
  */
 import { CoordinationError } from '@conclave/core'
-import { packValue, unpackValue } from '../support/message-pack.ts'
+import { packView, unpackValue } from '../support/message-pack.ts'
 import { maxMessageBytes } from './limits.ts'
 
 const format = 1
@@ -13,7 +13,7 @@ const lengthBytes = 4
 
 /** Encodes a message. Throws `BAD_ARGUMENT` or `LIMIT_EXCEEDED`. */
 export function encodeMessage(message: unknown, path: string): Uint8Array {
-  const bytes = packValue(message, 'the message')
+  const bytes = packView(message, 'the message')
   if (bytes.length <= maxMessageBytes) return bytes
   const text = `a message for topic ${path} has ${String(bytes.length)} bytes, and the limit is ${String(maxMessageBytes)}; store it elsewhere, and publish its key`
   throw new CoordinationError('LIMIT_EXCEEDED', text, { path })
@@ -70,6 +70,6 @@ export class BatchReader {
   read(): unknown {
     const start = this.skip()
     if (start === undefined) throw new RangeError('the batch is damaged')
-    return unpackValue(this.#bytes.subarray(start, this.#at))
+    return unpackValue(this.#bytes, { start, end: this.#at })
   }
 }

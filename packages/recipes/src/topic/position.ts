@@ -21,7 +21,10 @@ export interface Cursor extends Position {
 
 const digits = (value: number, count: number): string => String(value).padStart(count, '0')
 
-export function segmentName({ incarnation, segment }: SegmentId): string {
+/** The last parts of offsets. They are kept, because each message needs one. */
+const indexTexts: string[] = [digits(0, 5)]
+
+function segmentName({ incarnation, segment }: SegmentId): string {
   return `${incarnation}-${digits(segment, 12)}`
 }
 
@@ -64,7 +67,7 @@ export function isBefore(one: Position, other: Position): boolean {
 
 /** Returns the offset before a batch. All parts have a fixed width, so offsets of one incarnation sort as strings. */
 export function offsetOf(at: Position): string {
-  return `${offsetPrefix(at)}00000`
+  return offsetPrefix(at) + digits(0, 5)
 }
 
 /**
@@ -74,7 +77,9 @@ export function offsetOf(at: Position): string {
 export function offsetsIn(at: Position): (count: number, isLast: boolean) => string {
   const prefix = offsetPrefix(at)
   return (count, isLast) =>
-    isLast ? offsetOf(withBatch(at, at.batch + 1)) : prefix + digits(count, 5)
+    isLast
+      ? offsetOf(withBatch(at, at.batch + 1))
+      : prefix + (indexTexts[count] ??= digits(count, 5))
 }
 
 /** Reads the option `since`. Throws `BAD_OPTION` if it is no offset. */

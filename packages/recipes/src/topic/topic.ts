@@ -29,7 +29,7 @@ export interface SubscribeOptions {
   readonly timeoutMs?: number | undefined
 }
 
-const subscribeKeys = ['since', ...callKeys]
+export const subscribeKeys = ['since', ...callKeys]
 const retentionBounds = {
   maxAgeMs: { min: 1_000, max: Number.MAX_SAFE_INTEGER, what: 'a time in ms' },
   maxBytes: { min: 16_384, max: maxStoredBytes, what: 'a size in bytes' },

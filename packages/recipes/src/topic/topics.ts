@@ -33,6 +33,8 @@ export interface TopicsDependencies {
   readonly clock: Clock
   readonly entropy: Entropy
   readonly onError: (error: unknown, work: string) => void
+  /** True for a process that only follows a topic, and is no member: it sweeps nothing. */
+  readonly isGuest?: boolean
 }
 
 export class Topics {
@@ -43,13 +45,14 @@ export class Topics {
   /** One for each topic that has a subscriber here. */
   readonly #tails = new Map<string, Tail>()
   readonly #closing = follow()
-  #hasBegun = false
+  #hasBegun: boolean
 
   /** `path` is the parent of the topics. Does nothing until one is used. */
   constructor(path: string, dependencies: TopicsDependencies) {
     const sweeper = new Sweeper(path, dependencies.clock, dependencies.entropy)
     this.#shared = { ...dependencies, recent: new RecentBatches(), reads: new Gate(maxReadCount) }
     this.#sweeper = sweeper
+    this.#hasBegun = dependencies.isGuest === true
     this.#backlog = new Backlog({ ...dependencies, sweeper, writes: this.#writes }, this.#closing)
   }
 

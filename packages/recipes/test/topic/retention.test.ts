@@ -58,6 +58,25 @@ describe('the retention of a topic', { timeout: 60_000 }, () => {
     expect(errors).toEqual([])
   })
 
+  test('takes from the largest topic when all together are too large', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    const session = await app.session()
+    const sizes = { large: 200_000_000, small: 100_000_000 }
+    for (const [name, bytes] of Object.entries(sizes)) {
+      const topic = app.topic(name, { maxBytes: 250_000_000 })
+      for (const at of numbers(9)) await topic.publish([at, new Uint8Array(at === 7 ? 300_000 : 0)])
+      await group.advance(100)
+      // The size that is noted in the sealed segment, in place of so many messages.
+      const [sealed] = await session.children(topic.path)
+      await session.set(`${topic.path}/${sealed}`, String(bytes))
+    }
+    await group.advance(61_000)
+
+    expect(await topicAt(session, '/shop/topics/large')).toMatchObject({ batchCount: 1 })
+    expect(await topicAt(session, '/shop/topics/small')).toMatchObject({ batchCount: 9 })
+  })
+
   test('refuses a topic beyond the limit, and serves the others', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await memberOf(group)

@@ -1,6 +1,7 @@
+import { CoordinationError } from 'conclave'
 import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { memberOf } from '../members-of.ts'
 import { messagesOf, numbers, take } from './events-of.ts'
 
@@ -86,6 +87,25 @@ describe('a topic', { timeout: 60_000 }, () => {
     await Promise.all([...calls, topic.publish(3)])
 
     expect(await messagesOf(subscription, 4)).toEqual(numbers(4))
+  })
+
+  test('has a message once whose write arrives after it was looked for', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const session = await group.peer(1).session()
+    const app = await join(() => Promise.resolve(session), '/shop', { clock: group.clock })
+    const topic = app.topic<string>('orders')
+    await topic.publish('first')
+    const delayed = session.txn()
+    const arrive = delayed.commit.bind(delayed)
+    const lost = new CoordinationError('RESULT_LOST', 'lost', { outcome: 'unknown' })
+    delayed.commit = () => Promise.reject(lost)
+    vi.spyOn(session, 'txn').mockReturnValueOnce(delayed)
+    await topic.publish('once')
+    await arrive().catch(() => undefined)
+    await topic.publish('last')
+
+    const subscription = await topic.subscribe({ since: 'oldest' })
+    expect(await messagesOf(subscription, 3)).toEqual(['first', 'once', 'last'])
   })
 
   test('gives a gap for a foreign offset, for a deleted topic and for a damaged batch', async () => {

@@ -1,4 +1,4 @@
-/** Finds the znode that `app.lock`, `app.lead` or `app.once` of a service uses for a name. */
+/** Finds the znode that `app.lock`, `app.lead`, `app.once` or `app.topic` of a service uses for a name. */
 import type { Session } from 'conclave'
 import type { Invocation, Limits } from '../../frame/command.ts'
 import { UsageError } from '../../configuration/usage.ts'
@@ -12,7 +12,7 @@ export const appFlag = {
   about: 'the path that a service has joined; the argument is then a name, as in that service',
 } as const
 
-type Folder = 'locks' | 'leaders' | 'once'
+type Folder = 'locks' | 'leaders' | 'once' | 'topics'
 
 interface OwnerFlags {
   readonly app?: string | undefined

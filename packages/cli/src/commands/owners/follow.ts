@@ -1,0 +1,54 @@
+/** `conclave follow`: the messages of a topic, until somebody interrupts it. */
+import type { TopicEvent } from 'conclave/recipes'
+import { wholeNumber } from '../../frame/arguments.ts'
+import { defineCommand } from '../../frame/command.ts'
+import { whileWaiting } from '../../frame/silence.ts'
+import { jsonLine } from '../../text/printable.ts'
+import { appFlag, ownedZnode } from './app-path.ts'
+
+export const follow = defineCommand({
+  name: 'follow',
+  about: 'Prints each message of a topic',
+  form: 'PATH',
+  flags: {
+    app: appFlag,
+    since: {
+      value: 'OFFSET',
+      about: 'begin after this offset, or with the oldest message: oldest',
+    },
+    count: { value: 'N', about: 'end after N lines' },
+  },
+  details: `A line has the offset, and the message as JSON with binary data in base64. A line with gap says that messages are
+missing there.`,
+  examples: ['follow orders --app /shop', 'follow /shop/topics/orders --since oldest --json'],
+  async run(invocation) {
+    const { flags, screen, isJson } = invocation
+    let leftCount = wholeNumber(flags.count, '--count', 1) ?? Infinity
+    const { session, path } = await ownedZnode(invocation, 'topics', flags)
+    const { followTopic } = await import('conclave/recipes')
+    await whileWaiting(session, invocation, async (signal) => {
+      for await (const event of await followTopic(session, path, { since: flags.since, signal })) {
+        await screen.write(isJson ? jsonLine(printable(event)) : textOf(event))
+        leftCount -= 1
+        if (leftCount === 0) break
+      }
+      session.alive.throwIfAborted()
+    })
+    return undefined
+  },
+})
+
+function textOf(event: TopicEvent<unknown>): string {
+  if (event.type === 'gap') return `gap: messages are missing here (${event.reason})\n`
+  return `${event.offset}  ${jsonLine(printable(event.message))}`
+}
+
+/** Returns the value with what JSON lacks replaced. */
+function printable(value: unknown): unknown {
+  if (value === undefined) return null
+  if (typeof value === 'bigint') return String(value)
+  if (typeof value !== 'object' || value === null || value instanceof Date) return value
+  if (value instanceof Uint8Array) return { base64: Buffer.from(value).toString('base64') }
+  if (Array.isArray(value)) return value.map(printable)
+  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, printable(one)]))
+}
