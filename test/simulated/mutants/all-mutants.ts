@@ -19,6 +19,7 @@ import { shortcutMutants } from './catalogue/shortcuts.ts'
 import { stateMutants } from './catalogue/state.ts'
 import { tableMutants } from './catalogue/tables.ts'
 import { toldMutants } from './catalogue/told.ts'
+import { topicMutants } from './catalogue/topics.ts'
 import type { Mutant } from './mutant.ts'
 
 /**
@@ -45,6 +46,7 @@ export const allMutants: readonly Mutant[] = [
   ...planMutants,
   ...tableMutants,
   ...accessMutants,
+  ...topicMutants,
   ...checkerMutants,
 ]
 

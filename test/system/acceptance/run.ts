@@ -15,8 +15,10 @@ import { rollingRestarts } from './rolling-restarts.ts'
 import { Runner } from './runner.ts'
 import { schedule } from './schedule.ts'
 import { sharedMonitoring } from './shared-monitoring.ts'
+import { socketIo } from './socket-io.ts'
 import { statefulSet } from './stateful-set.ts'
 import { takeover } from './takeover.ts'
+import { topicFlood } from './topic-flood.ts'
 import { rollback, upgrade } from './upgrade.ts'
 import { zooKeeperImport } from './zookeeper-import.ts'
 
@@ -44,6 +46,8 @@ const all: Readonly<Record<string, programs.Program>> = {
   'large-value': largeValue,
   'large-value-apache': largeValueOnApache,
   'expiring-keys': expiringKeys,
+  'socket-io': socketIo,
+  'topic-flood': topicFlood,
   import: zooKeeperImport,
 }
 const runner = new Runner(all, programs.fullExtent, programs.shortExtent)
@@ -55,6 +59,7 @@ const longOnly = [
   'large-value-apache',
   'pm2',
   'shared-monitoring',
+  'topic-flood',
 ]
 const usual = Object.keys(all).filter((name) => !runner.isShort || !longOnly.includes(name))
 await runner.run(runner.named.length > 0 ? runner.named : usual)

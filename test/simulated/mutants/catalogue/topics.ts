@@ -1,0 +1,80 @@
+/** Mutants of topics: a message twice, a message that overtakes, a loss in silence, a subscriber that waits for ever. */
+import { failing, type Edit, type InTests, type Mutant } from '../mutant.ts'
+
+const workload = failing('test/simulated/recipes/seeds.test.ts', 'topic keeps its invariant')
+const tests = 'packages/recipes/test/topic'
+
+function mutant(id: string, bug: string, { file, from, to }: Edit, found: InTests): Mutant {
+  const edits = [{ file: `packages/recipes/src/topic/${file}`, from, to }]
+  return { id, bug, origin: '', expects: [], edits, found }
+}
+
+export const topicMutants: readonly Mutant[] = [
+  mutant(
+    'X320',
+    'a batch whose answer was lost is sent again without looking for it',
+    { file: 'batch-writer.ts', from: 'if (!isOutcomeUnknown(error)) this', to: 'this' },
+    workload,
+  ),
+  mutant(
+    'X321',
+    'a batch of another writer is taken for the lost one',
+    {
+      file: 'batch-writer.ts',
+      from: 'if (new BatchReader(znode.data).id === id) found',
+      to: 'found',
+    },
+    workload,
+  ),
+  mutant(
+    'X322',
+    'a batch is written to a sealed segment',
+    { file: 'batch-writer.ts', from: '      .check(segmentPath(this.#path, end), 0)\n', to: '' },
+    workload,
+  ),
+  mutant(
+    'X323',
+    'the messages of a refused batch queue behind later ones',
+    { file: 'publisher.ts', from: 'sent.concat(this.#waiting)', to: 'this.#waiting.concat(sent)' },
+    workload,
+  ),
+  mutant(
+    'X324',
+    'a subscriber passes deleted messages without a gap',
+    { file: 'read-on.ts', from: "hasMissed ? 'expired' : undefined", to: 'undefined' },
+    workload,
+  ),
+  mutant(
+    'X325',
+    'a subscription from an offset repeats the messages of that batch',
+    { file: 'subscription.ts', from: 'this.#skipCount = from.index', to: 'this.#skipCount = 0' },
+    workload,
+  ),
+  mutant(
+    'X326',
+    'a subscriber waits for ever at the end of a sealed segment',
+    { file: 'read-on.ts', from: 'return isSealed(segment) ?', to: 'return false ?' },
+    workload,
+  ),
+  mutant(
+    'X327',
+    'the last segment of a quiet topic is never deleted',
+    { file: 'retention.ts', from: 'if (isOld || isLarge)', to: 'if (isLarge)' },
+    workload,
+  ),
+  mutant(
+    'X328',
+    'a lost batch is looked for while it can still arrive',
+    { file: 'batch-writer.ts', from: '    await seal(dependencies, this.#path, from)\n', to: '' },
+    failing(
+      `${tests}/topic.test.ts`,
+      'has a message once whose write arrives after it was looked for',
+    ),
+  ),
+  mutant(
+    'X329',
+    'a message that has timed out before it was sent is published',
+    { file: 'publisher.ts', from: 'this.#sent = this.#unsettled(taken)', to: 'this.#sent = taken' },
+    workload,
+  ),
+]
