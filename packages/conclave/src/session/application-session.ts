@@ -119,14 +119,11 @@ export class ApplicationSession implements Session {
   }
 
   get(path: string, options?: ReadOptions): Promise<ReadResult> {
-    // A known znode has a legal path, so the most frequent read needs no checks.
-    const known = options === undefined ? this.#backend.known(path) : undefined
-    if (known === undefined) return this.#read({ type: 'get', path }, options)
-    return Promise.resolve({ data: new Uint8Array(known.data), stat: known.stat })
+    return this.#known(path, options) ?? this.#read({ type: 'get', path }, options)
   }
 
   find(path: string, options?: ReadOptions): Promise<ReadResult | undefined> {
-    return this.#read({ type: 'find', path }, options)
+    return this.#known(path, options) ?? this.#read({ type: 'find', path }, options)
   }
 
   findAll(
@@ -241,6 +238,12 @@ export class ApplicationSession implements Session {
 
   get #limits(): Limits {
     return this.#backend.limits
+  }
+
+  /** A known znode has a legal path, so the most frequent reads need no checks. */
+  #known(path: string, options: ReadOptions | undefined): Promise<ReadResult> | undefined {
+    const known = options === undefined ? this.#backend.known(path) : undefined
+    return known && Promise.resolve({ data: new Uint8Array(known.data), stat: known.stat })
   }
 
   #read<Read extends SessionCall & { readonly path: string }>(

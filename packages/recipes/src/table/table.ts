@@ -14,6 +14,8 @@ import { Sweeper } from './sweeper.ts'
 import { Writer } from './writer.ts'
 
 const maxOpenTables = 1_000
+/** To make a path and to look it up for the first time takes a fifth of a read. So a table keeps some, of short keys. */
+const keptPaths = { maxCount: 10_000, maxKeyLength: 256 }
 
 /** The limits of a map or a limiter. All of it is in the memory of every peer. */
 export interface SizeLimits {
@@ -35,6 +37,7 @@ export class Table {
   readonly store: Store
   readonly sweeper: Sweeper
   readonly #writer: Writer
+  readonly #paths = new Map<string, string>()
 
   constructor(store: Store) {
     this.store = store
@@ -49,8 +52,8 @@ export class Table {
 
   /** Reads the entry of a key, unless it may have expired. */
   find(what: string, key: string, options: ReadOptions | undefined): Promise<Entry | undefined> {
-    const { host, layout } = this.store
-    const path = layout.pathOf(key)
+    const { host } = this.store
+    const path = this.#paths.get(key) ?? this.#keepPath(key)
     const call = host.patience.begin<Entry | undefined>(what, options)
     const read = options?.read
     const inAnySession = (): void =>
@@ -89,6 +92,13 @@ export class Table {
       await this.#step(what, options, (session) => clock.learn(session))
     }
     return entry.expiresMs > clock.latestMs
+  }
+
+  #keepPath(key: string): string {
+    const path = this.store.layout.pathOf(key)
+    if (this.#paths.size >= keptPaths.maxCount) this.#paths.clear()
+    if (key.length <= keptPaths.maxKeyLength) this.#paths.set(key, path)
+    return path
   }
 
   async #find(session: Session, path: string, options?: ReadOptions): Promise<Entry | undefined> {
