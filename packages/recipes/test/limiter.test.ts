@@ -134,6 +134,7 @@ test('without a quorum all calls fail together, with that reason', async () => {
   group.partition([group.peers[0]!.id])
   const beganMs = group.nowMs
   const calls = [limiter.take('k'), ...[1, 2, 3, 4, 5].map(() => limiter.wait('k'))]
+  calls.push(limiter.wait('other', { timeoutMs: 100 }))
   await Promise.all(calls.map((call) => expect(call).rejects.toThrow('has no quorum')))
 
   expect(group.nowMs - beganMs).toBeLessThan(9_000)

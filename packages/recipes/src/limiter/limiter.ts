@@ -3,6 +3,7 @@ import { CoordinationError, type Call } from '@conclave/core'
 import { callKeys, checkCallOptions, checkOptions, integerOption } from '@conclave/runtime'
 import { orAborted } from '../support/abort-signals.ts'
 import { codeOf } from '../support/error-codes.ts'
+import { noQuorum } from '../support/wait-timeout.ts'
 import { checkKey } from '../table/layout.ts'
 import type { Change, Room } from '../table/plan.ts'
 import { roomOf, type SizeLimits, type Table, type Tables } from '../table/table.ts'
@@ -138,7 +139,8 @@ export class Limiter {
         if (!signal.aborted) throw error
         const { code, message } = signal.reason as CoordinationError
         const { outcome } = error as CoordinationError
-        throw new CoordinationError(code, message, { outcome, cause: signal.reason })
+        const why = code === 'TIMEOUT' ? `. Its last take got no answer: perhaps ${noQuorum}` : ''
+        throw new CoordinationError(code, message + why, { outcome, cause: signal.reason })
       })
       if (taken.isAllowed) return taken
       await this.#tables.host.clock.sleep(taken.retryAfterMs, signal)
