@@ -4,7 +4,7 @@ import { follow, orAborted, whenAborted } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
 import { Deadline } from '../support/deadline.ts'
 import type { Entropy } from '../support/entropy.ts'
-import { codeOf } from '../support/error-codes.ts'
+import { codeOf, isEnding } from '../support/error-codes.ts'
 import { repeatWrite } from '../support/repeated-write.ts'
 import { inSession, type Sessions } from '../support/sessions.ts'
 import { silenceError } from '../support/wait-timeout.ts'
@@ -123,7 +123,13 @@ export class Topics {
     const { sessions, clock } = this.#shared
     this.#hasBegun = true
     const untilClosed = async (closing: AbortSignal): Promise<void> => {
-      sessions.eachSession('topics', (session, signal) => this.#sweeper.run(session, signal))
+      sessions.eachSession('topics', (session, signal) =>
+        this.#sweeper.run(session, signal).catch(async (error: unknown) => {
+          // Its error can arrive before the session says that it is over.
+          if (!isEnding(error)) throw error
+          await whenAborted(signal)
+        }),
+      )
       await whenAborted(closing)
       this.#closing.abort(closing.reason)
       await new Deadline({ timeoutMs: flushMs }, clock, 'topics').awaitAtMost(

@@ -202,6 +202,17 @@ describe('a topic', { timeout: 60_000 }, () => {
     expect(await messagesOf(subscription, 2)).toEqual(['before', 'after'])
   })
 
+  test('reports nothing when a test closes its ensemble before the app', async () => {
+    const group = await ensemble({ peers: 1 })
+    const { app, errors } = await memberOf(group)
+    await app.topic('orders').subscribe()
+    await app.topic('orders').publish(1)
+    await group.close()
+    await app.close()
+
+    expect(errors).toEqual([])
+  })
+
   test('ends a loop with its signal or its app, and close() sends what was published before', async () => {
     await using group = await ensemble({ peers: 1 })
     const [{ app, errors }, other] = [await memberOf(group), await memberOf(group)]
