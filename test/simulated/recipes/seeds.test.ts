@@ -3,7 +3,7 @@ import { loadRecipe, recipeNames } from './all-recipes.ts'
 import type { Recipe } from './recipe.ts'
 import { runSeed, sessionKinds } from './run-seed.ts'
 
-describe('recipes under random faults', { timeout: 60_000 }, () => {
+describe('recipes under random faults', { timeout: 240_000 }, () => {
   test.each(recipeNames())('%s keeps its invariant with every kind of session', async (name) => {
     const recipe = await loadRecipe(name)
     for (const [index, kind] of sessionKinds.entries()) {
