@@ -150,3 +150,23 @@ test('bad input is refused at the call', async () => {
   await expect(limiter.wait('k', { cost: 3 })).rejects.toThrow('from 1 to 2')
   await expect(limiter.take(undefined as never)).rejects.toThrow('expected a string')
 })
+
+test('a wait that ends with the signal of its task is no failure of that task', async () => {
+  await using group = await ensemble()
+  const errors: unknown[] = []
+  const onError = (error: unknown): number => errors.push(error)
+  const app = await join(group.peer(1), '/shop', { clock: group.clock, onError })
+  const limiter = app.limiter('mails', { limit: 1, perMs: 3_600_000 })
+  let onWaiting = (): void => undefined
+  const waiting = new Promise<void>((resolve) => (onWaiting = resolve))
+  const task = app.lead('sender', async ({ signal }) => {
+    await limiter.wait('account', { signal })
+    const second = limiter.wait('account', { signal })
+    onWaiting()
+    await second
+  })
+  await waiting
+  await task.stop()
+
+  expect(errors).toEqual([])
+})

@@ -33,7 +33,10 @@ export function isCausedBy(signal: Abortable, error: unknown): boolean {
   // The second name is that of axios.
   const isAbort = ['AbortError', 'CanceledError'].includes(textPropertyOf(error, 'name') ?? '')
   if (error === signal.reason || isAbort) return true
-  return isCoordinationError(error) && error.cause === signal.reason
+  if (!isCoordinationError(error)) return false
+  // A recipe gives its calls a signal of its own, whose reason has that of the caller's as its cause.
+  const isNested = error.code === 'ABORTED' && isCoordinationError(error.cause)
+  return error.cause === signal.reason || (isNested && isCausedBy(signal, error.cause))
 }
 
 function isCoordinationError(error: unknown): error is CoordinationError {
