@@ -237,3 +237,17 @@ test('the grace of close() ends without a quorum when no function runs', async (
 
   expect(group.nowMs - beganMs).toBeLessThan(12_000)
 })
+
+test('a caller that waits when its app closes is told that reason', async () => {
+  await using group = await ensemble()
+  const { app: holder } = await memberOf(group)
+  const { app } = await memberOf(group)
+  await holder.acquire('l')
+  const waiting = app.lock('l', () => undefined)
+  const message = 'lock l was cancelled: the app is closing'
+
+  await Promise.all([
+    expect(waiting).rejects.toMatchObject({ code: 'ABORTED', message }),
+    app.close(),
+  ])
+})

@@ -1,5 +1,6 @@
 /** The `signal` and the `timeoutMs` of one call of a recipe. */
 import { CoordinationError, type Call } from '@conclave/core'
+import { messageOf } from '@conclave/core/internal'
 import {
   after,
   follow,
@@ -60,7 +61,8 @@ export class Deadline {
 
   #cancelWith(signal: Abortable, limits: FollowingSignal): void {
     const cancel = (): void => {
-      const message = `${this.#what} was cancelled: its signal aborted`
+      const why = signal === this.#signals[0] ? 'its signal aborted' : messageOf(signal.reason)
+      const message = `${this.#what} was cancelled: ${why}`
       limits.abort(new CoordinationError('ABORTED', message, { cause: signal.reason }))
     }
     if (signal.aborted) cancel()
