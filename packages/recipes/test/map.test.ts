@@ -196,7 +196,8 @@ test('bad input is refused at the call, and harms no other call', async () => {
 
 test('without a quorum calls fail with that reason, and one that was not sent has no effect', async () => {
   await using group = await ensemble()
-  const map = (await appsOf(group))[0]!.map('m')
+  const [app] = await appsOf(group)
+  const map = app!.map('m')
   await map.set('first', 0)
   group.partition([group.peers[0]!.id])
   const beganMs = group.nowMs
@@ -210,6 +211,7 @@ test('without a quorum calls fail with that reason, and one that was not sent ha
     expect(map.get('first', { timeoutMs: 50 })).rejects.toThrow('within 50 ms'),
   ])
   expect(group.nowMs - beganMs).toBeLessThan(5_000)
+  await expect(app!.stores({ timeoutMs: 50 })).rejects.toMatchObject({ code: 'TIMEOUT' })
   group.heal()
   await map.set('later', 1, { timeoutMs: 60_000 })
 
@@ -230,4 +232,22 @@ test('a function that close() waits for can still write, and later calls are ref
   expect(await other!.map('m').get('last', linearizable)).toBe('word')
   await expect(map.get('last')).rejects.toMatchObject({ code: 'SESSION_CLOSED' })
   await expect(map.set('last', 1)).rejects.toMatchObject({ code: 'SESSION_CLOSED' })
+})
+
+test('close() lets earlier writes end, and gives up on them without a quorum', async () => {
+  await using group = await ensemble()
+  const [app, other] = await appsOf(group)
+  const keys = Array.from({ length: 600 }, (_, at) => `k${at}`)
+  await Promise.all([...keys.map((key) => app!.map('m').set(key, 1)), app!.close()])
+  expect((await entriesOf(other!.map('m'))).size).toBe(keys.length)
+
+  // Its close() reports the missing quorum.
+  const lonely = await join(group.peer(3), '/shop', { clock: group.clock, onError: vi.fn() })
+  await lonely.map('m').set('first', 1)
+  group.partition([3])
+  const sent = lonely.map('m').set('last', 1, { timeoutMs: Infinity })
+  await Promise.all([
+    expect(sent).rejects.toMatchObject({ code: 'SESSION_CLOSED', outcome: 'unknown' }),
+    lonely.close(),
+  ])
 })

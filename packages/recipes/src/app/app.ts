@@ -26,7 +26,7 @@ import { SharedMap, type MapOptions } from '../map/shared-map.ts'
 import { FoundStores, type StoreState } from '../overview/stores.ts'
 import type { PartitionWork } from '../partitions/partition-run.ts'
 import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
-import { follow } from '../support/abort-signals.ts'
+import { follow, orAborted } from '../support/abort-signals.ts'
 import { attempt } from '../support/attempt.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
@@ -386,13 +386,15 @@ export class App implements AsyncDisposable {
 
   /** Reads the sizes of all topics, maps and limiters of the members, and none of their contents. */
   stores(call?: Call): Promise<readonly StoreState[]> {
-    return this.#reconnecting.during('stores()', call, (signal) =>
-      inSession(this.#reconnecting, signal, async (session) => {
+    return this.#reconnecting.during('stores()', call, (signal) => {
+      const reading = inSession(this.#reconnecting, signal, async (session) => {
         const found = new FoundStores(session, { signal })
         await found.addGroup(this.path)
         return found.read()
-      }),
-    )
+      })
+      // A read would report the end of `timeoutMs` as `ABORTED`.
+      return orAborted(reading, signal)
+    })
   }
 
   /**

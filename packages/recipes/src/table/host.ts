@@ -1,7 +1,7 @@
 /** What the tables of one app share: its sessions, and the bounds that keep them from crowding out its locks. */
 import { CoordinationError, type Session } from '@conclave/core'
 import { Fifo } from '@conclave/core/internal'
-import type { FollowingSignal } from '../support/abort-signals.ts'
+import { after, follow, listen, type FollowingSignal } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { Patience } from '../support/patience.ts'
@@ -9,6 +9,8 @@ import type { Sessions } from '../support/sessions.ts'
 
 /** Each has a few hundred KiB at most, so a write of a lock never waits behind much. */
 const maxCommits = 4
+/** How long `close` waits for the changes that were asked for before it. */
+const flushMs = 2_000
 const maxWaiting = { count: 100_000, bytes: 64 * 1024 * 1024 }
 
 /** What tables need of their app. */
@@ -25,6 +27,9 @@ export class Host {
   readonly clock: Clock
   readonly entropy: Entropy
   readonly patience: Patience
+  /** Aborts when `close` has waited long enough for the writers. */
+  readonly #flushing = follow()
+  #writerCount = 0
   #commitCount = 0
   /** One for each table at most. */
   readonly #nextCommits = new Fifo<() => void>()
@@ -35,6 +40,28 @@ export class Host {
     this.clock = sessions.clock
     this.entropy = sessions.entropy
     this.patience = new Patience(sessions.clock, sessions.closing)
+    listen(sessions.closing, () => {
+      if (this.#writerCount === 0) return
+      const { reason } = sessions.closing
+      after(this.clock, flushMs, this.#flushing, () => this.#flushing.abort(reason))
+    })
+  }
+
+  /** Like `during` of the sessions, but a task that has begun before `close` gets `flushMs` more. */
+  writing(name: string, task: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    const { closing } = this.sessions
+    return this.sessions.during(name, undefined, async (untilClosed) => {
+      const signal = closing.aborted ? untilClosed : this.#flushing.signal
+      this.#writerCount += 1
+      try {
+        await task(signal)
+      } catch (error) {
+        throw signal.aborted ? signal.reason : error
+      } finally {
+        this.#writerCount -= 1
+        if (this.#writerCount === 0 && closing.aborted) this.#flushing.release()
+      }
+    })
   }
 
   /** Counts a change until the returned function is called. Throws `BUSY` if too many wait. */

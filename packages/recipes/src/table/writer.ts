@@ -41,12 +41,18 @@ export class Writer {
     return call.promise as Promise<T>
   }
 
+  get #hasWork(): boolean {
+    return this.#waiting.size > 0 || this.#batch !== undefined
+  }
+
   async #writeAll(): Promise<void> {
     const { host, name } = this.#store
     this.isBusy = true
-    while (this.#waiting.size > 0 || this.#batch !== undefined) {
+    while (this.#hasWork) {
       try {
-        await host.sessions.during(name, undefined, (signal) => this.#writeBatch(signal))
+        await host.writing(name, async (signal) => {
+          while (this.#hasWork) await this.#writeBatch(signal)
+        })
       } catch (error) {
         const jobs = [...(this.#batch?.jobs ?? this.#waiting).values()].flatMap((all) => [...all])
         this.#batch = undefined
