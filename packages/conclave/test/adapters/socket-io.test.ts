@@ -8,6 +8,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { open, type Peer } from '../../src/index.ts'
 import { join, type App } from '../../src/recipes.ts'
 import { createAdapter } from '../../src/socket-io.ts'
+import { ensemble } from '../../src/testing.ts'
 import { temporaryFolder } from '../workspace.ts'
 
 interface Replica {
@@ -205,4 +206,18 @@ describe('the adapter for Socket.IO', { timeout: 120_000 }, () => {
       .poll(() => a.app.health().works.map(({ name }) => name), patiently)
       .toEqual(['topics'])
   })
+})
+
+test('the app of a server closes without a quorum', async () => {
+  await using group = await ensemble()
+  const errors: unknown[] = []
+  const onError = (error: unknown): number => errors.push(error)
+  const app = await join(group.peer(1), '/chat', { clock: group.clock, onError })
+  const other = await join(group.peer(2), '/chat', { clock: group.clock })
+  const [io] = [app, other].map((one) => new Server({ adapter: createAdapter(one) }))
+  while ((await io!.of('/').adapter.serverCount()) < 2) await group.advance(100)
+  group.partition([1])
+  await Promise.all([app.close(), other.close()])
+
+  expect(errors.join()).toContain('the app has closed without an answer')
 })

@@ -57,6 +57,7 @@ export class Link {
   readonly #parts = new Map<string, Uint8Array[]>()
   #events: Subscription<Part> | undefined
   #lastSent: Promise<unknown> = Promise.resolve()
+  #leaving: Promise<void> | undefined
   #lastFailure: string | undefined
 
   constructor(app: App, name: string, topic: Topic<Part>, listener: LinkListener) {
@@ -97,7 +98,8 @@ export class Link {
   }
 
   async close(): Promise<void> {
-    await briefly(this.#lastSent.then(() => this.#work.stop()))
+    const stopped = this.#lastSent.then(() => this.#work.stop())
+    await briefly(stopped.then(() => this.#leaving?.catch(() => undefined)))
     void this.#work.stop()
   }
 
@@ -119,15 +121,19 @@ export class Link {
   async #attend(session: Session, signal: AbortSignal, onKnown: () => void): Promise<void> {
     const folder = childPath(this.#app.path, 'socket.io')
     const group = new Group(session, childPath(folder, encodeName(this.#name, 'an adapter')))
-    const membership = await group.join({ name: this.#app.id, data: this.#id })
-    const changes = group.changes({ signal })
+    // Without a quorum these writes last, and `app.close()` would take this work for a function that hangs.
+    const untilAborted = new Deadline({ signal }, systemClock, 'the adapter')
+    const joining = group.join({ name: this.#app.id, data: this.#id })
     try {
+      await untilAborted.awaitAtMost(joining)
+      const changes = group.changes({ signal })
       while ((await changes.next()).done !== true) {
         this.#onServers((await group.members({ signal })).map(({ data }) => String(data)))
         onKnown()
       }
     } finally {
-      await membership.leave()
+      this.#leaving = joining.then((membership) => membership.leave())
+      await untilAborted.awaitAtMost(this.#leaving)
     }
   }
 
