@@ -1,41 +1,24 @@
-import type { App, Limiter } from 'conclave/recipes'
-import type { ClientRateLimitInfo, Options, Store } from 'express-rate-limit'
+import type { App } from 'conclave/recipes'
+import { rateLimit, type Options, type RateLimitRequestHandler } from 'express-rate-limit'
 
-/** A store for one `rateLimit()`. Give each its own `prefix`, which names the limiter. */
-export class LimiterStore implements Store {
-  readonly prefix: string
-  readonly #app: App
-  #limiter!: Limiter
-  #limit = 0
-  #windowMs = 0
+type Limits = Partial<Options> & { limit: number; windowMs: number }
 
-  constructor(app: App, prefix: string) {
-    this.#app = app
-    this.prefix = prefix
+/** Like `rateLimit`, over all processes. Give each its own `name`. */
+export function sharedRateLimit(app: App, name: string, options: Limits): RateLimitRequestHandler {
+  const { limit, windowMs } = options
+  if (options.skipFailedRequests === true || options.skipSuccessfulRequests === true) {
+    throw new Error(`rate limit ${name} cannot skip requests afterwards: use app.limiter and reset`)
   }
-
-  init({ limit, windowMs, skipFailedRequests, skipSuccessfulRequests }: Options): void {
-    if (typeof limit !== 'number' || skipFailedRequests || skipSuccessfulRequests) {
-      throw new Error('LimiterStore needs a number as limit, and cannot skip requests afterwards')
-    }
-    this.#limiter = this.#app.limiter(this.prefix, { limit, perMs: windowMs })
-    this.#limit = limit
-    this.#windowMs = windowMs
-  }
-
-  async increment(key: string): Promise<ClientRateLimitInfo> {
-    const { isAllowed, remaining, retryAfterMs } = await this.#limiter.take(key)
+  const limiter = app.limiter(name, { limit, perMs: windowMs })
+  const increment = async (key: string) => {
+    const { isAllowed, remaining, retryAfterMs } = await limiter.take(key)
     return {
-      totalHits: isAllowed ? this.#limit - remaining : this.#limit + 1,
-      resetTime: new Date(Date.now() + (isAllowed ? this.#windowMs : retryAfterMs)),
+      totalHits: isAllowed ? limit - remaining : limit + 1,
+      resetTime: new Date(Date.now() + (isAllowed ? windowMs : retryAfterMs)),
     }
   }
-
-  decrement(): never {
-    throw new Error('a limiter gives nothing back')
-  }
-
-  resetKey(key: string): Promise<void> {
-    return this.#limiter.reset(key)
-  }
+  const resetKey = (key: string) => limiter.reset(key)
+  // Only the options that are refused above call `decrement`.
+  const decrement = () => undefined
+  return rateLimit({ ...options, store: { prefix: name, increment, decrement, resetKey } })
 }
