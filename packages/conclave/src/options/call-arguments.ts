@@ -85,9 +85,21 @@ export function requireData(data: Bytes | undefined, path: string): Bytes {
   throw new CoordinationError('BAD_ARGUMENT', message, { path })
 }
 
+/** Returns the bytes of a short ASCII text, such as the id in a lock's znode. A call of the encoder costs far more. */
+function shortAscii(text: string): Uint8Array | undefined {
+  if (text.length > 64) return undefined
+  const bytes = new Uint8Array(text.length)
+  for (let index = 0; index < text.length; index += 1) {
+    const unit = text.charCodeAt(index)
+    if (unit > 0x7f) return undefined
+    bytes[index] = unit
+  }
+  return bytes
+}
+
 function toBytes(data: unknown, path: string): Uint8Array {
   if (typeof data === 'string') {
-    if (data.isWellFormed()) return utf8.encode(data)
+    if (data.isWellFormed()) return shortAscii(data) ?? utf8.encode(data)
     const message = `the data for ${path} is text with half a surrogate pair: cut text between characters, not within an emoji, or pass bytes`
     throw new CoordinationError('BAD_ARGUMENT', message, { path })
   }

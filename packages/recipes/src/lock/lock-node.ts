@@ -95,8 +95,8 @@ export class LockNode {
     const onEnd = (): void => {
       if (!this.#handsOver) this.#predecessor?.end(false)
     }
-    if (typeof ownership === 'string' || ownership.hasEnded) onEnd()
-    else ownership.ending.onAbort(onEnd)
+    if (typeof ownership === 'string') onEnd()
+    else ownership.ending.onRelease(onEnd)
     return ownership
   }
 

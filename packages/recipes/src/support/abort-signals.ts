@@ -1,6 +1,7 @@
 /**
  * Abort signals of recipes: signals that follow others, and waits that end with them. deadline.ts has the limits of a call.
  */
+import { TransientSet } from '@conclave/core/internal'
 import { createAskingController, onAbort } from '@conclave/runtime'
 import { startTimer, type Clock } from './clock.ts'
 
@@ -16,7 +17,7 @@ export type Abortable = AbortSignal | FollowingSignal
 export class FollowingSignal {
   #leaders: readonly Abortable[]
   #releases: Callback[] = []
-  #callbacks: Set<Callback> | undefined
+  #callbacks: TransientSet<Callback> | undefined
   #controller: AbortController | undefined
   /** Set once it has aborted. */
   #reasonOf: (() => unknown) | undefined
@@ -85,7 +86,7 @@ export class FollowingSignal {
   /** See `listen`. */
   onAbort(callback: Callback): Callback {
     const once = (): void => callback()
-    this.#callbacks ??= new Set()
+    this.#callbacks ??= new TransientSet()
     this.#callbacks.add(once)
     return () => this.#callbacks?.delete(once)
   }

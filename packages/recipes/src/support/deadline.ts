@@ -32,8 +32,9 @@ export class Deadline {
   async during<T>(wait: (signal: FollowingSignal) => Promise<T>): Promise<T> {
     const limits = follow()
     for (const signal of this.#signals) if (signal !== undefined) this.#cancelWith(signal, limits)
-    const beganMs = this.#clock.now()
-    if (this.#leftMs !== Infinity) {
+    const isLimited = this.#leftMs !== Infinity
+    const beganMs = isLimited ? this.#clock.now() : 0
+    if (isLimited) {
       after(this.#clock, this.#leftMs, limits, () => {
         const message = `${this.#what} was cancelled after ${String(this.timeoutMs)} ms (timeoutMs); try again, or wait longer`
         limits.abort(new CoordinationError('TIMEOUT', withNote(this.#clock, message)))
@@ -44,7 +45,7 @@ export class Deadline {
     } finally {
       limits.release()
       // The clock can go back.
-      const waitedMs = Math.max(0, this.#clock.now() - beganMs)
+      const waitedMs = isLimited ? Math.max(0, this.#clock.now() - beganMs) : 0
       this.#leftMs = Math.max(0, this.#leftMs - waitedMs)
     }
   }

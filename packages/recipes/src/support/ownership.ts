@@ -66,8 +66,7 @@ export class Ownership implements Owner {
     watch = session.watch(this.proof.path, { since: this.#czxid }),
   ): Promise<void> {
     const { path } = this.proof
-    if (this.hasEnded) endWatch(watch)
-    else this.#following.onAbort(() => endWatch(watch))
+    this.#following.onRelease(() => endWatch(watch))
     try {
       for await (const { type } of watch) {
         const isGone = type === 'deleted' || (type === 'gap' && !(await session.exists(path)))
