@@ -36,12 +36,14 @@ export async function compareRecipes(
       onLine({ environment, systems, rows })
     }
     const isChosen = ({ name }: RecipeLine): boolean => options.names.includes(name)
-    if (isChosen(coldLine)) report(await measure(coldLine, rivals, options.seconds, 0, 1))
+    const { seconds, rounds } = options
+    if (isChosen(coldLine)) report(await measure(coldLine, rivals, seconds, 1))
     for (const group of recipeGroups.filter((lines) => lines.some(isChosen))) {
       // Until the compilers of V8 and Java have finished.
-      await measure(group[0] as RecipeLine, rivals, options.warmUpSeconds, 1, 0)
+      await measure(group[0] as RecipeLine, rivals, options.warmUpSeconds, 1)
       for (const line of group.filter(isChosen)) {
-        report(await measure(line, rivals, options.seconds, 1, options.rounds))
+        await measure(line, rivals, seconds / 4, 1)
+        report(await measure(line, rivals, seconds, rounds))
       }
     }
   } finally {
@@ -49,21 +51,20 @@ export async function compareRecipes(
   }
 }
 
-/** Runs a line by turns: first the `unreported` rounds, then the others. */
+/** Runs a line by turns. */
 async function measure(
   line: RecipeLine,
   all: readonly Rival[],
   seconds: number,
-  unreported: number,
   rounds: number,
 ): Promise<readonly Row[]> {
   const rivals = all.filter(({ calls }) => calls?.includes(line.operation) ?? true)
   const results = new Map(rivals.map(({ name }) => [name, [] as number[][]]))
-  for (let round = -unreported; round < rounds; round += 1) {
+  for (let round = 0; round < rounds; round += 1) {
     for (const rival of rivals) {
       const turns = await rival.run(line, seconds)
       if (turns.some(({ errors }) => errors > 0)) throw new Error(`${rival.name}: calls failed`)
-      if (round >= 0) results.get(rival.name)?.push(line.figures.map(({ of }) => of(turns)))
+      results.get(rival.name)?.push(line.figures.map(({ of }) => of(turns)))
     }
   }
   const shape = line.processes === 1 ? '1 caller' : `3 × ${line.callers}`

@@ -207,10 +207,10 @@ const startCurator: StartRivals = async (endings) => {
   return startWithLoad('Curator', { ...zooKeeper, about, startLoad }, endings)
 }
 
-/** By the name that `--without` takes. */
+/** By the name with which `--without` leaves out all their columns. */
 export const allRivals: Readonly<Record<string, StartRivals>> = {
   Conclave: startConclave,
-  Redis: startRedis,
+  Redlock: startRedis,
   etcd: startEtcd,
   ZooKeeper: startCurator,
 }
