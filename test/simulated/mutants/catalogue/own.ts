@@ -284,7 +284,10 @@ export const ownMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: scenario('short-sessions', 5, 20, 20),
+    found: failing(
+      'packages/core/test/state/snapshot-skips.test.ts',
+      'S6, C1: if the session is gone',
+    ),
   },
   {
     id: 'X19',
