@@ -6,7 +6,7 @@
 import type { Bench, Figures } from './harness.ts'
 import { startScript } from './processes.ts'
 import type { ServiceRequest, WriteResult } from './service-peer.ts'
-import { standingsOf, startServices, write } from './services.ts'
+import { statusesOf, startServices, write } from './services.ts'
 
 const calls = 16
 /** Number of turns for each of the two. */
@@ -17,8 +17,8 @@ async function measure(seconds: number): Promise<readonly Figures[]> {
   const beside = await startScript<ServiceRequest>('service-peer.ts')
   const results: Record<'inside' | 'beside', WriteResult[]> = { inside: [], beside: [] }
   try {
-    const standings = await standingsOf(services)
-    const leader = standings.findIndex(({ role }) => role === 'leader')
+    const statuses = await statusesOf(services)
+    const leader = statuses.findIndex(({ role }) => role === 'leader')
     await write(services, 2, leader, { type: 'none' })
     for (let turn = 0; turn < turns; turn += 1) {
       const time = seconds / turns
@@ -31,8 +31,8 @@ async function measure(seconds: number): Promise<readonly Figures[]> {
       ])
       results.beside.push(...others)
     }
-    const after = await standingsOf(services)
-    const elections = Math.max(...after.map(({ epoch }) => epoch)) - (standings[0]?.epoch ?? 0)
+    const after = await statusesOf(services)
+    const elections = Math.max(...after.map(({ epoch }) => epoch)) - (statuses[0]?.epoch ?? 0)
     return [
       figuresOf("in the leader's process", results.inside, elections),
       figuresOf('in a process beside it', results.beside, elections),

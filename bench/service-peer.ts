@@ -20,7 +20,7 @@ export type Nuisance =
 
 export type ServiceRequest =
   | HostRequest
-  | { readonly type: 'standing' }
+  | { readonly type: 'status' }
   | {
       readonly type: 'write'
       readonly seconds: number
@@ -31,7 +31,7 @@ export type ServiceRequest =
   | { readonly type: 'spin'; readonly seconds: number }
   | { readonly type: 'hash'; readonly seconds: number; readonly calls: number }
 
-export interface ServiceStanding {
+export interface ServiceStatus {
   readonly role: string
   readonly epoch: number
 }
@@ -59,10 +59,10 @@ answerRequests(async (request: ServiceRequest): Promise<unknown> => {
       return 'ready'
     case 'role':
       return hosting().status().role
-    case 'standing': {
+    case 'status': {
       await hosting().ready({ timeoutMs: 30_000 })
       const { role, epoch } = hosting().status()
-      return { role, epoch } satisfies ServiceStanding
+      return { role, epoch } satisfies ServiceStatus
     }
     case 'write':
       return write(request)

@@ -2,7 +2,7 @@
 import type { OpenOptions } from 'conclave'
 import type { Ensemble } from '../test/support/processes/ensemble.ts'
 import { startPeers } from './processes.ts'
-import type { Nuisance, ServiceRequest, ServiceStanding, WriteResult } from './service-peer.ts'
+import type { Nuisance, ServiceRequest, ServiceStatus, WriteResult } from './service-peer.ts'
 
 export type Services = Ensemble<ServiceRequest>
 
@@ -11,8 +11,8 @@ export function startServices(options: Partial<OpenOptions>): Promise<Services> 
 }
 
 /** Returns the role and epoch of each peer, in the order of their ids. */
-export function standingsOf({ members }: Services): Promise<readonly ServiceStanding[]> {
-  return Promise.all(members.map((member) => member.ask<ServiceStanding>({ type: 'standing' })))
+export function statusesOf({ members }: Services): Promise<readonly ServiceStatus[]> {
+  return Promise.all(members.map((member) => member.ask<ServiceStatus>({ type: 'status' })))
 }
 
 /** Writes from all three, while the application at index `victim` disturbs its own process. */

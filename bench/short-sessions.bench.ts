@@ -7,7 +7,7 @@ import type { ServiceProcess } from '../test/support/processes/service-process.t
 import type { Bench, Figures } from './harness.ts'
 import { startScript } from './processes.ts'
 import type { ServiceRequest } from './service-peer.ts'
-import { standingsOf, startServices, write } from './services.ts'
+import { statusesOf, startServices, write } from './services.ts'
 
 const silentPeerTimes = [1_000, 500, 250, 100] as const
 /** Threads per core that keep it busy. */
@@ -18,7 +18,7 @@ async function measure(silentPeerMs: number, seconds: number): Promise<Figures> 
   const services = await startServices({ thread: 'worker', timing })
   const spinners: ServiceProcess<ServiceRequest>[] = []
   try {
-    const before = await standingsOf(services)
+    const before = await statusesOf(services)
     for (let count = 0; count < spinnersPerCore * availableParallelism(); count += 1) {
       spinners.push(await startScript<ServiceRequest>('service-peer.ts'))
     }
@@ -27,7 +27,7 @@ async function measure(silentPeerMs: number, seconds: number): Promise<Figures> 
     )
     const results = await write(services, seconds, -1, { type: 'none' }, 3 * silentPeerMs)
     await spinning
-    const after = await standingsOf(services)
+    const after = await statusesOf(services)
     return {
       name: `sessions of ${(3 * silentPeerMs).toLocaleString('en')} ms`,
       conditions: `silentPeerMs ${String(silentPeerMs)}, 3 × 8 callers write`,

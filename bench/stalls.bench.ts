@@ -3,7 +3,7 @@
  * blocked for five seconds, asleep or spinning. Measured with peers in threads of their own, then inline.
  */
 import type { Bench, Figures } from './harness.ts'
-import { standingsOf, startServices, write, type Services } from './services.ts'
+import { statusesOf, startServices, write, type Services } from './services.ts'
 
 const stallMs = 5_000
 /** The blocked time, and one second before and after it. */
@@ -30,7 +30,7 @@ async function stall(
   victim: (typeof victims)[number],
   how: (typeof ways)[number],
 ): Promise<Figures> {
-  const before = await standingsOf(services)
+  const before = await statusesOf(services)
   const leader = before.findIndex(({ role }) => role === 'leader')
   const followers = before.flatMap(({ role }, index) => (role === 'leader' ? [] : [index]))
   const blocked = { leader, 'one follower': followers[0], 'the other follower': followers[1] }[
@@ -39,7 +39,7 @@ async function stall(
   if (blocked === undefined || blocked < 0)
     throw new Error('the ensemble must have one leader and two followers')
   const results = await write(services, writeSeconds, blocked, { type: 'block', how, ms: stallMs })
-  const after = await standingsOf(services)
+  const after = await statusesOf(services)
   const others = results.filter((_, index) => index !== blocked)
   return {
     name: `${victim} blocked, ${how}`,

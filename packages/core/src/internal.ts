@@ -15,7 +15,7 @@ export {
 export { addressesMatch, isAddressPattern } from './access/address.ts'
 export { assert, InvariantError, unreachable } from './assert.ts'
 export type { CallId, Event } from './step/events.ts'
-export type { Delivery, Effect, ReadingBefore, Standing } from './step/effects.ts'
+export type { Delivery, Effect, ReadingBefore, CoreStatus } from './step/effects.ts'
 export {
   CoordinationError,
   errorCodes,

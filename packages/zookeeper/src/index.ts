@@ -169,7 +169,7 @@ export type {
   DiskUse,
   EndpointHost,
   HostedClient,
-  HostStanding,
+  HostStatus,
   LeaderFigures,
   SessionAsker,
 } from './endpoint/words/endpoint-host.ts'

@@ -129,7 +129,7 @@ export class HandDrivenPeer {
   }
 
   get isReady(): boolean {
-    return this.#core.inspect().standing.ready
+    return this.#core.inspect().status.ready
   }
 
   step(...events: readonly Event[]): void {

@@ -83,24 +83,24 @@ export class Oracle {
     }
     for (const replica of this.#world.running) {
       const view = viewOf(replica)
-      const { ensembleId, standing, lastApplied, digest, formation } = view
+      const { ensembleId, status, lastApplied, digest, formation } = view
       this.#trace(replica, view)
       if (ensembleId !== 0)
         this.#agree(`F9: the service of ${ensembleId}`, this.#world.serviceOf(replica))
       if (ensembleId !== 0) this.#checkBeginning(replica, view)
       else if (replica.inside.started.core.announce().hasSeenData) this.#witnesses.add(replica)
       if (lastApplied > 0) this.#agree(`D1: the digest at ${ensembleId} ${lastApplied}`, digest)
-      if (standing.role === 'leader' && standing.ready) {
+      if (status.role === 'leader' && status.ready) {
         this.ensembles.add(ensembleId)
-        this.#agree(`Z1: the leader of ${ensembleId} ${standing.epoch}`, formation?.directoryId)
+        this.#agree(`Z1: the leader of ${ensembleId} ${status.epoch}`, formation?.directoryId)
       }
       const { configuration } = replica.inside.started.core.announce()
       if (configuration !== null) this.#checkConfiguration(configuration)
     }
   }
 
-  #trace(replica: Replica, { standing, configuration }: CoreView): void {
-    const reason = `v${configuration?.version ?? 0} ${standing.reason}`
+  #trace(replica: Replica, { status, configuration }: CoreView): void {
+    const reason = `v${configuration?.version ?? 0} ${status.reason}`
     if (this.#reasons.get(replica) !== reason) {
       this.#world.note(`  ${this.#world.nameOf(replica)} ${reason}`)
     }

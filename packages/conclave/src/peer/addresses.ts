@@ -41,9 +41,9 @@ export class MemberAddresses {
   /** Tells a transport the peers to connect to, and this peer's identity in handshakes. */
   update(
     transport: Transport,
-    { configuration, configurationBefore, ensembleId, standing }: CoreView,
+    { configuration, configurationBefore, ensembleId, status }: CoreView,
   ): void {
-    const isMember = standing.ready && standing.membership !== 'none'
+    const isMember = status.ready && status.membership !== 'none'
     const dialled = this.dialled({ configuration, configurationBefore, isMember })
     const isChanged = configuration !== this.#configuration
     if (isChanged) transport.setIdentity({ id: this.#options.id, ensembleId, configuration })

@@ -12,7 +12,7 @@ import {
   type Message,
   type PeerCore,
   type Replica,
-  type Standing,
+  type CoreStatus,
 } from '@conclave/core/internal'
 import type { Call, Session, Zxid } from '@conclave/core'
 import type { LinkRefusal, Transport } from '@conclave/net'
@@ -77,7 +77,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   readonly #refusedLinks = new RefusedLinks()
   readonly #backups: Backups
   #parts: PeerParts | undefined
-  #standing: Standing | undefined
+  #coreStatus: CoreStatus | undefined
   readonly #addresses: MemberAddresses
   /** The epoch in which `handOver()` was called. It must wait until the peer is ready in another epoch. */
   #handsOverEpoch: number | undefined
@@ -116,12 +116,12 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   }
 
   get role(): Role {
-    return this.#over === undefined ? roleIn(this.#view().standing) : 'looking'
+    return this.#over === undefined ? roleIn(this.#view().status) : 'looking'
   }
 
   /** The last reported state; `undefined` before the first report. */
-  get standing(): Standing | undefined {
-    return this.#standing
+  get coreStatus(): CoreStatus | undefined {
+    return this.#coreStatus
   }
 
   get lastApplied(): Zxid {
@@ -131,48 +131,48 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   async ready(options?: WaitOptions): Promise<void> {
     const { call, onWait } = splitWait(options)
     const checked = this.#calls.begin('ready()', call)
-    if (isReady(this.#standing)) return
+    if (isReady(this.#coreStatus)) return
     await this.#calls.reported('ready()', this.#readyWaits.add('ready()', checked), onWait)
   }
 
   status(): Status {
     const view = this.#view()
-    const { standing } = view
+    const { status } = view
     const isOver = this.#over !== undefined
     const listed = view.configuration?.members ?? this.#options.members
     const members = this.#addresses.shown(listed)
     const alive = listed.filter(({ id }) => id === this.id || this.#others.seemsSynced(id))
     const tolerated = failuresTolerated(listed, new Set(alive.map(({ id }) => id)))
-    const ready = !isOver && isReady(standing)
-    const reason = this.#over?.message ?? standing.reason
+    const ready = !isOver && isReady(status)
+    const reason = this.#over?.message ?? status.reason
     const isSilent = ({ id, role }: Member): boolean =>
       role === 'voter' && id !== this.id && !this.#others.isLinked(id)
     return {
       id: this.id,
       ensembleId: view.ensembleId,
-      failuresTolerated: !isOver && standing.ready ? Math.max(0, tolerated) : 0,
+      failuresTolerated: !isOver && status.ready ? Math.max(0, tolerated) : 0,
       waitsFor: ready ? undefined : reason,
       directoryId: view.formation?.directoryId,
       discoveryFailure: view.formation?.discoveryFailure ?? undefined,
       changes: view.formation?.changes ?? [],
       otherEnsembles: view.formation?.otherEnsembles ?? [],
       thread: this.#options.thread,
-      role: isOver ? 'looking' : roleIn(standing),
-      leader: isOver || standing.leader === 0 ? undefined : standing.leader,
-      epoch: standing.epoch,
-      phase: isOver ? 'election' : standing.phase,
+      role: isOver ? 'looking' : roleIn(status),
+      leader: isOver || status.leader === 0 ? undefined : status.leader,
+      epoch: status.epoch,
+      phase: isOver ? 'election' : status.phase,
       ready,
       reason,
       lastLogged: view.lastLogged,
       lastCommitted: view.lastCommitted,
       lastApplied: view.lastApplied,
       digest: view.digest,
-      damaged: standing.damaged ?? undefined,
+      damaged: status.damaged ?? undefined,
       purgeFailure: this.#purgeFailure,
       members,
-      configurationVersion: standing.configurationVersion,
+      configurationVersion: status.configurationVersion,
       configurationZxid: this.#parts?.core.replica.tree.get(configPath)?.mzxid ?? zeroZxid,
-      membership: standing.membership,
+      membership: status.membership,
       exceededQuotas: this.#exceededQuotas.paths,
       silentVoters: members.filter(isSilent).map(({ id }) => id),
       peers: this.#others.reports(members, this.#report()),
@@ -265,39 +265,39 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
 
   // The driver calls this method and the following ones of `DriverListener`.
 
-  onStanding(standing: Standing): void {
-    const before = this.#standing
-    const role = roleIn(standing)
-    this.#standing = standing
+  onStatus(status: CoreStatus): void {
+    const before = this.#coreStatus
+    const role = roleIn(status)
+    this.#coreStatus = status
     const { core, transport } = this.#started()
-    if (this.#options.discovery !== null) this.#onFormed(before, standing)
+    if (this.#options.discovery !== null) this.#onFormed(before, status)
     else if (transport !== null) this.#addresses.update(transport, core.inspect())
     // At once, because the others count the failures that the ensemble tolerates by it.
-    if (transport !== null && before?.ready !== standing.ready) {
+    if (transport !== null && before?.ready !== status.ready) {
       this.#others.tell(transport, this.#report())
     }
     if (electionChannel.hasSubscribers) {
-      const { phase, leader, epoch, reason } = standing
+      const { phase, leader, epoch, reason } = status
       electionChannel.publish({ type: 'role', id: this.id, role, phase, leader, epoch, reason })
     }
-    const isNewEpoch = before?.epoch !== standing.epoch && standing.ready
+    const isNewEpoch = before?.epoch !== status.epoch && status.ready
     if (before === undefined || roleIn(before) !== role || isNewEpoch) {
-      this.#emit('role', role, standing.epoch)
+      this.#emit('role', role, status.epoch)
     }
-    const { membership, configurationVersion } = standing
+    const { membership, configurationVersion } = status
     if (before !== undefined && before.membership !== membership) {
       this.#emit('membership', membership, configurationVersion)
     }
-    if (!standing.ready) return
+    if (!status.ready) return
     this.#backups.isAllowed = true
     this.#refusedLinks.clear()
-    if (!standing.hasJoined) return
-    this.#started().driver.measured.onReady(standing.epoch)
-    if (standing.epoch !== this.#handsOverEpoch) this.#readyWaits.resolveAll()
+    if (!status.hasJoined) return
+    this.#started().driver.measured.onReady(status.epoch)
+    if (status.epoch !== this.#handsOverEpoch) this.#readyWaits.resolveAll()
     if (!isReady(before)) this.#emit('ready')
   }
 
-  #onFormed(before: Standing | undefined, { id }: Standing): void {
+  #onFormed(before: CoreStatus | undefined, { id }: CoreStatus): void {
     if (before?.id !== id) this.onRenumbered()
     const members = this.#view().configuration?.members ?? []
     this.#refusedLinks.keepOnly((peer) => peer === 0 || members.some((one) => one.id === peer))
@@ -364,7 +364,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     return new Promise((resolve) => {
       const release = onCancelled({ signal: call.signal, timeoutMs }, this.#clock, () => resolve())
       // Without a leader, sessions cannot be closed. They expire, as after a crash.
-      const isSynced = this.#standing?.ready === true
+      const isSynced = this.#coreStatus?.ready === true
       const closing = isSynced ? driver.sessions.map((session) => session.close()) : []
       const handOver = async (): Promise<void> => {
         const stays = this.#options.discovery !== null && (await this.#isInherited())
@@ -435,11 +435,11 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   }
 }
 
-function isReady(standing: Standing | undefined): boolean {
-  return standing !== undefined && standing.ready && standing.hasJoined
+function isReady(status: CoreStatus | undefined): boolean {
+  return status !== undefined && status.ready && status.hasJoined
 }
 
 /** Returns `looking` until the peer is ready. An elected leader may still fail to get a quorum of followers. */
-function roleIn(standing: Standing): Role {
-  return standing.ready ? standing.role : 'looking'
+function roleIn(status: CoreStatus): Role {
+  return status.ready ? status.role : 'looking'
 }

@@ -7,7 +7,7 @@ import {
   votersOf,
   type Member,
   type PeerCore,
-  type Standing,
+  type CoreStatus,
 } from '@conclave/core/internal'
 import {
   openEndpoint,
@@ -15,7 +15,7 @@ import {
   type Endpoint,
   type EndpointHost,
   type EndpointSettings,
-  type HostStanding,
+  type HostStatus,
   type LeaderFigures,
 } from '@conclave/zookeeper'
 import { peerChannel } from '../platform/diagnostics.ts'
@@ -111,14 +111,14 @@ function hostOf(
     get replica() {
       return driver.replica
     },
-    get standing() {
-      const { standing } = peer
+    get status() {
+      const status = peer.coreStatus
       return {
         id: peer.id,
-        isServing: standing?.ready === true,
-        mode: network === null ? 'standalone' : modeOf(standing),
-        epoch: standing?.epoch ?? 0,
-        phase: standing?.phase ?? 'election',
+        isServing: status?.ready === true,
+        mode: network === null ? 'standalone' : modeOf(status),
+        epoch: status?.epoch ?? 0,
+        phase: status?.phase ?? 'election',
       }
     },
     get watches() {
@@ -129,7 +129,7 @@ function hostOf(
     ensembleText: (isStranger) => (isStranger ? alarmsText : ensembleText)(peer.status()),
     diskUse: () => diskUse(dir),
     leaderFigures: () => {
-      const isLeader = network !== null && peer.standing?.role === 'leader'
+      const isLeader = network !== null && peer.coreStatus?.role === 'leader'
       return isLeader ? leaderFigures(core) : null
     },
     nextCall: () => driver.nextCall(),
@@ -184,9 +184,9 @@ function isAllowed(network: PeerOptions['network'], members: readonly Member[]):
   }
 }
 
-function modeOf(standing: Standing | undefined): HostStanding['mode'] {
-  if (standing?.membership === 'observer') return 'observer'
-  return standing?.role === 'leader' ? 'leader' : 'follower'
+function modeOf(status: CoreStatus | undefined): HostStatus['mode'] {
+  if (status?.membership === 'observer') return 'observer'
+  return status?.role === 'leader' ? 'leader' : 'follower'
 }
 
 function leaderFigures(core: PeerCore): LeaderFigures {

@@ -173,7 +173,12 @@ class KeptPeer implements SharedPeer, InspectedPeer {
   }
 
   #named(call: string): string {
-    return `${call} of the shared peer ${String(this.id)}`
+    return `${call} of ${this.#name}`
+  }
+
+  /** With discovery, a peer has no number until it has joined. */
+  get #name(): string {
+    return this.id === 0 ? 'the shared peer' : `the shared peer ${String(this.id)}`
   }
 
   /** Calls back when `signal` aborts or `close()` is called. Returns the functions that end that. */
@@ -232,7 +237,7 @@ class KeptPeer implements SharedPeer, InspectedPeer {
 
   close(call?: Call): Promise<void> {
     this.#closing ??= this.#close(call).finally(this.#settleClosed)
-    const message = `the shared peer ${String(this.id)} is closed in this process: call share() again`
+    const message = `${this.#name} is closed in this process: call share() again`
     this.#closed.abort(new CoordinationError('PEER_CLOSED', message))
     return this.#closing
   }

@@ -41,7 +41,7 @@ class SilentHost {
       clock: systemClock,
       access: { users: null, required: [], superDigest: null, superUsers: [] },
       replica: Replica.empty(),
-      standing: { isServing: true, mode: 'standalone', id: 1, epoch: 1, phase: 'broadcast' },
+      status: { isServing: true, mode: 'standalone', id: 1, epoch: 1, phase: 'broadcast' },
       fail: (error) => {
         throw error
       },

@@ -8,7 +8,7 @@ import type { EnsembleId } from '../ids.ts'
 import type { Announcement } from '../step/announcement.ts'
 import type { Gap, SearchObstacle } from './obstacle.ts'
 import { oddUpTo, placed, takeFromEmptiestZone } from './policy.ts'
-import type { Roster } from './roster.ts'
+import type { DiscoveredPeers } from './discovered-peers.ts'
 
 /** A probe that began earlier says nothing about the present. */
 const freshProbeMs = 4_000
@@ -25,18 +25,22 @@ export function hasOtherName(own: string | undefined, { name }: Announcement): b
  * Returns the peers that discovery has listed lately, each once and ordered by directory; or why some are unknown. Only
  * the addresses of the last lookup must answer.
  */
-export function survey(own: Announcement, roster: Roster, nowMs: number): Answer[] | Gap {
-  if (roster.failure !== null) return { type: 'lookup-failed', failure: roster.failure }
-  if (roster.answerCount === 0) return { type: 'no-lookup' }
+export function survey(
+  own: Announcement,
+  discovered: DiscoveredPeers,
+  nowMs: number,
+): Answer[] | Gap {
+  if (discovered.failure !== null) return { type: 'lookup-failed', failure: discovered.failure }
+  if (discovered.answerCount === 0) return { type: 'no-lookup' }
   const answers = new Map<string, Answer>()
-  for (const address of roster.recent) {
-    const mustAnswer = roster.isDiscovered(address)
-    const last = roster.contactAt(address)?.last ?? null
+  for (const address of discovered.recent) {
+    const mustAnswer = discovered.isDiscovered(address)
+    const last = discovered.contactAt(address)?.last ?? null
     if (last !== null && 'failure' in last.result) {
       if (mustAnswer) return { type: 'probe-failed', failure: last.result.failure }
     } else if (last === null || 'failure' in last.result || nowMs - last.askedMs > freshProbeMs) {
       if (mustAnswer) return { type: 'no-answer', address }
-    } else if (mustAnswer || roster.isListed(last.result.announcement.directoryId)) {
+    } else if (mustAnswer || discovered.isListed(last.result.announcement.directoryId)) {
       const { announcement } = last.result
       const answer = { ...announcement, address: announcement.address ?? address }
       if (!hasOtherName(own.name, answer)) answers.set(answer.directoryId, answer)
@@ -84,12 +88,17 @@ export function foundersAmong(answers: readonly Answer[], voterCount: number): r
  * Returns the ensembles that a peer without data could join: those with a leader, or else those with data, or else the
  * bootstrap with the lowest id. It must not guess among several.
  */
-export function bestEnsembles(own: Announcement, roster: Roster): readonly EnsembleId[] {
-  const known = [own, ...roster.introduced]
+export function bestEnsembles(
+  own: Announcement,
+  discovered: DiscoveredPeers,
+): readonly EnsembleId[] {
+  const known = [own, ...discovered.introduced]
   const superseded = new Set(known.flatMap(({ configuration }) => configuration?.supersedes ?? []))
   const all = known.filter(({ ensembleId }) => ensembleId !== 0 && !superseded.has(ensembleId))
   // The stale discovery of another service may list this peer. What its own discovery says comes first.
-  const listed = all.filter(({ directoryId, hasData }) => hasData && roster.isListed(directoryId))
+  const listed = all.filter(
+    ({ directoryId, hasData }) => hasData && discovered.isListed(directoryId),
+  )
   const live = all.filter(
     (one) => listed.length === 0 || listed.some(({ ensembleId }) => ensembleId === one.ensembleId),
   )

@@ -42,10 +42,10 @@ export class Departure {
     return nowMs >= this.#pressedMs
   }
 
-  /** `fellows` are the announcements of this ensemble, `own` included; `newest` is their newest configuration. */
+  /** `announcements` are those of this ensemble, `own` included; `newest` is their newest configuration. */
   isOver(
     own: Announcement,
-    fellows: readonly Announcement[],
+    announcements: readonly Announcement[],
     newest: Configuration,
     nowMs: number,
     isGone: (member: Member) => boolean,
@@ -53,7 +53,7 @@ export class Departure {
     const member = memberWith(newest, own.directoryId)
     const isOut = member === undefined || member.hasLeft === true
     this.#version = isOut ? Math.min(this.#version, newest.version) : Infinity
-    const knowing = fellows
+    const knowing = announcements
       .filter((one) => one.isDurable && (one.configuration?.version ?? 0) >= this.#version)
       .flatMap(({ directoryId }) => memberWith(newest, directoryId)?.id ?? [])
     // In a full stop the others go too, often before this peer has asked them. No election follows that could need it.

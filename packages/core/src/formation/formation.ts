@@ -6,13 +6,13 @@
  *   any of these ──► leaving ──► left      `close()`; then it may go
  *   any of these ──► failed                it must not run
  *
- *   roster.ts       lookups and probes, and what they have found
- *   neighbours.ts   whom a peer probes, and keeps links to
- *   own-address.ts  where the others reach it
- *   search.ts       which ensemble a peer without data joins, and when it begins one
- *   readiness.ts    why a peer that has chosen its ensemble is not ready
- *   steward.ts      the leader proposes what policy.ts plans
- *   departure.ts    when a closing member may go
+ *   discovered-peers.ts  lookups and probes, and what they have found
+ *   neighbours.ts        whom a peer probes, and keeps links to
+ *   own-address.ts       where the others reach it
+ *   search.ts            which ensemble a peer without data joins, and when it begins one
+ *   readiness.ts         why a peer that has chosen its ensemble is not ready
+ *   reconciler.ts        the leader proposes what policy.ts plans
+ *   departure.ts         when a closing member may go
  *
  * A peer's number is that of its directory in the committed configuration. Invariants F1 to F13: docs/internals/PROTOCOL.md.
  */
@@ -29,7 +29,7 @@ import type { ErrorCode } from '../errors.ts'
 import type { DirectoryId, EnsembleId } from '../ids.ts'
 import type { Random } from '../random.ts'
 import type { Replica } from '../state/replica.ts'
-import type { Standing } from '../step/effects.ts'
+import type { CoreStatus } from '../step/effects.ts'
 import type { FormationEvent } from '../step/events.ts'
 import type { FormationOptions } from '../step/recovered-state.ts'
 import type { ZabState } from '../zab/state.ts'
@@ -43,9 +43,9 @@ import { describe, type Obstacle } from './obstacle.ts'
 import { OwnAddress } from './own-address.ts'
 import { defaultVoterCount } from './policy.ts'
 import { joiningObstacle, leaderObstacle } from './readiness.ts'
-import { Roster, type Heard } from './roster.ts'
+import { DiscoveredPeers, type Heard } from './discovered-peers.ts'
 import { bootstrapCause, Search } from './search.ts'
-import { Steward } from './steward.ts'
+import { Reconciler } from './reconciler.ts'
 
 export interface FormationParts {
   readonly state: ZabState
@@ -85,7 +85,7 @@ export class Formation {
   readonly #options: FormationOptions
   readonly #parts: FormationParts
   readonly #state: ZabState
-  readonly #roster: Roster
+  readonly #discovered: DiscoveredPeers
   readonly #neighbours: Neighbours
   readonly #boot: number
   readonly #address: OwnAddress
@@ -105,16 +105,16 @@ export class Formation {
   /** When the peer was last synced with a leader or had links to a quorum, and since when it is synced or not. */
   #quorumMs = -Infinity
   #synced = { is: false, sinceMs: Infinity }
-  #steward: Steward | null = null
+  #reconciler: Reconciler | null = null
 
   constructor(options: FormationOptions, parts: FormationParts) {
     const { state, random } = parts
-    const roster = new Roster(state.outbox, options.directoryId)
-    const neighbours = new Neighbours(state, roster)
+    const discovered = new DiscoveredPeers(state.outbox, options.directoryId)
+    const neighbours = new Neighbours(state, discovered)
     this.#options = options
     this.#parts = parts
     this.#state = state
-    this.#roster = roster
+    this.#discovered = discovered
     this.#neighbours = neighbours
     this.#boot = random.identifier()
     this.#address = new OwnAddress(options.address, this.#boot)
@@ -124,7 +124,7 @@ export class Formation {
     const voterCount = options.voters ?? defaultVoterCount
     this.#phase = this.#hasData
       ? { type: 'joining' }
-      : { type: 'searching', search: new Search({ roster, neighbours, random, voterCount }) }
+      : { type: 'searching', search: new Search({ discovered, neighbours, random, voterCount }) }
     this.#known = state.configurations.committed
     this.#unchecked = this.#member?.address
   }
@@ -133,7 +133,7 @@ export class Formation {
     const { id, ensembleId, configurations, currentEpoch, history, nowMs } = this.#state
     const { directoryId, zone, name, founderCount } = this.#options
     const phase = this.#phase
-    const { ready, leader } = this.#parts.zab.standing
+    const { ready, leader } = this.#parts.zab.status
     const isApplying = this.#member === undefined || this.#chosen !== ensembleId
     return {
       directoryId,
@@ -148,7 +148,7 @@ export class Formation {
       epoch: currentEpoch,
       last: history.end.last,
       leader: ready ? leader : 0,
-      isStable: this.#steward?.isStable ?? false,
+      isStable: this.#reconciler?.isStable ?? false,
       joins: isApplying && id === 0 ? this.#chosen : 0,
       isLeaving: phase.type === 'leaving' || phase.type === 'left',
       mayBind: this.#marks.get('mayBind') === true,
@@ -156,15 +156,15 @@ export class Formation {
       founderCount,
       view: phase.type === 'searching' ? phase.search.view : 0,
       name,
-      sightings: this.#roster.sightings,
-      reached: this.#steward?.reached ?? [],
+      sightings: this.#discovered.sightings,
+      reached: this.#reconciler?.reached ?? [],
       isPressed: phase.type === 'leaving' && phase.departure.isPressed(nowMs),
     }
   }
 
   get view(): FormationView {
     const { ensembleId } = this.#state
-    const others = this.#roster.introduced
+    const others = this.#discovered.introduced
       .filter((one) => one.hasData && ensembleId !== 0 && one.ensembleId !== ensembleId)
       .sort((a, b) => a.leader - b.leader)
       .map(({ ensembleId: other, address, leader }) => ({
@@ -174,20 +174,20 @@ export class Formation {
       }))
     return {
       directoryId: this.#options.directoryId,
-      discoveryFailure: this.#roster.trouble,
+      discoveryFailure: this.#discovered.trouble,
       changes: this.#changes,
       otherEnsembles: [...new Map(others.map((one) => [one.ensembleId, one])).values()],
     }
   }
 
-  /** Adds what formation knows to the standing of agreement. */
-  amend(standing: Standing): Standing {
+  /** Adds what formation knows to the status of agreement. */
+  amend(status: CoreStatus): CoreStatus {
     const hasJoined = this.#hasJoined
-    if (hasJoined && standing.ready) return standing
+    if (hasJoined && status.ready) return status
     return {
-      ...standing,
+      ...status,
       hasJoined,
-      reason: this.#obstacle === null ? standing.reason : describe(this.#obstacle),
+      reason: this.#obstacle === null ? status.reason : describe(this.#obstacle),
     }
   }
 
@@ -199,9 +199,9 @@ export class Formation {
     this.#nextDecisionMs = 0
     switch (event.type) {
       case 'discovered':
-        return this.#roster.onDiscovered(event.addresses, this.#state.nowMs)
+        return this.#discovered.onDiscovered(event.addresses, this.#state.nowMs)
       case 'discovery-failed':
-        return this.#roster.onDiscoveryFailed(event.reason, this.#state.nowMs)
+        return this.#discovered.onDiscoveryFailed(event.reason, this.#state.nowMs)
       case 'probed':
         return this.#onProbed(event.address, event.result)
       case 'announced':
@@ -229,7 +229,7 @@ export class Formation {
     const { nowMs, configurations } = this.#state
     if (nowMs < this.#nextDecisionMs && configurations.committed === this.#known) return
     this.#nextDecisionMs = nowMs + decideMs
-    this.#roster.update(nowMs, this.#phase.type === 'searching')
+    this.#discovered.update(nowMs, this.#phase.type === 'searching')
     this.#heed()
     const phase = this.#phase
     if (phase.type === 'left' || phase.type === 'failed') return
@@ -262,8 +262,8 @@ export class Formation {
   }
 
   /** The announcements of the chosen ensemble's other peers. */
-  get #fellows(): readonly Heard[] {
-    return this.#roster.heard.filter(
+  get #otherMembers(): readonly Heard[] {
+    return this.#discovered.heard.filter(
       (one) => one.ensembleId !== 0 && one.ensembleId === this.#chosen,
     )
   }
@@ -272,15 +272,15 @@ export class Formation {
   get #newest(): Configuration | null {
     const all = [
       this.#state.configurations.committed,
-      ...this.#fellows.map((one) => one.configuration),
+      ...this.#otherMembers.map((one) => one.configuration),
     ]
     const ofChosen = all.filter((one) => one?.ensembleId === this.#chosen)
     return ofChosen.sort((a, b) => (b?.version ?? 0) - (a?.version ?? 0))[0] ?? null
   }
 
   #onProbed(address: MemberAddress, result: ProbeResult): void {
-    this.#roster.onProbed(address, result)
-    this.#address.onProbed(address, result, this.#roster.isRecent(address))
+    this.#discovered.onProbed(address, result)
+    this.#address.onProbed(address, result, this.#discovered.isRecent(address))
     if (sameAddress(address, this.#unchecked)) this.#unchecked = undefined
     if ('announcement' in result) this.#hear(result.announcement, address)
   }
@@ -294,16 +294,16 @@ export class Formation {
       return this.#fail('DIR_FOREIGN', copyDetail(other.address ?? reachedAt))
     }
     // The members of one ensemble have two names while a rolling restart changes it.
-    const isFellow = ensembleId !== 0 && other.ensembleId === ensembleId
-    if (isFellow || !hasOtherName(this.#options.name, other)) {
-      this.#roster.hear(other, reachedAt, nowMs)
+    const isSameEnsemble = ensembleId !== 0 && other.ensembleId === ensembleId
+    if (isSameEnsemble || !hasOtherName(this.#options.name, other)) {
+      this.#discovered.hear(other, reachedAt, nowMs)
     }
   }
 
   /** Writes down what introduced peers prove: that there is data (F3), or that this peer's ensemble is replaced (F13). */
   #heed(): void {
     const { ensembleId } = this.#state
-    for (const { hasData, configuration, address } of this.#roster.introduced) {
+    for (const { hasData, configuration, address } of this.#discovered.introduced) {
       if (!this.#hasData) {
         if (hasData) this.#mark('hasSeenData')
       } else if (configuration?.supersedes?.includes(ensembleId) === true) {
@@ -381,7 +381,7 @@ export class Formation {
   /** Notes whether the peer is synced, and returns its leader if it is. */
   #findLeader(): Member | undefined {
     const { id, nowMs, quorum, links, members } = this.#state
-    const { ready, leader } = this.#parts.zab.standing
+    const { ready, leader } = this.#parts.zab.status
     if (ready !== this.#synced.is || this.#synced.sinceMs === Infinity) {
       this.#synced = { is: ready, sinceMs: nowMs }
     }
@@ -392,27 +392,27 @@ export class Formation {
   #lead(): void {
     const learners = this.#parts.zab.servedLearners
     if (learners === null) {
-      this.#steward = null
+      this.#reconciler = null
       return
     }
-    if (this.#steward?.epoch !== this.#state.currentEpoch) {
-      const eyes = { roster: this.#roster, neighbours: this.#neighbours }
-      this.#steward = new Steward({ ...this.#parts, ...this.#options, ...eyes })
+    if (this.#reconciler?.epoch !== this.#state.currentEpoch) {
+      const eyes = { discovered: this.#discovered, neighbours: this.#neighbours }
+      this.#reconciler = new Reconciler({ ...this.#parts, ...this.#options, ...eyes })
     }
-    this.#steward.step(this.announcement, learners)
+    this.#reconciler.step(this.announcement, learners)
   }
 
   /** Lets a peer that is synced serve. Returns what prevents that. */
   #join(leading: Member | undefined): Obstacle | null {
     const { id, members, isBound: areBound } = this.#state
     if (!areBound) {
-      const ids = new Set([id, ...this.#fellows.map((one) => one.id)])
+      const ids = new Set([id, ...this.#otherMembers.map((one) => one.id)])
       if (members.every((one) => ids.has(one.id))) this.#mark('mayBind')
     }
     if (this.#phase.type !== 'joining') return null
     const leader = {
-      id: this.#parts.zab.standing.leader,
-      heard: this.#roster.heardOf(leading?.directoryId),
+      id: this.#parts.zab.status.leader,
+      heard: this.#discovered.heardOf(leading?.directoryId),
     }
     const obstacle = areBound
       ? joiningObstacle(this.announcement, leader, this.#synced.sinceMs)
@@ -423,8 +423,12 @@ export class Formation {
 
   #leaderObstacle(): Obstacle | null {
     // A quorum has promised this epoch. Before that, elections can repeat for ever although the quorum is lost.
-    if (this.#parts.zab.standing.phase === 'synchronization') return null
-    const chosen = { ensembleId: this.#chosen, newest: this.#newest, fellows: this.#fellows }
+    if (this.#parts.zab.status.phase === 'synchronization') return null
+    const chosen = {
+      ensembleId: this.#chosen,
+      newest: this.#newest,
+      announcements: this.#otherMembers,
+    }
     return leaderObstacle(this.#state, this.#neighbours, chosen, this.#synced.sinceMs)
   }
 
@@ -436,8 +440,8 @@ export class Formation {
       // Links break in every election, and return slowly on a busy machine. To go then could cost the quorum.
       const isAlone = nowMs - this.#quorumMs > 3 * options.timing.silentPeerMs
       const isGone = (member: Member): boolean => this.#neighbours.reachOf(member) === 'vacant'
-      const fellows = [own, ...this.#fellows]
-      if (!isAlone && !departure.isOver(own, fellows, newest, nowMs, isGone)) return
+      const announcements = [own, ...this.#otherMembers]
+      if (!isAlone && !departure.isOver(own, announcements, newest, nowMs, isGone)) return
       const farewell = farewellOf(own, newest)
       // Without `shrink` the replicas have volumes, and a full stop is nothing special.
       if (farewell === 'unconfirmed' || (farewell === 'last' && this.#options.shrink)) {
@@ -452,15 +456,15 @@ export class Formation {
     const { isBound: areBound, members, ensembleId } = this.#state
     const neighbours = this.#neighbours
     const { watched } = this.#address
-    const isUnlisted = watched !== undefined && !this.#roster.isDiscovered(watched)
+    const isUnlisted = watched !== undefined && !this.#discovered.isDiscovered(watched)
     const asked = neighbours.addressesOf(this.#askedOf(leading))
     neighbours.probe({
       urgent: this.#unchecked === undefined ? asked : [this.#unchecked, ...asked],
-      doubtful: neighbours.addressesOf(this.#steward?.doubtful ?? []),
+      doubtful: neighbours.addressesOf(this.#reconciler?.doubtful ?? []),
       own: isUnlisted ? watched : undefined,
       // Some platforms unlist a replica that stops. Its probes must still keep newcomers from a bootstrap.
       isSearching: leading === undefined || !areBound || this.#phase.type === 'leaving',
-      probesLinked: this.#steward !== null,
+      probesLinked: this.#reconciler !== null,
       members: this.#chosen === ensembleId ? members : (this.#newest?.members ?? []),
     })
   }
@@ -474,7 +478,7 @@ export class Formation {
     const hasLeft = phase.type === 'leaving' && phase.departure.isCommitted
     if (hasLeft) return others.filter(({ role }) => role === 'voter')
     if (id === 0) {
-      const leaders = this.#fellows.map(({ leader }) => leader)
+      const leaders = this.#otherMembers.map(({ leader }) => leader)
       return isBound(this.#newest) ? others.filter((one) => leaders.includes(one.id)) : []
     }
     const member = this.#member

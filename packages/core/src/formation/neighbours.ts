@@ -7,7 +7,7 @@ import {
 } from '../ensemble/configuration.ts'
 import type { FormationEffect } from '../step/effects.ts'
 import type { ZabState } from '../zab/state.ts'
-import type { Roster } from './roster.ts'
+import type { DiscoveredPeers } from './discovered-peers.ts'
 
 /** Time between two probes of an address: while something is asked of that peer, during a search or a doubt, and otherwise. */
 const probeMs = { urgent: 100, searching: 500, slowestSearch: 3_000, settled: 5_000 }
@@ -50,12 +50,12 @@ type State = Pick<
 
 export class Neighbours {
   readonly #state: State
-  readonly #roster: Roster
+  readonly #discovered: DiscoveredPeers
   #connected: (FormationEffect & { readonly type: 'connect' }) | null = null
 
-  constructor(state: State, roster: Roster) {
+  constructor(state: State, discovered: DiscoveredPeers) {
     this.#state = state
-    this.#roster = roster
+    this.#discovered = discovered
   }
 
   /** Tells the transport this peer's number and the members of all configurations that count, if they have changed. */
@@ -83,31 +83,32 @@ export class Neighbours {
    */
   probe({ urgent, doubtful, own, isSearching, probesLinked, members }: Wishes): void {
     const { id, nowMs } = this.#state
-    const roster = this.#roster
-    roster.lookUp(nowMs, isSearching ? lookupMs.searching : lookupMs.settled)
-    for (const address of urgent) roster.probe(address, nowMs, probeMs.urgent)
-    for (const address of doubtful) roster.probe(address, nowMs, probeMs.searching)
-    const { recent } = roster
+    const discovered = this.#discovered
+    discovered.lookUp(nowMs, isSearching ? lookupMs.searching : lookupMs.settled)
+    for (const address of urgent) discovered.probe(address, nowMs, probeMs.urgent)
+    for (const address of doubtful) discovered.probe(address, nowMs, probeMs.searching)
+    const { recent } = discovered
     const slowedMs = Math.min(searchMsPerReplica * recent.length, probeMs.slowestSearch)
     const everyMs = isSearching ? Math.max(probeMs.searching, slowedMs) : probeMs.settled
-    if (own !== undefined) roster.probe(own, nowMs, everyMs)
+    if (own !== undefined) discovered.probe(own, nowMs, everyMs)
     const near = members.filter(
       (one) => one.id === id || (!probesLinked && this.#state.isLinked(one.id)),
     )
     const skipped = isSearching ? [] : this.addressesOf(near)
     for (const address of [...recent, ...this.addressesOf(members)]) {
-      if (!skipped.some((one) => sameAddress(one, address))) roster.probe(address, nowMs, everyMs)
+      if (!skipped.some((one) => sameAddress(one, address)))
+        discovered.probe(address, nowMs, everyMs)
     }
   }
 
   /** Returns what is known of a member's address from probes that began at `sinceMs` or later. */
   reachOf(member: Member, sinceMs = -Infinity): Reach {
     const [address] = this.addressesOf([member])
-    const last = address && this.#roster.contactAt(address)?.last
+    const last = address && this.#discovered.contactAt(address)?.last
     if (address === undefined) return 'failed'
     if (last === undefined || last === null || last.askedMs < sinceMs) return 'pending'
     const { result } = last
-    const heard = this.#roster.heardOf(member.directoryId)
+    const heard = this.#discovered.heardOf(member.directoryId)
     if ('announcement' in result && result.announcement.directoryId === member.directoryId) {
       return result.announcement.boot === heard?.boot ? 'answered' : 'pending'
     }
@@ -121,11 +122,11 @@ export class Neighbours {
    * firewall. One that is not listed any more suggests that its machine is gone.
    */
   hindranceAmong(members: readonly Member[]): string | null {
-    const roster = this.#roster
-    for (const address of [...roster.discovered, ...this.addressesOf(members)]) {
-      const result = roster.contactAt(address)?.last?.result
+    const discovered = this.#discovered
+    for (const address of [...discovered.listed, ...this.addressesOf(members)]) {
+      const result = discovered.contactAt(address)?.last?.result
       if (result === undefined || !('failure' in result) || result.isVacant) continue
-      if (result.isRefused || roster.isDiscovered(address)) return result.failure
+      if (result.isRefused || discovered.isDiscovered(address)) return result.failure
     }
     return null
   }
@@ -136,8 +137,8 @@ export class Neighbours {
     return members.flatMap(({ id, directoryId, address }) => {
       const heard =
         directoryId === undefined
-          ? this.#roster.heard.find((one) => one.ensembleId === ensembleId && one.id === id)
-          : this.#roster.heardOf(directoryId)
+          ? this.#discovered.heard.find((one) => one.ensembleId === ensembleId && one.id === id)
+          : this.#discovered.heardOf(directoryId)
       const known = heard?.address ?? address
       return known === undefined || isWildcard(known.host) ? [] : [known]
     })

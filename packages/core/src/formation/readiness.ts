@@ -10,7 +10,7 @@ import type { Announcement } from '../step/announcement.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Neighbours } from './neighbours.ts'
 import type { Obstacle } from './obstacle.ts'
-import type { Heard } from './roster.ts'
+import type { Heard } from './discovered-peers.ts'
 
 /** An election may take this long. An announcement that is older says nothing about the present. */
 const leaderlessMs = 3_000
@@ -21,7 +21,7 @@ const reachMs = 1_500
 export interface Chosen {
   readonly ensembleId: EnsembleId
   readonly newest: Configuration | null
-  readonly fellows: readonly Heard[]
+  readonly announcements: readonly Heard[]
 }
 
 /** Returns why the next replica must not be stopped yet, although this peer has been synced since `syncedMs`. */
@@ -45,11 +45,11 @@ export function joiningObstacle(
 export function leaderObstacle(
   state: ZabState,
   neighbours: Neighbours,
-  { ensembleId, newest, fellows }: Chosen,
+  { ensembleId, newest, announcements }: Chosen,
   sinceMs: number,
 ): Obstacle | null {
   const { id, nowMs } = state
-  const running = fellows.filter(({ atMs }) => nowMs - atMs < leaderlessMs)
+  const running = announcements.filter(({ atMs }) => nowMs - atMs < leaderlessMs)
   if (running.some(({ leader }) => leader !== 0)) {
     return id === 0 ? { type: isBound(newest) ? 'applying' : 'unbound', ensembleId } : null
   }

@@ -6,7 +6,7 @@ import type { Announcement } from '../step/announcement.ts'
 import { bestEnsembles, disagreement, foundersAmong, survey, viewOf } from './bootstrap.ts'
 import type { Neighbours } from './neighbours.ts'
 import type { SearchObstacle } from './obstacle.ts'
-import type { Roster } from './roster.ts'
+import type { DiscoveredPeers } from './discovered-peers.ts'
 
 export type Choice =
   | { readonly type: 'join'; readonly ensembleId: EnsembleId }
@@ -14,7 +14,7 @@ export type Choice =
   | { readonly type: 'wait'; readonly obstacle: SearchObstacle }
 
 export interface SearchParts {
-  readonly roster: Roster
+  readonly discovered: DiscoveredPeers
   readonly neighbours: Neighbours
   readonly random: Random
   readonly voterCount: number
@@ -47,7 +47,7 @@ export class Search {
     const before = this.#agreement
     this.view = 0
     this.#agreement = null
-    const best = bestEnsembles(own, this.#parts.roster)
+    const best = bestEnsembles(own, this.#parts.discovered)
     const [first] = best
     if (best.includes(own.ensembleId)) return { type: 'join', ensembleId: own.ensembleId }
     if (first === undefined) return this.#bootstrap(own, before, nowMs)
@@ -56,21 +56,21 @@ export class Search {
   }
 
   #bootstrap(own: Announcement, before: Agreement | null, nowMs: number): Choice {
-    const { roster, neighbours, random, voterCount } = this.#parts
-    const answers = survey(own, roster, nowMs)
+    const { discovered, neighbours, random, voterCount } = this.#parts
+    const answers = survey(own, discovered, nowMs)
     const isWhole = Array.isArray(answers)
     if (isWhole) this.view = viewOf(answers)
     if (own.founderCount === 0) {
       return waitFor({ type: 'bootstrap-off', gap: isWhole ? null : answers })
     }
-    if ([own, ...roster.introduced].some(({ hasSeenData }) => hasSeenData)) {
+    if ([own, ...discovered.introduced].some(({ hasSeenData }) => hasSeenData)) {
       return waitFor({ type: 'seen-data', hindrance: neighbours.hindranceAmong([]) })
     }
     if (!isWhole) return waitFor(answers)
     const obstacle = disagreement(own, answers)
     if (obstacle !== null) return waitFor(obstacle)
     const { view } = this
-    const { answerCount } = roster
+    const { answerCount } = discovered
     const agreement = before?.view === view ? before : { view, sinceMs: nowMs, answerCount }
     this.#agreement = agreement
     const needed = own.founderCount < voterCount ? confirmations.ofFew : confirmations.usual

@@ -4,7 +4,7 @@
  * The same batches of events always produce the same effects.
  */
 import { assert } from '../assert.ts'
-import type { Effect, Standing } from '../step/effects.ts'
+import type { Effect, CoreStatus } from '../step/effects.ts'
 import type { Configuration } from '../ensemble/configuration.ts'
 import type { ErrorCode } from '../errors.ts'
 import type { Event } from '../step/events.ts'
@@ -26,7 +26,7 @@ import type { Zxid } from '../zxid.ts'
 
 /** The state of a peer between two steps. */
 export interface CoreView {
-  readonly standing: Standing
+  readonly status: CoreStatus
   /** 0 until the peer is founded or has joined an ensemble. */
   readonly ensembleId: EnsembleId
   /** The configuration in force: the last one in the log. `null` before founding. */
@@ -58,7 +58,7 @@ export class PeerCore {
   readonly #zab: Zab
   readonly #checkpoints: Checkpoints
   readonly #formation: Formation | null
-  #standing: Standing | null = null
+  #status: CoreStatus | null = null
 
   constructor(options: PeerCoreOptions, recovered: RecoveredState) {
     const { id, codec, limits, formation } = options
@@ -153,7 +153,7 @@ export class PeerCore {
       this.#state
     return {
       // From the end of the last step: nothing changes between two steps.
-      standing: this.#standing ?? this.#present,
+      status: this.#status ?? this.#present,
       ensembleId,
       configuration: configurations.inForce,
       configurationBefore: configurations.before,
@@ -243,20 +243,20 @@ export class PeerCore {
     }
   }
 
-  get #present(): Standing {
-    const { standing } = this.#zab
-    return this.#formation?.amend(standing) ?? standing
+  get #present(): CoreStatus {
+    const { status } = this.#zab
+    return this.#formation?.amend(status) ?? status
   }
 
   #report(): void {
-    const standing = this.#present
-    if (this.#standing !== null && sameStanding(this.#standing, standing)) return
-    this.#standing = standing
-    this.#outbox.add({ type: 'report', standing })
+    const status = this.#present
+    if (this.#status !== null && sameStatus(this.#status, status)) return
+    this.#status = status
+    this.#outbox.add({ type: 'report', status })
   }
 }
 
-function sameStanding(a: Standing, b: Standing): boolean {
+function sameStatus(a: CoreStatus, b: CoreStatus): boolean {
   return (
     a.id === b.id &&
     a.hasJoined === b.hasJoined &&

@@ -89,7 +89,7 @@ export type Delivery =
 export type ReadingBefore = ZnodeReading | 'forbidden' | undefined | boolean
 
 /** The state of a peer for `status()` and events. A new object after every change. */
-export interface Standing {
+export interface CoreStatus {
   /** The peer's number; 0 while a peer with discovery is no member. */
   readonly id: PeerId
   readonly role: Role
@@ -164,7 +164,7 @@ export type Effect =
       readonly outcome: Outcome
       readonly detail: string
     }
-  | { readonly type: 'report'; readonly standing: Standing }
+  | { readonly type: 'report'; readonly status: CoreStatus }
   /** Run another step after reading what has arrived, even if nothing has. Not answered. */
   | { readonly type: 'step-again' }
   /** The peer has handed over and does nothing more. */

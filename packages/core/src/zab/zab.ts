@@ -9,7 +9,7 @@
  * The paper is Junqueira, Reed, Serafini: "Zab: High-performance broadcast for primary-backup
  * systems" (DSN 2011). Names are those of ZooKeeper and of its TLA+ specification.
  */
-import type { Standing } from '../step/effects.ts'
+import type { CoreStatus } from '../step/effects.ts'
 import type { Configuration, Member } from '../ensemble/configuration.ts'
 import type { DirectoryId, PeerId } from '../ids.ts'
 import type { Agreement } from './agreement.ts'
@@ -66,7 +66,7 @@ export class Zab implements Agreement {
     return this.#phase instanceof Following && this.#phase.receivesSnapshot
   }
 
-  get standing(): Standing {
+  get status(): CoreStatus {
     const phase = this.#phase
     const { id, currentEpoch, damaged, membership, configuration } = this.#state
     const looking = phase instanceof Election

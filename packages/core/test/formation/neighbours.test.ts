@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { Configurations } from '../../src/ensemble/configurations.ts'
 import { Neighbours } from '../../src/formation/neighbours.ts'
 import { silentAnnouncement } from '../../src/formation/recovery.ts'
-import { Roster } from '../../src/formation/roster.ts'
+import { DiscoveredPeers } from '../../src/formation/discovered-peers.ts'
 import type { ProbeResult } from '../../src/step/announcement.ts'
 import { Outbox } from '../../src/step/outbox.ts'
 
@@ -14,17 +14,17 @@ const refused = { failure: 'nothing listens', isRefused: false, isVacant: true }
 /** Returns what a leader knows of the member, which it has heard since 1,000 ms, after a probe at `askedMs`. */
 function reachAfter(result: ProbeResult, askedMs: number): string {
   const outbox = new Outbox()
-  const roster = new Roster(outbox, 'ours')
-  roster.probe(address, askedMs, 0)
-  roster.onProbed(address, result)
-  roster.hear(announcement, undefined, 1_000)
+  const discovered = new DiscoveredPeers(outbox, 'ours')
+  discovered.probe(address, askedMs, 0)
+  discovered.onProbed(address, result)
+  discovered.hear(announcement, undefined, 1_000)
   const members = {
     members: [member],
     configuration: null,
     configurations: new Configurations([], null),
   }
   const state = { id: 1, ensembleId: 7, nowMs: 1_000, outbox, isLinked: () => false, ...members }
-  return new Neighbours(state, roster).reachOf(member)
+  return new Neighbours(state, discovered).reachOf(member)
 }
 
 test('F11: a probe from before a replica has started says nothing against it', () => {

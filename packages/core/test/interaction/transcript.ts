@@ -20,7 +20,7 @@
  * votes`.
  */
 import { formatZxid } from '../../src/zxid.ts'
-import { describeStanding } from '../zab/describe.ts'
+import { describeStatus } from '../zab/describe.ts'
 import { TestEnsemble } from '../zab/test-ensemble.ts'
 
 /** Runs the commands of a transcript, and returns the transcript with the new results. */
@@ -166,7 +166,7 @@ class Stage {
       const { id, up, disk, machine } = peer
       const log = `log up to ${formatZxid(disk.end.last)}`
       const words = `applied (${machine.applied.join(' ')})`
-      return `${String(id)} ${up ? describeStanding(peer.standing) : 'is down'}, ${log}, ${words}`
+      return `${String(id)} ${up ? describeStatus(peer.status) : 'is down'}, ${log}, ${words}`
     })
   }
 }

@@ -55,10 +55,10 @@ describe('an empty store', () => {
       peer.slowDisk = false
       ensemble.start(peer.id).run(3_000)
 
-      expect(peer.standing.role).toBe('looking')
-      expect(lagging.standing.role).toBe('looking')
+      expect(peer.status.role).toBe('looking')
+      expect(lagging.status.role).toBe('looking')
       ensemble.start(leader).ready()
-      expect(peer.standing.damaged).toBeNull()
+      expect(peer.status.damaged).toBeNull()
     },
   )
 
@@ -90,9 +90,9 @@ describe('an empty store', () => {
 
     ensemble.start().run(10_000)
 
-    for (const { standing } of ensemble.peers.values()) expect(standing.role).toBe('looking')
+    for (const { status } of ensemble.peers.values()) expect(status.role).toBe('looking')
     for (const id of [2, 3]) {
-      expect(ensemble.peer(id).standing.reason).toMatch(
+      expect(ensemble.peer(id).status.reason).toMatch(
         /voters 1, 2 are corrupt, empty or newly restored, and no quorum is left that has the data: close/,
       )
     }
@@ -106,10 +106,10 @@ describe('a corrupt store', () => {
     peer.disk.damage('a flipped bit')
 
     ensemble.start(peer.id)
-    expect(peer.standing.damaged).toBe('a flipped bit')
+    expect(peer.status.damaged).toBe('a flipped bit')
     ensemble.ready()
 
-    expect(peer.standing.damaged).toBeNull()
+    expect(peer.status.damaged).toBeNull()
     expect(peer.disk.damaged).toBeNull()
   })
 
@@ -157,7 +157,7 @@ describe('before UPTODATE', () => {
     ensemble.start(peer.id).run(500)
 
     expect(leader.machine.confirmed).toHaveLength(confirmed)
-    expect(peer.standing.phase).toBe('synchronization')
+    expect(peer.status.phase).toBe('synchronization')
   })
 
   test('the peer does not count in the quorum that its leader needs to stay', () => {
@@ -170,7 +170,7 @@ describe('before UPTODATE', () => {
 
     ensemble.run(1_500)
 
-    expect(leader.standing.role).toBe('looking')
+    expect(leader.status.role).toBe('looking')
   })
 
   test('UPTODATE waits for a quorum that has not promised a later epoch meanwhile', () => {
@@ -188,8 +188,8 @@ describe('before UPTODATE', () => {
 
     ensemble.start(three.id).run(900)
 
-    expect(leader.standing.ready).toBe(true)
-    expect(three.standing.phase).toBe('synchronization')
+    expect(leader.status.ready).toBe(true)
+    expect(three.status.phase).toBe('synchronization')
     expect(ensemble.trace).toContain(`${String(three.id)}->${String(leader.id)} ack-new-leader 1:1`)
   })
 
@@ -208,11 +208,11 @@ describe('before UPTODATE', () => {
     ensemble.network.release(other.id, leader.id)
     ensemble.settle()
     expect(leader.machine.confirmed.at(-1)).toBeGreaterThan(confirmed)
-    expect(peer.standing.phase).toBe('synchronization')
+    expect(peer.status.phase).toBe('synchronization')
 
     ensemble.network.release(leader.id, other.id)
     ensemble.run(200)
-    expect(peer.standing.phase).toBe('broadcast')
+    expect(peer.status.phase).toBe('broadcast')
   })
 })
 
@@ -226,6 +226,6 @@ describe('after UPTODATE', () => {
     ensemble.crash(leader, peer.id).settle().start(peer.id).ready()
 
     expect(peer.machine.applied).toEqual(['a'])
-    expect(ensemble.leader().standing.epoch).toBe(2)
+    expect(ensemble.leader().status.epoch).toBe(2)
   })
 })

@@ -204,7 +204,7 @@ describe('a commit', () => {
     leader.receive(1, ack(1))
 
     expect(leader.done()).toEqual(['breaks with 1: Z14: ACK before ACK-LD'])
-    expect(leader.peer.standing.ready).toBe(true)
+    expect(leader.peer.status.ready).toBe(true)
   })
 
   test('Z9: an ack of a page that was never proposed breaks the link', () => {
@@ -396,7 +396,7 @@ describe('a follower', () => {
     slow.slowDisk = true
 
     for (const word of ['b', 'c', 'd', 'e', 'f', 'g', 'h', 'i']) ensemble.propose(word)
-    expect(slow.standing.role).toBe('looking')
+    expect(slow.status.role).toBe('looking')
     expect(slow.disk.pending.length).toBeLessThan(5)
 
     slow.slowDisk = false

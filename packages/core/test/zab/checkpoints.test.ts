@@ -176,7 +176,7 @@ describe('the log before it', () => {
       `${String(slow.id)}->${String(ensemble.leader().id)} ack 1:1`,
       `${String(slow.id)}->${String(ensemble.leader().id)} ack 1:2`,
     ])
-    expect(slow.standing.ready).toBe(true)
+    expect(slow.status.ready).toBe(true)
   })
 
   test('may be deleted before a slow learner has sent ACK-LD for it', () => {

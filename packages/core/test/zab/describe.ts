@@ -1,5 +1,5 @@
-/** Formats messages, records and standings as one line each, for transcripts and traces. */
-import type { Standing } from '../../src/step/effects.ts'
+/** Formats messages, records and statuses as one line each, for transcripts and traces. */
+import type { CoreStatus } from '../../src/step/effects.ts'
 import type { LogRecord } from '../../src/step/log-record.ts'
 import type { Message } from '../../src/step/messages.ts'
 import type { Page } from '../../src/state/page.ts'
@@ -88,7 +88,7 @@ export function describeRecord(record: LogRecord): string {
   }
 }
 
-export function describeStanding({ role, phase, leader, epoch }: Standing): string {
+export function describeStatus({ role, phase, leader, epoch }: CoreStatus): string {
   switch (role) {
     case 'looking':
       return 'looks'

@@ -153,7 +153,7 @@ describe('the leader and more recent histories', () => {
 
     elected.receive(1, message)
 
-    expect(elected.peer.standing.role).toBe('looking')
+    expect(elected.peer.status.role).toBe('looking')
     expect(elected.done('notification')).toEqual([
       'breaks with 1: peer 1 has a more recent history',
       'breaks with 2: peer 1 has a more recent history',
@@ -166,7 +166,7 @@ describe('the leader and more recent histories', () => {
 
     elected.receive(4, ackEpoch(2, 1, endOf(more)))
 
-    expect(elected.peer.standing.role).toBe('leader')
+    expect(elected.peer.status.role).toBe('leader')
   })
 
   test('Z11: a more recent history ends the leadership until the leader is established', () => {
@@ -175,13 +175,13 @@ describe('the leader and more recent histories', () => {
     const elected = informedOf()
     elected.receive(1, ackEpoch(2, 1, endOf(pages))).receive(2, ackEpoch(2, 1, endOf(pages)))
     elected.confirm(2, 1, 2)
-    expect(elected.peer.standing.phase).toBe('synchronization')
+    expect(elected.peer.status.phase).toBe('synchronization')
     elected.sync().receive(4, followerInfo())
     elected.done()
 
     elected.receive(4, ackEpoch(2, 1, endOf(more)))
 
-    expect(elected.peer.standing.role).toBe('looking')
+    expect(elected.peer.status.role).toBe('looking')
   })
 
   test('equal and shorter histories are synchronized', () => {
@@ -205,7 +205,7 @@ describe('the leader and more recent histories', () => {
 
     elected.receive(1, ackEpoch(2, 1, endOf(pages))).sync()
 
-    expect(elected.peer.standing.phase).toBe('discovery')
+    expect(elected.peer.status.phase).toBe('discovery')
   })
 
   test('a promise counts only as long as its link', () => {
@@ -214,7 +214,7 @@ describe('the leader and more recent histories', () => {
 
     elected.unlink(1).receive(2, ackEpoch(2, 1, endOf(pages)))
 
-    expect(elected.peer.standing.phase).toBe('discovery')
+    expect(elected.peer.status.phase).toBe('discovery')
   })
 
   test('Z14: ACKEPOCH of another epoch, or a second one, breaks the link', () => {

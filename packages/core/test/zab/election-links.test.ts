@@ -60,7 +60,7 @@ describe('broken and missing links', () => {
     const again = votes(3, 1, last, { round: 2 })
     peer.link(1).receive(1, again).receive(2, again, followerInfo())
     peer.sync()
-    expect(peer.peer.standing.role).toBe('leader')
+    expect(peer.peer.status.role).toBe('leader')
     expect(peer.done('notification', 'ping')).toEqual([])
 
     peer.receive(1, followerInfo()).sync()
@@ -151,7 +151,7 @@ describe('broken and missing links', () => {
     // 3 has the longest history, but only a link to 2; 5 is down. As long as the others voted for
     // 3, each attempt cost 2 a whole silent-peer deadline, again and again.
     const ensemble = new TestEnsemble(5).start().ready().propose('a')
-    const { leader } = ensemble.leader().standing
+    const { leader } = ensemble.leader().status
     for (const id of [1, 2, 4]) ensemble.peer(id).slowDisk = true
     ensemble.step(ensemble.peer(leader), () => ensemble.peer(leader).machine.propose('b'))
     ensemble.settle().crash(...ensemble.ids)

@@ -75,7 +75,7 @@ describe('voting', () => {
     ])
 
     peer.receive(3, votes(2, 1, last, { round: 7 })).wait(200)
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
   })
 
   test('Z19: the vote of a peer without memory does not count', () => {
@@ -84,7 +84,7 @@ describe('voting', () => {
     peer.receive(1, votes(3, 1, last, { votes: false, empty: true }))
     peer.receive(2, votes(3, 1, last, { votes: false })).wait(500)
 
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
   })
 
   test('the vote of an observer does not count', () => {
@@ -94,7 +94,7 @@ describe('voting', () => {
       .receive(4, votes(3, 1, last))
       .wait(500)
 
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
   })
 })
 
@@ -104,19 +104,19 @@ describe('the end of a round', () => {
 
     peer.receive(1, votes(3, 1, last)).receive(2, votes(3, 1, last))
 
-    expect(peer.peer.standing).toMatchObject({ role: 'leader', phase: 'discovery' })
+    expect(peer.peer.status).toMatchObject({ role: 'leader', phase: 'discovery' })
   })
 
   test('waits shortly for a linked voter that may still send a better vote', () => {
     const peer = peerOf(3, 5, 1, 2, 4)
     peer.receive(1, votes(3, 1, last)).receive(2, votes(3, 1, last))
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
 
     peer.receive(4, votes(4, 1, makeZxid(1, 3))).wait(200)
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
 
     peer.receive(4, votes(3, 1, last)).wait(25)
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
   })
 
   test('comes after that wait if there was no better vote', () => {
@@ -125,7 +125,7 @@ describe('the end of a round', () => {
 
     peer.wait(50)
 
-    expect(peer.peer.standing.role).toBe('leader')
+    expect(peer.peer.status.role).toBe('leader')
   })
 
   test('a vote no longer counts when its link is broken', () => {
@@ -134,7 +134,7 @@ describe('the end of a round', () => {
 
     peer.unlink(1).wait(500)
 
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
   })
 
   test('if the link to the candidate breaks, another round begins', () => {
@@ -158,7 +158,7 @@ describe('the end of a round', () => {
 
     peer.receive(2, votes(3, 1, last))
 
-    expect(peer.peer.standing.role).toBe('leader')
+    expect(peer.peer.status.role).toBe('leader')
   })
 
   test('a voter that followed the candidate in another round does not count', () => {
@@ -167,7 +167,7 @@ describe('the end of a round', () => {
 
     peer.receive(2, votes(3, 1, last)).wait(500)
 
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
   })
 
   test('FOLLOWERINFO that arrives before the peer knows of its election is kept', () => {
@@ -202,7 +202,7 @@ describe('joining a leader', () => {
 
     peer.receive(2, claims('leader', 2, established))
 
-    expect(peer.peer.standing).toMatchObject({ role: 'follower', leader: 2 })
+    expect(peer.peer.status).toMatchObject({ role: 'follower', leader: 2 })
   })
 
   test('of two established leaders, a peer joins the one with the later epoch', () => {
@@ -211,12 +211,12 @@ describe('joining a leader', () => {
       () => peer.peer.zab.onMessage(2, claims('leader', 2, established)),
       () => undefined,
     )
-    expect(peer.peer.standing.leader).toBe(2)
+    expect(peer.peer.status.leader).toBe(2)
 
     const other = new LonePeer(1, { voterCount: 5, records: recordsOf(1, 3, pages, 5) })
     other.peer.slowDisk = true
     other.link(2, 3).receive(3, claims('leader', 3, { ...established, leadingEpoch: 5 }))
-    expect(other.peer.standing.leader).toBe(3)
+    expect(other.peer.status.leader).toBe(3)
   })
 
   test('the word of a follower alone is not enough', () => {
@@ -224,17 +224,17 @@ describe('joining a leader', () => {
 
     peer.receive(2, claims('follower', 3, established)).wait(500)
 
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
   })
 
   test('a leader that is not established is joined if that makes a quorum', () => {
     const peer = peerOf(1, 5, 2, 3, 4)
     peer.receive(4, claims('leader', 4))
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
 
     peer.receive(2, claims('follower', 4))
 
-    expect(peer.peer.standing).toMatchObject({ role: 'follower', leader: 4 })
+    expect(peer.peer.status).toMatchObject({ role: 'follower', leader: 4 })
   })
 
   test('a peer that does not say itself that it leads is not joined', () => {
@@ -242,7 +242,7 @@ describe('joining a leader', () => {
 
     peer.receive(2, claims('follower', 4)).receive(3, claims('follower', 4)).wait(500)
 
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
   })
 
   test('a leader that is not established is joined by peers that voted for it in its round', () => {
@@ -250,21 +250,21 @@ describe('joining a leader', () => {
     // quorum. If they waited until 4 is established, 4 would wait for them in vain.
     const peer = peerOf(1, 5, 4)
     peer.receive(4, votes(4, 1, last))
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
 
     peer.receive(4, claims('leader', 4))
 
-    expect(peer.peer.standing).toMatchObject({ role: 'follower', leader: 4 })
+    expect(peer.peer.status).toMatchObject({ role: 'follower', leader: 4 })
   })
 
   test('Z19: a peer without memory joins only an established leader', () => {
     const peer = new LonePeer(1, { voterCount: 3 })
     peer.link(2, 3).receive(2, claims('follower', 3)).receive(3, claims('leader', 3))
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
 
     peer.receive(3, claims('leader', 3, established))
 
-    expect(peer.peer.standing.leader).toBe(3)
+    expect(peer.peer.status.leader).toBe(3)
   })
 })
 
@@ -272,11 +272,11 @@ describe('a chosen leader that does not lead', () => {
   test('is left at once when it votes for another peer', () => {
     const peer = peerOf(1, 3, 2, 3)
     peer.receive(2, votes(3, 1, last)).receive(3, votes(3, 1, last))
-    expect(peer.peer.standing.leader).toBe(3)
+    expect(peer.peer.status.leader).toBe(3)
 
     peer.receive(3, votes(2, 1, last))
 
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
   })
 
   test('is waited for if it does not know of its election yet', () => {
@@ -285,7 +285,7 @@ describe('a chosen leader that does not lead', () => {
 
     peer.receive(3, votes(3, 1, last))
 
-    expect(peer.peer.standing.leader).toBe(3)
+    expect(peer.peer.status.leader).toBe(3)
   })
 
   test('its notifications from before the election may arrive late and are ignored', () => {
@@ -296,10 +296,10 @@ describe('a chosen leader that does not lead', () => {
     peer.receive(3, { type: 'leader-info', epoch: 2, configuration: configuration! })
 
     peer.receive(3, votes(3, 1, last))
-    expect(peer.peer.standing.leader).toBe(3)
+    expect(peer.peer.status.leader).toBe(3)
 
     peer.receive(3, votes(3, 1, last, { round: 2 }))
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
   })
 })
 
@@ -330,7 +330,7 @@ describe('an observer', () => {
     peer.receive(3, claims('leader', 3, { established: true, leadingEpoch: 1 }))
 
     expect(peer.done()).toEqual(['to 3: follower-info promised nothing, does not count'])
-    expect(peer.peer.standing.role).toBe('observer')
+    expect(peer.peer.status.role).toBe('observer')
   })
 })
 

@@ -18,11 +18,11 @@ describe('a founding election', () => {
       .link(1, 2)
       .receive(1, votes(3, 0, zeroZxid, empty))
       .wait(500)
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
 
     peer.receive(2, votes(3, 0, zeroZxid, empty))
 
-    expect(peer.peer.standing.role).toBe('leader')
+    expect(peer.peer.status.role).toBe('leader')
   })
 
   test('does not happen if a voter has a page: the empty ones have lost their data', () => {
@@ -31,7 +31,7 @@ describe('a founding election', () => {
 
     peer.receive(2, votes(2, 1, makeZxid(1, 1), { votes: true, empty: false })).wait(1_000)
 
-    expect(peer.peer.standing.role).toBe('looking')
+    expect(peer.peer.status.role).toBe('looking')
   })
 
   test('waits for the promise of a voter with a slow disk, in one epoch', () => {
@@ -39,19 +39,19 @@ describe('a founding election', () => {
     const slow = ensemble.peer(1)
     slow.slowDisk = true
     ensemble.start().run(5_000)
-    expect(ensemble.peer(3).standing).toMatchObject({ role: 'leader', phase: 'discovery' })
+    expect(ensemble.peer(3).status).toMatchObject({ role: 'leader', phase: 'discovery' })
 
     slow.slowDisk = false
     ensemble.settle()
 
-    expect(ensemble.leader().standing.epoch).toBe(1)
+    expect(ensemble.leader().status.epoch).toBe(1)
   })
 
   test('begins again if a voter crashes before its promise', () => {
     const ensemble = new TestEnsemble(3)
     ensemble.peer(1).slowDisk = true
     ensemble.start().run(500).crash(1).run(3_000)
-    expect(ensemble.peer(2).standing.reason).toMatch(/^founding: voters 1 do not answer yet/)
+    expect(ensemble.peer(2).status.reason).toMatch(/^founding: voters 1 do not answer yet/)
 
     ensemble.peer(1).slowDisk = false
     ensemble.start(1).ready()
@@ -63,13 +63,13 @@ describe('a founding election', () => {
     ensemble.start(1, 2, 3).ready().start(4).ready()
 
     expect(idsOf(ensemble).size).toBe(1)
-    expect(ensemble.peer(4).standing.role).toBe('observer')
+    expect(ensemble.peer(4).status.role).toBe('observer')
   })
 
   test('reports the missing voters', () => {
     const ensemble = new TestEnsemble(3).start(2).run(500)
 
-    expect(ensemble.peer(2).standing).toMatchObject({
+    expect(ensemble.peer(2).status).toMatchObject({
       missingVoters: [1, 3],
       reason: 'founding: voters 1, 3 do not answer yet (starts)',
     })
@@ -116,7 +116,7 @@ describe('an interrupted founding', () => {
     ensemble.network.holdLane(2, 3, 'data')
 
     ensemble.start().run(300)
-    expect(ensemble.peer(3).standing.reason).toContain('waits for a quorum')
+    expect(ensemble.peer(3).status.reason).toContain('waits for a quorum')
     ensemble.network.release(2, 3)
     ensemble.ready()
 
@@ -130,7 +130,7 @@ describe('an interrupted founding', () => {
 
     ensemble.start().ready().propose('a')
 
-    expect(ensemble.leader().standing.epoch).toBe(2)
+    expect(ensemble.leader().status.epoch).toBe(2)
     expect(idsOf(ensemble).size).toBe(1)
   })
 })
@@ -141,7 +141,7 @@ describe('a standalone peer', () => {
 
     ensemble.crash(1).start(1).settle()
 
-    expect(ensemble.leader().standing.epoch).toBe(2)
+    expect(ensemble.leader().status.epoch).toBe(2)
     expect(ensemble.peer(1).machine.applied).toEqual(['a'])
   })
 
@@ -151,7 +151,7 @@ describe('a standalone peer', () => {
 
     ensemble.start(1).run(1_000)
 
-    expect(ensemble.peer(1).standing).toMatchObject({ role: 'looking', damaged: 'a flipped bit' })
-    expect(ensemble.peer(1).standing.reason).toMatch(/no other peer has its data: restore a backup/)
+    expect(ensemble.peer(1).status).toMatchObject({ role: 'looking', damaged: 'a flipped bit' })
+    expect(ensemble.peer(1).status.reason).toMatch(/no other peer has its data: restore a backup/)
   })
 })

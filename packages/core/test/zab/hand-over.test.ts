@@ -95,7 +95,7 @@ describe('a leader that closes', () => {
     const ensemble = new TestEnsemble(3).start().ready().crash(1, 2, 3)
     for (const id of [1, 2]) ensemble.network.holdLane(id, 3, 'data')
     ensemble.start().run(200)
-    expect(ensemble.peer(3).standing.phase).toBe('discovery')
+    expect(ensemble.peer(3).status.phase).toBe('discovery')
 
     ensemble.close(3).settle()
 
@@ -134,12 +134,12 @@ describe('a follower that closes', () => {
     follower.slowDisk = true
     ensemble.propose('b').close(follower.id).settle()
     expect(follower.closed).toBe(false)
-    expect(follower.standing.role).toBe('looking')
+    expect(follower.status.role).toBe('looking')
 
     ensemble.sync(follower.id).settle()
 
     expect(follower.closed).toBe(true)
-    expect(ensemble.leader().standing.ready).toBe(true)
+    expect(ensemble.leader().status.ready).toBe(true)
   })
 })
 
@@ -166,7 +166,7 @@ describe('an epoch without zxids left', () => {
     ensemble.propose('a', 'b').run(25).propose('c')
 
     expect(ensemble.peer(1).machine.applied).toEqual(['a', 'b', 'c'])
-    expect(ensemble.leader().standing.epoch).toBe(2)
+    expect(ensemble.leader().status.epoch).toBe(2)
   })
 })
 
@@ -188,7 +188,7 @@ describe('a leader that is asked to hand over', () => {
     expect(ensemble.nowMs).toBe(before)
     expect(ensemble.leader()).not.toBe(leader)
     ensemble.run(300)
-    expect(leader.standing).toMatchObject({ role: 'follower', ready: true, epoch: 2 })
+    expect(leader.status).toMatchObject({ role: 'follower', ready: true, epoch: 2 })
     expect(leader.machine.applied).toEqual(['a', 'b'])
   })
 
@@ -213,7 +213,7 @@ describe('a leader that is asked to hand over', () => {
     ensemble.heal().run(3_000)
 
     expect([leader, other]).toContain(ensemble.leader())
-    expect(ensemble.leader().standing.epoch).toBeGreaterThan(1)
+    expect(ensemble.leader().status.epoch).toBeGreaterThan(1)
   })
 
   test('continues if there is no other voter', () => {
@@ -221,7 +221,7 @@ describe('a leader that is asked to hand over', () => {
     askToHandOver(ensemble)
     ensemble.settle()
 
-    expect(ensemble.leader().standing.epoch).toBe(1)
+    expect(ensemble.leader().status.epoch).toBe(1)
   })
 })
 
@@ -259,7 +259,7 @@ describe('a leader that names its successor', () => {
     ensemble.heal().settle().run(300)
 
     expect(ensemble.leader().id).toBe(1)
-    expect(ensemble.peer(2).standing.ready).toBe(true)
+    expect(ensemble.peer(2).status.ready).toBe(true)
   })
 
   test('another peer leads after the silent-peer deadline if the successor fails', () => {
@@ -269,7 +269,7 @@ describe('a leader that names its successor', () => {
     ensemble.settle(() => ensemble.sent('goodbye').length > 0)
     ensemble.crash(1).settle()
     ensemble.run(900)
-    expect([2, 3].map((id) => ensemble.peer(id).standing.role)).toEqual(['looking', 'looking'])
+    expect([2, 3].map((id) => ensemble.peer(id).status.role)).toEqual(['looking', 'looking'])
 
     ensemble.run(500)
     expect([2, 3]).toContain(ensemble.leader().id)
@@ -300,10 +300,10 @@ describe('a peer that can only follow a later epoch', () => {
 
     ensemble.start(stray.id).ready().propose('b')
 
-    expect(ensemble.leader().standing.epoch).toBe(6)
+    expect(ensemble.leader().status.epoch).toBe(6)
     expect(ensemble.sent('goodbye').length).toBeGreaterThan(0)
     expect(stray.machine.applied).toEqual(['a', 'b'])
-    expect(leader.standing.ready).toBe(true)
+    expect(leader.status.ready).toBe(true)
   })
 
   test('is disconnected at once', () => {

@@ -18,8 +18,8 @@ describe('an established leader', () => {
 
     ensemble.crash(follower(ensemble).id).run(5_000)
 
-    expect(leader.standing.ready).toBe(true)
-    expect(leader.standing.epoch).toBe(1)
+    expect(leader.status.ready).toBe(true)
+    expect(leader.status.epoch).toBe(1)
   })
 
   test('steps down if it has not heard from a synced quorum for a silent-peer deadline', () => {
@@ -28,10 +28,10 @@ describe('an established leader', () => {
 
     for (const { id } of ensemble.followers()) ensemble.silence(leader.id, id)
     ensemble.run(1_000)
-    expect(leader.standing.ready).toBe(true)
+    expect(leader.status.ready).toBe(true)
     ensemble.run(1_200)
 
-    expect(leader.standing.role).toBe('looking')
+    expect(leader.status.role).toBe('looking')
   })
 
   test('does not count a learner that is still in synchronization', () => {
@@ -44,7 +44,7 @@ describe('an established leader', () => {
 
     ensemble.crash(other.id).run(1_500)
 
-    expect(leader.standing.role).toBe('looking')
+    expect(leader.status.role).toBe('looking')
   })
 
   test('drops a silent learner and serves the others', () => {
@@ -66,11 +66,11 @@ describe('an established leader', () => {
     const leader = ensemble.leader()
     leader.slowDisk = true
     ensemble.propose('b').run(1_900)
-    expect(leader.standing.ready).toBe(true)
+    expect(leader.status.ready).toBe(true)
 
     ensemble.run(200)
 
-    expect(leader.standing.role).toBe('looking')
+    expect(leader.status.role).toBe('looking')
     expect(ensemble.leader().id).not.toBe(leader.id)
     expect(ensemble.leader().machine.applied).toEqual(['a', 'b'])
   })
@@ -82,7 +82,7 @@ describe('an established leader', () => {
 
     ensemble.propose('b').run(10_000)
 
-    expect(slow.standing.ready).toBe(true)
+    expect(slow.status.ready).toBe(true)
     expect(ensemble.leader().machine.applied).toEqual(['a', 'b'])
   })
 })
@@ -106,7 +106,7 @@ describe('a follower', () => {
 
     for (let ms = 0; ms < 1_100; ms += 100) ensemble.run(100).propose('b')
 
-    expect(one.standing.role).toBe('looking')
+    expect(one.status.role).toBe('looking')
   })
 })
 
@@ -115,7 +115,7 @@ describe('before the leader is established', () => {
     const ensemble = new TestEnsemble(3).start().ready().crash(1, 2, 3)
     for (const id of [1, 2]) ensemble.network.holdLane(id, 3, 'data')
     ensemble.start().run(900)
-    expect(ensemble.peer(3).standing.phase).toBe('discovery')
+    expect(ensemble.peer(3).status.phase).toBe('discovery')
 
     ensemble.run(300)
 
@@ -135,14 +135,14 @@ describe('before the leader is established', () => {
     const before = ensemble.nowMs
 
     ensemble.start(1, 3)
-    while (!slow.standing.ready && ensemble.nowMs < before + 20_000) {
+    while (!slow.status.ready && ensemble.nowMs < before + 20_000) {
       ensemble.run(700)
       if (slow.nextSync() !== undefined) ensemble.sync(1)
     }
 
-    expect(slow.standing.ready).toBe(true)
+    expect(slow.status.ready).toBe(true)
     expect(ensemble.nowMs - before).toBeGreaterThan(3_000)
-    expect(ensemble.leader().standing.epoch).toBe(2)
+    expect(ensemble.leader().status.epoch).toBe(2)
   })
 })
 
@@ -156,12 +156,12 @@ describe('a learner of an established leader', () => {
     slow.slowDisk = true
 
     ensemble.start(slow.id)
-    for (let appends = 0; appends < 4 && !slow.standing.ready; appends += 1) {
+    for (let appends = 0; appends < 4 && !slow.status.ready; appends += 1) {
       ensemble.run(1_700)
       if (slow.nextSync() !== undefined) ensemble.sync(slow.id).settle()
     }
 
-    expect(slow.standing.ready).toBe(true)
+    expect(slow.status.ready).toBe(true)
     expect(slow.machine.applied).toEqual(['a', 'b'])
   })
 })

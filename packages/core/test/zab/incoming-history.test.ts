@@ -64,11 +64,11 @@ describe('DIFF', () => {
     const upToDate: Message = { type: 'up-to-date', committed: endOf(pages).last }
     learner.peer.step(learner.nowMs, () => learner.peer.zab.onMessage(3, upToDate))
     expect(learner.done()).toEqual(['applies 1:1 (a) after 0:0'])
-    expect(learner.peer.standing.ready).toBe(false)
+    expect(learner.peer.status.ready).toBe(false)
 
     learner.peer.stepAgain(learner.nowMs)
     expect(learner.done()).toEqual(['applies 1:2 (b) after 1:1', 'applies 1:3 (c) after 1:2'])
-    expect(learner.peer.standing.ready).toBe(true)
+    expect(learner.peer.status.ready).toBe(true)
   })
 
   test('ZOOKEEPER-4643: currentEpoch is in the log after the history, never before it', () => {
@@ -204,7 +204,7 @@ describe('an unexpected page end', () => {
 
     ensemble.crash(learner.id).settle()
     ensemble.start(learner.id)
-    ensemble.settle(() => learner.standing.phase === 'synchronization')
+    ensemble.settle(() => learner.status.phase === 'synchronization')
     ensemble.step(learner, () =>
       learner.zab.onMessage(ensemble.leader().id, {
         type: 'trunc',

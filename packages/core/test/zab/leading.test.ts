@@ -59,7 +59,7 @@ describe('a leader is established', () => {
 
     leader.confirm(2, 1)
 
-    expect(leader.peer.standing).toMatchObject({ role: 'leader', ready: true })
+    expect(leader.peer.status).toMatchObject({ role: 'leader', ready: true })
     expect(leader.done('ping')).toEqual([])
   })
 
@@ -71,7 +71,7 @@ describe('a leader is established', () => {
     leader.peer.step(leader.nowMs)
     leader.confirm(2, 1)
 
-    expect(leader.peer.standing).toMatchObject({ role: 'leader', ready: true })
+    expect(leader.peer.status).toMatchObject({ role: 'leader', ready: true })
     expect(leader.done('ping')).toEqual([])
   })
 
@@ -81,7 +81,7 @@ describe('a leader is established', () => {
     leader.peer.step(leader.nowMs + 5_000)
     leader.peer.step(leader.nowMs + 10_000)
 
-    expect(leader.peer.standing.role).toBe('looking')
+    expect(leader.peer.status.role).toBe('looking')
   })
 
   test.each([
@@ -98,7 +98,7 @@ describe('a leader is established', () => {
     const ack: Message = { type: 'ack-new-leader', epoch: 2, upTo: endOf(long).last }
     leader.peer.step(leader.nowMs, () => leader.peer.zab.onMessage(1, ack))
     expect(leader.done()).toEqual(['applies 1:1 (a) after 0:0'])
-    expect(leader.peer.standing).toMatchObject({ phase: 'synchronization', ready: false })
+    expect(leader.peer.status).toMatchObject({ phase: 'synchronization', ready: false })
 
     leader.peer.stepAgain(leader.nowMs)
     expect(leader.done()).toEqual([

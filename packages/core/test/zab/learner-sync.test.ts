@@ -136,13 +136,13 @@ describe('from the log', () => {
     late.ensemble.start(late.late.id).settle()
 
     let rounds = 0
-    for (; rounds < 40 && !late.late.standing.ready; rounds += 1) {
+    for (; rounds < 40 && !late.late.status.ready; rounds += 1) {
       late.ensemble.propose(`new-${String(rounds)}`).propose(`newer-${String(rounds)}`)
       late.late.syncAll(late.ensemble.nowMs)
       late.ensemble.settle()
     }
 
-    expect(late.late.standing.ready).toBe(true)
+    expect(late.late.status.ready).toBe(true)
     expect(late.late.machine.applied).toEqual(late.leader.machine.applied)
   })
 
@@ -221,7 +221,7 @@ describe('from the log', () => {
     expect(late.ensemble.trace).toContain(
       `${String(late.leader.id)} breaks with ${String(late.late.id)}: the log no longer reaches back to 1:1`,
     )
-    expect(late.leader.standing.ready).toBe(true)
+    expect(late.leader.status.ready).toBe(true)
   })
 
   test('a failed read of the log drops the learner, which then connects again', () => {
@@ -236,7 +236,7 @@ describe('from the log', () => {
     late.ensemble.ready()
 
     expect(late.late.machine.applied).toEqual(late.leader.machine.applied)
-    expect(late.leader.standing.epoch).toBe(1)
+    expect(late.leader.status.epoch).toBe(1)
   })
 })
 
@@ -316,7 +316,7 @@ describe('with a snapshot', () => {
     expect(late.ensemble.trace).toContain(
       `${String(late.leader.id)} breaks with ${String(late.late.id)}: no snapshot to send: there is none yet`,
     )
-    expect(late.leader.standing.ready).toBe(true)
+    expect(late.leader.status.ready).toBe(true)
   })
 
   test('checkpoints continue while a snapshot is read, and the log after it is kept', () => {

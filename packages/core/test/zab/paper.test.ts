@@ -114,7 +114,7 @@ describe('the problem: broadcast that survives crashes', () => {
 
     expect(ensemble.leader().machine.applied).toEqual(['a', 'b', 'c'])
     ensemble.crash(3).run(3_000)
-    expect([1, 2].map((id) => ensemble.peer(id).standing.ready)).toEqual([false, false])
+    expect([1, 2].map((id) => ensemble.peer(id).status.ready)).toEqual([false, false])
   })
 })
 
@@ -128,7 +128,7 @@ describe('phase 1, discovery', () => {
     ensemble.start(1, 2, 3).ready()
 
     expect(ensemble.sent('follower-info')).toContain('1->3 follower-info promised 7 to 2')
-    expect(ensemble.leader().standing.epoch).toBe(8)
+    expect(ensemble.leader().status.epoch).toBe(8)
   })
 
   test('f.1.2: a follower that has promised a later epoch refuses the offered one', () => {
@@ -168,7 +168,7 @@ describe('phase 1, discovery', () => {
     ensemble.settle().crash(1, 2, 3)
     ensemble.peer(2).slowDisk = false
     ensemble.peer(3).slowDisk = false
-    ensemble.start(2, 3).settle(() => ensemble.peer(3).standing.role === 'leader')
+    ensemble.start(2, 3).settle(() => ensemble.peer(3).status.role === 'leader')
     ensemble.network.holdLane(2, 3, 'data')
 
     ensemble.start(1).ready()
@@ -197,7 +197,7 @@ describe('phase 2, synchronization', () => {
     const ensemble = new TestEnsemble(3).start().ready()
     const [one] = ensemble.followers() as [TestPeer]
     ensemble.crash(one.id).settle().start(one.id)
-    ensemble.settle(() => one.standing.phase === 'synchronization')
+    ensemble.settle(() => one.status.phase === 'synchronization')
 
     const end = one.state.history.end.last
     ensemble.step(one, () => one.zab.onMessage(3, { type: 'new-leader', epoch: 4, end }))
@@ -350,7 +350,7 @@ describe('the invariants of its proof', () => {
     for (let epoch = 2; epoch <= 6; epoch += 1) {
       ensemble.crash(ensemble.leader().id).run(1_000)
       ensemble.start(...ensemble.ids.filter((id) => !ensemble.peer(id).up)).ready()
-      ensemble.propose(`of-${String(ensemble.leader().standing.epoch)}`)
+      ensemble.propose(`of-${String(ensemble.leader().status.epoch)}`)
     }
 
     everyoneHas(ensemble, 'a', 'b', 'of-2', 'of-3', 'of-4', 'of-5', 'of-6')
@@ -364,7 +364,7 @@ describe('the invariants of its proof', () => {
 
     const leading = [...ensemble.peers.values()].filter(({ zab }) => zab.role === 'leader')
 
-    expect(leading.map(({ standing }) => standing.epoch).toSorted()).toEqual([1, 2])
+    expect(leading.map(({ status }) => status.epoch).toSorted()).toEqual([1, 2])
     ensemble.step(old, () => old.machine.propose('never'))
     ensemble.settle()
     expect(old.machine.applied).toEqual([])

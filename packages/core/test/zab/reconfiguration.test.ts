@@ -17,13 +17,13 @@ describe('a peer that is not a member', () => {
     const ensemble = founded(5).propose('a')
     const joiner = ensemble.peer(4)
 
-    expect(joiner.standing).toMatchObject({ role: 'observer', membership: 'none', ready: true })
+    expect(joiner.status).toMatchObject({ role: 'observer', membership: 'none', ready: true })
     expect(joiner.machine.applied).toEqual(['a'])
     expect(joiner.state.damaged).toBeNull()
 
     ensemble.crash(1, 2).run(5_000)
     expect(
-      ensemble.peer(3).standing.ready,
+      ensemble.peer(3).status.ready,
       'one voter of three and two peers without a vote are no quorum',
     ).toBe(false)
   })
@@ -31,7 +31,7 @@ describe('a peer that is not a member', () => {
   test('waits for a leader, and does not found an ensemble alone', () => {
     const ensemble = new TestEnsemble(4, { founders: 3 }).start(4).run(5_000)
 
-    expect(ensemble.peer(4).standing).toMatchObject({ role: 'looking', epoch: 0 })
+    expect(ensemble.peer(4).status).toMatchObject({ role: 'looking', epoch: 0 })
   })
 })
 
@@ -101,7 +101,7 @@ describe('a configuration', () => {
     ensemble.start(leader.id, 4, 5).run(5_000)
 
     expect(leader.state.configuration?.version).toBe(2)
-    expect(leader.standing.ready, 'there is no quorum of the configuration before').toBe(false)
+    expect(leader.status.ready, 'there is no quorum of the configuration before').toBe(false)
 
     ensemble.start(1).ready()
     expect(ensemble.leader()).toBe(leader)
@@ -154,22 +154,21 @@ describe('a configuration', () => {
 
     expect(ensemble.leader(), '3, 4 and 5 are a quorum of five').toBe(leader)
     expect(ensemble.peer(5).machine.applied).toContain('a')
-    expect(ensemble.peer(5).standing).toMatchObject({ role: 'follower', membership: 'voter' })
+    expect(ensemble.peer(5).status).toMatchObject({ role: 'follower', membership: 'voter' })
   })
 
   test('a peer that it removes continues to learn, but does not vote', () => {
     const ensemble = founded(4)
     ensemble.configure([2, 3])
     ensemble.settle().run(300)
-    expect(ensemble.peer(1).standing).toMatchObject({ role: 'observer', membership: 'none' })
+    expect(ensemble.peer(1).status).toMatchObject({ role: 'observer', membership: 'none' })
 
     ensemble.propose('a')
     expect(ensemble.peer(1).machine.applied).toContain('a')
     ensemble.crash(3).run(5_000)
-    expect(
-      ensemble.peer(2).standing.ready,
-      'one voter of two and a removed peer are no quorum',
-    ).toBe(false)
+    expect(ensemble.peer(2).status.ready, 'one voter of two and a removed peer are no quorum').toBe(
+      false,
+    )
   })
 
   test('voters can become observers, and observers can become voters', () => {
@@ -177,8 +176,8 @@ describe('a configuration', () => {
     ensemble.configure([2, 3, 4], [1])
     ensemble.settle().run(300)
 
-    expect(ensemble.peer(1).standing).toMatchObject({ role: 'observer', membership: 'observer' })
-    expect(ensemble.peer(4).standing.membership).toBe('voter')
+    expect(ensemble.peer(1).status).toMatchObject({ role: 'observer', membership: 'observer' })
+    expect(ensemble.peer(4).status.membership).toBe('voter')
     ensemble.crash(1, 2).run(3_000)
     expect(ensemble.leader().state.quorum.includes([3, 4])).toBe(true)
     ensemble.propose('a')
@@ -195,7 +194,7 @@ describe('a configuration', () => {
     expect(ensemble.sent('goodbye').length).toBeGreaterThan(0)
     expect(ensemble.leader()).not.toBe(leader)
     expect([1, 2, 4]).toContain(ensemble.leader().id)
-    expect(leader.standing).toMatchObject({ role: 'observer', membership: 'none', ready: true })
+    expect(leader.status).toMatchObject({ role: 'observer', membership: 'none', ready: true })
     ensemble.propose('a')
     expect(leader.machine.applied).toContain('a')
   })
@@ -209,7 +208,7 @@ describe('a configuration', () => {
     ensemble.settle().run(1_000)
     ensemble.crash(2, 3).start(1).ready()
 
-    expect(ensemble.peer(1).standing).toMatchObject({ membership: 'none', configurationVersion: 3 })
+    expect(ensemble.peer(1).status).toMatchObject({ membership: 'none', configurationVersion: 3 })
     expect(membersAt(ensemble, 1)).toEqual([4, 5, 6])
   })
 })

@@ -38,14 +38,14 @@ describe('restored peers', () => {
     const ensemble = restored(1, 2, 3).start().ready().propose('a')
 
     for (const peer of ensemble.peers.values()) expect(wordsAt(peer)).toEqual(['backup', 'a'])
-    expect(ensemble.leader().standing.epoch).toBe(10)
+    expect(ensemble.leader().status.epoch).toBe(10)
   })
 
   test('wait for a missing voter, which may have later writes', () => {
     const ensemble = restored(1, 2, 3).start(1, 2).run(5_000)
 
-    expect(ensemble.peer(1).standing).toMatchObject({ role: 'looking', missingVoters: [3] })
-    expect(ensemble.peer(1).standing.reason).toMatch(/^founding: voters 3 do not answer yet/)
+    expect(ensemble.peer(1).status).toMatchObject({ role: 'looking', missingVoters: [3] })
+    expect(ensemble.peer(1).status.reason).toMatch(/^founding: voters 3 do not answer yet/)
     ensemble.start(3).ready()
   })
 
@@ -59,9 +59,9 @@ describe('restored peers', () => {
   test('do not continue with a majority of empty peers', () => {
     const ensemble = restored(2).start().run(3_000)
 
-    for (const { standing } of ensemble.peers.values()) {
-      expect(standing.role).toBe('looking')
-      expect(standing.reason).toMatch(/the stores of voters 1, 3 are corrupt, empty or newly/)
+    for (const { status } of ensemble.peers.values()) {
+      expect(status.role).toBe('looking')
+      expect(status.reason).toMatch(/the stores of voters 1, 3 are corrupt, empty or newly/)
     }
   })
 
@@ -96,9 +96,9 @@ describe('a peer that is restored again', () => {
 
     ensemble.start(2, 3).run(5_000)
 
-    for (const id of [2, 3]) expect(ensemble.peer(id).standing.role).toBe('looking')
+    for (const id of [2, 3]) expect(ensemble.peer(id).status.role).toBe('looking')
     ensemble.start(1).run(5_000)
-    expect(ensemble.peer(1).standing.reason).toMatch(/voters 2, 3 are corrupt, empty or newly/)
+    expect(ensemble.peer(1).status.reason).toMatch(/voters 2, 3 are corrupt, empty or newly/)
   })
 
   test('does not outvote committed pages together with a peer that lags', () => {
@@ -109,7 +109,7 @@ describe('a peer that is restored again', () => {
     restore(ensemble.peer(again))
 
     ensemble.start(again, lagging).run(5_000)
-    expect(ensemble.peer(lagging).standing.role).toBe('looking')
+    expect(ensemble.peer(lagging).status.role).toBe('looking')
 
     ensemble.start(leader).ready()
     for (const peer of ensemble.peers.values()) expect(wordsAt(peer)).toEqual(['backup', 'a'])
@@ -130,7 +130,7 @@ describe('a peer that is restored again', () => {
     })
     ensemble.ready()
 
-    expect(peer.standing.damaged).toBeNull()
+    expect(peer.status.damaged).toBeNull()
     expect(wordsAt(peer)).toEqual(['backup', 'a'])
   })
 
@@ -156,8 +156,8 @@ describe('a peer that is restored again', () => {
 
     peer.link(2).receive(2, again).sync().wait(1_000)
 
-    expect(peer.peer.standing.role).toBe('looking')
-    expect(peer.peer.standing.reason).toMatch(/^joining: waits for an established leader/)
+    expect(peer.peer.status.role).toBe('looking')
+    expect(peer.peer.status.reason).toMatch(/^joining: waits for an established leader/)
   })
 
   test('counts for a leader only after UPTODATE, even if an older version says otherwise', () => {
@@ -167,7 +167,7 @@ describe('a peer that is restored again', () => {
       .link(1)
       .receive(1, votes(3, 10, makeZxid(10, 1)))
       .wait(500)
-    expect(leader.peer.standing.role).toBe('leader')
+    expect(leader.peer.status.role).toBe('leader')
     leader.done()
 
     leader.receive(1, followerInfo({ acceptedEpoch: 9, acceptedLeader: 0 })).sync()

@@ -9,7 +9,7 @@ import type { Member } from '../../src/ensemble/configuration.ts'
 import type { PeerId } from '../../src/ids.ts'
 import type { Message } from '../../src/step/messages.ts'
 import type { Page } from '../../src/state/page.ts'
-import { describeMessage, describeRecord, describeStanding } from './describe.ts'
+import { describeMessage, describeRecord, describeStatus } from './describe.ts'
 import { TestNetwork, type Move } from './test-network.ts'
 import { TestPeer, type PeerListener } from './test-peer.ts'
 import { configurationWord, type WordMachineOptions, type WordReplica } from './word-machine.ts'
@@ -48,7 +48,7 @@ export class TestEnsemble implements PeerListener {
   readonly trace: string[] = []
   nowMs = 0
   readonly #witness: Witness
-  readonly #standings = new Map<PeerId, string>()
+  readonly #statuses = new Map<PeerId, string>()
 
   constructor(size: number, options: EnsembleOptions = {}) {
     const { limits = {}, machine = {}, observers = [], witness = {}, founders = size } = options
@@ -177,9 +177,9 @@ export class TestEnsemble implements PeerListener {
   /** Returns the established leader with the highest epoch. */
   leader(): TestPeer {
     const leading = [...this.peers.values()].filter(
-      ({ up, zab }) => up && zab.standing.ready && zab.role === 'leader',
+      ({ up, zab }) => up && zab.status.ready && zab.role === 'leader',
     )
-    const leader = leading.sort((a, b) => a.standing.epoch - b.standing.epoch).at(-1)
+    const leader = leading.sort((a, b) => a.status.epoch - b.status.epoch).at(-1)
     if (leader === undefined) throw new Error(`nobody leads:\n${this.describe()}`)
     return leader
   }
@@ -192,7 +192,7 @@ export class TestEnsemble implements PeerListener {
 
   describe(): string {
     return [...this.peers.values()]
-      .map((peer) => `${String(peer.id)} ${peer.up ? JSON.stringify(peer.standing) : 'down'}`)
+      .map((peer) => `${String(peer.id)} ${peer.up ? JSON.stringify(peer.status) : 'down'}`)
       .join('\n')
   }
 
@@ -238,7 +238,7 @@ export class TestEnsemble implements PeerListener {
   /** Runs until every running peer is ready. Throws if that takes too long. */
   ready(withinMs = 5_000): this {
     const waiting = (): boolean =>
-      [...this.peers.values()].some(({ up, zab }) => up && !zab.standing.ready)
+      [...this.peers.values()].some(({ up, zab }) => up && !zab.status.ready)
     this.run(withinMs, () => !waiting())
     if (waiting()) throw new Error(`not ready:\n${this.describe()}`)
     return this
@@ -317,10 +317,10 @@ export class TestEnsemble implements PeerListener {
 
   onStepped(peer: TestPeer): void {
     this.#witness.onStepped?.(peer)
-    const standing = describeStanding(peer.standing)
-    if (this.#standings.get(peer.id) === standing) return
-    this.#standings.set(peer.id, standing)
-    this.#note(`${String(peer.id)} ${standing}`)
+    const status = describeStatus(peer.status)
+    if (this.#statuses.get(peer.id) === status) return
+    this.#statuses.set(peer.id, status)
+    this.#note(`${String(peer.id)} ${status}`)
   }
 
   #note(line: string): void {

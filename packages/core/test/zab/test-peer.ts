@@ -3,7 +3,7 @@
  * wait in queues of moves, one for each thing that a store does independently.
  */
 import { defaultTiming, type Limits } from '../../src/limits.ts'
-import type { Effect, Standing } from '../../src/step/effects.ts'
+import type { Effect, CoreStatus } from '../../src/step/effects.ts'
 import type { Member } from '../../src/ensemble/configuration.ts'
 import type { PeerId } from '../../src/ids.ts'
 import { Outbox } from '../../src/step/outbox.ts'
@@ -86,8 +86,8 @@ export class TestPeer {
     this.#listener = listener
   }
 
-  get standing(): Standing {
-    return this.zab.standing
+  get status(): CoreStatus {
+    return this.zab.status
   }
 
   start(nowMs: number): void {

@@ -31,7 +31,7 @@ describe('founding', () => {
   test('two of three empty peers do not found one, because the third may have a history', () => {
     const ensemble = new TestEnsemble(3).start(1, 2).run(5_000)
     expect(ensemble.peer(1).zab.role).toBe('looking')
-    expect(ensemble.peer(1).zab.standing.missingVoters).toEqual([3])
+    expect(ensemble.peer(1).zab.status.missingVoters).toEqual([3])
   })
 
   test('a crash of all right after founding leaves an ensemble that elects again', () => {

@@ -20,7 +20,7 @@ import { silenceError } from '../support/wait-timeout.ts'
 import type { FindBlocker } from './blocker.ts'
 import { Holding, type HeldLock } from './held-lock.ts'
 import type { ContenderKind } from './layout.ts'
-import { LockNode, type Turn } from './lock-node.ts'
+import { LockNode, type Acquisition } from './lock-node.ts'
 import { publishAcquired, publishTimedOut } from './lock-waits.ts'
 import { queueKeys, type ContenderQueue, type QueueOptions } from './queue.ts'
 
@@ -62,10 +62,16 @@ const mistakenKeys = ['ttl', 'ttlMs', 'lockTimeout', 'maxHoldMs']
 export async function contend(
   request: LockRequest,
   signal: FollowingSignal,
-  { waits, timeoutMs }: Pick<Turn, 'waits' | 'timeoutMs'>,
+  { waits, timeoutMs }: Pick<Acquisition, 'waits' | 'timeoutMs'>,
 ): Promise<Holding | undefined> {
   const { queue, kind, what, findBlocker, size, onEntering, onEntered } = request
-  const turn: Turn = { what, findBlocker, isMarked: size !== undefined, waits, timeoutMs }
+  const acquisition: Acquisition = {
+    what,
+    findBlocker,
+    isMarked: size !== undefined,
+    waits,
+    timeoutMs,
+  }
   const sinceMs = queue.clock.now()
   let node: LockNode | undefined
   try {
@@ -75,11 +81,11 @@ export async function contend(
       signal.throwIfAborted()
       if (onEntering !== undefined) await orAborted(onEntering(), signal)
       node = new LockNode(queue, kind)
-      const ownership = await node.own(turn, signal, onEntered)
+      const ownership = await node.own(acquisition, signal, onEntered)
       if (typeof ownership !== 'string') {
         // A standby waits for days.
         if (kind !== 'leader') publishAcquired(queue.path, sinceMs, queue.clock.now())
-        return new Holding(turn, node, ownership)
+        return new Holding(acquisition, node, ownership)
       }
       if (ownership === 'busy') {
         await orAborted(node.leave(), signal)
@@ -90,9 +96,12 @@ export async function contend(
   } catch (error) {
     const isTimeout = signal.aborted && codeOf(signal.reason) === 'TIMEOUT'
     if (isTimeout && kind !== 'leader') publishTimedOut(queue.path)
-    if (node !== undefined) throw await node.cancel(turn, error)
+    if (node !== undefined) throw await node.cancel(acquisition, error)
     throw isTimeout
-      ? silenceError({ ...turn, path: queue.path, clock: queue.clock }, { outcome: 'not-applied' })
+      ? silenceError(
+          { ...acquisition, path: queue.path, clock: queue.clock },
+          { outcome: 'not-applied' },
+        )
       : error
   }
 }
@@ -151,8 +160,8 @@ export class LockSide {
   /** Takes the lock if nobody is in its way. Returns `undefined` otherwise. */
   async tryAcquire(call?: Call): Promise<HeldLock | undefined> {
     const deadline = this.#deadline(checkCallOptions(call))
-    const turn = { waits: false, timeoutMs: deadline.timeoutMs }
-    return deadline.during((signal) => contend(this.#request, signal, turn))
+    const acquisition = { waits: false, timeoutMs: deadline.timeoutMs }
+    return deadline.during((signal) => contend(this.#request, signal, acquisition))
   }
 
   /** Waits for the lock, runs `fn`, and releases the lock after `fn` has settled. */

@@ -3,7 +3,7 @@ import type { Abortable, FollowingSignal } from '../support/abort-signals.ts'
 import { Deadline } from '../support/deadline.ts'
 import type { Owner, OwnershipProof } from '../support/owner.ts'
 import type { Ownership } from '../support/ownership.ts'
-import type { LockNode, Turn } from './lock-node.ts'
+import type { LockNode, Acquisition } from './lock-node.ts'
 
 /** A lock that this process holds. Release it, or leave the block of `await using`. */
 export interface HeldLock extends Owner, AsyncDisposable {
@@ -18,7 +18,7 @@ export interface HeldLock extends Owner, AsyncDisposable {
 }
 
 export class Holding implements HeldLock {
-  readonly #turn: Turn
+  readonly #acquisition: Acquisition
   readonly #node: LockNode
   readonly #ownership: Ownership
   #released: Promise<void> | undefined
@@ -26,8 +26,8 @@ export class Holding implements HeldLock {
   #isProofKnown = false
   #hasHandedOver = false
 
-  constructor(turn: Turn, node: LockNode, ownership: Ownership) {
-    this.#turn = turn
+  constructor(acquisition: Acquisition, node: LockNode, ownership: Ownership) {
+    this.#acquisition = acquisition
     this.#node = node
     this.#ownership = ownership
   }
@@ -70,12 +70,14 @@ export class Holding implements HeldLock {
    */
   async renew(signal: Abortable): Promise<Holding | undefined> {
     if (this.#isReleased()) return undefined
-    const ownership = await this.#node.own(this.#turn, signal).catch(async (error: unknown) => {
-      this.#released ??= this.#node.leave()
-      throw await this.#node.cancel(this.#turn, error)
-    })
+    const ownership = await this.#node
+      .own(this.#acquisition, signal)
+      .catch(async (error: unknown) => {
+        this.#released ??= this.#node.leave()
+        throw await this.#node.cancel(this.#acquisition, error)
+      })
     if (typeof ownership === 'string') return undefined
-    const renewed = new Holding(this.#turn, this.#node, ownership)
+    const renewed = new Holding(this.#acquisition, this.#node, ownership)
     if (this.#isReleased()) {
       await renewed.release()
       return undefined
@@ -112,10 +114,10 @@ export class Holding implements HeldLock {
 
   #release(): Promise<void> {
     // First the signal: the next owner must not begin before this one was told to stop.
-    this.#ownership.finish(`${this.#turn.what} was released`)
+    this.#ownership.finish(`${this.#acquisition.what} was released`)
     this.#onRelease?.()
     const { session, clock } = this.#node.queue
-    const { what, timeoutMs } = this.#turn
+    const { what, timeoutMs } = this.#acquisition
     const deadline = new Deadline({ timeoutMs }, clock, what, session.certain())
     return deadline.awaitAtMost(this.#node.leave())
   }

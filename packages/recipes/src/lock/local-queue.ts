@@ -21,7 +21,7 @@ interface SessionQueues {
 }
 
 /** The place of a contender among the waiting ones of its session. */
-export interface Place {
+export interface QueuePosition {
   /** Resolves when all before it have passed. */
   readonly reached: Promise<void>
   /** Lets the next one look at the queue. Calling it again has no effect. */
@@ -29,7 +29,7 @@ export interface Place {
 }
 
 const bySession = new WeakMap<Session, SessionQueues>()
-const noPlace: Place = { reached: Promise.resolve(), pass: () => undefined }
+const noPosition: QueuePosition = { reached: Promise.resolve(), pass: () => undefined }
 
 export class LocalQueue {
   /** True if the queue's znode is believed to exist. A wrong guess costs a refused write. */
@@ -109,8 +109,8 @@ export class LocalQueue {
   }
 
   /** Adds a waiting contender, whose znode has this czxid. One that is ahead of an earlier caller waits by itself. */
-  lineUp(czxid: number): Place {
-    if (czxid <= this.#lastCzxid) return noPlace
+  lineUp(czxid: number): QueuePosition {
+    if (czxid <= this.#lastCzxid) return noPosition
     this.#lastCzxid = czxid
     const waiting = (this.#waiting ??= new Set())
     let wake = (): void => undefined

@@ -28,7 +28,7 @@ import { inherit, Predecessor, type Ahead } from './succession.ts'
 const leavingMs = 1_000
 
 /** How a contender behaves in its queue. */
-export interface Turn {
+export interface Acquisition {
   /** What it wants, for errors: `lock /a`. */
   readonly what: string
   /** That of its call. It limits the wait, and once more the release. */
@@ -79,7 +79,7 @@ export class LockNode {
    * `onEntered` runs before the wait, unless this contender has created the queue.
    */
   async own(
-    turn: Turn,
+    acquisition: Acquisition,
     signal: Abortable,
     onEntered?: () => Promise<void>,
   ): Promise<Ownership | 'busy' | 'gone'> {
@@ -91,7 +91,7 @@ export class LockNode {
     if (entered.isFirst && certain?.aborted === false) {
       ownership = new Ownership(certain, entered.path, entered.stat)
       void ownership.endWhenDeleted(this.queue.session, this.queue.path)
-    } else ownership = await this.#queueUp(entered, ahead, turn, signal, onEntered)
+    } else ownership = await this.#queueUp(entered, ahead, acquisition, signal, onEntered)
     const onEnd = (): void => {
       if (!this.#handsOver) this.#predecessor?.end(false)
     }
@@ -115,21 +115,22 @@ export class LockNode {
   async #queueUp(
     entered: Entered,
     ahead: Ahead | undefined,
-    turn: Turn,
+    acquisition: Acquisition,
     signal: Abortable,
     onEntered: (() => Promise<void>) | undefined,
   ): Promise<Ownership | 'busy' | 'gone'> {
     this.#hasWaited = true
     // Before `onEntered`, whose reads can overtake each other: a contender that lines up late lists the queue by itself.
-    const place = turn.waits ? this.#local.lineUp(entered.stat.czxid) : undefined
+    const place = acquisition.waits ? this.#local.lineUp(entered.stat.czxid) : undefined
     try {
       if (onEntered !== undefined && !entered.isFirst) await orAborted(onEntered(), signal)
-      if (place === undefined) return await this.#await(entered, turn, signal, () => undefined)
+      if (place === undefined)
+        return await this.#await(entered, acquisition, signal, () => undefined)
       const inherited = ahead && (await inherit(this.queue, entered, ahead, signal))
       if (inherited !== undefined) return inherited
       await orAborted(place.reached, signal)
       while (this.#local.listed !== undefined) await orAborted(this.#local.listed, signal)
-      return await this.#await(entered, turn, signal, place.pass)
+      return await this.#await(entered, acquisition, signal, place.pass)
     } finally {
       place?.pass()
     }
@@ -141,7 +142,7 @@ export class LockNode {
    */
   async #await(
     { path, stat: created }: Entered,
-    { findBlocker, isMarked, waits }: Turn,
+    { findBlocker, isMarked, waits }: Acquisition,
     signal: Abortable,
     pass: () => void,
   ): Promise<Ownership | 'busy' | 'gone'> {
@@ -226,7 +227,7 @@ export class LockNode {
    * Leaves after an error, and returns the error for the caller. Its outcome is `unknown` if the znode could not be
    * deleted soon; then the deletion continues in the background. A `TIMEOUT` says who was in the way.
    */
-  async cancel(turn: Turn, error: unknown): Promise<unknown> {
+  async cancel(acquisition: Acquisition, error: unknown): Promise<unknown> {
     const { clock, path } = this.queue
     const code = codeOf(error)
     // Before the deletion, which a later read would wait for.
@@ -234,11 +235,11 @@ export class LockNode {
       code === 'TIMEOUT' && this.#hasWaited ? this.#local.holder(this.queue) : undefined
     const left = Promise.all([holder, this.leave()]).catch(() => undefined)
     // A try times out only because there is no answer.
-    const isHopeless = code === 'TIMEOUT' && !turn.waits
-    const deadline = new Deadline({ timeoutMs: leavingMs }, clock, turn.what)
+    const isHopeless = code === 'TIMEOUT' && !acquisition.waits
+    const deadline = new Deadline({ timeoutMs: leavingMs }, clock, acquisition.what)
     const known = isHopeless ? undefined : await deadline.awaitAtMost(left)
     if (code === 'TIMEOUT') {
-      const wait = { ...turn, path, clock }
+      const wait = { ...acquisition, path, clock }
       if (known?.[0] !== undefined) return heldError(wait, known[0].id)
       return silenceError(wait, { outcome: known === undefined ? 'unknown' : 'not-applied' })
     }

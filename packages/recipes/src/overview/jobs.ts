@@ -51,7 +51,7 @@ export interface JobState extends Place {
 }
 
 /** What operators have asked of a job, and what it has skipped. */
-export type Asked = Pick<JobDetails, 'pausedMs' | 'requestedMs' | 'skipped'>
+export type JobRequests = Pick<JobDetails, 'pausedMs' | 'requestedMs' | 'skipped'>
 
 /** A record begins like this: `JSON.stringify` keeps the order in which run-znode.ts writes the fields. */
 const beginning = new TextEncoder().encode('{"state":"')
@@ -85,7 +85,7 @@ export function jobAt(
   path: string,
   stored: StoredRun,
   lasts: boolean,
-  asked: Asked = {},
+  asked: JobRequests = {},
 ): JobState {
   const { by = '', startedMs, endedMs, error, nextMs, attempt = 1, attempts = 1 } = stored
   const plannedMs = stored.requestedMs ?? stored.plannedMs

@@ -14,7 +14,7 @@ import type { StoredRun } from '../jobs/runs/run-record.ts'
 import { detailsName, parseDetails } from '../jobs/schedule/job-details.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { recognize } from './contenders.ts'
-import { isRunName, jobAt, maybeRecord, recordAt, type Asked, type JobState } from './jobs.ts'
+import { isRunName, jobAt, maybeRecord, recordAt, type JobRequests, type JobState } from './jobs.ts'
 import { lockAt, type FoundContender, type LockState } from './locks.ts'
 import { groupOwners, partitionsAt, type PartitionsState } from './partitions.ts'
 import { byPath, lastOf, parentOf } from './places.ts'
@@ -153,7 +153,7 @@ class FoundZnodes {
   readonly #sizes = new Map<string, number>()
   readonly #records = new Map<string, StoredRun>()
   /** By the path of the job. */
-  readonly #asked = new Map<string, Asked>()
+  readonly #asked = new Map<string, JobRequests>()
   readonly #plans = new FoundPlans()
   readonly #runs = new Set<string>()
   /** Members by the path of the znode above them. */

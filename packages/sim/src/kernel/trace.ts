@@ -150,7 +150,7 @@ export function describeEffect(effect: Effect): string {
     case 'write-checkpoint':
       return `write-checkpoint at ${formatZxid(effect.checkpoint.summary.end.last)}`
     case 'report': {
-      const { role, phase, leader, epoch, ready, reason } = effect.standing
+      const { role, phase, leader, epoch, ready, reason } = effect.status
       const state = `${role} ${phase} leader=${leader} epoch=${epoch}${ready ? ' ready' : ''}`
       return `report ${state}: ${reason}`
     }

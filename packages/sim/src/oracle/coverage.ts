@@ -86,7 +86,7 @@ export class Coverage implements Invariant {
 
   onStep(step: Step): void {
     const { peer, events, effects, before, after } = step
-    const { role, phase, epoch } = after.standing
+    const { role, phase, epoch } = after.status
     const leads = role === 'leader' && phase === 'broadcast'
     if (leads) this.#leaders.set(peer.id, epoch)
     else this.#leaders.delete(peer.id)
@@ -150,8 +150,7 @@ export class Coverage implements Invariant {
         }
         break
       case 'deliver': {
-        const returns =
-          before.standing.phase !== 'broadcast' && after.standing.phase === 'broadcast'
+        const returns = before.status.phase !== 'broadcast' && after.status.phase === 'broadcast'
         for (const item of effect.items) {
           if (item.type !== 'watch-event' && item.type !== 'watch-gap') continue
           this.reach(item.type)

@@ -136,10 +136,10 @@ function stepOf(operation: Operation): WriteStep {
   }
 }
 
-type Asked<K extends Operation['type']> = Omit<Extract<Operation, { type: K }>, 'type'>
+type Request<K extends Operation['type']> = Omit<Extract<Operation, { type: K }>, 'type'>
 type Step<K extends WriteStep['type']> = Extract<WriteStep, { type: K }>
 
-function createOf({ path, data, mode, sequential }: Asked<'create'>): Step<'create'> {
+function createOf({ path, data, mode, sequential }: Request<'create'>): Step<'create'> {
   return {
     type: 'create',
     path,
@@ -150,11 +150,11 @@ function createOf({ path, data, mode, sequential }: Asked<'create'>): Step<'crea
   }
 }
 
-function setOf({ path, data, version }: Asked<'set'>): Step<'set'> {
+function setOf({ path, data, version }: Request<'set'>): Step<'set'> {
   return { type: 'set', path, value: textOfData(data), version: expected(version) }
 }
 
-function deleteOf({ path, version }: Asked<'delete'>): Step<'delete'> {
+function deleteOf({ path, version }: Request<'delete'>): Step<'delete'> {
   return { type: 'delete', path, version: expected(version) }
 }
 

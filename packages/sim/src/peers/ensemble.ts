@@ -191,10 +191,10 @@ export class Ensemble {
   get leader(): Member | null {
     let leader: Member | null = null
     for (const member of this.members.values()) {
-      const standing = member.view?.standing
-      if (standing?.role !== 'leader' || standing.phase !== 'broadcast') continue
-      const best = leader?.view?.standing.epoch ?? -1
-      if (standing.epoch > best) leader = member
+      const status = member.view?.status
+      if (status?.role !== 'leader' || status.phase !== 'broadcast') continue
+      const best = leader?.view?.status.epoch ?? -1
+      if (status.epoch > best) leader = member
     }
     return leader
   }

@@ -16,15 +16,15 @@ function describePeer(member: Member): string {
   ].join(', ')
   const who = `peer ${id}, start ${incarnation}${lost}`
   if (view === null) return `${who}: down; on disk: ${store}`
-  const { standing, lastLogged, lastCommitted, lastApplied, digest } = view
-  const { phase, leader, epoch, ready, membership, configurationVersion } = standing
-  const following = standing.role === 'follower' ? ` of ${leader}` : ''
+  const { status, lastLogged, lastCommitted, lastApplied, digest } = view
+  const { phase, leader, epoch, ready, membership, configurationVersion } = status
+  const following = status.role === 'follower' ? ` of ${leader}` : ''
   const positions = [
     `logged ${formatZxid(lastLogged)}`,
     `committed ${formatZxid(lastCommitted)}`,
     `applied ${formatZxid(lastApplied)} as ${digest}`,
   ].join(', ')
-  const state = `${standing.role}${following} in ${phase}, epoch ${epoch}${ready ? ', ready' : ''}`
+  const state = `${status.role}${following} in ${phase}, epoch ${epoch}${ready ? ', ready' : ''}`
   const listed = `${membership === 'none' ? 'not a member' : membership} in configuration ${configurationVersion}`
   return `${who}: ${state}, ${listed}; ${positions}; on disk: ${store}`
 }

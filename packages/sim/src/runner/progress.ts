@@ -84,7 +84,7 @@ function demandOfConnectedCore(dependencies: ProgressDependencies): void {
 
 /** Returns the epoch of the leader, or 0 if there is none. */
 function leadingEpoch({ leader }: Ensemble): number {
-  return leader?.view?.standing.epoch ?? 0
+  return leader?.view?.status.epoch ?? 0
 }
 
 /**
@@ -147,16 +147,16 @@ function unready(ensemble: Ensemble): readonly string[] {
   const missing: string[] = []
   const { leader } = ensemble
   if (leader === null) missing.push('no leader is established')
-  else if (leader.view?.standing.membership !== 'voter') {
+  else if (leader.view?.status.membership !== 'voter') {
     missing.push(`peer ${leader.id} leads, but is not a voter`)
   }
   for (const member of ensemble.alive) {
-    const standing = member.view?.standing
-    if (standing === undefined) missing.push(`peer ${member.id} is down`)
+    const status = member.view?.status
+    if (status === undefined) missing.push(`peer ${member.id} is down`)
     else if (member.isClosing) missing.push(`peer ${member.id} is closing`)
-    else if (!standing.ready || standing.leader !== leader?.id) {
-      missing.push(`peer ${member.id} is ${standing.role} in ${standing.phase}: ${standing.reason}`)
-    } else if (member.isAmnesiac || standing.damaged !== null) {
+    else if (!status.ready || status.leader !== leader?.id) {
+      missing.push(`peer ${member.id} is ${status.role} in ${status.phase}: ${status.reason}`)
+    } else if (member.isAmnesiac || status.damaged !== null) {
       missing.push(`peer ${member.id} is not healed`)
     }
   }

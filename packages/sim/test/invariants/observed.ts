@@ -94,7 +94,7 @@ export class SyntheticRun implements Observed {
 
 const idle: CoreView = {
   formation: null,
-  standing: {
+  status: {
     id: 1,
     hasJoined: true,
     role: 'follower',
@@ -129,8 +129,8 @@ export function view(fields: Partial<CoreView> = {}): CoreView {
 
 /** Returns the view of an established leader, with these changes. */
 export function leading(epoch: number, fields: Partial<CoreView> = {}): CoreView {
-  const standing = { ...idle.standing, role: 'leader', epoch } as const
-  return { ...idle, standing, currentEpoch: epoch, ...fields }
+  const status = { ...idle.status, role: 'leader', epoch } as const
+  return { ...idle, status, currentEpoch: epoch, ...fields }
 }
 
 /** Returns a step from one view to the next. */

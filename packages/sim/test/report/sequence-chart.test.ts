@@ -6,8 +6,8 @@ import { machineWith, stepping } from '../machines.ts'
 /** Every leader fails in its synchronization phase. */
 const brittle = machineWith((core) =>
   stepping(core, (events) => {
-    const { standing } = core.inspect()
-    if (standing.role === 'leader' && standing.phase === 'synchronization') {
+    const { status } = core.inspect()
+    if (status.role === 'leader' && status.phase === 'synchronization') {
       throw new Error('Z1: planted')
     }
     return core.step(events)

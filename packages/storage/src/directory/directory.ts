@@ -34,7 +34,7 @@ import {
 } from './directory-lock.ts'
 import { hasEnded, isElsewhere, type ProcessDescription } from './former-owner.ts'
 import { isMissing, makeDirectory, syncDirectory, replaceFile } from '../files/files.ts'
-import { movedError, type Place } from '../files/place.ts'
+import { movedError, type StoreDirectory } from '../files/place.ts'
 import { identityName, restoringName, switchStores } from './store-switch.ts'
 import { isSystemFile } from './system-files.ts'
 
@@ -85,7 +85,7 @@ export interface DirectoryOptions {
   readonly clock: Pick<Clock, 'wallMs'>
 }
 
-export class Directory implements Place {
+export class Directory implements StoreDirectory {
   readonly path: string
   /** The process that had the directory before, if it has ended without closing it. */
   readonly crashedOwners: readonly ProcessDescription[]

@@ -14,7 +14,7 @@ import { CoordinationError } from '@conclave/core/internal'
 import type { Files, LogFile } from './files.ts'
 
 /** The directory of a running store. */
-export interface Place {
+export interface StoreDirectory {
   readonly path: string
   /** True while the path leads to the directory, and no other peer has opened it. */
   isInPlace(): boolean
@@ -34,7 +34,7 @@ export function movedError(path: string, cause?: unknown): CoordinationError {
 /**
  * Returns the same files for a log in this directory. They reject if the directory is no longer in place.
  */
-export function filesInPlace(files: Files, place: Place): Files {
+export function filesInPlace(files: Files, place: StoreDirectory): Files {
   const inPlace = async <R>(work: () => Promise<R>): Promise<R> => {
     place.assertInPlace()
     return work()
@@ -65,7 +65,7 @@ export function filesInPlace(files: Files, place: Place): Files {
  * Wraps a log file: writes only while it is in place, and succeeds only if a restart finds the file
  * there.
  */
-function fileInPlace(file: LogFile, path: string, place: Place): LogFile {
+function fileInPlace(file: LogFile, path: string, place: StoreDirectory): LogFile {
   const opened = statSync(path, { bigint: true })
   // After `statSync`, which proves that it saw our own file.
   place.assertInPlace()

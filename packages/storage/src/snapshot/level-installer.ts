@@ -21,7 +21,7 @@ import {
   type KeyspaceChange,
 } from './keyspace.ts'
 import { loadSnapshot } from './level-loading.ts'
-import type { Place } from '../files/place.ts'
+import type { StoreDirectory } from '../files/place.ts'
 import type { SnapshotInstaller, SnapshotSink } from './snapshot.ts'
 import { ChunkUnpacker, TransferError } from './snapshot-transfer.ts'
 import type { ReaderThreads } from './thread-reader.ts'
@@ -30,7 +30,7 @@ export interface LevelInstallerOptions<T> {
   readonly directory: string
   readonly name: string
   readonly createSink: () => SnapshotSink<T>
-  readonly place?: Place
+  readonly place?: StoreDirectory
   readonly readerThreads?: ReaderThreads
 }
 

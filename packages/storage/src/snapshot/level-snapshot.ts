@@ -32,7 +32,7 @@ import { ZnodeEntryPacker } from './common-znode.ts'
 import { formatChange, recordChange, summaryChange } from './keyspace.ts'
 import { LevelInstaller, putChange } from './level-installer.ts'
 import { loadSnapshot, readZnodeIn } from './level-loading.ts'
-import type { Place } from '../files/place.ts'
+import type { StoreDirectory } from '../files/place.ts'
 import type { Snapshot, SnapshotInstaller, SnapshotReader, SnapshotSink } from './snapshot.ts'
 import { openReaderOf, type ReaderThreads } from './thread-reader.ts'
 
@@ -52,7 +52,7 @@ export interface LevelSnapshotOptions<T> {
   readonly name: string
   readonly createSink: () => SnapshotSink<T>
   /** The store's directory. If its path leads elsewhere, nothing is written or removed. */
-  readonly place?: Place
+  readonly place?: StoreDirectory
   /** Default: every snapshot is read in this thread. */
   readonly readerThreads?: ReaderThreads
 }

@@ -6,7 +6,7 @@ import { noPage, samePageEnd, type PageEnd, type Zxid } from '@conclave/core/int
 import type { AppendedRecord } from './log-state.ts'
 
 /** The place of a record. `length` is that of its body, without the envelope. */
-export interface RecordPlace {
+export interface RecordPosition {
   readonly segment: number
   readonly offset: number
   readonly length: number
@@ -47,7 +47,7 @@ export class PageIndex {
     return { last: this.#lasts[index] as Zxid, crc: this.#crcs[index] as number }
   }
 
-  placeAt(index: number): RecordPlace {
+  placeAt(index: number): RecordPosition {
     return {
       segment: this.#segments[index] as number,
       offset: this.#offsets[index] as number,
@@ -75,7 +75,7 @@ export class PageIndex {
   }
 
   /** Updates the index for a record that has become durable. */
-  note(record: AppendedRecord, place: RecordPlace): void {
+  note(record: AppendedRecord, place: RecordPosition): void {
     switch (record.type) {
       case 'page':
         this.#lasts.push(record.page.last)

@@ -12,7 +12,7 @@ import {
 } from '@conclave/core/internal'
 import { isMissing, type Files } from '../files/files.ts'
 import { CorruptionError } from '../snapshot/snapshot.ts'
-import type { PageIndex, RecordPlace } from './page-index.ts'
+import type { PageIndex, RecordPosition } from './page-index.ts'
 import { envelopeBytes, readEnvelope } from './record.ts'
 import { segmentName } from './segment.ts'
 
@@ -27,7 +27,7 @@ export interface PageSource {
 const maxGapBytes = 4096
 
 interface WantedPage {
-  readonly place: RecordPlace
+  readonly place: RecordPosition
   readonly end: PageEnd
   readonly before: PageEnd
 }
@@ -70,7 +70,7 @@ function choosePages(index: PageIndex, after: Zxid, maxBytes: number): WantedPag
 /** Groups the pages that are close together in one segment. */
 function runsOf(wanted: readonly WantedPage[]): WantedPage[][] {
   const runs: WantedPage[][] = []
-  let previous: RecordPlace | undefined
+  let previous: RecordPosition | undefined
   for (const page of wanted) {
     const { segment, offset } = page.place
     const isNear = previous?.segment === segment && offset - endOf(previous) <= maxGapBytes
@@ -81,7 +81,7 @@ function runsOf(wanted: readonly WantedPage[]): WantedPage[][] {
   return runs
 }
 
-function endOf(place: RecordPlace): number {
+function endOf(place: RecordPosition): number {
   return place.offset + envelopeBytes + place.length
 }
 

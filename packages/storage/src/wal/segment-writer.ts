@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import type { PeerId } from '@conclave/core/internal'
 import type { Files, LogFile } from '../files/files.ts'
 import type { LogState } from './log-state.ts'
-import type { RecordPlace } from './page-index.ts'
+import type { RecordPosition } from './page-index.ts'
 import {
   chainAfter,
   chainStart,
@@ -108,11 +108,11 @@ export class SegmentWriter {
    * Writes appends, each of one or more records, in one durable write. Resolves with the place of each
    * record. After a rejection, the writer must not be used again.
    */
-  async write(appends: readonly (readonly SegmentRecord[])[]): Promise<readonly RecordPlace[]> {
+  async write(appends: readonly (readonly SegmentRecord[])[]): Promise<readonly RecordPosition[]> {
     const segment = this.#segment
     const syncedTo = { segment, offset: this.#end }
     const buffers: Uint8Array[] = []
-    const places: RecordPlace[] = []
+    const places: RecordPosition[] = []
     let offset = this.#end
     let before: Buffer | null = null
     for (const records of appends) {

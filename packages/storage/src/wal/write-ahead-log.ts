@@ -24,7 +24,7 @@ import {
 import type { Clock } from '@conclave/runtime'
 import { isMissing, isOfOpening, type Files } from '../files/files.ts'
 import type { Log, LogListener } from './log.ts'
-import { filesInPlace, type Place } from '../files/place.ts'
+import { filesInPlace, type StoreDirectory } from '../files/place.ts'
 import { CorruptionError } from '../snapshot/snapshot.ts'
 import {
   emptyLogState,
@@ -34,7 +34,7 @@ import {
   type LogState,
 } from './log-state.ts'
 import { startLogThread } from './log-thread.ts'
-import { PageIndex, type RecordPlace } from './page-index.ts'
+import { PageIndex, type RecordPosition } from './page-index.ts'
 import { readPages } from './page-reader.ts'
 import { recoveredOf, type RecoveredWriteAheadLog } from './recovered-log.ts'
 import { recoverSegments } from './recovery.ts'
@@ -77,7 +77,7 @@ export interface WriteAheadLogOptions {
   /** Writes the log's files. Default: a thread of the log's own, until the log is closed. */
   readonly files?: Files
   /** Fails the log when its directory is no longer in place. */
-  readonly place?: Place
+  readonly place?: StoreDirectory
   readonly limits?: Partial<LogLimits>
   /** The name of the snapshot's directory, for a log that is created here. */
   readonly snapshotDirectory?: string
@@ -277,7 +277,7 @@ export class WriteAheadLog implements Log {
     let at = 0
     for (const records of appends) {
       for (const record of records) {
-        const place = places[at] as RecordPlace
+        const place = places[at] as RecordPosition
         at += 1
         if (record.type !== 'mark' && record.type !== 'segment') this.#index.note(record, place)
       }

@@ -157,7 +157,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
   view(): EndpointView {
     const { minSessionTimeoutMs, maxSessionTimeoutMs, limits, settings } = this.#options
     const host = this.#host
-    const { isServing, mode } = host.standing
+    const { isServing, mode } = host.status
     const connections = [...this.#connections].map(([one, session]) => one.view(session))
     return {
       host,
@@ -263,9 +263,9 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     const isStranger = this.#gate.isStranger(connection)
     if (!isStranger) this.#cancelHandshakeTimer(connection)
     connection.countsWrites = isCounting(connection, request)
-    const { replica, standing } = this.#host
+    const { replica, status } = this.#host
     // A client never goes back to an older state: if it has seen more than this peer, it must try another.
-    const { isServing } = standing
+    const { isServing } = status
     const isServed = isServing || (this.#isReadOnly && request.readOnly === true)
     if (!isServed || request.lastZxidSeen > replica.lastApplied) connection.destroy()
     else if (!isServing) this.#beginReadOnly(connection, request)
@@ -398,8 +398,8 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
   }
 
   #mayBeCreated(id: SessionId): boolean {
-    const { replica, standing } = this.#host
-    return id > replica.lastApplied && epochOf(id as number as Zxid) <= standing.epoch
+    const { replica, status } = this.#host
+    return id > replica.lastApplied && epochOf(id as number as Zxid) <= status.epoch
   }
 
   /** Replies that the session has expired: the client must open a new one. */
@@ -462,18 +462,18 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
   /** Disconnects clients after `leaderlessMs` without a leader: another peer may have one. */
   #checkLeader(): void {
     if (this.#isClosed) return
-    const { clock, standing } = this.#host
+    const { clock, status } = this.#host
     const { leaderlessMs } = this.#options
-    if (standing.isServing) this.#leaderlessSinceMs = null
+    if (status.isServing) this.#leaderlessSinceMs = null
     else this.#leaderlessSinceMs ??= clock.nowMs()
     const since = this.#leaderlessSinceMs
     // When a leader is back, read-only clients are disconnected, too. They reconnect with a full session.
     const isTooLong = since !== null && clock.nowMs() - since >= leaderlessMs
     this.#isReadOnly = isTooLong && this.#options.readOnlyMode
-    for (const [connection, session] of isTooLong || standing.isServing
+    for (const [connection, session] of isTooLong || status.isServing
       ? [...this.#connections]
       : []) {
-      if (session !== null && session.isReadOnly === standing.isServing) connection.destroy()
+      if (session !== null && session.isReadOnly === status.isServing) connection.destroy()
     }
     this.#cancelCheck = clock.after(leaderlessMs / 4, () => this.#checkLeader())
   }

@@ -182,12 +182,12 @@ function reconfigure(
   reader: JuteReader,
   xid: number,
 ): void {
-  const { reconfiguration, standing } = session.host
+  const { reconfiguration, status } = session.host
   const request = readReconfigRequest(reader)
   const refuse = (error: number): void => session.refuse(connection, xid, opcodes.reconfig, error)
   if (session.isReadOnly) return refuse(wireErrors.notReadOnly)
   if (reconfiguration === null) return refuse(wireErrors.reconfigDisabled)
-  if (standing.mode === 'standalone') return refuse(wireErrors.unimplemented)
+  if (status.mode === 'standalone') return refuse(wireErrors.unimplemented)
   const change = reconfigurationOf(request, session, (members) => reconfiguration.accepts(members))
   if (typeof change === 'number') return refuse(change)
   session.ask(connection, xid, opcodes.reconfig, write(change))

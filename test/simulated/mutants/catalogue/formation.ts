@@ -256,9 +256,9 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F11'],
     edits: [
       {
-        file: `${core}/formation/steward.ts`,
-        from: '(!isListFixed && roster.recent.some(isStarting))',
-        to: '(isListFixed && roster.recent.some(isStarting))',
+        file: `${core}/formation/reconciler.ts`,
+        from: '(!isListFixed && discovered.recent.some(isStarting))',
+        to: '(isListFixed && discovered.recent.some(isStarting))',
       },
     ],
     found: failing(votes, 'old replicas stop every'),
@@ -270,7 +270,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F11'],
     edits: [
       {
-        file: `${core}/formation/steward.ts`,
+        file: `${core}/formation/reconciler.ts`,
         from: "return isFresh ? 'none' : 'unknown'",
         to: "return 'none'",
       },
@@ -376,7 +376,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F9'],
     edits: [
       {
-        file: `${core}/formation/roster.ts`,
+        file: `${core}/formation/discovered-peers.ts`,
         from: 'if (Math.abs(listedMs - last.askedMs) > togetherMs) return',
         to: 'if (listedMs === -Infinity) return',
       },
@@ -390,7 +390,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F9'],
     edits: [
       {
-        file: `${core}/formation/roster.ts`,
+        file: `${core}/formation/discovered-peers.ts`,
         from: 'this.isListed(one.directoryId) || this.#listsUs(one))',
         to: 'one.atMs >= 0)',
       },
@@ -404,7 +404,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F3'],
     edits: [
       {
-        file: `${core}/formation/roster.ts`,
+        file: `${core}/formation/discovered-peers.ts`,
         from: 'this.isListed(one.directoryId) || this.#listsUs(one))',
         to: 'this.isListed(one.directoryId))',
       },

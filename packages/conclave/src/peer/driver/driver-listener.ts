@@ -1,10 +1,10 @@
 /** What a driver reports about its peer. peer/local-peer.ts listens. */
-import type { CoordinationError, Message, Replica, Standing } from '@conclave/core/internal'
+import type { CoordinationError, Message, Replica, CoreStatus } from '@conclave/core/internal'
 import type { LinkRefusal } from '@conclave/net'
 
 /** Receives the news about the peer as a whole. */
 export interface DriverListener {
-  onStanding(standing: Standing): void
+  onStatus(status: CoreStatus): void
   onRefused(refusal: LinkRefusal): void
   onLink(peer: number, isUp: boolean): void
   /** Another peer says how it is. */

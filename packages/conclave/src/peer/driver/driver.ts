@@ -385,7 +385,7 @@ export class Driver implements SessionHost {
         this.#sessions.onFailed(effect)
         return
       case 'report':
-        this.#listener.onStanding(effect.standing)
+        this.#listener.onStatus(effect.status)
         return
       case 'step-again':
         this.#schedule()

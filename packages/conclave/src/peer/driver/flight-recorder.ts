@@ -123,7 +123,7 @@ function countEffect(tally: Tally, effect: Effect): void {
       tally.add(effect.type, effect.peer, effect.reason)
       return
     case 'report':
-      tally.add(effect.type, effect.standing.role, effect.standing.phase)
+      tally.add(effect.type, effect.status.role, effect.status.phase)
       return
     case 'fail':
       tally.add(effect.type, effect.code, effect.detail)

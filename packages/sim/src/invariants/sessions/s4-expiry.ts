@@ -51,7 +51,7 @@ export class Expiry implements Invariant {
         this.#touch(knowledge, session, knowledge.nowMs - ageMs)
       }
     }
-    const { role, phase, epoch } = after.standing
+    const { role, phase, epoch } = after.status
     if (role === 'leader' && phase === 'broadcast' && knowledge.epoch !== epoch) {
       knowledge.epoch = epoch
       knowledge.establishedMs = knowledge.nowMs

@@ -15,7 +15,7 @@ export class EpochUniqueness implements Invariant {
   }
 
   onStep({ peer, after }: Step): void {
-    const { role, phase, epoch } = after.standing
+    const { role, phase, epoch } = after.status
     if (role !== 'leader' || phase !== 'broadcast') return
     const leader = `peer ${peer.id}, start ${peer.incarnation}`
     const known = this.#leaders.get(epoch)

@@ -13,7 +13,7 @@ export class LeaderCompleteness implements Invariant {
   }
 
   onStep({ peer, after }: Step): void {
-    const { role, phase, epoch } = after.standing
+    const { role, phase, epoch } = after.status
     if (role !== 'leader' || phase !== 'broadcast' || this.#checked.has(epoch)) return
     this.#checked.add(epoch)
     const earlier = this.#observed.committed.pages.findLast((page) => epochOf(page.last) < epoch)

@@ -23,7 +23,7 @@ export class PrefixConsistency implements Invariant {
     if (after.lastCommitted === before.lastCommitted) return
     demand(
       !this.#isFirst ||
-        before.standing.role === 'leader' ||
+        before.status.role === 'leader' ||
         after.lastCommitted <= (this.#allowed.get(peer.id) ?? 0),
       this.id,
       () => `peer ${peer.id} commits ${formatZxid(after.lastCommitted)} before its leader does`,

@@ -16,7 +16,7 @@ export class PrimaryIntegrity implements Invariant {
   }
 
   onStep({ peer, effects, after }: Step): void {
-    const { role, phase, epoch } = after.standing
+    const { role, phase, epoch } = after.status
     if (role !== 'leader' || phase !== 'broadcast' || this.#checked.has(epoch)) return
     const broadcasts = effects.some(
       (effect) =>

@@ -129,7 +129,7 @@ function configuration({ port, securePort, host, settings, ...view }: EndpointVi
     max_client_cnxns: settings.maxClientCnxns,
     min_session_timeout: view.minSessionTimeoutMs,
     max_session_timeout: view.maxSessionTimeoutMs,
-    server_id: host.standing.id,
+    server_id: host.status.id,
     client_port_listen_backlog: -1,
   }
 }
@@ -260,6 +260,6 @@ function agreement({ host }: EndpointView, { id, leader: leads, members }: Ensem
     last_zxid: `0x${lastApplied.toString(16)}`,
     zab_epoch: epochOf(lastApplied),
     zab_counter: counterOf(lastApplied),
-    zabstate: host.standing.phase,
+    zabstate: host.status.phase,
   }
 }

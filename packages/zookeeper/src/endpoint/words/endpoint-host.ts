@@ -49,7 +49,7 @@ export interface SessionAsker {
 }
 
 /** The current state of the peer. */
-export interface HostStanding {
+export interface HostStatus {
   /** True while the peer is in sync with a leader, or leads. */
   readonly isServing: boolean
   readonly mode: 'leader' | 'follower' | 'observer' | 'standalone'
@@ -93,7 +93,7 @@ export interface EndpointHost {
   readonly reconfiguration: { accepts(members: readonly Member[]): boolean } | null
   /** The applied state. It only changes between two turns of the event loop. */
   readonly replica: Replica
-  readonly standing: HostStanding
+  readonly status: HostStatus
   /** The watches of all ZooKeeper clients on this peer. Only the core changes them. */
   readonly watches: WireWatches
   /** Returns true if the session may have one more watch after all queued events. */

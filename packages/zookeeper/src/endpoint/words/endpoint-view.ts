@@ -1,5 +1,5 @@
 /** The data that the four-letter words report: the peer, connections, statistics and settings. */
-import type { EndpointHost, HostStanding } from './endpoint-host.ts'
+import type { EndpointHost, HostStatus } from './endpoint-host.ts'
 import type { ConnectionStatistics, Statistics } from './statistics.ts'
 
 /** Settings, as `conf` reports them. */
@@ -33,7 +33,7 @@ export interface ConnectionView {
 
 export interface EndpointView {
   readonly host: EndpointHost
-  readonly mode: HostStanding['mode'] | 'read-only' | 'not-serving'
+  readonly mode: HostStatus['mode'] | 'read-only' | 'not-serving'
   /** `null` if the endpoint has no port without TLS. */
   readonly port: number | null
   /** `null` if the endpoint has no TLS port. */

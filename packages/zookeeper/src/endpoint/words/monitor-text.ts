@@ -56,7 +56,7 @@ export async function monitorFigures(view: EndpointView): Promise<readonly Figur
 }
 
 function peerState({ host, settings }: EndpointView): readonly Figure[] {
-  const { mode, phase } = host.standing
+  const { mode, phase } = host.status
   if (settings.member === null) return []
   const verb = { leader: 'leading', follower: 'following', observer: 'observing' }
   return mode === 'standalone' ? [] : [['peer_state', `${verb[mode]} - ${phase}`]]

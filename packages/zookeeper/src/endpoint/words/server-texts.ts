@@ -46,7 +46,7 @@ export async function configurationText(view: EndpointView): Promise<string> {
     ['minSessionTimeout', view.minSessionTimeoutMs],
     ['maxSessionTimeout', view.maxSessionTimeoutMs],
     ['clientPortListenBacklog', -1],
-    ['serverId', host.standing.id],
+    ['serverId', host.status.id],
     ...Object.entries(settings.member ?? {}),
   ]
   const lines = linesOf(values.map(([key, value]) => `${key}=${String(value)}`))

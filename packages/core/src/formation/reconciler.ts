@@ -12,7 +12,7 @@ import type { Zab } from '../zab/zab.ts'
 import type { Announcement } from '../step/announcement.ts'
 import type { Neighbours } from './neighbours.ts'
 import { defaultVoterCount, planMembers, type Condition, type Situation } from './policy.ts'
-import type { Heard, Roster } from './roster.ts'
+import type { Heard, DiscoveredPeers } from './discovered-peers.ts'
 
 /** A learner has caught up if it has what was committed this long ago, at most twice as long. */
 const lagMs = 500
@@ -28,10 +28,10 @@ const successorLookups = { forMs: 400, everyMs: 100 }
 /** An older version leaves within 8 s, and does not say when its time is nearly over. */
 const olderPressedMs = 6_000
 
-export interface StewardParts {
+export interface ReconcilerParts {
   readonly state: ZabState
   readonly zab: Zab
-  readonly roster: Roster
+  readonly discovered: DiscoveredPeers
   readonly neighbours: Neighbours
   readonly replica: () => Replica
   /** `undefined` keeps more than the default if there are more. */
@@ -63,7 +63,7 @@ class Spells {
   }
 }
 
-export class Steward {
+export class Reconciler {
   readonly epoch: number
   /** True if all voters are synced, and no change is pending. */
   isStable = false
@@ -71,7 +71,7 @@ export class Steward {
   reached: readonly number[] = []
   /** The members of which a probe should soon show whether they run, and can be reached. */
   doubtful: readonly Member[] = []
-  readonly #parts: StewardParts
+  readonly #parts: ReconcilerParts
   /** The members that are no learners, those that are synced, and those that say that they leave. */
   readonly #silent = new Spells()
   readonly #synced = new Spells()
@@ -81,7 +81,7 @@ export class Steward {
   /** The commits at the last two marks in time. */
   #commits: { readonly older: number; readonly newer: number; readonly atMs: number }
 
-  constructor(parts: StewardParts) {
+  constructor(parts: ReconcilerParts) {
     const { currentEpoch, lastCommitted, nowMs } = parts.state
     this.epoch = currentEpoch
     this.#parts = parts
@@ -103,14 +103,14 @@ export class Steward {
   }
 
   #observe({ members }: Configuration, own: Announcement, learners: Learners): void {
-    const { state, roster } = this.#parts
+    const { state, discovered } = this.#parts
     const { nowMs, lastCommitted } = state
     const isOwn = ({ id }: Member): boolean => id === state.id
     const isSilent = (one: Member): boolean => !isOwn(one) && !learners.has(one.id)
     const isSynced = (one: Member): boolean =>
       isOwn(one) || learners.get(one.id)?.stage === 'synced'
     const isLeaving = (one: Member): boolean =>
-      (isOwn(one) ? own : roster.heardOf(one.directoryId))?.isLeaving === true
+      (isOwn(one) ? own : discovered.heardOf(one.directoryId))?.isLeaving === true
     this.#silent.note(members.filter(isSilent), nowMs)
     this.#synced.note(members.filter(isSynced), nowMs)
     this.#leaving.note(members.filter(isLeaving), nowMs)
@@ -119,7 +119,7 @@ export class Steward {
   }
 
   #plan(configuration: Configuration, own: Announcement, learners: Learners): Configuration | null {
-    const { state, roster, replica, shrink, replaceAfterMs, maxId } = this.#parts
+    const { state, discovered, replica, shrink, replaceAfterMs, maxId } = this.#parts
     const { members, ensembleId } = configuration
     const voters = members.filter(({ role }) => role === 'voter')
     const voterCount = this.#parts.voters ?? Math.max(defaultVoterCount, votersOf(members).length)
@@ -127,7 +127,7 @@ export class Steward {
     const others = members.filter(({ id }) => id !== state.id)
     const conditions = new Map(others.map((one) => [one.id, this.#conditionOf(one, learners)]))
     const conditionOf = ({ id }: Member): Condition => conditions.get(id) ?? ownCondition
-    const applicants = roster.heard.filter(
+    const applicants = discovered.heard.filter(
       ({ joins, directoryId, atMs }) =>
         joins === ensembleId &&
         state.nowMs - atMs < freshMs &&
@@ -148,7 +148,7 @@ export class Steward {
     const isReached = (one: Member): boolean => conditionOf(one).reach === 'answered'
     this.reached = others
       .filter(isReached)
-      .flatMap((one) => roster.heardOf(one.directoryId)?.boot ?? [])
+      .flatMap((one) => discovered.heardOf(one.directoryId)?.boot ?? [])
     this.doubtful = others.filter(
       (one) => !isReached(one) && (one.hasLeft === undefined || learners.has(one.id)),
     )
@@ -173,11 +173,11 @@ export class Steward {
   }
 
   #conditionOf(member: Member, learners: Learners): Condition {
-    const { state, roster, neighbours } = this.#parts
+    const { state, discovered, neighbours } = this.#parts
     const { id, directoryId } = member
     const [silentSinceMs, syncedSinceMs] = [this.#silent.sinceMsOf(id), this.#synced.sinceMsOf(id)]
     const learner = learners.get(id)
-    const claims = roster.heardOf(directoryId)
+    const claims = discovered.heardOf(directoryId)
     const reach = neighbours.reachOf(member, silentSinceMs)
     return {
       silentMs: silentSinceMs === undefined ? 0 : Math.max(1, state.nowMs - silentSinceMs),
@@ -199,38 +199,38 @@ export class Steward {
 
   /** Returns whether a successor is on its way (F11). Begins lookups after a departure. */
   #successor(configuration: Configuration): Situation['successor'] {
-    const { state, roster, isListFixed } = this.#parts
+    const { state, discovered, isListFixed } = this.#parts
     const sinceMs = this.#leaving.latestMs
     if (sinceMs === -Infinity) return 'none'
-    const isFresh = roster.lookupEndedMs >= sinceMs + successorLookups.forMs
-    if (!isFresh) roster.lookUp(state.nowMs, successorLookups.everyMs)
+    const isFresh = discovered.lookupEndedMs >= sinceMs + successorLookups.forMs
+    if (!isFresh) discovered.lookUp(state.nowMs, successorLookups.everyMs)
     const isSuccessor = (one: Heard | undefined): boolean =>
       one !== undefined &&
       !one.isLeaving &&
       (!one.hasData || one.ensembleId === configuration.ensembleId) &&
       state.nowMs - one.atMs < freshMs &&
       memberWith(configuration, one.directoryId) === undefined
-    const hasAnswered = roster.introduced.some(isSuccessor)
-    const closing = roster.heard.filter((one) => one.isLeaving && one.atMs > sinceMs - freshMs)
+    const hasAnswered = discovered.introduced.some(isSuccessor)
+    const closing = discovered.heard.filter((one) => one.isLeaving && one.atMs > sinceMs - freshMs)
     const isStarting = (address: MemberAddress): boolean => {
-      const { last = null, directoryId, listedMs = -Infinity } = roster.contactAt(address) ?? {}
-      if (listedMs < sinceMs && !roster.isDiscovered(address)) return false
+      const { last = null, directoryId, listedMs = -Infinity } = discovered.contactAt(address) ?? {}
+      if (listedMs < sinceMs && !discovered.isDiscovered(address)) return false
       if (last !== null && 'announcement' in last.result && last.askedMs >= sinceMs) {
         // If the last answers were samples without it, it is not introduced yet.
-        return isSuccessor(roster.heardOf(directoryId))
+        return isSuccessor(discovered.heardOf(directoryId))
       }
       // A replica that closes with this one is listed for a while after its removal.
       return ![...configuration.members, ...closing].some(
         (one) => sameAddress(one.address, address) || one.directoryId === directoryId,
       )
     }
-    if (hasAnswered || (!isListFixed && roster.recent.some(isStarting))) return 'coming'
+    if (hasAnswered || (!isListFixed && discovered.recent.some(isStarting))) return 'coming'
     return isFresh ? 'none' : 'unknown'
   }
 
   /** Returns the listed members, bound to their directories; `null` until each of them can read that (F7). */
   #binding(configuration: Configuration, own: Announcement): Configuration | null {
-    const known = [own, ...this.#parts.roster.heard].filter(
+    const known = [own, ...this.#parts.discovered.heard].filter(
       ({ ensembleId, mayBind }) => ensembleId === configuration.ensembleId && mayBind,
     )
     const members: Member[] = []

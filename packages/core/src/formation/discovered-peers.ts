@@ -48,9 +48,9 @@ const togetherMs = 1_000
 /** The status reports a lookup that takes longer. Its answer still counts. */
 const slowLookupMs = 5_000
 
-export class Roster {
+export class DiscoveredPeers {
   /** The last addresses that discovery has returned. They stay while it fails. */
-  discovered: readonly MemberAddress[] = []
+  listed: readonly MemberAddress[] = []
   discoveredMs = -Infinity
   /** When the last lookup has ended, with an answer or without. */
   lookupEndedMs = -Infinity
@@ -147,7 +147,7 @@ export class Roster {
 
   onDiscovered(addresses: readonly MemberAddress[], nowMs: number): void {
     this.#isLookingUp = false
-    this.discovered = addresses
+    this.listed = addresses
     this.discoveredMs = nowMs
     this.lookupEndedMs = nowMs
     this.answerCount += 1
