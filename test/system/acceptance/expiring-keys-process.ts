@@ -9,6 +9,8 @@ export type KeysRequest =
   | { readonly type: 'fill'; readonly into: 'map' | 'limiter'; readonly count: number }
   /** Asks for more than a limit allows, and takes a lock meanwhile. */
   | { readonly type: 'flood'; readonly forMs: number }
+  | { readonly type: 'count-keys' }
+  /** Not during a large sweep, which would overrun its count of znodes. */
   | { readonly type: 'report' }
 
 export interface Flooded {
@@ -18,7 +20,6 @@ export interface Flooded {
 }
 
 export interface KeysReport {
-  readonly keyCount: number
   readonly znodeCount: number
   /** Of the application's thread, after a collection. The peer's thread is only part of `rssMib`. */
   readonly heapMib: number
@@ -74,19 +75,23 @@ async function flood(forMs: number): Promise<Flooded> {
   return flooded
 }
 
+async function countKeys(): Promise<number> {
+  await session.sync()
+  return (await app.stores()).reduce((sum, one) => sum + (one.keyCount ?? 0), 0)
+}
+
 async function report(): Promise<KeysReport> {
   const zxid = await session.sync()
-  const stores = await app.stores()
   const znodeCount = await session.countDescendants('/acceptance')
   globalThis.gc?.()
   const { heapUsed, rss } = process.memoryUsage()
-  const keyCount = stores.reduce((sum, one) => sum + (one.keyCount ?? 0), 0)
   const memory = { heapMib: heapUsed / 2 ** 20, rssMib: rss / 2 ** 20 }
-  return { keyCount, znodeCount, ...memory, epoch: peer.status().epoch, zxid, lossCount, errors }
+  return { znodeCount, ...memory, epoch: peer.status().epoch, zxid, lossCount, errors }
 }
 
 answerRequests((request: KeysRequest) => {
   if (request.type === 'fill') return fill(request.into, request.count)
+  if (request.type === 'count-keys') return countKeys()
   return request.type === 'flood' ? flood(request.forMs) : report()
 })
 tell('ready')

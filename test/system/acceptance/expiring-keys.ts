@@ -55,7 +55,7 @@ async function fillAndSweep(services: Services, into: 'map' | 'limiter', total: 
   const count = Math.ceil(total / services.length)
   await Promise.all(services.map((one) => one.ask({ type: 'fill', into, count }, longMs)))
   const filledMs = nowMs()
-  while ((await services[0]!.ask<KeysReport>({ type: 'report' })).keyCount > 0) {
+  while ((await services[0]!.ask<number>({ type: 'count-keys' })) > 0) {
     assert.ok(nowMs() - filledMs < longMs, 'the keys are swept')
     await sleep(3_000)
   }
