@@ -200,7 +200,10 @@ async function recoverFromFaults(world: World): Promise<Ending> {
   const namesRecover = (): boolean =>
     world.statuses.every(({ waitsFor }) => waitsFor?.includes('conclave recover') === true)
   const isLost = (): boolean => !hasQuorum(world.replicas) && namesRecover()
-  await world.until('an end', () => world.isSettled() || isSplit() || isLost())
+  const isOver = (): boolean => world.isSettled() || isSplit() || isLost()
+  await world.until('an end', isOver)
+  // A probe that began before the healing can still time out, and change the advice for a moment.
+  if (isLost()) await world.advance(2_500).then(() => world.until('an end', isOver))
   // The advice must last: nobody bootstraps later.
   if (isLost() && !(await world.reaches(() => !isLost(), 8_000))) return 'quorum lost'
   if (!isSplit()) await world.until('an end', () => world.isSettled() || isSplit())

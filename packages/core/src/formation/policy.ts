@@ -266,8 +266,8 @@ class Plan {
       if (isGone) this.#members.delete(voter.id)
       else this.#members.set(voter.id, asObserver(voter))
     }
-    const ids = kept.map(({ id }) => id).join(', ')
-    this.#causes.push(`the voters shrink to ${ids}, because too many replicas leave`)
+    const peers = `${kept.length === 1 ? 'peer' : 'peers'} ${kept.map(({ id }) => id).join(', ')}`
+    this.#causes.push(`the voters shrink to ${peers}, because too many replicas leave`)
   }
 
   /** Returns true if a member that cannot help now may soon. */
