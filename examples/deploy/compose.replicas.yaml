@@ -6,7 +6,7 @@ services:
     build: .
     command: [node, service.mjs]
     restart: unless-stopped
-    # close() needs at most 10 s.
+    # close() needs at most 10 s while other replicas stay.
     stop_grace_period: 12s
     deploy:
       replicas: 3

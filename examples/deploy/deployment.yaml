@@ -74,7 +74,7 @@ spec:
           livenessProbe:
             httpGet: { path: /livez, port: probes }
             timeoutSeconds: 5
-          # The rollout waits for it. Without it, a new pod has 8 s to start before the last old one goes.
+          # The rollout waits for it. Without it, a new pod has 25 s to start before the last old one goes.
           readinessProbe:
             httpGet: { path: /readyz, port: probes }
             periodSeconds: 2

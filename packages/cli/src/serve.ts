@@ -181,7 +181,9 @@ function onTermination(peer: Peer, asked: Promise<string>, step: string): () => 
   let closing: Promise<void> | undefined
   void asked.then((signal) => {
     log('info', `${signal}: ${step}, then ending`)
-    closing = peer.close({ timeoutMs: farewellMs })
+    // With discovery the default is as long, and lets the last voters wait for a successor.
+    const hasDiscovery = peer.status().directoryId !== undefined
+    closing = peer.close({ timeoutMs: hasDiscovery ? undefined : farewellMs })
   })
   return async () => closing
 }

@@ -15,7 +15,7 @@ const noticedMs = 2_000
 /** After this time, a dead voter has lost its vote to an observer that was ready. */
 const movedMs = 4_000
 /** A leaver waits for a successor that is listed, if that starts within this time. */
-const awaitedMs = 5_000
+const awaitedMs = 20_000
 
 export async function operations(world: World): Promise<'settled' | Loss> {
   const run = new Run(world)

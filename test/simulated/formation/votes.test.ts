@@ -179,7 +179,28 @@ describe('rollouts', () => {
     },
   )
 
-  test.each([300, 3_000])(
+  test.each([0, 1_000, 3_000])(
+    'F11: old replicas that stop every %i ms stay for new ones that need 20 s to start',
+    async (paceMs) => {
+      const world = newWorld()
+      const platform = new Platform(world)
+      const old = [0, 0, 0].map((ms) => platform.create(ms))
+      await platform.idle()
+      await world.settle()
+
+      for (const pod of old) {
+        platform.create(20_000)
+        platform.stop(pod)
+        await world.advance(paceMs)
+      }
+      await platform.idle()
+
+      await world.settle()
+      expect(world.oracle.ensembles.size).toBe(1)
+    },
+  )
+
+  test.each([300, 3_000, 22_000])(
     'F11: a single replica hands over to one that is listed in the same moment, and starts after %i ms',
     async (startMs) => {
       const world = newWorld()
@@ -197,16 +218,27 @@ describe('rollouts', () => {
     },
   )
 
-  test('F11: the last voter waits for a listed successor as long as close() allows, and says that none came', async () => {
-    const world = await settled(1, { bootstrap: 1 })
-    const [last] = world.running
-    world.dns = () => [...world.ports, 99]
+  test.each([
+    { timeoutMs: 20_000, shrink: true, seconds: 18, warnings: [] },
+    { timeoutMs: undefined, shrink: true, seconds: 25, warnings: ['CONCLAVE_WAITING'] },
+    { timeoutMs: undefined, shrink: false, seconds: 8, warnings: [] },
+  ])(
+    'F11: the last voter waits for a listed successor as long as close() allows, and says that none came: %j',
+    async ({ timeoutMs, shrink, seconds, warnings }) => {
+      const world = await settled(1, { bootstrap: 1, shrink })
+      const [last] = world.running
+      world.dns = () => [...world.ports, 99]
 
-    const tookMs = await timeOf(world, world.close(last!, 20_000))
+      const tookMs = await timeOf(world, world.close(last!, timeoutMs))
 
-    expect(Math.round(tookMs / 1_000)).toBe(18)
-    expect(world.warnings.get(last!)).toEqual(['CONCLAVE_BOOTSTRAP', 'CONCLAVE_NO_HANDOVER'])
-  })
+      expect(Math.round(tookMs / 1_000)).toBe(seconds)
+      expect(world.warnings.get(last!)).toEqual([
+        'CONCLAVE_BOOTSTRAP',
+        ...warnings,
+        'CONCLAVE_NO_HANDOVER',
+      ])
+    },
+  )
 })
 
 describe('voters that do not leave', () => {

@@ -45,7 +45,7 @@ import {
   type ReconfigureOptions,
 } from './reconfiguration.ts'
 import { splitWait, type WaitOptions } from '../options/wait-options.ts'
-import { closeTimeoutMs, PeerCalls } from './peer-calls.ts'
+import { closeTimeoutMs, overtimeMsOf, PeerCalls } from './peer-calls.ts'
 import { RefusedLinks } from './refused-links.ts'
 import { renewCertificates, type RenewedCertificates } from '../options/tls-options.ts'
 
@@ -238,9 +238,10 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     })
   }
 
-  async close(call?: Call): Promise<void> {
+  /** A peer in a worker gets what is left of the default as `timeoutMs`, and so its overtime separately. */
+  async close(call?: Call, overtimeMs?: number): Promise<void> {
     const checked = resolveCall(call)
-    this.#closing ??= this.#close(checked)
+    this.#closing ??= this.#close(checked, overtimeMs ?? overtimeMsOf(checked))
     return this.#closing
   }
 
@@ -337,10 +338,10 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     void this.#closing.then(settle, settle)
   }
 
-  async #close(call: Call): Promise<void> {
+  async #close(call: Call, overtimeMs: number): Promise<void> {
     if (peerChannel.hasSubscribers) peerChannel.publish({ type: 'closing', id: this.id })
     const { driver } = this.#started()
-    await this.#handOver(call)
+    await this.#handOver(call, overtimeMs)
     const over = closedError(this.id)
     driver.stop(over)
     this.#end(over)
@@ -354,7 +355,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   }
 
   /** Closes the sessions and hands over the leadership. Resolves after that, or when the call is cancelled. */
-  #handOver(call: Call): Promise<void> {
+  #handOver(call: Call, overtimeMs: number): Promise<void> {
     if (call.signal?.aborted === true) return Promise.resolve()
     const { driver } = this.#started()
     const timeoutMs = call.timeoutMs ?? closeTimeoutMs(this.#options)
@@ -362,14 +363,18 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     const endMs =
       this.#clock.nowMs() + (timeoutMs === Infinity ? closeTimeoutMs(this.#options) : timeoutMs)
     return new Promise((resolve) => {
-      const release = onCancelled({ signal: call.signal, timeoutMs }, this.#clock, () => resolve())
+      const { signal } = call
+      let release = onCancelled({ signal, timeoutMs }, this.#clock, () => {
+        if (signal?.aborted === true || this.#view().formation?.isInOvertime !== true) resolve()
+        else release = onCancelled({ signal, timeoutMs: overtimeMs }, this.#clock, () => resolve())
+      })
       // Without a leader, sessions cannot be closed. They expire, as after a crash.
       const isSynced = this.#coreStatus?.ready === true
       const closing = isSynced ? driver.sessions.map((session) => session.close()) : []
       const handOver = async (): Promise<void> => {
         const stays = this.#options.discovery !== null && (await this.#isInherited())
         await Promise.allSettled([...closing, isSynced && driver.clients.dismissLocal?.()])
-        await driver.handOver(stays, Math.max(0, endMs - this.#clock.nowMs()))
+        await driver.handOver(stays, Math.max(0, endMs - this.#clock.nowMs()), overtimeMs)
         release?.()
         resolve()
       }

@@ -285,7 +285,8 @@ export interface Peer extends AsyncDisposable {
    * it again has no effect. With discovery the peer leaves the ensemble, and gives its vote to another replica.
    *
    * `timeoutMs` and `signal` limit the first part. The peer is closed in any case; the other peers then handle
-   * it like a crash. Default: twice `timing.silentPeerMs`; with discovery, at least 10,000.
+   * it like a crash. Default: twice `timing.silentPeerMs`; with discovery, at least 10,000, and 17,000 more while
+   * the last voters wait for a successor.
    */
   close(call?: Call): Promise<void>
   /** Calls `close()`, at the end of a block with `await using`. */

@@ -257,6 +257,7 @@ class KeptPeer implements SharedPeer, InspectedPeer {
       call?.signal,
     )
     const timeoutMs = Math.max(1, Math.round(limitMs - (systemClock.nowMs() - begunMs)))
-    await this.#keeper.close({ signal: call?.signal, timeoutMs })
+    // Without a limit, the last voters may stay longer for a successor.
+    await this.#keeper.close(call?.timeoutMs === undefined ? call : { ...call, timeoutMs })
   }
 }

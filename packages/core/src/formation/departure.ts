@@ -3,6 +3,8 @@
  *
  * Invariant F5: it goes once a quorum of the present voters has on disk that it is removed, or marked as left. Before
  * that, an election may still need its vote. It also goes if there is no quorum to ask, or its time is over.
+ *
+ * The last voters may get overtime, because the data would end with them.
  */
 import { memberWith, type Configuration, type Member } from '../ensemble/configuration.ts'
 import { quorumOf } from '../ensemble/quorum.ts'
@@ -10,6 +12,12 @@ import type { Announcement } from '../step/announcement.ts'
 
 /** The time of `close()`, unless its caller gives another. A voter may have to wait until its successor has caught up. */
 export const defaultCloseMs = 10_000
+
+/** With it the last voters go after 25 s, within the 30 s that Kubernetes gives a pod by default. */
+export const defaultOvertimeMs = 17_000
+
+/** The time that is left to a voter in overtime once a successor votes: it must still give its own vote away. */
+const afterSuccessorMs = 4_000
 
 /** The last fifth of that time, but at most this much, is for handing over the leadership. The one before is for haste. */
 const maxReserveMs = 2_000
@@ -22,14 +30,18 @@ export type Farewell = 'released' | 'last' | 'unconfirmed'
 
 export class Departure {
   readonly #pressedMs: number
-  readonly #untilMs: number
+  readonly #regularUntilMs: number
+  readonly #overtimeMs: number
+  #untilMs: number
   /** The first version that is known to need this member no more. */
   #version = Infinity
 
-  constructor(nowMs: number, withinMs = defaultCloseMs) {
+  constructor(nowMs: number, withinMs = defaultCloseMs, overtimeMs = 0) {
     const reserveMs = Math.min(withinMs / 5, maxReserveMs)
     this.#untilMs = nowMs + withinMs - reserveMs
     this.#pressedMs = this.#untilMs - reserveMs
+    this.#regularUntilMs = this.#untilMs
+    this.#overtimeMs = overtimeMs
   }
 
   /** True once the departure is committed. Then only the voters' knowledge of it is missing. */
@@ -40,6 +52,10 @@ export class Departure {
   /** Returns true if the leader should wait no longer for something better than what it can do now. */
   isPressed(nowMs: number): boolean {
     return nowMs >= this.#pressedMs
+  }
+
+  isInOvertime(nowMs: number): boolean {
+    return nowMs >= this.#regularUntilMs && this.#untilMs > this.#regularUntilMs
   }
 
   /** `announcements` are those of this ensemble, `own` included; `newest` is their newest configuration. */
@@ -53,6 +69,12 @@ export class Departure {
     const member = memberWith(newest, own.directoryId)
     const isOut = member === undefined || member.hasLeft === true
     this.#version = isOut ? Math.min(this.#version, newest.version) : Infinity
+    const stays = (one: Announcement): boolean =>
+      !one.isLeaving && memberWith(newest, one.directoryId)?.role === 'voter'
+    if (!isOut && member.role === 'voter' && !announcements.some(stays)) {
+      const lastMs = this.#regularUntilMs + this.#overtimeMs
+      this.#untilMs = Math.max(this.#untilMs, Math.min(nowMs + afterSuccessorMs, lastMs))
+    }
     const knowing = announcements
       .filter((one) => one.isDurable && (one.configuration?.version ?? 0) >= this.#version)
       .flatMap(({ directoryId }) => memberWith(newest, directoryId)?.id ?? [])

@@ -38,7 +38,13 @@ import type { Announcement, DirectoryMark, ProbeResult } from '../step/announcem
 import { hasOtherName } from './bootstrap.ts'
 import { Departure, farewellOf } from './departure.ts'
 import { Neighbours } from './neighbours.ts'
-import { bootstrapWarning, copyDetail, farewellWarning, supersededDetail } from './notices.ts'
+import {
+  bootstrapWarning,
+  copyDetail,
+  farewellWarning,
+  overtimeWarning,
+  supersededDetail,
+} from './notices.ts'
 import { describe, type Obstacle } from './obstacle.ts'
 import { OwnAddress } from './own-address.ts'
 import { defaultVoterCount } from './policy.ts'
@@ -69,6 +75,8 @@ export interface FormationView {
     readonly address: string | undefined
     readonly hasLeader: boolean
   }[]
+  /** True once a closing voter has stayed beyond the time of `close()`, to wait for a successor. */
+  readonly isInOvertime: boolean
 }
 
 type Phase =
@@ -106,6 +114,7 @@ export class Formation {
   #quorumMs = -Infinity
   #synced = { is: false, sinceMs: Infinity }
   #reconciler: Reconciler | null = null
+  #isInOvertime = false
 
   constructor(options: FormationOptions, parts: FormationParts) {
     const { state, random } = parts
@@ -177,6 +186,7 @@ export class Formation {
       discoveryFailure: this.#discovered.trouble,
       changes: this.#changes,
       otherEnsembles: [...new Map(others.map((one) => [one.ensembleId, one])).values()],
+      isInOvertime: this.#isInOvertime,
     }
   }
 
@@ -212,9 +222,11 @@ export class Formation {
   }
 
   /** Leaves the ensemble, and then closes agreement. */
-  leave(withinMs: number | undefined): void {
+  leave(withinMs: number | undefined, overtimeMs: number | undefined): void {
     if ('hasJoined' in this.#phase) return
-    const departure = new Departure(this.#state.nowMs, withinMs)
+    // Without `shrink` the replicas have volumes, so the data outlasts them.
+    const grantedMs = this.#options.shrink ? overtimeMs : 0
+    const departure = new Departure(this.#state.nowMs, withinMs, grantedMs)
     this.#phase = { type: 'leaving', departure, hasJoined: this.#hasJoined }
     this.#nextDecisionMs = 0
   }
@@ -441,7 +453,11 @@ export class Formation {
       const isAlone = nowMs - this.#quorumMs > 3 * options.timing.silentPeerMs
       const isGone = (member: Member): boolean => this.#neighbours.reachOf(member) === 'vacant'
       const announcements = [own, ...this.#otherMembers]
-      if (!isAlone && !departure.isOver(own, announcements, newest, nowMs, isGone)) return
+      if (!isAlone && !departure.isOver(own, announcements, newest, nowMs, isGone)) {
+        if (!this.#isInOvertime && departure.isInOvertime(nowMs)) outbox.add(overtimeWarning)
+        this.#isInOvertime = departure.isInOvertime(nowMs)
+        return
+      }
       const farewell = farewellOf(own, newest)
       // Without `shrink` the replicas have volumes, and a full stop is nothing special.
       if (farewell === 'unconfirmed' || (farewell === 'last' && this.#options.shrink)) {

@@ -20,6 +20,13 @@ export function farewellWarning(farewell: Exclude<Farewell, 'released'>): Warnin
   return { type: 'warn', code: 'CONCLAVE_NO_HANDOVER', message }
 }
 
+export const overtimeWarning: Warning = {
+  type: 'warn',
+  code: 'CONCLAVE_WAITING',
+  message:
+    'close() waits for a new replica to take over the data, because all voters are leaving: let the rollout wait for readiness, or limit the wait with timeoutMs',
+}
+
 export function copyDetail(address: MemberAddress | undefined): string {
   return `${nameOf(address)} runs on a copy of this peer's directory: start this replica on an empty one, and put no directory into an image`
 }

@@ -229,7 +229,7 @@ export class PeerCore {
         return this.#zab.handOver(event.to)
       case 'close-requested':
         if (this.#formation === null || event.stays === true) this.#zab.close()
-        else this.#formation.leave(event.withinMs)
+        else this.#formation.leave(event.withinMs, event.overtimeMs)
         return
       case 'discovered':
       case 'discovery-failed':

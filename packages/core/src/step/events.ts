@@ -170,9 +170,15 @@ export type Event =
   | { readonly type: 'hand-over-requested'; readonly to?: PeerId | undefined }
   /**
    * The application closes the peer. With discovery it leaves the ensemble first, unless it `stays`, and has
-   * `withinMs` for all that. It hands over its leadership, and then emits `finish-close`.
+   * `withinMs` for all that, and `overtimeMs` more while the last voters wait for a successor. It hands over its
+   * leadership, and then emits `finish-close`.
    */
-  | { readonly type: 'close-requested'; readonly stays?: boolean; readonly withinMs?: number }
+  | {
+      readonly type: 'close-requested'
+      readonly stays?: boolean
+      readonly withinMs?: number
+      readonly overtimeMs?: number
+    }
   | FormationEvent
 
 /** The events of a peer with discovery. */

@@ -8,8 +8,6 @@ import { replicaProgram, statusOf, withReplicas, type Replica, type Replicas } f
 
 type Operation = (replicas: Replicas, round: number) => Promise<void>
 
-/** How long the application of a default rollout needs until it opens its peer. */
-const startMs = 3_000
 const maxFullStopMs = 2_000
 
 /** Returns the program that repeats these operations on three replicas. After each one, there are three again. */
@@ -65,9 +63,10 @@ export const evictions = repeating({
 
 /** Without a readiness probe, Kubernetes stops an old pod as soon as the container of a new one runs. */
 export const defaultRollout = repeating({
-  'a pod every second, which starts in 3 s': (replicas, round) =>
+  'a pod every second, which starts in 11 s or in 3 s': (replicas, round) =>
     // For a moment no application runs, and so no job.
     replicas.ledger.duringOutage(async () => {
+      const startMs = round % 2 === 0 ? 11_000 : 3_000
       const steps = (await inTurn(replicas, round)).map(async (old, index) => {
         await sleep(1_000 * index)
         const fresh = await replicas.create(1)

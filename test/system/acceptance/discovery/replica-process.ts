@@ -15,8 +15,6 @@ export interface ReplicaSettings {
   readonly closes: boolean
   /** Whether it calls `share()`, as the README does, instead of `open()`. */
   readonly shares: boolean
-  /** The `timeoutMs` of the peer's `close()`. */
-  readonly closeMs?: number
 }
 
 /** `finish` ends the calls, and answers when the last one has returned. */
@@ -31,9 +29,7 @@ export type Notice =
   | { readonly type: 'wrote'; readonly tookMs: number }
   | { readonly type: 'failed' | 'close-failed'; readonly why: string }
 
-const { options, job, closes, shares, closeMs } = JSON.parse(
-  process.argv[2] ?? '{}',
-) as ReplicaSettings
+const { options, job, closes, shares } = JSON.parse(process.argv[2] ?? '{}') as ReplicaSettings
 const say = (notice: Notice): void => tell(notice)
 let app: App | undefined
 let loops: readonly Promise<void>[] = []
@@ -126,6 +122,6 @@ async function close(): Promise<void> {
   isCalling = false
   isClosing = true
   await app?.close().catch((error: unknown) => say({ type: 'close-failed', why: String(error) }))
-  await peer.close({ timeoutMs: closeMs })
+  await peer.close()
   process.exit(0)
 }

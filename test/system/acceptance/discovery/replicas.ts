@@ -211,8 +211,6 @@ export class Replicas {
       job,
       closes,
       shares,
-      // On a busy machine, a successor can need more than the default to start and catch up.
-      closeMs: shares && !checksTime ? 40_000 : undefined,
     })
     // Without source maps, which each of hundreds of processes would parse.
     const program = state.program ?? (await bundled(replicaProgram))

@@ -211,11 +211,11 @@ export class Driver implements SessionHost {
   }
 
   /** Prepares to close: resolves once the core has handed over, and does nothing more. See `close-requested`. */
-  handOver(stays: boolean, withinMs: number): Promise<void> {
+  handOver(stays: boolean, withinMs: number, overtimeMs: number): Promise<void> {
     if (this.#isStopped) return Promise.resolve()
     return new Promise((resolve) => {
       this.#onHandedOver = resolve
-      this.#enqueue({ type: 'close-requested', stays, withinMs }, 'session')
+      this.#enqueue({ type: 'close-requested', stays, withinMs, overtimeMs }, 'session')
     })
   }
 

@@ -27,7 +27,7 @@ import { openSession } from '../../session/local/session-opening.ts'
 import type { SessionOptions } from '../../options/session-options.ts'
 import type { RenewedCertificates } from '../../options/tls-options.ts'
 import { splitWait, type WaitOptions } from '../../options/wait-options.ts'
-import { closeTimeoutMs, PeerCalls } from '../../peer/peer-calls.ts'
+import { closeTimeoutMs, overtimeMsOf, PeerCalls } from '../../peer/peer-calls.ts'
 import { ApplicationSession } from '../../session/application-session.ts'
 import { publishRelayed, wantedChannels } from '../messages/diagnostics-relay.ts'
 import { isPackedError, unpackError, unpackOwnError } from '../messages/packed-errors.ts'
@@ -220,7 +220,8 @@ export class ThreadPeer implements Peer, InspectedPeer {
     const leftMs = Math.max(1, endMs - this.#clock.nowMs())
     try {
       if (this.#over === undefined) {
-        await this.#thread.ask({ type: 'close', timeoutMs: leftMs }, call.signal)
+        const overtimeMs = overtimeMsOf(call)
+        await this.#thread.ask({ type: 'close', timeoutMs: leftMs, overtimeMs }, call.signal)
       }
     } finally {
       await this.closed

@@ -140,7 +140,7 @@ class PeerService {
       case 'reconfigure':
         return peer.reconfigure({ ...(request.options as object), signal })
       case 'close':
-        return peer.close({ signal, timeoutMs: request.timeoutMs })
+        return peer.close({ signal, timeoutMs: request.timeoutMs }, request.overtimeMs)
       case 'inspect':
         return peer.inspect(request.query)
       case 'backup':
