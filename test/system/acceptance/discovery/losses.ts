@@ -22,7 +22,7 @@ export const lostVoter: Program = async (extent, say) => {
       await replicas.add(1)
       await replicas.settled()
       const tookMs = nowMs() - killedMs
-      say(`the ${role} was killed: every replica tolerates a failure after ${inSeconds(tookMs)}`)
+      say(`the ${role} was killed: it is replaced and removed after ${inSeconds(tookMs)}`)
       assert(!extent.checksTime || tookMs <= maxHealingMs, `that took ${inSeconds(tookMs)}`)
     }
   })
