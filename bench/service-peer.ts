@@ -3,7 +3,7 @@
  * or keep libuv's thread pool busy.
  */
 import { pbkdf2 } from 'node:crypto'
-import { open, type Peer, type Session } from 'conclave'
+import { open, type Peer } from 'conclave'
 import { answerRequests } from '../test/support/processes/ipc.ts'
 import type { HostRequest } from './processes.ts'
 import { Latencies } from './latencies.ts'
@@ -89,7 +89,8 @@ async function write({
   const acknowledged = new Array<number>(callers).fill(-1)
   let longestMs = 0
   let failed = 0
-  let session = await prepared(sessionTimeoutMs)
+  await prepare()
+  let session = await hosting().session({ sessionTimeoutMs })
   const endMs = performance.now() + seconds * 1_000
   const loop = async (caller: number): Promise<void> => {
     for (let count = 0; performance.now() < endMs; count += 1) {
@@ -113,25 +114,26 @@ async function write({
   if (nuisance.type === 'hash') loops.push(hash(nuisance.calls, endMs))
   if (nuisance.type === 'block') setTimeout(() => block(nuisance), 1_000)
   await Promise.all(loops)
-  const lost = await countLost(session, acknowledged)
+  const lost = await countLost(acknowledged)
   return { writes: latencies.count, longestMs, ...latencies.percentiles(), lost, failed }
 }
 
 const pathOf = (caller: number): string => `/bench/${String(id)}-${String(caller)}`
 
-async function prepared(sessionTimeoutMs: number): Promise<Session> {
-  const session = await hosting().session({ sessionTimeoutMs })
+/** Like `countLost`, with a session of its own: that of the callers may expire at any time. */
+async function prepare(): Promise<void> {
+  await using session = await hosting().session()
   for (let caller = 0; caller < callers; caller += 1) {
     const path = pathOf(caller)
     if ((await session.exists(path)) === undefined)
       await session.create(path, '', { parents: true })
     await session.set(path, '-1')
   }
-  return session
 }
 
 /** Each znode must hold its last acknowledged number, or a later one. */
-async function countLost(session: Session, acknowledged: readonly number[]): Promise<number> {
+async function countLost(acknowledged: readonly number[]): Promise<number> {
+  await using session = await hosting().session()
   let lost = 0
   for (const [caller, count] of acknowledged.entries()) {
     const { data } = await session.get(pathOf(caller), { read: 'linearizable' })

@@ -25,8 +25,8 @@ async function measure(silentPeerMs: number, seconds: number): Promise<Figures> 
     const spinning = Promise.all(
       spinners.map((one) => one.ask({ type: 'spin', seconds: seconds + 1 })),
     )
-    const results = await write(services, seconds, -1, { type: 'none' }, 3 * silentPeerMs)
-    await spinning
+    const writing = write(services, seconds, -1, { type: 'none' }, 3 * silentPeerMs)
+    const [results] = await Promise.all([writing, spinning])
     const after = await statusesOf(services)
     return {
       name: `sessions of ${(3 * silentPeerMs).toLocaleString('en')} ms`,
