@@ -154,13 +154,16 @@ describe('departures', () => {
 
 describe('rollouts', () => {
   test.each([
-    [0, plainHabits],
-    [1_000, plainHabits],
-    [300, { ...plainHabits, unlistsStopping: true, maxRecords: 2 }],
-    [300, { ...plainHabits, lookupMs: 2_000 }],
+    [0, 3_000, plainHabits],
+    [1_000, 3_000, plainHabits],
+    [0, 20_000, plainHabits],
+    [1_000, 20_000, plainHabits],
+    [3_000, 20_000, plainHabits],
+    [300, 3_000, { ...plainHabits, unlistsStopping: true, maxRecords: 2 }],
+    [300, 3_000, { ...plainHabits, lookupMs: 2_000 }],
   ])(
-    'F11: old replicas stop every %i ms, and new ones need 3 s to start: %j',
-    async (paceMs, habits) => {
+    'F11: old replicas stop every %i ms, and new ones need %i ms to start: %j',
+    async (paceMs, startMs, habits) => {
       const world = newWorld()
       const platform = new Platform(world, habits)
       const old = [0, 0, 0].map((ms) => platform.create(ms))
@@ -168,28 +171,7 @@ describe('rollouts', () => {
       await world.settle()
 
       for (const pod of old) {
-        platform.create(3_000)
-        platform.stop(pod)
-        await world.advance(paceMs)
-      }
-      await platform.idle()
-
-      await world.settle()
-      expect(world.oracle.ensembles.size).toBe(1)
-    },
-  )
-
-  test.each([0, 1_000, 3_000])(
-    'F11: old replicas that stop every %i ms stay for new ones that need 20 s to start',
-    async (paceMs) => {
-      const world = newWorld()
-      const platform = new Platform(world)
-      const old = [0, 0, 0].map((ms) => platform.create(ms))
-      await platform.idle()
-      await world.settle()
-
-      for (const pod of old) {
-        platform.create(20_000)
+        platform.create(startMs)
         platform.stop(pod)
         await world.advance(paceMs)
       }
