@@ -72,6 +72,7 @@ export {
   type Survivor,
 } from './formation/recovery.ts'
 export type { DirectoryId } from './ids.ts'
+export type { Reopening } from './step/reopening.ts'
 export type { FormationEffect } from './step/effects.ts'
 export {
   formatSessionId,

@@ -77,6 +77,8 @@ export interface FormationView {
   }[]
   /** True once a closing voter has stayed beyond the time of `close()`, to wait for a successor. */
   readonly isInOvertime: boolean
+  /** How the replicas will start the ensemble again, and when, unless something changes. */
+  readonly restart: { readonly type: 'recover' | 'bootstrap'; readonly inMs: number } | null
 }
 
 type Phase =
@@ -187,6 +189,7 @@ export class Formation {
       changes: this.#changes,
       otherEnsembles: [...new Map(others.map((one) => [one.ensembleId, one])).values()],
       isInOvertime: this.#isInOvertime,
+      restart: null,
     }
   }
 

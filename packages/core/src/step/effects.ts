@@ -11,6 +11,7 @@ import type { CallId } from './events.ts'
 import type { DirectoryMark } from './announcement.ts'
 import type { EnsembleId, PeerId, SessionId } from '../ids.ts'
 import type { LogRecord } from './log-record.ts'
+import type { Reopening } from './reopening.ts'
 import type { ZnodeReading } from '../state/read.ts'
 import type { Refusal, WriteResult } from '../state/request.ts'
 import type { WatchEvent, WatchLimit } from '../session/watch-table.ts'
@@ -187,6 +188,8 @@ export type FormationEffect =
   | { readonly type: 'mark-directory'; readonly mark: DirectoryMark }
   /** Tell the operator of something that is no error. Not answered. */
   | { readonly type: 'warn'; readonly code: string; readonly message: string }
+  /** Stop this peer in this step, replace its store, and start it again. Not answered. */
+  | { readonly type: 'reopen'; readonly reopening: Reopening }
   /** From now on, keep links to these peers, as the peer `id` of this ensemble. Not answered. */
   | {
       readonly type: 'connect'

@@ -60,6 +60,10 @@ export interface FormationOptions extends Readonly<Record<DirectoryMark, boolean
   readonly founderCount: number
   /** Whether departures may lower the number of voters. */
   readonly shrink: boolean
+  /** Whether replicas return with their directories. If `false`, they start a lost ensemble again by themselves. */
+  readonly volumes?: boolean | undefined
+  /** True if this directory replaces files that were set aside, and these still exist. */
+  readonly hasSetAside?: boolean | undefined
   readonly name: string | undefined
   /** True if discovery always returns the same addresses, whether replicas run there or not. */
   readonly isListFixed: boolean

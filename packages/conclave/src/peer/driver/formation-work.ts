@@ -45,6 +45,8 @@ export function formationWork({ transport, store, discover, warn }: FormationPar
       case 'warn':
         warn?.(effect.code, effect.message)
         return null
+      case 'reopen':
+        return null
       case 'connect': {
         const { id, ensembleId, configuration, peers } = effect
         transport.setIdentity({
