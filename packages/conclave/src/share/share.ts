@@ -27,6 +27,8 @@ import { noteSession } from '../peer/sharer-sessions.ts'
 import { waitReasonsOf } from '../peer/wait-reasons.ts'
 import { cancelledBefore, cancellationError, onCancelled } from '../platform/cancellation.ts'
 import { WaitReports, type WaitHandler, type WaitReason } from '../platform/wait-reports.ts'
+import { warn } from '../platform/warning.ts'
+import { attempt } from '../session/attempt.ts'
 import { connect } from '../session/remote/connect.ts'
 import { HostRequests } from './host-requests.ts'
 import { PeerKeeper } from './peer-keeper.ts'
@@ -236,28 +238,44 @@ class KeptPeer implements SharedPeer, InspectedPeer {
   }
 
   close(call?: Call): Promise<void> {
-    this.#closing ??= this.#close(call).finally(this.#settleClosed)
-    const message = `${this.#name} is closed in this process: call share() again`
-    this.#closed.abort(new CoordinationError('PEER_CLOSED', message))
-    return this.#closing
+    return attempt(() => {
+      this.#closing ??= this.#close(this.#checkedClose(call)).finally(this.#settleClosed)
+      const message = `${this.#name} is closed in this process: call share() again`
+      this.#closed.abort(new CoordinationError('PEER_CLOSED', message))
+      return this.#closing
+    })
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
 
-  async #close(call: Call | undefined): Promise<void> {
+  /** Returns the options of `close()`. Throws if the peer would refuse them, while nothing is closed yet. */
+  #checkedClose(given: Call | undefined): Call {
+    try {
+      return resolveCall(given)
+    } catch (error) {
+      // Released programs pass such options in a process without the peer, and a time that is used up with discovery.
+      const isUsedUp = (given?.timeoutMs ?? 1) <= 0
+      const isAccepted = isUsedUp && this.#options.discovery !== null
+      if (this.#keeper.peer !== undefined && !isAccepted) throw error
+      warn('CONCLAVE_BAD_OPTION', `${this.#named('close()')} closes anyway: ${messageOf(error)}`)
+      return isUsedUp ? { timeoutMs: 1 } : {}
+    }
+  }
+
+  async #close(call: Call): Promise<void> {
     // While the peer is still there. If it is not, they expire.
     await Promise.allSettled([...this.#sessions].map((session) => session.close(call)))
     if (this.#options.discovery === null) return this.#keeper.close(call)
-    const limitMs = call?.timeoutMs ?? closeTimeoutMs(this.#options)
+    const limitMs = call.timeoutMs ?? closeTimeoutMs(this.#options)
     const begunMs = systemClock.nowMs()
     await this.#keeper.inherit(
       (limitMs === Infinity ? closeTimeoutMs(this.#options) : limitMs) / 2,
-      call?.signal,
+      call.signal,
     )
     const timeoutMs = Math.max(1, Math.round(limitMs - (systemClock.nowMs() - begunMs)))
     // Without a limit, the last voters may stay longer for a successor.
-    await this.#keeper.close(call?.timeoutMs === undefined ? call : { ...call, timeoutMs })
+    await this.#keeper.close(call.timeoutMs === undefined ? call : { ...call, timeoutMs })
   }
 }

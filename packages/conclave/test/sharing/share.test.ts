@@ -178,6 +178,36 @@ describe('a shared peer', () => {
     await expect(peer.session()).rejects.toMatchObject({ code: 'PEER_CLOSED' })
   })
 
+  test.each([{ timeoutMs: 0 }, { timeout: 5 }, { signal: 'SIGTERM' }, 'SIGTERM'])(
+    'stays open when close(%j) is refused, and the next close() frees the directory',
+    async (options) => {
+      const dir = await temporaryFolder()
+      const peer = await sharedIn(dir)
+      const session = await peer.session()
+
+      await expect(peer.close(options as never)).rejects.toMatchObject({ code: 'BAD_OPTION' })
+      await session.create('/a')
+      await (await peer.session()).get('/a')
+      await peer.close()
+      await openPeer({ id: 1, dir, ensemble: 'standalone' })
+    },
+  )
+
+  test('closes with a warning about invalid options where the peer runs elsewhere', async () => {
+    const dir = await temporaryFolder()
+    await sharedIn(dir)
+    const guest = await sharedIn(dir)
+    const session = await guest.session()
+    const warnings: unknown[] = []
+    const note = (warning: Error): unknown => warnings.push((warning as { code?: string }).code)
+    process.on('warning', note)
+    onTestFinished(() => void process.off('warning', note))
+    await guest.close({ timeoutMs: 0 })
+
+    expect(session.state).toBe('closed')
+    await vi.waitFor(() => expect(warnings).toContain('CONCLAVE_BAD_OPTION'), patience)
+  })
+
   test('cannot be opened with the directory of another peer, and says so', async () => {
     const dir = await temporaryFolder()
     await openPeer({ id: 1, dir, ensemble: 'standalone' })
