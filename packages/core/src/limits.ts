@@ -83,7 +83,7 @@ export interface Limits {
   readonly maxWaitingBytes: number
   /** Maximum number of ephemeral znodes of a session. Default: 20,000. */
   readonly maxSessionEphemerals: number
-  /** Time between two searches for containers to delete, in ms. A new leader waits this long before it deletes TTL znodes, too. Default: 6,000. */
+  /** Time between two searches for containers to delete, in ms. An election delays the end of a TTL by at most this long, too. Default: 6,000. */
   readonly reapMs: number
   /** Maximum number of znodes that one such search deletes. If it finds that many, the next one follows at once. Default: 1,000. */
   readonly maxReaped: number

@@ -5,7 +5,8 @@
  * when its TTL ends. Containers wait, since a lock's is often used again. prepare.ts checks again whether each may be deleted.
  *
  * Invariant: D6 no znode is deleted too early. A new leader first waits for one interval, in case its wall
- * clock is being corrected.
+ * clock is being corrected. Meanwhile it takes only znodes whose TTL is shorter than the time that it has led. It has
+ * stamped those itself, or their TTL is over whatever the clock of the former leader said.
  */
 import type { Limits } from '../limits.ts'
 import { dueAt } from '../tree/reapables.ts'
@@ -13,11 +14,15 @@ import type { Tree } from '../tree/tree.ts'
 import type { Znode } from '../tree/znode.ts'
 
 const none: readonly string[] = []
+/** While a new leader holds a due znode back, it looks for others this often. */
+const heldBackMs = 50
 
 export class Reaper {
   readonly #tree: Tree
   readonly #limits: Limits
+  readonly #leadsSinceMs: number
   #nextMs: number
+  #heldUntilMs = -Infinity
   #looks = 0
   /** The paths of the last search, if it may have left some out. */
   #full: readonly string[] = none
@@ -29,12 +34,14 @@ export class Reaper {
   constructor(tree: Tree, limits: Limits, nowMs: number) {
     this.#tree = tree
     this.#limits = limits
+    this.#leadsSinceMs = nowMs
     this.#nextMs = nowMs + limits.reapMs
   }
 
   /** When the next search is due. */
   get nextMs(): number {
-    return Math.min(this.#nextMs, this.#expiresAt + 1 - this.#wallOffsetMs)
+    const expiresMs = this.#expiresAt + 1 - this.#wallOffsetMs
+    return Math.min(this.#nextMs, Math.max(expiresMs, this.#heldUntilMs))
   }
 
   /** Returns the paths of znodes to delete, or none before the next search is due. */
@@ -43,9 +50,7 @@ export class Reaper {
     const { maxReaped, reapMs } = this.#limits
     this.#wallOffsetMs = wallMs - nowMs
     const goesOn = this.#full.some((path) => this.#tree.get(path) === undefined)
-    if (nowMs < this.#nextMs && !goesOn) {
-      return this.#expiresAt < wallMs ? this.#take(reapables.expired(wallMs, maxReaped)) : none
-    }
+    if (nowMs < this.#nextMs && !goesOn) return this.#takeExpired(nowMs, wallMs)
     this.#nextMs = nowMs + reapMs
     const paths = this.#take(reapables.due(wallMs, maxReaped, this.#looks))
     this.#looks += 1
@@ -53,10 +58,20 @@ export class Reaper {
     return paths
   }
 
+  #takeExpired(nowMs: number, wallMs: number): readonly string[] {
+    if (this.#expiresAt >= wallMs || nowMs < this.#heldUntilMs) return none
+    const expired = this.#tree.reapables.expired(wallMs, this.#limits.maxReaped)
+    const ledMs = this.#looks === 0 ? nowMs - this.#leadsSinceMs : Infinity
+    const certain = expired.filter(({ reap }) => reap < ledMs)
+    if (certain.length < expired.length)
+      this.#heldUntilMs = Math.min(nowMs + heldBackMs, this.#nextMs)
+    return this.#take(certain)
+  }
+
   /** When the next TTL ends, by the wall clock. Never while the deletion of that znode is on its way. */
   get #expiresAt(): number {
     const next = this.#tree.reapables.nextExpiring
-    const waits = next === undefined || this.#looks === 0 || this.#taken.get(next) === next.mzxid
+    const waits = next === undefined || this.#taken.get(next) === next.mzxid
     return waits || this.#full.length > 0 ? Infinity : dueAt(next)
   }
 

@@ -155,11 +155,37 @@ describe('the reaper', () => {
     const first = leading()
     const session = first.session()
     first.write(session, create('/c', { mode: 'container' }), create('/c/1'), remove('/c/1'))
-    first.write(session, create('/t', { mode: { ttlMs: 10 } }))
+    first.write(session, create('/t', { mode: { ttlMs: 500 } }))
 
     const second = leading({}, first.replica, 2)
     expect(after(second, 50, 9_000)).toEqual([])
     expect(after(second, 100, 9_000)).toEqual(['delete /c', 'delete /t'])
+  })
+
+  test('a new leader deletes a znode that it has stamped itself when its TTL ends', () => {
+    const leader = leading({ reapMs: 6_000 })
+    leader.write(leader.session(), create('/t', { mode: { ttlMs: 500 } }))
+
+    expect(after(leader, 500)).toEqual([])
+    expect(leader.processor.restsUntilMs).toBe(501)
+    expect(after(leader, 501)).toEqual(['delete /t'])
+  })
+
+  test('D6: a new leader whose clock is ahead deletes an older znode once it has led for its TTL', () => {
+    const first = leading()
+    first.write(first.session(), create('/old', { mode: { ttlMs: 2_000 } }))
+    const session = first.session()
+
+    const second = leading({ reapMs: 6_000 }, first.replica, 2)
+    const aheadAt = (ms: number): unknown => after(second, ms, 60_000 + ms)
+    expect(aheadAt(100)).toEqual([])
+    expect(second.processor.restsUntilMs, 'it does not spin meanwhile').toBe(150)
+    second.write(session, create('/new', { mode: { ttlMs: 500 } }))
+
+    expect(aheadAt(650), 'the older one holds up no other').toEqual(['delete /new'])
+    second.applyAll()
+    expect(aheadAt(2_000)).toEqual([])
+    expect(aheadAt(2_050)).toEqual(['delete /old'])
   })
 
   test('a container is deleted after its last child was', () => {
