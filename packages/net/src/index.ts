@@ -5,7 +5,7 @@ export { FrameSplitter, frameHeaderBytes, type Frame, type FrameLimits } from '.
 export { protocolVersions } from './handshake/handshake.ts'
 export { defaultTransportLimits, type TransportLimits } from './limits.ts'
 export { MemoryNetwork } from './memory/memory-network.ts'
-export type { MemoryTransportOptions } from './memory/memory-transport.ts'
+export type { MemoryTransportOptions, Route } from './memory/memory-transport.ts'
 export type { Schedule } from './tcp/notices.ts'
 export { PeerTls, type PeerTlsOptions } from './tcp/peer-tls.ts'
 export { ProtocolError, type ProtocolErrorCode } from './protocol-error.ts'

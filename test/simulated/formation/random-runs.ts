@@ -1,6 +1,7 @@
 /** Runs of formation under random faults. The seed decides the kind of run, and everything in it. */
 import { operations, type Loss } from './operations.ts'
 import { hasQuorum } from './oracle.ts'
+import { smallDeploys } from './small-deploys.ts'
 import { replaceAfterMs, World, type Replica } from './world.ts'
 
 /**
@@ -17,8 +18,11 @@ export interface Result {
 
 const faultKinds = [bootstrapUnderFaults, churn, rollouts, returningReplicas]
 
-/** `faults`: disks, networks and discovery fail in any way. `operations`: what happens to a service without volumes. */
-export const runKinds = ['faults', 'operations'] as const
+/**
+ * `faults`: disks, networks and discovery fail in any way. `operations`: what happens to a service without volumes.
+ * `lags`: deploys of a small service, or one of the other runs, while single connections fall behind.
+ */
+export const runKinds = ['faults', 'operations', 'lags'] as const
 export type RunKind = (typeof runKinds)[number]
 
 export async function runSeed(seed: number, kind: RunKind = 'faults'): Promise<Result> {
@@ -26,7 +30,7 @@ export async function runSeed(seed: number, kind: RunKind = 'faults'): Promise<R
   const world = new World(seed, kind === 'faults' ? 9 : 20)
   const run = kind === 'faults' ? (faultKinds[seed % faultKinds.length] ?? churn) : operations
   try {
-    const ending = await run(world)
+    const ending = await (kind === 'lags' ? underLags(world) : run(world))
     world.checkHistories()
     return { ending, failure: undefined, world }
   } catch (error) {
@@ -34,6 +38,12 @@ export async function runSeed(seed: number, kind: RunKind = 'faults'): Promise<R
   } finally {
     world.end()
   }
+}
+
+function underLags(world: World): Promise<Ending> {
+  world.delays.maxLagMs = world.pick([30, 100, 250])
+  const others = [bootstrapUnderFaults, churn, returningReplicas, operations]
+  return (world.pick([true, false]) ? smallDeploys : world.pick(others))(world)
 }
 
 /** Replicas start one by one, while they crash, lose their disks, and discovery errs. */

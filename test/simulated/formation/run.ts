@@ -1,6 +1,6 @@
 /**
  * `npm run sim:formation -- --seeds 2000 --first 1 --kind operations`: replicas with discovery, in virtual time.
- * Without `--kind`, each seed runs both kinds of random-runs.ts. With
+ * Without `--kind`, each seed runs all kinds of random-runs.ts. With
  * `--trace`, prints all that happened. Exits with 1 if a run fails.
  */
 import { parseArgs } from 'node:util'

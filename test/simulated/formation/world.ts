@@ -14,6 +14,7 @@ import {
 import { Recorder } from '../../../packages/conclave/src/testing/recorder.ts'
 import { TestMember } from '../../../packages/conclave/src/testing/test-member.ts'
 import { VirtualTime } from '../../../packages/conclave/src/testing/virtual-time.ts'
+import { Delays } from './delays.ts'
 import { Oracle, viewOf } from './oracle.ts'
 
 /** One disk, and the peers that run on it one after the other. */
@@ -32,6 +33,7 @@ const writeMs = 400
 
 export class World {
   readonly random: Random
+  readonly delays: Delays
   readonly oracle = new Oracle(this)
   readonly trace: string[] = []
   /** The codes of the warnings of each replica. */
@@ -57,9 +59,9 @@ export class World {
     this.#seed = seed
     this.#maxId = maxId
     this.random = new Random(seed, 'faults')
-    const delays = new Random(seed, 'delay-data')
-    this.#network = new MemoryNetwork((task) =>
-      this.#time.after(delays.integer(50, 3_000) / 1_000, task),
+    this.delays = new Delays(seed)
+    this.#network = new MemoryNetwork((task, route) =>
+      this.#time.after(this.delays.draw(this.nowMs, route), task),
     )
   }
 

@@ -133,8 +133,9 @@ export class Election {
     this.#dropSilent()
     if (!allSynced) return
     if (this.#vote === null && this.#votesAtAll()) this.#beginRound()
-    // No other candidate appeared while this peer stood aside.
-    if (this.#vote?.leader === 0) this.#reconsider()
+    // Its candidacy also changes without a link or a message: it stops standing aside, or a probe
+    // brings a configuration in which it needs nobody else.
+    this.#reconsider()
     if (nowMs >= this.#nextVoteMs) this.#tellAll(true)
     this.#decide()
   }
@@ -254,8 +255,8 @@ export class Election {
   }
 
   /**
-   * Updates this peer's own candidacy, which depends on its links to voters. Returns true if it
-   * sent votes.
+   * Updates this peer's own candidacy, which depends on the configuration, its links to voters and
+   * the time. Returns true if it sent votes.
    */
   #reconsider(): boolean {
     const vote = this.#vote

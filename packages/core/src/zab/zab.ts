@@ -297,6 +297,9 @@ export class Zab implements Agreement {
     if (message.asks) this.#tell(from, false)
     if (phase instanceof Following && phase.leader === from && !this.#stillLeads(phase, message)) {
       this.#startElection(`peer ${String(from)} does not lead`)
+      // The vote may have overtaken the COMMIT of a configuration, which is now lost with the link. If that one
+      // removes the sender, nobody may ever repeat it.
+      this.learnOf(message.configuration)
     }
   }
 

@@ -212,3 +212,32 @@ describe('a configuration', () => {
     expect(membersAt(ensemble, 1)).toEqual([4, 5, 6])
   })
 })
+
+describe('a peer that has logged that it is the only voter, but misses the COMMIT', () => {
+  function lagging(): TestEnsemble {
+    const ensemble = new TestEnsemble(2, { founders: 1 }).start().ready()
+    ensemble.configure([2])
+    ensemble.settle(() => ensemble.peer(2).state.configuration?.version === 2)
+    ensemble.network.holdLane(1, 2, 'data')
+    return ensemble
+  }
+
+  test('leads when it learns of the commit without any link, as from a probe', () => {
+    const ensemble = lagging()
+    const [old, successor] = [ensemble.peer(1), ensemble.peer(2)]
+    ensemble.settle(() => old.state.configurations.before === null)
+    const { committed } = old.state.configurations
+    ensemble.crash(1).run(1_000)
+    expect(successor.status).toMatchObject({ role: 'looking', isReconfiguring: true })
+
+    ensemble.step(successor, () => successor.zab.learnOf(committed))
+    expect(ensemble.ready().leader()).toBe(successor)
+  })
+
+  test('leads when the vote of its former leader has overtaken the COMMIT, and that one is gone', () => {
+    const ensemble = lagging()
+    ensemble.settle(() => ensemble.peer(2).status.role === 'looking').crash(1)
+
+    expect(ensemble.ready().leader().id).toBe(2)
+  })
+})

@@ -7,17 +7,17 @@ import type { Codec } from '../codec/codec.ts'
 import { FrameSplitter } from '../frame.ts'
 import type { Acquaintance } from '../handshake/handshake.ts'
 import type { TransportLimits } from '../limits.ts'
-import type { Schedule } from '../tcp/notices.ts'
 import { ProtocolError } from '../protocol-error.ts'
 
-type Lane = 'liveness' | 'data'
+export type Lane = 'liveness' | 'data'
 
 export interface MemoryLinkEndOptions {
   readonly remote: Acquaintance
   readonly codec: Codec
   readonly limits: TransportLimits
   readonly ownId: PeerId
-  readonly schedule: Schedule
+  /** Runs a task that delivers the oldest data of a lane. */
+  readonly schedule: (task: () => void, lane: Lane) => void
   /** True while data is neither delivered nor lost. */
   readonly isSilent: () => boolean
   readonly onMessages: (messages: readonly Message[]) => void
@@ -154,7 +154,7 @@ export class MemoryLinkEnd {
       this.#queued[lane] -= sizeOf(arrival)
       if (isBytes(arrival)) this.#deliver(lane, arrival)
       else this.break(arrival.ended)
-    })
+    }, lane)
   }
 
   #deliver(lane: Lane, bytes: Uint8Array): void {

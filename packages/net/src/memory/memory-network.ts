@@ -11,21 +11,21 @@ import {
   MemoryTransport,
   type MemoryTransportOptions,
   type NetworkOfTransports,
+  type Route,
 } from './memory-transport.ts'
-import type { Schedule } from '../tcp/notices.ts'
 import type { Transport, TransportListener } from '../transport.ts'
 
 /** Connects the transports of one process, and can disturb their links. */
 export class MemoryNetwork implements NetworkOfTransports {
-  readonly #schedule: Schedule
+  readonly #schedule: NetworkOfTransports['schedule']
   readonly #transports = new Map<number, MemoryTransport>()
   /** Pairs of peers whose links are broken, and pairs that are only silent, until `heal`. */
   readonly #broken = new Set<string>()
   readonly #silent = new Set<string>()
   #nextPort = 1
 
-  /** `schedule` may run tasks in any order, each once, but never inside the call. */
-  constructor(schedule: Schedule = setImmediate) {
+  /** `schedule` may run tasks in any order, each once, but never inside the call. It may delay each route differently. */
+  constructor(schedule: NetworkOfTransports['schedule'] = (task) => setImmediate(task)) {
     this.#schedule = schedule
   }
 
@@ -68,8 +68,8 @@ export class MemoryNetwork implements NetworkOfTransports {
     transport?.crash()
   }
 
-  schedule(task: () => void): void {
-    this.#schedule(task)
+  schedule(task: () => void, route?: Route): void {
+    this.#schedule(task, route)
   }
 
   isSilent(a: number, b: number): boolean {

@@ -30,7 +30,7 @@ import {
 } from '../handshake/handshake.ts'
 import { bootBytes } from '../handshake/hello.ts'
 import { defaultTransportLimits, type TransportLimits } from '../limits.ts'
-import { MemoryLinkEnd } from './memory-link.ts'
+import { MemoryLinkEnd, type Lane } from './memory-link.ts'
 import { Notices } from '../tcp/notices.ts'
 import { describeRefusal, type RefusalFacts, type VersionRange } from '../refusal.ts'
 import type { Identity, PeerAddress, Transport, TransportListener } from '../transport.ts'
@@ -49,10 +49,17 @@ export interface MemoryTransportOptions {
   readonly versions?: VersionRange
 }
 
+/** One direction of one connection of a link, between two places. */
+export interface Route {
+  readonly from: number
+  readonly to: number
+  readonly lane: Lane
+}
+
 /** The network, as a transport uses it. */
 export interface NetworkOfTransports {
-  /** Runs a task soon, but not inside the call. */
-  schedule(task: () => void): void
+  /** Runs a task soon, but not inside the call. A task that delivers data has its route. */
+  schedule(task: () => void, route?: Route): void
   /** True while data between two places is neither delivered nor lost. */
   isSilent(a: number, b: number): boolean
   /** True while no connection can be made between two places. */
@@ -272,7 +279,7 @@ export class MemoryTransport implements Transport {
       codec: this.#codec,
       limits: this.#limits,
       ownId: this.id,
-      schedule: (task) => this.#network.schedule(task),
+      schedule: (task, lane) => this.#network.schedule(task, { from: place, to: this.place, lane }),
       isSilent: () => this.#network.isSilent(this.place, place),
       onMessages: (messages) => {
         this.#notices.add((listener) => listener.onMessages(peer, messages))

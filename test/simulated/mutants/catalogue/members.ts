@@ -255,4 +255,38 @@ export const memberMutants: readonly Mutant[] = [
     ],
     found: swarm(100),
   },
+  {
+    id: 'X97',
+    bug: 'a looking peer that learns that it is the only voter does not reconsider its vote',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${core}/zab/election.ts`,
+        from: '    this.#reconsider()\n    if (nowMs >= this.#nextVoteMs)',
+        to: '    if (this.#vote?.leader === 0) this.#reconsider()\n    if (nowMs >= this.#nextVoteMs)',
+      },
+    ],
+    found: failing(
+      'test/simulated/formation/scenarios.test.ts',
+      'connections that lag stop nobody',
+    ),
+  },
+  {
+    id: 'X98',
+    bug: 'a learner ignores the configuration in the vote that tells it that its leader has ended',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${core}/zab/zab.ts`,
+        from: 'repeat it.\n      this.learnOf(message.configuration)',
+        to: 'repeat it.',
+      },
+    ],
+    found: failing(
+      'packages/core/test/zab/reconfiguration.test.ts',
+      'leads when the vote of its former leader has overtaken the COMMIT',
+    ),
+  },
 ]
