@@ -5,7 +5,13 @@ import { otherEnsembleText } from './text/discovery-text.ts'
 
 type FormationStatus = Pick<
   Status,
-  'id' | 'ensembleId' | 'waitsFor' | 'changes' | 'otherEnsembles' | 'discoveryFailure'
+  | 'id'
+  | 'ensembleId'
+  | 'waitsFor'
+  | 'changes'
+  | 'otherEnsembles'
+  | 'discoveryFailure'
+  | 'lastRestart'
 >
 
 type Line = [Severity, string]
@@ -17,8 +23,19 @@ export class FormationLog {
   check(now: FormationStatus): Line[] {
     const last = this.#last
     this.#last = now
-    return [...memberLines(now, last), ...troubleLines(now, last), ...waitLines(now, last)]
+    return [
+      ...restartLines(now, last),
+      ...memberLines(now, last),
+      ...troubleLines(now, last),
+      ...waitLines(now, last),
+    ]
   }
+}
+
+function restartLines({ lastRestart }: FormationStatus, last: FormationStatus | undefined): Line[] {
+  // One from before the first check belongs to an earlier process.
+  const isNew = last !== undefined && lastRestart?.atMs !== last.lastRestart?.atMs
+  return isNew && lastRestart !== undefined ? [['warning', lastRestart.message]] : []
 }
 
 function memberLines(

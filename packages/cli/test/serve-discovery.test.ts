@@ -50,7 +50,7 @@ test('replicas bootstrap, one leaves, and the last one is recovered after the lo
   const running = await run(['recover', ...config])
   expect([early.code, early.notes]).toEqual([1, expect.stringContaining('just start this peer')])
   expect([blind.code, blind.notes]).toEqual([1, expect.stringContaining('Pass --secret-file')])
-  expect([running.code, running.notes]).toEqual([1, expect.stringContaining('--next-start')])
+  expect([running.code, running.notes]).toEqual([1, expect.stringContaining('has a leader')])
 
   for (const one of [first, others[1]!]) one.signal('SIGKILL')
   await Promise.all([first.ended, others[1]!.ended])
@@ -63,6 +63,28 @@ test('replicas bootstrap, one leaves, and the last one is recovered after the lo
   const seed = start(0, ...config)
   await logged(seed, / info ready\n/)
   expect((await run(['get', '/a', '--to', `127.0.0.1:${portOf(seed)}`])).out).toBe('kept')
+})
+
+test('a replica that serves without a quorum is recovered while it runs, and its log says so', async () => {
+  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
+  const folder = await folderWith({ secret })
+  const flags = ['--ensemble', addresses.join(','), '--secret-file', join(folder, 'secret')]
+  const [survivor, ...lost] = addresses.map((address, index) =>
+    conclave('serve', '--port', '0', '--address', address, ...flags, '--dir', `${folder}/${index}`),
+  )
+  const dir = ['--dir', join(folder, '0')]
+  for (const one of [survivor!, ...lost]) await logged(one, / info ready\n/)
+  await run(['create', '/a', 'kept', ...dir])
+  for (const one of lost) one.signal('SIGKILL')
+  await logged(survivor!, / info ready\n.* info not ready: /s)
+
+  const { code, out } = await run(['recover', ...dir])
+
+  expect([code, out]).toEqual([0, expect.stringContaining('Leave this replica running')])
+  await logged(survivor!, / warning this replica has started ensemble \d+ again.* info ready\n/s)
+  expect((await run(['get', '/a', ...dir])).out).toBe('kept')
+  survivor!.signal('SIGTERM')
+  expect(await survivor!.ended).toBe(0)
 })
 
 test('recover --next-start lets the next start turn standalone data into a seed', async () => {

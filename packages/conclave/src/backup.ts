@@ -19,11 +19,7 @@ export {
   type StoppedPeer,
   type StoredZnode,
 } from './admin/backup/read-directory.ts'
-export {
-  orderRecovery,
-  recover,
-  type Recovered,
-  type RecoverOptions,
-} from './admin/backup/recover.ts'
+export { orderRecovery, recover, type RecoverOptions } from './admin/backup/recover.ts'
+export type { Recovered } from './peer/recovery.ts'
 export { importZooKeeper, type ImportOptions } from './admin/import/import-zookeeper.ts'
 export { restore, type Restored, type RestoreOptions } from './admin/backup/restore.ts'

@@ -36,6 +36,7 @@ export type {
   Peer,
   PeerEvents,
   PeerReport,
+  Restart,
   Role,
   Status,
 } from './peer/peer.ts'

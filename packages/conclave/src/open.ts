@@ -17,6 +17,7 @@ import { openHere } from './peer/open-here.ts'
 import { resolveOptions, type OpenOptions, type ReplicaOptions } from './options/options.ts'
 import type { Peer } from './peer/peer.ts'
 import { BusyDirectory } from './peer/busy-directory.ts'
+import { ReopeningPeer, type OpenedPeer } from './peer/reopening-peer.ts'
 import { openInThread } from './thread/app-side/open-in-thread.ts'
 
 /**
@@ -63,18 +64,21 @@ function warnOfExposure(exposure: string | undefined): void {
   )
 }
 
-/** Does the same as `open`, in a thread of `startThread` if one is given. */
+/** A tool can hold the directory for a moment between the end of a peer and the start of the next one. */
+const reopeningMs = 10_000
+
+/** Does the same as `open`. `sharing` is given by `share`, and may have a thread of `startThread`. */
 export async function openWith(
   options: OpenOptions | ReplicaOptions,
-  readyThread?: Worker,
+  sharing?: { readonly readyThread: Worker | undefined },
 ): Promise<Peer> {
   const resolved = resolveOptions(options)
   const { call, dir } = resolved
   if (options.zookeeper?.requireAuth !== false) warnOfExposure(resolved.zookeeper?.exposure)
   const early = cancelledBefore(call)
   if (early !== undefined) throw openingCancelled(early, dir)
-  let thread = readyThread
-  const openOnce = async (): Promise<Peer> => {
+  let thread = sharing?.readyThread
+  const openOne = async (): Promise<OpenedPeer> => {
     if (resolved.discovery !== null) await recoverIfOrdered(resolved)
     if (resolved.thread !== 'worker') {
       return openHere(resolved, adminHandler).then(({ peer }) => peer)
@@ -83,6 +87,13 @@ export async function openWith(
     // An attempt that fails ends its thread.
     thread = undefined
     return opening
+  }
+  const openOnce = async (): Promise<Peer> => {
+    if (resolved.discovery === null) return openOne()
+    // If another process that shares the peer is faster, the peer stays there.
+    const openNext = sharing === undefined ? () => whenFree(openOne) : openOne
+    const reopening = { open: openNext, clock: systemClock, onWait: resolved.onWait }
+    return new ReopeningPeer(await openOne(), reopening)
   }
   return new Promise((resolve, reject: (error: Error) => void) => {
     const { timeoutMs } = call
@@ -113,6 +124,12 @@ export async function openWith(
       },
     )
   })
+}
+
+function whenFree<T>(attempt: () => Promise<T>): Promise<T> {
+  const directory = new BusyDirectory(systemClock)
+  const cancel = systemClock.after(reopeningMs, () => directory.cancel())
+  return directory.retry(attempt).finally(cancel)
 }
 
 function openingCancelled(cancellation: Cancellation, dir: string): CoordinationError {

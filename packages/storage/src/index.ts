@@ -12,7 +12,7 @@ export {
 export { seedStore } from './backup/seed-store.ts'
 export { backupStopped } from './backup/stopped-backup.ts'
 export { StoppedStore } from './backup/stopped-store.ts'
-export { assertOwner, isInUse, readIdentity } from './directory/directory.ts'
+export { assertOwner, isInUse, readIdentity, type RestartNote } from './directory/directory.ts'
 export { isDead, isElsewhere, ownProcess, ownProcessInNamespace } from './directory/former-owner.ts'
 export { blockingFiles, pooledFiles, replaceFile, type Files, type LogFile } from './files/files.ts'
 export type { Log, LogListener, RecoveredLog } from './wal/log.ts'
@@ -31,5 +31,11 @@ export {
   type SnapshotSink,
 } from './snapshot/snapshot.ts'
 export { TransferError } from './snapshot/snapshot-transfer.ts'
-export { openStore, type Store, type StoreOptions } from './store/store.ts'
+export {
+  openStore,
+  type DiskStore,
+  type LockedDirectory,
+  type Store,
+  type StoreOptions,
+} from './store/store.ts'
 export { defaultLogLimits, type LogLimits } from './wal/write-ahead-log.ts'

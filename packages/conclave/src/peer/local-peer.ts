@@ -36,7 +36,7 @@ import { openSession } from '../session/local/session-opening.ts'
 import type { SessionOptions } from '../options/session-options.ts'
 import { ApplicationSession } from '../session/application-session.ts'
 import { lostSessionsIn, OtherPeers } from './other-peers.ts'
-import type { Member, Peer, PeerEvents, PeerReport, Role, Status } from './peer.ts'
+import type { Member, Peer, PeerEvents, PeerReport, Restart, Role, Status } from './peer.ts'
 import { ReadyWaits } from './ready-waits.ts'
 import {
   changeMembers,
@@ -66,6 +66,7 @@ const heirsLookMs = 50
 export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   /** Called when the peer has another id. */
   onRenumbered: () => void = () => undefined
+  lastRestart: Restart | undefined
   readonly closed: Promise<CoordinationError | undefined>
   readonly #options: PeerOptions
   readonly #clock: Clock
@@ -156,6 +157,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
       discoveryFailure: view.formation?.discoveryFailure ?? undefined,
       changes: view.formation?.changes ?? [],
       otherEnsembles: view.formation?.otherEnsembles ?? [],
+      ...(this.lastRestart === undefined ? {} : { lastRestart: this.lastRestart }),
       thread: this.#options.thread,
       role: isOver ? 'looking' : roleIn(status),
       leader: isOver || status.leader === 0 ? undefined : status.leader,
@@ -243,6 +245,26 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     const checked = resolveCall(call)
     this.#closing ??= this.#close(checked, overtimeMs ?? overtimeMsOf(checked))
     return this.#closing
+  }
+
+  /**
+   * Stops at once, as a crash does, and lets `replaceStore` close the store. `closed` resolves with `ending` after that, even if
+   * it fails. Throws if the peer is closing already.
+   */
+  async endFor<T>(ending: CoordinationError, replaceStore: () => Promise<T>): Promise<T> {
+    const tooLate = this.#tooLate()
+    if (tooLate !== undefined) throw tooLate
+    const { driver, transport } = this.#started()
+    driver.stop(ending)
+    this.#end(ending)
+    const replacing = settled(transport?.close())
+      .then(() => driver.release())
+      .then(replaceStore)
+    this.#closing = Promise.allSettled([replacing]).then(() => {
+      if (peerChannel.hasSubscribers) peerChannel.publish({ type: 'closed', id: this.id })
+      this.#settleClosed(ending)
+    })
+    return replacing
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -95,6 +95,12 @@ const ofEnsemble: readonly ReadMetric[] = [
     ({ status }) => status.otherEnsembles.filter(({ hasLeader }) => hasLeader).length,
   ),
   gauge(
+    'conclave.restart.time',
+    's',
+    'When this replica last continued without the quorum of its ensemble, since 1970; 0 if never. Writes may have been lost.',
+    ({ status }) => (status.lastRestart?.atMs ?? 0) / 1_000,
+  ),
+  gauge(
     'conclave.discovery.failing',
     '',
     '1 while the lookup of the replicas fails.',

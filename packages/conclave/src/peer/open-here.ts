@@ -19,6 +19,7 @@ import { watchHeap } from './heap-watch.ts'
 import { watchSharers } from './sharer-sessions.ts'
 import { openSocketFiles } from './socket-files.ts'
 import { startPeer, type Dependencies, type StartedPeer } from './start-peer.ts'
+import { StoreReplacement, type Recover } from './store-replacement.ts'
 import { openZooKeeperPort } from './zookeeper-port.ts'
 
 /** From this size on, reading a snapshot takes longer than starting a thread for it. */
@@ -31,7 +32,7 @@ const largeSnapshotBytes = 16 * 1024 * 1024
  */
 export async function openHere(
   options: PeerOptions,
-  adminHandler: (peer: Peer) => RequestListener,
+  adminHandler: (peer: Peer, recover: Recover | undefined) => RequestListener,
   application?: {
     readonly guests: GuestSessions
     readonly lookUp: () => Promise<readonly MemberAddress[]>
@@ -40,6 +41,8 @@ export async function openHere(
 ): Promise<StartedPeer> {
   const { dir, id } = options
   const ended = new AbortController()
+  const find = application?.lookUp ?? (() => lookUp(options, ended.signal))
+  const parts = { options, lookUp: find, warn: application?.warn ?? warn }
   const started = await startPeer(options, {
     clock: systemClock,
     entropy: systemEntropy,
@@ -58,16 +61,19 @@ export async function openHere(
           onMissing: (reason) => storeChannel.publish({ type: 'reader-thread-missing', reason }),
         },
       }),
-    ...networkOf(options, application?.lookUp ?? (() => lookUp(options, ended.signal))),
-    warn: application?.warn ?? warn,
+    ...networkOf(options, find),
+    warn: parts.warn,
     guests: application?.guests,
   })
+  const replacement = new StoreReplacement(started, { ...parts, store: started.store })
+  const recover: Recover = (request) => replacement.recover(request)
   void started.peer.closed.then(() => ended.abort())
   watchSharers(dir, started, systemClock)
   watchHeap(started, systemClock)
   try {
     const endpoint = await openZooKeeperPort(started, systemEntropy, options)
-    await openSocketFiles(dir, started.driver.clients, endpoint, adminHandler(started.peer))
+    const answerAdmin = adminHandler(started.peer, options.discovery === null ? undefined : recover)
+    await openSocketFiles(dir, started.driver.clients, endpoint, answerAdmin)
     return started
   } catch (error) {
     await started.peer.close({ timeoutMs: 1 }).catch(() => undefined)

@@ -60,6 +60,14 @@ export interface MembershipChange {
   readonly cause: string
 }
 
+/** The last time that a replica has continued without the quorum of its ensemble. */
+export interface Restart {
+  /** When, in ms since 1970. */
+  readonly atMs: number
+  /** What it has done, why, and what may be lost: sentences for people. */
+  readonly message: string
+}
+
 /** Another ensemble that answers among the discovered replicas. */
 export interface OtherEnsemble {
   /** Its id. */
@@ -135,6 +143,8 @@ export interface Status {
   readonly changes: readonly MembershipChange[]
   /** Other ensembles with data that discovery has found. There should be none. */
   readonly otherEnsembles: readonly OtherEnsemble[]
+  /** Set if this replica was recovered while it ran, has begun again without data, or has given up its data for a successor. */
+  readonly lastRestart?: Restart | undefined
   /** Where the peer runs: in its own thread, or on the application's event loop. */
   readonly thread: 'worker' | 'inline'
   /** The role of the peer. */

@@ -46,17 +46,14 @@ export function watchSharers(dir: string, started: StartedPeer, clock: Clock): v
   })
 }
 
-async function endOrphans(
-  folder: string,
-  { peer, driver, crashedOwners }: StartedPeer,
-): Promise<void> {
+async function endOrphans(folder: string, { peer, driver, store }: StartedPeer): Promise<void> {
   const names = await readdir(folder)
   const orphans = new Set<string>()
   for (const name of names) {
     const described = await readFile(join(folder, name), 'utf8')
       .then((text) => Object(JSON.parse(text)) as Record<string, unknown>)
       .catch(() => ({}))
-    if (isDead(described, crashedOwners)) orphans.add(name)
+    if (isDead(described, store.crashedOwners)) orphans.add(name)
   }
   if (names.length === 0 || !peer.status().ready) return
   const open = new Set(

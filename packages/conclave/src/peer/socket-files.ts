@@ -15,6 +15,9 @@ import { clientServer, type Endpoint } from '@conclave/zookeeper'
 import type { ClientSessions } from './driver/client-sessions.ts'
 import { adminSocket, clientsSocket, SocketFile } from '../platform/socket-file.ts'
 
+/** The route on which `recover` asks a running peer. Only the socket file has it. */
+export const recoveryPath = '/v1/recovery'
+
 /** Opens the socket files, which are deleted when the peer closes. Never rejects. */
 export async function openSocketFiles(
   dir: string,
@@ -31,6 +34,8 @@ export async function openSocketFiles(
       if (socket.bytesRead === 0) clients.onHeirGone()
     })
   })
+  // Its answer comes after the peer has stopped.
+  admin.on('request', ({ url, socket }) => url === recoveryPath && connections.delete(socket))
   // They hold a connection, and never send anything: see share/peer-keeper.ts.
   clients.hasHeirs = () => [...connections].some(({ bytesRead }) => bytesRead === 0)
   const clientFile = new SocketFile(clientServer(endpoint), join(dir, clientsSocket))
@@ -43,7 +48,7 @@ export async function openSocketFiles(
   // Before they are open, because the peer can fail at any time. Its directory then belongs to another one.
   clients.whenGone(() => {
     for (const file of files) file.close()
-    admin.closeAllConnections()
+    for (const socket of connections) socket.destroy()
   })
   for (const file of files) {
     await file.open().catch((error: unknown) => {

@@ -37,7 +37,7 @@ export interface ReplicaFactory {
 }
 
 /** The clock, randomness, store and network of a peer. */
-export interface Dependencies {
+export interface Dependencies<S extends Store<Replica> = Store<Replica>> {
   readonly clock: Clock
   readonly entropy: Entropy
   /** `newDirectoryId` is given with discovery, for a store that has none. */
@@ -45,7 +45,7 @@ export interface Dependencies {
     replicas: ReplicaFactory,
     listener: LogListener,
     newDirectoryId: DirectoryId | undefined,
-  ): Promise<Store<Replica>>
+  ): Promise<S>
   /** Returns `null` for a standalone peer. `announce` is given with discovery. */
   openTransport(
     identity: Identity,
@@ -60,19 +60,18 @@ export interface Dependencies {
 }
 
 /** A running peer with its parts. */
-export interface StartedPeer {
+export interface StartedPeer<S extends Store<Replica> = Store<Replica>> {
   readonly peer: LocalPeer
   readonly driver: Driver
   readonly core: PeerCore
-  /** See `Store`. */
-  readonly crashedOwners: Store<Replica>['crashedOwners']
+  readonly store: S
 }
 
 /** Starts a peer. Resolves when it has read its data and listens for other peers. */
-export async function startPeer(
+export async function startPeer<S extends Store<Replica>>(
   options: PeerOptions,
-  dependencies: Dependencies,
-): Promise<StartedPeer> {
+  dependencies: Dependencies<S>,
+): Promise<StartedPeer<S>> {
   const { id, members, limits, timing, minEpoch, discovery } = options
   const { clock, entropy } = dependencies
   const peer = new LocalPeer(options, clock, entropy)
@@ -101,7 +100,7 @@ export async function startPeer(
       warn: dependencies.warn,
     })
     driver.start({ core, log, snapshot, transport, form })
-    return { peer, driver, core, crashedOwners: store.crashedOwners }
+    return { peer, driver, core, store }
   } catch (error) {
     // Report the first error, not one from closing the store.
     await store.close().catch(() => undefined)

@@ -233,7 +233,7 @@ export class PeerKeeper {
     try {
       const { signal } = this.#stop
       const options = { ...this.#options, signal, timeoutMs: undefined }
-      const opening = openWith(options, this.#spare?.take())
+      const opening = openWith(options, { readyThread: this.#spare?.take() })
       this.#spare = undefined
       this.#peer = await opening.finally(() => endTurn(this.#dir))
       await this.#refuseUnreachable(this.#peer)

@@ -30,7 +30,7 @@ import { WaitReports, type WaitHandler, type WaitReason } from '../platform/wait
 import { warn } from '../platform/warning.ts'
 import { attempt } from '../session/attempt.ts'
 import { connect } from '../session/remote/connect.ts'
-import { HostRequests } from './host-requests.ts'
+import { HostRequests } from '../admin/http/host-requests.ts'
 import { PeerKeeper } from './peer-keeper.ts'
 import { SharedInspection } from './shared-inspection.ts'
 

@@ -8,7 +8,7 @@ import { healthOfEnded, type Health, type Query } from '../peer/inspection.ts'
 import type { Status } from '../peer/peer.ts'
 import type { Metrics } from '../peer/metrics.ts'
 import { warn } from '../platform/warning.ts'
-import type { HostRequests } from './host-requests.ts'
+import type { HostRequests } from '../admin/http/host-requests.ts'
 import type { PeerKeeper } from './peer-keeper.ts'
 
 /** Enough for a usual move, and less than the 10 s that Prometheus waits. */

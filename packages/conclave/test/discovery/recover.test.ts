@@ -3,7 +3,7 @@ import { cp, mkdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { share, type Peer } from 'conclave'
 import { orderRecovery, readDirectory, recover } from 'conclave/backup'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { inspected } from '../../src/peer/inspection.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 import {
@@ -13,6 +13,7 @@ import {
   Replicas,
   secret,
   textAt,
+  warningsOf,
   type Replica,
 } from './replicas.ts'
 
@@ -46,7 +47,6 @@ test('after the loss of a quorum nobody bootstraps, and a recovered survivor is 
   const advice = Array<unknown>(4).fill(expect.stringContaining('conclave recover --dir'))
   await vi.waitFor(() => expect(waits()).toEqual(advice), patience)
   const { dir, ensemble } = survivor!.options
-  await expect(recover({ dir, secret })).rejects.toMatchObject({ code: 'DIR_LOCKED' })
   const former = survivor!.peer.status()
   await survivor!.peer.close()
 
@@ -94,12 +94,7 @@ test('a shared peer whose ensemble was replaced stays stopped, and tells the pro
   await Promise.all(all.map(({ peer }) => peer.close(atOnce)))
   await recover({ dir: survivor!.options.dir, secret })
   await openReplica(survivor!.options)
-  const warnings: string[] = []
-  const note = ({ code, message }: Error & { code?: string }): void => {
-    if (code === 'CONCLAVE_PEER_FAILED') warnings.push(message)
-  }
-  process.on('warning', note)
-  onTestFinished(() => void process.off('warning', note))
+  const warnings = warningsOf('CONCLAVE_PEER_FAILED')
 
   await using shared = await share({ ...returning!.options, onWait: () => undefined })
 

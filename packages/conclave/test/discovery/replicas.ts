@@ -68,3 +68,14 @@ export async function textAt(peer: Peer, path: string): Promise<string> {
   const { data } = await session.get(path, { read: 'linearizable' })
   return new TextDecoder().decode(data)
 }
+
+/** Returns a list that receives the messages of the process warnings with this code, until the test ends. */
+export function warningsOf(wanted: string): readonly string[] {
+  const messages: string[] = []
+  const note = ({ code, message }: Error & { code?: string }): void => {
+    if (code === wanted) messages.push(message)
+  }
+  process.on('warning', note)
+  onTestFinished(() => void process.off('warning', note))
+  return messages
+}

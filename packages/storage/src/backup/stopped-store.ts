@@ -67,8 +67,8 @@ export class StoppedStore {
   #copy: string | undefined
   #snapshot: LevelSnapshot<Replica> | undefined
 
-  /** For `open`. */
-  constructor(path: string, identity: DirectoryIdentity, release: () => Promise<void>) {
+  /** The caller has the lock, and `release` frees it. */
+  constructor(path: string, identity: DirectoryIdentity, release = () => Promise.resolve()) {
     this.path = path
     this.identity = identity
     this.#release = release

@@ -59,10 +59,18 @@ export interface DirectoryIdentity {
   readonly isSuperseded: boolean
   /** The folder that receives the store, while a recovered one takes its place. The next start finishes that. */
   readonly switchingFrom: string | null
+  /** Why this store has taken the place of another one while its peer ran. */
+  readonly restart: RestartNote | null
   /** True if this store replaces one that was quarantined, and no leader has healed it yet. */
   readonly unhealed: boolean
   /** The corrupt store that is being quarantined. After a crash, the next start finishes the work. */
   readonly settingAside: SettingAside | null
+}
+
+/** For the operator: when the replica has started again without a quorum of its ensemble, and what may be lost. */
+export interface RestartNote {
+  readonly atMs: number
+  readonly message: string
 }
 
 export interface SettingAside {
@@ -134,6 +142,11 @@ export class Directory implements StoreDirectory {
     if (!this.isInPlace()) throw movedError(this.path)
   }
 
+  /** Resolves once all changes are durable. */
+  get changed(): Promise<void> {
+    return this.#replacing
+  }
+
   /** Releases the directory for other peers. Idempotent. */
   close(): Promise<void> {
     this.#closed ??= this.#replacing
@@ -196,6 +209,7 @@ function newIdentity(peerId: PeerId): DirectoryIdentity {
     unhealed: false,
     settingAside: null,
     switchingFrom: null,
+    restart: null,
   }
   const formatVersion = directoryFormats.listed
   return { formatVersion, peerId, ensembleId: 0, directoryId: null, ...marks }
@@ -266,7 +280,7 @@ async function assertOursOrEmpty(path: string): Promise<void> {
 
 function format(identity: DirectoryIdentity): string {
   const { formatVersion, peerId, ensembleId, unhealed, settingAside } = identity
-  const { directoryId, hasSeenData, isSuperseded, switchingFrom } = identity
+  const { directoryId, hasSeenData, isSuperseded, switchingFrom, restart } = identity
   const shown = {
     formatVersion,
     peerId,
@@ -275,6 +289,7 @@ function format(identity: DirectoryIdentity): string {
     ...(hasSeenData ? { hasSeenData } : {}),
     ...(isSuperseded ? { isSuperseded } : {}),
     ...(switchingFrom === null ? {} : { switchingFrom }),
+    ...(restart === null ? {} : { restart }),
     ...(unhealed ? { unhealed } : {}),
     ...(settingAside === null ? {} : { settingAside }),
   }
@@ -327,9 +342,16 @@ export async function readIdentity(path: string): Promise<DirectoryIdentity | nu
     hasSeenData,
     isSuperseded,
     switchingFrom,
+    restart: restartIn(found?.['restart']),
     unhealed,
     settingAside: settingAside as SettingAside | null,
   }
+}
+
+/** A note that cannot be read is dropped: no decision depends on it. */
+function restartIn(value: unknown): RestartNote | null {
+  const { atMs, message } = Object(value) as Record<string, unknown>
+  return typeof atMs === 'number' && typeof message === 'string' ? { atMs, message } : null
 }
 
 function isNullOrLike(value: unknown, pattern: RegExp): value is string | null {

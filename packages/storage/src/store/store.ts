@@ -13,6 +13,7 @@
  */
 import { join } from 'node:path'
 import {
+  assert,
   CoordinationError,
   InvariantError,
   messageOf,
@@ -32,6 +33,8 @@ import {
   directoryFormats,
   openDirectory,
   type Directory,
+  type DirectoryIdentity,
+  type RestartNote,
 } from '../directory/directory.ts'
 import type { ProcessDescription } from '../directory/former-owner.ts'
 import { pooledFiles, type Files } from '../files/files.ts'
@@ -91,11 +94,26 @@ export interface Store<T> {
   close(): Promise<void>
 }
 
+/** A directory whose lock is held, and whose log and snapshot nobody has open. */
+export interface LockedDirectory {
+  readonly path: string
+  readonly identity: DirectoryIdentity
+}
+
+/** A store in a directory, which another one can replace. */
+export interface DiskStore<T> extends Store<T> {
+  readonly restart: RestartNote | null
+  /** Replaces `restart` durably. */
+  noteRestart(restart: RestartNote): Promise<void>
+  /** Like `close`, but runs `work` before it unlocks the directory, so that no peer opens it in between. */
+  closeAfter<R>(work: (directory: LockedDirectory) => Promise<R>): Promise<R>
+}
+
 /**
  * Opens the store in a directory, or creates one. Everything in `recovered` is durable. Rejects with
  * `DIR_LOCKED`, `DIR_FOREIGN`, `DIR_FORMAT` or `STORAGE_FAILED`, but never because of corruption.
  */
-export async function openStore<T>(options: StoreOptions<T>): Promise<Store<T>> {
+export async function openStore<T>(options: StoreOptions<T>): Promise<DiskStore<T>> {
   const path = options.dir
   try {
     const { peerId, newDirectoryId, ensembleId = 0, clock } = options
@@ -111,7 +129,10 @@ export async function openStore<T>(options: StoreOptions<T>): Promise<Store<T>> 
   }
 }
 
-async function openLocked<T>(directory: Directory, options: StoreOptions<T>): Promise<Store<T>> {
+async function openLocked<T>(
+  directory: Directory,
+  options: StoreOptions<T>,
+): Promise<DiskStore<T>> {
   const { settingAside } = directory.identity
   if (settingAside !== null) {
     await finishQuarantine(directory)
@@ -130,7 +151,7 @@ async function openReplacement<T>(
   directory: Directory,
   options: StoreOptions<T>,
   damaged: string,
-): Promise<Store<T>> {
+): Promise<DiskStore<T>> {
   const store = await openParts(directory, options, damaged)
   try {
     await forgetCorruption(directory)
@@ -146,7 +167,7 @@ async function openParts<T>(
   directory: Directory,
   options: StoreOptions<T>,
   damaged?: string,
-): Promise<Store<T>> {
+): Promise<DiskStore<T>> {
   const logPath = join(directory.path, 'log')
   const snapshotPath = join(directory.path, 'snapshot')
   const isMade = (await pooledFiles.list(directory.path)).includes('snapshot')
@@ -226,7 +247,7 @@ async function noteIn(directory: Directory, { ensembleId = 0, unhealed }: Direct
   })
 }
 
-class OpenStore<T> implements Store<T> {
+class OpenStore<T> implements DiskStore<T> {
   readonly log: Log
   readonly snapshot: Snapshot<T>
   readonly recovered: RecoveredState<T>
@@ -260,16 +281,37 @@ class OpenStore<T> implements Store<T> {
     return this.#directory.change(mark === 'mayBind' ? { formatVersion } : { [mark]: true })
   }
 
+  get restart(): RestartNote | null {
+    return this.#directory.identity.restart
+  }
+
+  noteRestart(restart: RestartNote): Promise<void> {
+    return this.#directory.change({ restart })
+  }
+
   close(): Promise<void> {
-    this.#closed ??= this.#close()
+    this.#closed ??= this.#close(() => Promise.resolve())
     return this.#closed
   }
 
-  async #close(): Promise<void> {
+  closeAfter<R>(work: (directory: LockedDirectory) => Promise<R>): Promise<R> {
+    assert(this.#closed === null, 'only an open store is replaced')
+    const closing = this.#close(async () => {
+      await this.#directory.changed
+      this.#directory.assertInPlace()
+      return work(this.#directory)
+    })
+    // Its errors go to this caller.
+    this.#closed = Promise.allSettled([closing]).then(() => undefined)
+    return closing
+  }
+
+  async #close<R>(work: () => Promise<R>): Promise<R> {
     try {
       // The log first: its last write may switch the snapshot.
       await this.log.close()
       await this.snapshot.close()
+      return await work()
     } finally {
       await this.#directory.close()
     }

@@ -29,6 +29,7 @@ const withoutDiscovery = {
   hasSeenData: false,
   isSuperseded: false,
   switchingFrom: null,
+  restart: null,
 }
 
 describe('directory', () => {

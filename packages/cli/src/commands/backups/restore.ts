@@ -82,7 +82,7 @@ const recoverFlags = {
   'tls-servername': serveFlags['tls-servername'],
   'min-token': serveFlags['min-token'],
   force: { about: 'do not ask the other replicas; two ensembles may work afterwards' },
-  'next-start': { about: 'let the next start of the replica do it; the replica may still run' },
+  'next-start': { about: 'change nothing now, and let the next start of the replica do it' },
 } as const
 
 export const recover = defineCommand({
@@ -90,10 +90,12 @@ export const recover = defineCommand({
   about: 'Makes a survivor the seed of a new ensemble',
   form: '--dir DIRECTORY',
   flags: recoverFlags,
-  details: `Use it when a quorum is gone for good, on one stopped survivor; or to move a standalone peer to discovery. Writes that
-only the other peers had are lost, and all sessions and locks end. The old files are kept. It refuses while a quorum, a
-survivor with a newer log, or a recovered ensemble answers. It cannot see a quorum that is only cut off: stop that first.`,
+  details: `Use it when a quorum is gone for good, on one survivor; or to move a stopped standalone peer to discovery. A replica
+with discovery may run: it then needs only --dir, and opens again by itself. Writes that only the other peers had are lost,
+and all sessions and locks end. The old files are kept. It refuses while a quorum, a survivor with a newer log, or a
+recovered ensemble answers. It cannot see a quorum that is only cut off: stop that first.`,
   examples: [
+    'recover --dir data',
     'recover --dir data --ensemble dns://shop.internal:7000 --secret-file secret',
     'recover --config /etc/conclave/peer.json',
     'recover --dir data --next-start',
@@ -136,7 +138,7 @@ function withFlags(error: unknown): never {
   const reason = reasonOf(error)
   if (code === 'DIR_LOCKED') {
     throw new Error(
-      `${reason}\nStop the peer first. If its directory would vanish with it, pass --next-start, and restart only its process.`,
+      `${reason}\nThat peer has no discovery, or an older version: stop it first. If its directory would vanish with it, pass --next-start, and restart only its process.`,
     )
   }
   if (code !== 'PEER_REFUSED') throw error
@@ -145,7 +147,7 @@ function withFlags(error: unknown): never {
 }
 
 function reportOf(
-  { ensembleId, formerEnsembleId, lastZxid, sessionCount, silent, keptIn }: Recovered,
+  { ensembleId, formerEnsembleId, lastZxid, sessionCount, silent, keptIn, wasRunning }: Recovered,
   { dir, force }: { readonly dir: string; readonly force: boolean },
 ): string {
   const unanswered = silent.length === 0 ? 'nobody' : silent.join(' ')
@@ -161,7 +163,9 @@ function reportOf(
           'Make sure that the previous replicas are stopped. A quorum that is only cut off keeps running.',
         ]
       : []),
-    'Start this replica with discovery, such as dns://NAME:PORT. At first it is the only voter.',
+    wasRunning === true
+      ? 'Leave this replica running: it opens the new ensemble by itself. At first it is the only voter.'
+      : 'Start this replica with discovery, such as dns://NAME:PORT. At first it is the only voter.',
     'Start the other replicas with empty directories. They join it. Do not recover a second one.',
   ].map((step, index) => `  ${String(index + 1)}. ${step}\n`)
   const seed = `${dir} is now the seed of ensemble ${String(ensembleId)}, which replaces ${String(formerEnsembleId)}.`

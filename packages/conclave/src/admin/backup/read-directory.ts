@@ -2,7 +2,6 @@
 import { setImmediate } from 'node:timers/promises'
 import {
   configPath,
-  CoordinationError,
   formatZxid,
   openAcl,
   type Configuration,
@@ -16,6 +15,7 @@ import { systemClock } from '@conclave/runtime'
 import { publicStat } from '../../session/local/session-results.ts'
 import { publicAcl } from '../../options/call-arguments.ts'
 import { dirOption } from '../../options/options.ts'
+import { corruptionError } from '../../peer/recovery.ts'
 import type { Member } from '../../peer/peer.ts'
 import { shownMember } from '../../peer/addresses.ts'
 
@@ -204,15 +204,6 @@ async function snapshotOf(
 function corruptionIn(error: unknown): string {
   if (error instanceof CorruptionError) return error.message
   throw error
-}
-
-export function corruptionError(path: string, error: unknown): unknown {
-  if (!(error instanceof CorruptionError)) return error
-  return new CoordinationError(
-    'STORAGE_FAILED',
-    `the data in ${path} is corrupt: ${error.message}. Use the directory of another peer, or a backup`,
-    { path, cause: error },
-  )
 }
 
 async function* znodesOf(replica: Replica): AsyncGenerator<StoredZnode, void, undefined> {

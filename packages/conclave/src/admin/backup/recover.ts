@@ -1,23 +1,12 @@
 /**
- * Makes a stopped survivor the seed of a new ensemble, when a quorum is gone for good. This file asks the other replicas
- * whether that is so; the storage package changes the directory.
+ * Makes a survivor the seed of a new ensemble, when a quorum is gone for good: here if it is stopped, and by a request if it
+ * runs. peer/recovery.ts has the steps.
  */
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Bytes, Zxid } from '@conclave/core'
-import {
-  CoordinationError,
-  formatAddress,
-  isWildcard,
-  messageOf,
-  recoveryRefusal,
-  silentAnnouncement,
-  type Announcement,
-  type MemberAddress,
-  type Survivor,
-} from '@conclave/core/internal'
-import { Prober } from '@conclave/net'
-import { readIdentity, replaceFile, seedStore, StoppedStore } from '@conclave/storage'
+import type { Bytes } from '@conclave/core'
+import { CoordinationError, formatAddress, messageOf } from '@conclave/core/internal'
+import { readIdentity, replaceFile, StoppedStore } from '@conclave/storage'
 import { flagOption, refuseUnknownKeys, requireBag, systemClock, type Bag } from '@conclave/runtime'
 import { discoveryOption, type EnsembleDiscovery } from '../../options/discovery-options.ts'
 import { minEpochOption } from '../../options/min-token.ts'
@@ -25,8 +14,9 @@ import { protectionOption } from '../../options/network-options.ts'
 import { dirOption, type PeerOptions } from '../../options/options.ts'
 import type { LinkTlsOptions } from '../../options/tls-options.ts'
 import { lookUp } from '../../peer/look-up.ts'
-import { newDirectoryId, systemEntropy } from '../../platform/entropy.ts'
-import { corruptionError } from './read-directory.ts'
+import { askOthers, noData, seedFrom, unknownState, type Recovered } from '../../peer/recovery.ts'
+import { recoveryPath } from '../../peer/socket-files.ts'
+import { HostRequests } from '../http/host-requests.ts'
 
 /** Options of `recover`. Give `ensemble`, `secret` and `tls` as for `open`, so that it can ask the other replicas. */
 export interface RecoverOptions {
@@ -47,22 +37,6 @@ export interface RecoverOptions {
   readonly force?: boolean | undefined
 }
 
-/** The result of `recover`. */
-export interface Recovered {
-  /** The id of the new ensemble. */
-  readonly ensembleId: number
-  /** The id of the previous one, whose peers stop when they meet one of the new ensemble. */
-  readonly formerEnsembleId: number
-  /** The last write that the survivor had. Later ones that the previous ensemble has confirmed are lost. */
-  readonly lastZxid: Zxid
-  /** The number of sessions that were ended, with their ephemeral znodes and locks. */
-  readonly sessionCount: number
-  /** The addresses that did not answer, without that of the survivor. */
-  readonly silent: readonly string[]
-  /** The folder that has the previous files. Delete it when you no longer need them. */
-  readonly keptIn: string
-}
-
 type Recovery = Pick<PeerOptions, 'dir' | 'discovery' | 'network' | 'minEpoch'> & {
   readonly force: boolean
 }
@@ -73,15 +47,18 @@ const orderName = 'recover-order.json'
 const orderValidMs = 60 * 60 * 1_000
 
 /**
- * Makes the directory of a stopped peer the seed of a new ensemble. Open it with discovery then: it is the only voter,
- * until replicas with empty directories join. The data is that of its log, without sessions. It also works for the directory
- * of a standalone peer or of a listed ensemble.
+ * Makes the directory of a peer the seed of a new ensemble: it is the only voter, until replicas with empty directories
+ * join. The data is that of its log, without sessions.
+ *
+ * A running peer with discovery asks the other replicas with its own options, and opens again by itself. Open a stopped
+ * one with discovery afterwards; its directory can also be that of a standalone peer or of a listed ensemble.
  *
  * It cannot see a quorum that is only cut off: stop those replicas first. If it rejects, the data is unchanged:
  *
- * - `CONFIG_MISMATCH`: a quorum, a survivor with a newer log, or an ensemble that was already recovered answers.
+ * - `CONFIG_MISMATCH`: a quorum, a survivor with a newer log, or an ensemble that was already recovered answers; or the
+ *   peer runs and has a leader, also with `force`.
  * - `PEER_REFUSED`: a replica refuses the secret or the certificate, or discovery fails, so nothing is known.
- * - `DIR_LOCKED`: the peer still runs. Stop it, or use `orderRecovery`.
+ * - `DIR_LOCKED`: the peer runs without discovery, or in an older version. Stop it, or use `orderRecovery`.
  * - `DIR_FOREIGN`, `STORAGE_FAILED`: the directory has no data, or corrupt data.
  */
 export async function recover(options: RecoverOptions): Promise<Recovered> {
@@ -90,12 +67,16 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
   const discovery = bag['ensemble'] === undefined ? null : discoveryOption(bag['ensemble'])
   const protection = protectionOption(bag, discovery?.source ?? { type: 'list', addresses: [] })
   const network = { listen: {}, addresses: [], ...protection }
-  return recoverWith({ ...orderOption(bag), discovery, network })
+  const recovery = { ...orderOption(bag), discovery, network }
+  return recoverWith(recovery).catch((error: unknown) => {
+    if (!(error instanceof CoordinationError) || error.code !== 'DIR_LOCKED') throw error
+    return recoverRunning(recovery, options.minToken?.toString(), error)
+  })
 }
 
 /**
  * Lets the next start of this directory's peer do what `recover` does, with the options of that start. The peer may still
- * run. Use it where a directory does not outlive its container's pod, and restart only the process. The order is void
+ * run, and nothing changes until its process restarts. The order is void
  * after an hour. If the recovery is refused, the peer starts as it is, and `onWait` receives the reason.
  */
 export async function orderRecovery(
@@ -142,65 +123,35 @@ function orderOption({ dir, minToken, force }: Bag): Pick<Recovery, 'dir' | 'min
 
 async function recoverWith(recovery: Recovery): Promise<Recovered> {
   const { dir, minEpoch, force } = recovery
-  const store = await StoppedStore.open(dir)
+  return seedFrom(await StoppedStore.open(dir), {
+    minEpoch,
+    check: (survivor) => (force ? [] : askOthers(survivor, recovery, lookUp(recovery))),
+  })
+}
+
+/** Asks the peer that has the directory. Rejects with `locked` if that is no peer which can be recovered while it runs. */
+async function recoverRunning(
+  recovery: Recovery,
+  minToken: string | undefined,
+  locked: CoordinationError,
+): Promise<Recovered> {
+  const { dir, force } = recovery
+  const found = force
+    ? []
+    : await lookUp(recovery).catch((error: unknown) => {
+        throw unknownState(dir, messageOf(error))
+      })
+  const body = { minToken, force, addresses: found.map(formatAddress) }
+  const asked = { what: `recover ${dir}`, path: recoveryPath, body, isChange: true, isUrgent: true }
+  const { signal: never } = new AbortController()
   try {
-    const found = await store.readLog()
-    const former = store.configurationIn(found)
-    if (former === null) throw noData(dir)
-    const { currentEpoch: epoch, tail } = found.state
-    const survivor = { configuration: former, id: store.peerIdIn(former), epoch, last: tail.last }
-    const silent = force ? [] : await askOthers(survivor, recovery)
-    const state = await store.load(found)
-    const directoryId = newDirectoryId(systemEntropy)
-    const seed = { former, directoryId, minEpoch, clock: systemClock }
-    const { ensembleId, keptIn } = await seedStore(store, state, seed)
-    const lost = { lastZxid: tail.last, sessionCount: state.replica.sessions.size }
-    return { ensembleId, formerEnsembleId: former.ensembleId, ...lost, silent, keptIn }
+    return (await new HostRequests(dir, systemClock, never, () => never).json(
+      asked,
+      {},
+    )) as Recovered
   } catch (error) {
-    throw corruptionError(dir, error)
-  } finally {
-    await store.close()
+    if (!(error instanceof CoordinationError)) throw error
+    const isUnreached = error.code === 'PEER_CLOSED' && error.outcome === 'not-applied'
+    throw isUnreached || error.code === 'UNIMPLEMENTED' ? locked : error
   }
-}
-
-/** Probes the discovered replicas and the previous members, and returns those that do not answer. Throws a refusal (F8). */
-async function askOthers(survivor: Survivor, recovery: Recovery): Promise<readonly string[]> {
-  const { dir, network } = recovery
-  const discovered = await lookUp(recovery).catch((error: unknown) => {
-    throw unknownState(dir, messageOf(error))
-  })
-  const others = survivor.configuration.members.filter(({ id }) => id !== survivor.id)
-  const known = [...discovered, ...others.flatMap(({ address }) => address ?? [])]
-  const addresses = new Map(known.map((one) => [formatAddress(one), one]))
-  const prober = new Prober({ tls: network?.tls ?? null, secret: network?.secret ?? '' })
-  const own = silentAnnouncement(newDirectoryId(systemEntropy))
-  const answers: [MemberAddress, Announcement][] = []
-  const silent: string[] = []
-  const probes = [...addresses].map(async ([name, address]) => {
-    const result = isWildcard(address.host) ? null : await prober.probe(address, own)
-    if (result !== null && 'announcement' in result) answers.push([address, result.announcement])
-    else if (result?.isRefused === true) return result.failure
-    else silent.push(name)
-    return null
-  })
-  const failure = (await Promise.all(probes)).find((one) => one !== null)
-  const refusal = recoveryRefusal(survivor, answers)
-  if (refusal !== null) {
-    throw new CoordinationError('CONFIG_MISMATCH', `${dir} is not recovered: ${refusal}`, {
-      path: dir,
-    })
-  }
-  if (failure !== undefined) throw unknownState(dir, failure)
-  const itself = survivor.configuration.members.find(({ id }) => id === survivor.id)?.address
-  return silent.filter((name) => itself === undefined || name !== formatAddress(itself)).sort()
-}
-
-function unknownState(dir: string, why: string): CoordinationError {
-  const message = `${dir} is not recovered, because a quorum may still run: ${why}. Pass the replicas' secret or certificates; or stop them, or use force`
-  return new CoordinationError('PEER_REFUSED', message, { path: dir })
-}
-
-function noData(dir: string): CoordinationError {
-  const message = `${dir} has no data of an ensemble: recover the directory of a replica that has some`
-  return new CoordinationError('DIR_FOREIGN', message, { path: dir })
 }

@@ -36,6 +36,8 @@ const maxRows = 25
 /** The changes of the peers are above the locks and jobs, so only the latest are shown. */
 const maxChanges = 5
 const maxUnreadable = 5
+/** Long enough for somebody who returns after a weekend. */
+const restartShownMs = 3 * 24 * 60 * 60 * 1_000
 /** The title of each list, its parameter in the address, and what it says while it is empty. */
 const lists = {
   locks: ['Leaders and locks', 'locks', 'No process has a lock or leads.'],
@@ -51,7 +53,8 @@ export function overviewPage(facts: OverviewFacts): Markup {
   const { overview, problem, events } = facts
   const filter = facts.query.get('find') ?? ''
   return html`
-    ${peerCards(facts.status)} ${filter === '' && changeSection(facts.status)}
+    ${restartNotice(facts)} ${peerCards(facts.status)}
+    ${filter === '' && changeSection(facts.status)}
     ${problem !== undefined && html`<p class="notice bad">The tree cannot be read: ${problem}</p>`}
     ${overview && treeSections(overview, facts)}
     ${
@@ -71,6 +74,13 @@ export function overviewPage(facts: OverviewFacts): Markup {
 /** Returns the list of what has happened. */
 export function eventSection(events: readonly RecentEvent[]): Markup {
   return section('Recent events', undefined, eventList(events))
+}
+
+/** Says what may have been lost at the last restart of the ensemble, if that is recent. */
+function restartNotice({ status: { lastRestart }, nowMs }: OverviewFacts): Content {
+  if (lastRestart === undefined || nowMs - lastRestart.atMs > restartShownMs) return undefined
+  const { atMs, message } = lastRestart
+  return html`<p class="notice bad">${moment(atMs)}: ${capitalized(message)}.</p>`
 }
 
 /** Returns why the members have changed, if the ensemble changes them by itself. */

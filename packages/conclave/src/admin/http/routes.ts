@@ -6,10 +6,15 @@
  * - After an error of a backup the connection breaks, so that no client takes a part for the whole.
  * - Zxids and session ids are strings: some readers of JSON round long numbers.
  */
+import type { IncomingMessage } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { CoordinationError, formatZxid } from '@conclave/core'
 import { adminCommands, isWritingCommand } from '@conclave/zookeeper'
+import { flagOption, type Bag } from '@conclave/runtime'
+import { addressOption } from '../../options/discovery-options.ts'
+import { minEpochOption } from '../../options/min-token.ts'
 import type { Status } from '../../peer/peer.ts'
+import type { Recover } from '../../peer/store-replacement.ts'
 import { json, jsonBody, text, type Answer, type RouteRequest } from './exchange.ts'
 
 /** Answers when the event loops of the application and of the peer run. Fails if the peer has stopped itself. */
@@ -103,6 +108,18 @@ export async function handOver({ peer, request }: RouteRequest): Promise<Answer>
 /** Changes the members. The body has the options of `peer.reconfigure()`. */
 export async function changeMembers({ peer, request }: RouteRequest): Promise<Answer> {
   return json(await peer.reconfigure(await jsonBody(request)))
+}
+
+/** Recovers the peer. The body has `minToken` and `force` as for `recover`, and further `addresses` to ask. */
+export async function recoverRunning(request: IncomingMessage, recover: Recover): Promise<Answer> {
+  const { minToken, force, addresses = [] } = (await jsonBody(request)) as Bag
+  return json(
+    await recover({
+      minEpoch: minEpochOption(minToken),
+      force: flagOption(force, 'force'),
+      addresses: [addresses].flat().map((one) => addressOption(one, 'addresses')),
+    }),
+  )
 }
 
 /** Answers a query of a process that shares the peer: see share/shared-inspection.ts. Zxids are numbers here. */

@@ -6,6 +6,8 @@ import { flagOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { inspected, readingsOf } from '../../peer/inspection.ts'
 import type { Peer } from '../../peer/peer.ts'
 import type { SharedPeer } from '../../peer/shared-peer.ts'
+import { recoveryPath } from '../../peer/socket-files.ts'
+import type { Recover } from '../../peer/store-replacement.ts'
 import {
   basePathOption,
   errorAnswer,
@@ -26,6 +28,7 @@ import {
   listCommands,
   live,
   ready,
+  recoverRunning,
   runCommand,
   sendBackup,
   showSessions,
@@ -70,9 +73,19 @@ const routes: ReadonlyMap<string, Route> = new Map<string, Route>([
   ['/v1/inquiry', { method: 'POST', isPrivileged: true, answer: answerSharer }],
 ])
 
-/** Returns the handler for the socket file `admin.address`, which only the user of the peer's process can reach. It may change things. */
-export function adminHandler(peer: Peer): HttpHandler {
-  return httpHandler(peer, { writable: true })
+/**
+ * Returns the handler for the socket file `admin.address`, which only the user of the peer's process can reach. It may change
+ * things. `recover` is given with discovery.
+ */
+export function adminHandler(peer: Peer, recover: Recover | undefined): HttpHandler {
+  const handler = httpHandler(peer, { writable: true })
+  return (request, response) => {
+    const isRecovery = request.url === recoveryPath && request.method === 'POST'
+    if (!isRecovery || recover === undefined) return handler(request, response)
+    void recoverRunning(request, recover)
+      .catch(errorAnswer)
+      .then((answer) => send(request, response, answer))
+  }
 }
 
 /**

@@ -8,7 +8,6 @@ import { adviceOnFullHeap } from '../../platform/heap-capacity.ts'
 import { warn } from '../../platform/warning.ts'
 import { startProgramThread } from '../../platform/program-thread.ts'
 import type { OpenOptions, ReplicaOptions, PeerOptions } from '../../options/options.ts'
-import type { Peer } from '../../peer/peer.ts'
 import { SharedPeerState } from '../messages/shared-state.ts'
 import { publishRelayed, wantedChannels } from '../messages/diagnostics-relay.ts'
 import { unpackError } from '../messages/packed-errors.ts'
@@ -23,7 +22,7 @@ export async function openInThread(
   given: OpenOptions | ReplicaOptions,
   options: PeerOptions,
   readyThread?: Worker,
-): Promise<Peer> {
+): Promise<ThreadPeer> {
   const worker = readyThread ?? (await startThread(options.id, 'peer'))
   const { port1: port, port2 } = new MessageChannel()
   const urgent = new MessageChannel()

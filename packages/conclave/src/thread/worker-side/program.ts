@@ -200,20 +200,23 @@ function relayEvents(
 /** Asks the application's thread for the lookups of discovery. */
 class LookupRelay {
   readonly #tell: (message: ToApplication) => void
+  #pending: Promise<readonly MemberAddress[]> | undefined
   #settle: (found: readonly MemberAddress[] | string) => void = () => undefined
 
   constructor(tell: (message: ToApplication) => void) {
     this.#tell = tell
   }
 
+  /** A caller that comes during a lookup gets the answer of that. */
   readonly lookUp = (): Promise<readonly MemberAddress[]> =>
-    new Promise((resolve, reject) => {
+    (this.#pending ??= new Promise((resolve, reject) => {
       this.#settle = (found) =>
         typeof found === 'string' ? reject(new Error(found)) : resolve(found)
       this.#tell({ type: 'discover' })
-    })
+    }))
 
   onDiscovered(found: readonly MemberAddress[] | string): void {
+    this.#pending = undefined
     this.#settle(found)
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Requests to the process that runs a shared peer, as HTTP on its socket file `admin.address`. That process uses them
+ * Requests to the process that runs a peer, as HTTP on its socket file `admin.address`. With `share`, that process uses them
  * too, so all processes get the same answers. While the peer moves, a request waits for it. A change is never sent twice.
  */
 import { once } from 'node:events'
@@ -9,8 +9,8 @@ import { join } from 'node:path'
 import { CoordinationError, messageOf, type ErrorCode, type Outcome } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import { onAbort, type Clock } from '@conclave/runtime'
-import { cancellationError, onCancelled, refuseAborted } from '../platform/cancellation.ts'
-import { adminSocket, connectToFile } from '../platform/socket-file.ts'
+import { cancellationError, onCancelled, refuseAborted } from '../../platform/cancellation.ts'
+import { adminSocket, connectToFile } from '../../platform/socket-file.ts'
 
 /** A request to a route of `httpHandler`. */
 export interface HostRequest {

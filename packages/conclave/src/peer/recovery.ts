@@ -1,0 +1,127 @@
+/**
+ * What the recovery of a stopped peer and that of a running one have in common: the questions to the other replicas, and the
+ * seed of the new ensemble. The storage package changes the directory.
+ */
+import type { Zxid } from '@conclave/core'
+import {
+  CoordinationError,
+  formatAddress,
+  isWildcard,
+  messageOf,
+  recoveryRefusal,
+  silentAnnouncement,
+  type Announcement,
+  type MemberAddress,
+  type Survivor,
+} from '@conclave/core/internal'
+import { Prober } from '@conclave/net'
+import { CorruptionError, seedStore, type RestartNote, type StoppedStore } from '@conclave/storage'
+import { systemClock } from '@conclave/runtime'
+import type { PeerOptions } from '../options/options.ts'
+import { newDirectoryId, systemEntropy } from '../platform/entropy.ts'
+
+/** The result of `recover`. */
+export interface Recovered {
+  /** The id of the new ensemble. */
+  readonly ensembleId: number
+  /** The id of the previous one, whose peers stop when they meet one of the new ensemble. */
+  readonly formerEnsembleId: number
+  /** The last write that the survivor had. Later ones that the previous ensemble has confirmed are lost. */
+  readonly lastZxid: Zxid
+  /** The number of sessions that were ended, with their ephemeral znodes and locks. */
+  readonly sessionCount: number
+  /** The addresses that did not answer, without that of the survivor. */
+  readonly silent: readonly string[]
+  /** The folder that has the previous files. Delete it when you no longer need them. */
+  readonly keptIn: string
+  /** True if the peer was running. It opens the new ensemble by itself. */
+  readonly wasRunning?: boolean
+}
+
+export interface Seeding {
+  readonly minEpoch: number
+  /** Returns the addresses that did not answer. Throws if the survivor must not be recovered. */
+  readonly check: (survivor: Survivor) => Promise<readonly string[]> | readonly string[]
+  readonly restart?: RestartNote
+}
+
+/** Makes the store the seed of a new ensemble, and closes it. Rejects like `recover`. */
+export async function seedFrom(store: StoppedStore, seeding: Seeding): Promise<Recovered> {
+  try {
+    const found = await store.readLog()
+    const former = store.configurationIn(found)
+    if (former === null) throw noData(store.path)
+    const { currentEpoch: epoch, tail } = found.state
+    const survivor = { configuration: former, id: store.peerIdIn(former), epoch, last: tail.last }
+    const silent = await seeding.check(survivor)
+    const state = await store.load(found)
+    const { ensembleId, keptIn } = await seedStore(store, state, {
+      former,
+      directoryId: newDirectoryId(systemEntropy),
+      minEpoch: seeding.minEpoch,
+      restart: seeding.restart,
+      clock: systemClock,
+    })
+    const lost = { lastZxid: tail.last, sessionCount: state.replica.sessions.size }
+    return { ensembleId, formerEnsembleId: former.ensembleId, ...lost, silent, keptIn }
+  } catch (error) {
+    throw corruptionError(store.path, error)
+  } finally {
+    await store.close()
+  }
+}
+
+/** Probes the discovered replicas and the previous members, and returns those that do not answer. Throws a refusal (F8). */
+export async function askOthers(
+  survivor: Survivor,
+  { dir, network }: Pick<PeerOptions, 'dir' | 'network'>,
+  lookup: Promise<readonly MemberAddress[]>,
+): Promise<readonly string[]> {
+  const discovered = await lookup.catch((error: unknown) => {
+    throw unknownState(dir, messageOf(error))
+  })
+  const others = survivor.configuration.members.filter(({ id }) => id !== survivor.id)
+  const known = [...discovered, ...others.flatMap(({ address }) => address ?? [])]
+  const addresses = new Map(known.map((one) => [formatAddress(one), one]))
+  const prober = new Prober({ tls: network?.tls ?? null, secret: network?.secret ?? '' })
+  const own = silentAnnouncement(newDirectoryId(systemEntropy))
+  const answers: [MemberAddress, Announcement][] = []
+  const silent: string[] = []
+  const probes = [...addresses].map(async ([name, address]) => {
+    const result = isWildcard(address.host) ? null : await prober.probe(address, own)
+    if (result !== null && 'announcement' in result) answers.push([address, result.announcement])
+    else if (result?.isRefused === true) return result.failure
+    else silent.push(name)
+    return null
+  })
+  const failure = (await Promise.all(probes)).find((one) => one !== null)
+  const refusal = recoveryRefusal(survivor, answers)
+  if (refusal !== null) throw notRecovered(dir, refusal)
+  if (failure !== undefined) throw unknownState(dir, failure)
+  const itself = survivor.configuration.members.find(({ id }) => id === survivor.id)?.address
+  return silent.filter((name) => itself === undefined || name !== formatAddress(itself)).sort()
+}
+
+export function notRecovered(dir: string, why: string): CoordinationError {
+  return new CoordinationError('CONFIG_MISMATCH', `${dir} is not recovered: ${why}`, { path: dir })
+}
+
+export function unknownState(dir: string, why: string): CoordinationError {
+  const message = `${dir} is not recovered, because a quorum may still run: ${why}. Pass the replicas' secret or certificates; or stop them, or use force`
+  return new CoordinationError('PEER_REFUSED', message, { path: dir })
+}
+
+export function noData(dir: string): CoordinationError {
+  const message = `${dir} has no data of an ensemble: recover the directory of a replica that has some`
+  return new CoordinationError('DIR_FOREIGN', message, { path: dir })
+}
+
+/** Returns a `CorruptionError` as `STORAGE_FAILED`, and any other error as it is. */
+export function corruptionError(path: string, error: unknown): unknown {
+  if (!(error instanceof CorruptionError)) return error
+  return new CoordinationError(
+    'STORAGE_FAILED',
+    `the data in ${path} is corrupt: ${error.message}. Use the directory of another peer, or a backup`,
+    { path, cause: error },
+  )
+}
