@@ -74,6 +74,10 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
     this.#onEnd = onEnd
   }
 
+  get isAwaited(): boolean {
+    return this.#takers.length > 0
+  }
+
   /** Holds back all changes until `begin()` brings those that come first. */
   hold(): void {
     this.#isHeld = true

@@ -15,6 +15,10 @@ export class RecordedWatch implements Watch {
     this.#onChange = onChange
   }
 
+  get isAwaited(): boolean | undefined {
+    return this.#watch.isAwaited
+  }
+
   async next(): Promise<Result> {
     // `null`, because there may never be another change, and that is no mistake of the test.
     const result = await this.#time.whileAwaited(null, this.#watch.next())

@@ -82,6 +82,8 @@ export type Change =
  * ends the watch.
  */
 export interface Watch extends AsyncIterableIterator<Change>, AsyncDisposable {
+  /** @internal True while a `next()` waits: every change that the session has received was taken. */
+  readonly isAwaited?: boolean | undefined
   /** Waits for the next change. */
   next(): Promise<IteratorResult<Change, undefined>>
   /** Ends the watch and drops the changes that were not taken. */

@@ -144,7 +144,7 @@ export class AppLocks {
       const ending = await attempt(this.#reconnecting.calls, task, () =>
         this.#ownWaits.hold(wanted, fn, held),
       )
-      await held.releaseAfterFunction()
+      await held.release()
       return { result: resultOf(ending) }
     })
   }

@@ -3,6 +3,7 @@ import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf, show, validatePath } from '@conclave/core/internal'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
 import { systemClock, type Clock } from '../support/clock.ts'
+import { caughtUp } from '../support/copies.ts'
 import { Deadline } from '../support/deadline.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { codeOf } from '../support/error-codes.ts'
@@ -66,7 +67,10 @@ export class Barrier {
     const waiter = new Waiter(this.#path, this.#size, this.#around, this.#id)
     await this.#sessions.during(name, call, async (signal) => {
       try {
-        await inSession(this.#sessions, signal, (session) => waiter.wait(session, signal))
+        await inSession(this.#sessions, signal, async (session) => {
+          await waiter.wait(session, signal)
+          await caughtUp(session, signal, session.certain())
+        })
       } catch (error) {
         const hasPassed = await this.#withdraw(waiter)
         if (hasPassed === true) return

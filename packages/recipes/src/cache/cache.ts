@@ -125,7 +125,7 @@ export class Cache implements AsyncDisposable {
     try {
       // A new session can be on a server that lags: the copy must not go back.
       await session.sync({ signal })
-      await view.follow(signal, (path) => {
+      await view.followAsCopy(signal, (path) => {
         this.#znodes = view.znodes
         this.#watchedIn = session
         for (const listener of this.#listeners) listener.onChange(path)

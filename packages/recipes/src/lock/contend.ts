@@ -173,7 +173,7 @@ export class LockSide {
     const supervisor = new Supervisor(queue.clock, safely('onError', this.#onError ?? warnOfError))
     const task = { name, kind: 'call', signal: held.ending, limits } as const
     const ending = await attempt(supervisor, task, () => fn(held))
-    await held.releaseAfterFunction()
+    await held.release()
     return resultOf(ending)
   }
 

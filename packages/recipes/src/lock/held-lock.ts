@@ -23,8 +23,6 @@ export class Holding implements HeldLock {
   readonly #ownership: Ownership
   #released: Promise<void> | undefined
   #onRelease: (() => void) | undefined
-  #isProofKnown = false
-  #hasHandedOver = false
 
   constructor(acquisition: Acquisition, node: LockNode, ownership: Ownership) {
     this.#acquisition = acquisition
@@ -41,10 +39,7 @@ export class Holding implements HeldLock {
   }
 
   get proof(): OwnershipProof {
-    const { proof } = this.#ownership
-    this.#isProofKnown = true
-    // The znode can outlast the hand-over for a moment, but never has this version.
-    return this.#hasHandedOver ? { path: proof.path, version: proof.version + 1 } : proof
+    return this.#ownership.proof
   }
 
   /** The same as `signal`. To abort it keeps the lock until `release`. */
@@ -90,19 +85,7 @@ export class Holding implements HeldLock {
   readonly release = (): Promise<void> => {
     this.#released ??= this.#release()
     return this.#released
-  }
-
-  /**
-   * Releases the lock after its function has settled, and hands it over (succession.ts). Not if the signal has aborted: then
-   * the function may have been abandoned. Nor if the proof is known: a guarded write can be on its way in any session.
-   */
-  releaseAfterFunction(): Promise<void> {
-    if (!this.#ownership.hasEnded && !this.#isProofKnown) {
-      this.#hasHandedOver = true
-      this.#node.handOver()
-    }
-    return this.release()
-  }
+  };
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.release()

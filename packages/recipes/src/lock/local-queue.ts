@@ -2,13 +2,12 @@
  * What the contenders of one session share about a queue. Of those that wait, only the first reads and watches it: the
  * others cannot have their turn before that one. So many waiters in a process cost no more each than a few.
  *
- * Apart from `succession`, nothing here decides who is an owner. It only saves requests.
+ * Nothing here decides who is an owner. It only saves requests.
  */
 import type { Session } from '@conclave/core'
 import { TransientMap } from '@conclave/core/internal'
 import { Listing } from './listing.ts'
 import type { Contender, ContenderQueue, QueuedName } from './queue.ts'
-import { Succession } from './succession.ts'
 
 /** Number of queues without a contender of the session of which it remembers that their znode was there. */
 const maxRemembered = 1_024
@@ -38,7 +37,6 @@ export class LocalQueue {
   listing: Listing | undefined
   /** Set while the contenders are being listed. Never rejects. */
   listed: Promise<void> | undefined
-  readonly succession = new Succession()
   readonly #queues: SessionQueues
   readonly #key: string
   #count = 0

@@ -3,12 +3,14 @@
  *
  * - Only the deletion of one znode before it wakes it, so a release wakes one contender, not all of them.
  * - Its own znode is compared by czxid and session, never by name alone.
+ * - An owner begins only after its session has seen the release of the one before, and so every write before that.
  * - A node whose request is cancelled never stays in the queue: the deletion is repeated until it
  *   is done or the session ends.
  */
 import { CoordinationError, type Stat } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { orAborted, type Abortable } from '../support/abort-signals.ts'
+import { caughtUp } from '../support/copies.ts'
 import { Deadline } from '../support/deadline.ts'
 import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
 import { certainty, endWatch, Ownership } from '../support/ownership.ts'
@@ -19,7 +21,6 @@ import type { ContenderKind } from './layout.ts'
 import type { Listing } from './listing.ts'
 import { LocalQueue } from './local-queue.ts'
 import type { ContenderQueue, QueuedName } from './queue.ts'
-import { inherit, Predecessor, type Ahead } from './succession.ts'
 
 /**
  * How long a caller that has cancelled waits for the deletion of its znode. After that it goes on
@@ -49,7 +50,6 @@ interface Look {
 
 export class LockNode {
   readonly queue: ContenderQueue
-  readonly #kind: ContenderKind
   readonly #local: LocalQueue
   readonly #entered: Promise<Entered>
   /** Set while the ownership can begin without a look at the queue: `certain()` from before the znode's creation. */
@@ -59,14 +59,10 @@ export class LockNode {
   #leaving: Promise<void> | undefined
   /** True once it is in a queue that it has not created. */
   #hasWaited = false
-  /** For the next contender of the session, if this one wants to be alone. */
-  #predecessor: Predecessor | undefined
-  #handsOver = false
 
   /** Enters the queue. The methods wait until the znode exists. End with `leave` or `cancel`. */
   constructor(queue: ContenderQueue, kind: ContenderKind) {
     this.queue = queue
-    this.#kind = kind
     this.#local = LocalQueue.of(queue)
     this.#local.hold()
     this.#certainSinceEntry = queue.session.certain()
@@ -86,39 +82,12 @@ export class LockNode {
     const entered = await orAborted(this.#entered, signal)
     const certain = this.#certainSinceEntry
     this.#certainSinceEntry = undefined
-    const ahead = this.#succeed(entered)
-    let ownership: Ownership | 'busy' | 'gone'
+    if (entered.isFirst && certain !== undefined) await this.#catchUp(certain, signal)
     if (entered.isFirst && certain?.aborted === false) {
-      ownership = new Ownership(certain, entered.path, entered.stat)
+      const ownership = new Ownership(certain, entered.path, entered.stat)
       void ownership.endWhenDeleted(this.queue.session, this.queue.path)
-    } else ownership = await this.#queueUp(entered, ahead, acquisition, signal, onEntered)
-    const onEnd = (): void => {
-      if (!this.#handsOver) this.#predecessor?.end(false)
+      return ownership
     }
-    if (typeof ownership === 'string') onEnd()
-    else ownership.ending.onRelease(onEnd)
-    return ownership
-  }
-
-  /** Lets the next contender start as soon as `leave` has sent the deletion, if it is of this session. */
-  handOver(): void {
-    this.#handsOver = true
-  }
-
-  /** Returns the contenders of the session that are directly before this one, if it may inherit the lock from them. */
-  #succeed({ path }: Entered): Ahead | undefined {
-    if (this.#kind !== 'lock' || this.#predecessor !== undefined) return undefined
-    this.#predecessor = new Predecessor(path)
-    return this.#local.succession.add(this.queue.layout, this.#predecessor)
-  }
-
-  async #queueUp(
-    entered: Entered,
-    ahead: Ahead | undefined,
-    acquisition: Acquisition,
-    signal: Abortable,
-    onEntered: (() => Promise<void>) | undefined,
-  ): Promise<Ownership | 'busy' | 'gone'> {
     this.#hasWaited = true
     // Before `onEntered`, whose reads can overtake each other: a contender that lines up late lists the queue by itself.
     const place = acquisition.waits ? this.#local.lineUp(entered.stat.czxid) : undefined
@@ -126,8 +95,6 @@ export class LockNode {
       if (onEntered !== undefined && !entered.isFirst) await orAborted(onEntered(), signal)
       if (place === undefined)
         return await this.#await(entered, acquisition, signal, () => undefined)
-      const inherited = ahead && (await inherit(this.queue, entered, ahead, signal))
-      if (inherited !== undefined) return inherited
       await orAborted(place.reached, signal)
       while (this.#local.listed !== undefined) await orAborted(this.#local.listed, signal)
       return await this.#await(entered, acquisition, signal, place.pass)
@@ -176,7 +143,9 @@ export class LockNode {
           pass()
           await this.#mark(path)
           latest = look()
-        } else if (!latest.certain.aborted) {
+        } else {
+          await this.#catchUp(certain, signal)
+          if (certain.aborted) continue
           ownership = new Ownership(certain, path, stat)
           void ownership.endWhenDeleted(session, this.queue.path, ownWatch)
           return ownership
@@ -186,6 +155,11 @@ export class LockNode {
       blocked.end()
       if (ownership === undefined) endWatch(ownWatch)
     }
+  }
+
+  /** Lets the values and caches of the session take in what the previous owner has written. */
+  #catchUp(certain: AbortSignal, signal: Abortable): Promise<void> | undefined {
+    return caughtUp(this.queue.session, certain, signal)?.then(() => signal.throwIfAborted())
   }
 
   /** Reads what decides about the turn of the contender at `path`. */
@@ -251,9 +225,7 @@ export class LockNode {
   async #leave(): Promise<void> {
     try {
       const entered = await this.#entered.catch(() => undefined)
-      const leaving = entered && leave(this.queue, this.#local, entered)
-      this.#predecessor?.end(this.#handsOver)
-      await leaving
+      if (entered !== undefined) await leave(this.queue, this.#local, entered)
     } finally {
       this.#local.release()
     }

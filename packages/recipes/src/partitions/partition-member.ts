@@ -242,14 +242,14 @@ export class PartitionMember {
     this.#note(taken)
     // What was taken in vain is given back, or taken again, by the next step.
     if (this.#isLeaving || certain.aborted) return
-    const { work, supervisor, nameOf, clock } = this.#options
+    const { session, work, supervisor, nameOf, clock } = this.#options
     for (const { partition, path, znode } of taken) {
       const beganMs = clock.now()
       const name = nameOf(partition)
       const run = new PartitionRun(
         certain,
         { path, stat: znode.stat },
-        { supervisor, name },
+        { session, supervisor, name },
         (owner) => work(partition, owner),
       )
       this.#runs.set(partition, run)

@@ -1,6 +1,7 @@
 /** The function of one partition, while this member has it. */
 import { CoordinationError, type Session, type Stat } from '@conclave/core'
 import { attempt } from '../support/attempt.ts'
+import { caughtUp } from '../support/copies.ts'
 import type { Owner } from '../support/owner.ts'
 import { Ownership } from '../support/ownership.ts'
 import type { Supervisor } from '../support/supervisor.ts'
@@ -43,6 +44,13 @@ export interface RunResult {
   readonly failure: { readonly error: unknown } | undefined
 }
 
+/** Where a function runs. `name` is for reports, such as `partition 7 of orders`. */
+interface RunContext {
+  readonly session: Session
+  readonly supervisor: Supervisor
+  readonly name: string
+}
+
 /** One run of the function. */
 export class PartitionRun {
   /** Resolves when the function has ended. Never rejects. */
@@ -53,12 +61,12 @@ export class PartitionRun {
   constructor(
     certain: ReturnType<Session['certain']>,
     { path, stat }: OwnerZnode,
-    { supervisor, name }: { readonly supervisor: Supervisor; readonly name: string },
+    context: RunContext,
     work: (owner: Owner) => Promise<void>,
   ) {
     // The znode stays from owner to owner, so its last set is the grant, not its creation.
     this.#ownership = new Ownership(certain, path, { ...stat, czxid: stat.mzxid })
-    this.ended = this.#run(supervisor, name, work)
+    this.ended = this.#run(context, work)
   }
 
   /** Aborts the signal of the function. */
@@ -67,11 +75,12 @@ export class PartitionRun {
   }
 
   async #run(
-    supervisor: Supervisor,
-    name: string,
+    { session, supervisor, name }: RunContext,
     work: (owner: Owner) => Promise<void>,
   ): Promise<RunResult> {
     const { signal, token, proof, ending } = this.#ownership
+    await caughtUp(session, ending)
+    if (ending.aborted) return { isEarly: false, failure: undefined }
     const task = { name, kind: 'lasting', signal: ending } as const
     const ended = await attempt(supervisor, task, () => work({ signal, token, proof }))
     this.stop('the function of this partition has ended')

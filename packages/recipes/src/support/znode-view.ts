@@ -9,12 +9,14 @@ import {
   type ReadOptions,
   type ReadResult,
   type Session,
+  type Watch,
 } from '@conclave/core'
 import { whenAborted } from './abort-signals.ts'
+import { keepCurrent, type Copy } from './copies.ts'
 import { codeOf, isEnding } from './error-codes.ts'
 
 /** Follows a znode, its children or its subtree in one session. */
-export class ZnodeView {
+export class ZnodeView implements Copy {
   readonly #session: Session
   readonly #path: string
   readonly #depth: Depth
@@ -24,6 +26,10 @@ export class ZnodeView {
   #readAt = 0
   /** The znodes that came from `note`. */
   readonly #noted = new WeakSet<ReadResult>()
+  /** The watch whose changes it takes in; `undefined` while it reads everything instead. */
+  #following: Watch | undefined
+  /** Wakes the callers of `caughtUp`. */
+  readonly #waiters: (() => void)[] = []
 
   constructor(session: Session, path: string, depth: Depth) {
     this.#session = session
@@ -49,13 +55,14 @@ export class ZnodeView {
     // The watch comes first, so that no change is between the reading and the watch.
     const changes = this.#session.watch(this.#path, { depth: this.#depth, signal })
     try {
-      await this.read({ signal })
-      onChange()
-      for await (const change of changes) {
-        if (change.type === 'gap') {
-          await this.read({ signal })
-          onChange()
-        } else if (this.#apply(change)) onChange(change.path)
+      await this.#readAll(changes, signal, onChange)
+      for (;;) {
+        const next = changes.next()
+        if (!this.#lags()) wake(this.#waiters.splice(0))
+        const { done, value: change } = await next
+        if (done === true) break
+        if (change.type === 'gap') await this.#readAll(changes, signal, onChange)
+        else if (this.#apply(change)) onChange(change.path)
       }
     } catch (error) {
       // Its error can arrive before the session says that it is over. A caller looks at the session first.
@@ -69,6 +76,21 @@ export class ZnodeView {
     this.#session.alive.throwIfAborted()
     const message = `following ${this.#path} failed: the session is closed`
     throw new CoordinationError('SESSION_CLOSED', message, { path: this.#path })
+  }
+
+  /** The same as `follow`, for a copy that the application reads: new owners in the session wait until it is current. */
+  async followAsCopy(signal: AbortSignal, onChange: (path?: string) => void): Promise<void> {
+    const forget = keepCurrent(this.#session, this)
+    try {
+      await this.follow(signal, onChange)
+    } finally {
+      forget()
+      wake(this.#waiters.splice(0))
+    }
+  }
+
+  caughtUp(): Promise<void> | undefined {
+    return this.#lags() ? new Promise((resolve) => this.#waiters.push(resolve)) : undefined
   }
 
   /** Notes a write of this session, which the watch may report later. */
@@ -103,6 +125,20 @@ export class ZnodeView {
     this.#hasRead = true
   }
 
+  #lags(): boolean {
+    return this.#following === undefined || this.#following.isAwaited === false
+  }
+
+  async #readAll(changes: Watch, signal: AbortSignal, onChange: () => void): Promise<void> {
+    // The reading has all that these wait for. Otherwise one gap after the other could keep them waiting.
+    const earlierCount = this.#waiters.length
+    this.#following = undefined
+    await this.read({ signal })
+    this.#following = changes
+    onChange()
+    wake(this.#waiters.splice(0, earlierCount))
+  }
+
   /** Returns false if the view has the change already. */
   #apply(change: Exclude<Change, { readonly type: 'gap' }>): boolean {
     const { path, zxid } = change
@@ -114,4 +150,8 @@ export class ZnodeView {
     this.#znodes.set(path, { data: change.data, stat: change.stat })
     return true
   }
+}
+
+function wake(waiters: readonly (() => void)[]): void {
+  for (const waiter of waiters) waiter()
 }

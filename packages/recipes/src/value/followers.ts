@@ -46,7 +46,7 @@ class Follower {
     this.#onStopped = onStopped
     this.#work = sessions.eachSession(`value ${path}`, (session, signal) => {
       const view = new ZnodeView(session, path, 'node')
-      return view.follow(signal, () => {
+      return view.followAsCopy(signal, () => {
         for (const listener of this.#alive()) listener(view.znodes.get(path))
       })
     })

@@ -1,10 +1,7 @@
-/** Mutants of the shortcuts that make locks fast: early commits, hand-overs within a session, watches between writes. */
+/** Mutants of the shortcuts that make locks fast: early commits, and watches between writes. */
 import { failing, swarm, type Edit, type Mutant } from '../mutant.ts'
 
 const broadcast = 'packages/core/src/zab/broadcast.ts'
-const succession = 'packages/recipes/src/lock/succession.ts'
-const heldLock = 'packages/recipes/src/lock/held-lock.ts'
-const handOverTests = 'packages/recipes/test/hand-over.test.ts'
 
 function mutant(
   id: string,
@@ -59,37 +56,26 @@ export const shortcutMutants: readonly Mutant[] = [
   ),
   mutant(
     'X354',
-    'a lock is handed over within a session, past a contender of another one',
+    'a new owner begins before its values and caches have taken in their queued changes',
     {
-      file: succession,
-      from: 'second.sequence === first.sequence + 1',
-      to: 'second.sequence > first.sequence',
+      file: 'packages/recipes/src/support/znode-view.ts',
+      from: ' || this.#following.isAwaited === false',
+      to: '',
     },
-    failing('test/simulated/recipes/seeds.test.ts', 'lock keeps its invariant'),
+    failing('test/simulated/recipes/seeds.test.ts', 'visibility keeps its invariant'),
   ),
   mutant(
     'X355',
-    'a contender inherits from one that has left a former queue',
-    { file: succession, from: ' last.hasEnded ||', to: '' },
-    failing(handOverTests, 'nobody inherits from one that has left before'),
-  ),
-  mutant(
-    'X356',
-    'a waiter whose znode was deleted inherits the lock',
-    { file: succession, from: ' && !ownership.ending.aborted', to: '' },
-    failing(handOverTests, 'a waiter whose znode was deleted inherits nothing'),
-  ),
-  mutant(
-    'X357',
-    'an owner hands over although a guarded write can be on its way',
-    { file: heldLock, from: ' && !this.#isProofKnown', to: '' },
-    failing(handOverTests, 'an owner whose proof is known does not hand over'),
-  ),
-  mutant(
-    'X358',
-    'the guard of an owner that has handed over holds as long as its znode',
-    { file: heldLock, from: 'proof.version + 1', to: 'proof.version' },
-    failing(handOverTests, 'the guard of an owner that has handed over fails'),
+    'a new owner begins while a value is being read again',
+    {
+      file: 'packages/recipes/src/support/znode-view.ts',
+      from: 'this.#following === undefined || this.#following.isAwaited',
+      to: 'this.#following?.isAwaited',
+    },
+    failing(
+      'packages/recipes/test/next-owner.test.ts',
+      'begins only when the values of its new session',
+    ),
   ),
   mutant(
     'X359',

@@ -18,6 +18,7 @@ import {
   type FollowingSignal,
 } from '../../support/abort-signals.ts'
 import { attempt } from '../../support/attempt.ts'
+import { caughtUp } from '../../support/copies.ts'
 import { Deadline } from '../../support/deadline.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import type { BeginWait, Holder } from '../../support/long-waits.ts'
@@ -117,7 +118,10 @@ export class OnceRun<T> {
       try {
         for (;;) {
           const outcome = (await this.#store(znode)) ?? (await this.#turn(session, znode))
-          if (outcome !== undefined) return outcome
+          if (outcome === undefined) continue
+          // The caller continues with what the function has written, through any process.
+          await caughtUp(session, this.#cancelled, session.certain())
+          return outcome
         }
       } catch (error) {
         if (session.state !== 'connected') this.#holder = undefined

@@ -12,6 +12,7 @@ import type { ReadOptions, Session, Stat, Transaction, Watch } from '@conclave/c
 import { childPath } from '@conclave/core/internal'
 import { Backoff } from '../../support/backoff.ts'
 import type { Clock } from '../../support/clock.ts'
+import { caughtUp } from '../../support/copies.ts'
 import type { Entropy } from '../../support/entropy.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import { Ownership } from '../../support/ownership.ts'
@@ -136,6 +137,7 @@ export class RunZnode {
     if (child === undefined) return undefined
     const ownership = new Ownership(certain, this.#childPath(name), child.stat)
     void ownership.endWhenDeleted(this.#session, this.path)
+    await caughtUp(this.#session, ownership.ending)
     return { ownership, name, stored, leaderMs: child.stat.ctime, version: child.version }
   }
 

@@ -1,0 +1,59 @@
+/** A new owner sees all that was acknowledged before its predecessor's release. The workload `visibility` adds faults. */
+import { join, type App } from 'conclave/recipes'
+import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { expect, test } from 'vitest'
+
+function replicasOf(group: TestEnsemble): Promise<[App, App]> {
+  const appAt = (id: number): Promise<App> => join(group.peer(id), '/shop', { clock: group.clock })
+  return Promise.all([appAt(1), appAt(2)])
+}
+
+test('callers of one process lose no update that they write through another', async () => {
+  await using group = await ensemble()
+  const [front, back] = await replicasOf(group)
+  const seen = await front.value('sold', { initial: 0 })
+  const stored = await back.value('sold', { initial: 0 })
+  const sell = (next = seen.current + 1): Promise<number> => stored.update(() => next)
+  await Promise.all(Array.from({ length: 20 }, () => front.lock('sold', () => sell())))
+
+  expect(stored.current).toBe(20)
+})
+
+type Own = (app: App, fn: () => void) => unknown
+
+test.each<[string, Own]>([
+  ['a free lock', (app, fn) => app.lock('a', fn)],
+  ['a handle', (app, fn) => app.acquire('a').then((held) => (fn(), held.release()))],
+  ['a permit', (app, fn) => app.semaphore('a', 2, fn)],
+  ['once', (app, fn) => app.once('a', fn)],
+  ['a leadership', (app, fn) => app.lead('a', fn)],
+  ['a partition', (app, fn) => app.partitions('a', { count: 1 }, async () => fn())],
+  ['a run', (app, fn) => app.schedule('a', { everyMs: 1_000 }, fn)],
+  ['a barrier', (app, fn) => app.barrier('a', 1).then(fn)],
+])('%s begins only when the values of its new session are read', async (_, own) => {
+  await using group = await ensemble({ peers: 1 })
+  const { clock } = group
+  let delayMs = 0
+  const open = async () => {
+    const session = await group.peer(1).session()
+    const scan = session.scan.bind(session)
+    // The reading of the value takes longer than the grant.
+    session.scan = ((path, options) =>
+      (async function* () {
+        if (path.includes('values')) await clock.sleep(delayMs)
+        yield* scan(path, options)
+      })()) as typeof scan
+    return session
+  }
+  const app = await join(open, '/shop', { clock, onError: () => undefined })
+  const value = await app.value('sold', { initial: 0 })
+  const other = await join(group.peer(1), '/shop', { clock })
+  delayMs = 2_000
+  await group.expireSession(await app.session())
+  await (await other.value('sold', { initial: 0 })).update(() => 1)
+  let seen: number | undefined
+  own(app, () => void (seen ??= value.current))
+  await group.until(() => seen !== undefined)
+
+  expect(seen).toBe(1)
+})
