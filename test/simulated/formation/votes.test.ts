@@ -124,6 +124,35 @@ describe('departures', () => {
     },
   )
 
+  test.each([0, 3_000, 20_000])(
+    'with static records, each of three that close %i ms apart goes within 10 s',
+    async (paceMs) => {
+      const world = newWorld()
+      world.dns = () => [1, 2, 3]
+      await world.addMany(3)
+      await world.settle()
+
+      for (const replica of world.running) {
+        expect(await timeOf(world, world.close(replica))).toBeLessThan(10_000)
+        await world.advance(paceMs)
+      }
+    },
+  )
+
+  test('F11: with static records, the last voter hands over to a replica that starts at a former address', async () => {
+    const world = newWorld()
+    world.dns = () => [1, 2, 3]
+    const [first, second, last] = (await world.addMany(3)) as [Replica, Replica, Replica]
+    await world.settle()
+    for (const replica of [first, second]) await retire(world, [replica])
+    await world.advance(3_000)
+
+    await Promise.all([retire(world, [last]), world.sleep(5_000).then(() => world.add({}, 1))])
+
+    await world.settle()
+    expect(world.oracle.ensembles.size).toBe(1)
+  })
+
   test('after a staggered stop, the replicas start again in any order, and wait for the last voter', async () => {
     const world = await settled(3)
     const [first, second, last] = world.running as [Replica, Replica, Replica]

@@ -56,6 +56,8 @@ export class DiscoveredPeers {
   lookupEndedMs = -Infinity
   /** The number of lookups that were answered. */
   answerCount = 0
+  /** True if all of them had the same addresses. */
+  isUnchanged = true
   /** Why the last lookup has failed, or `null`. */
   failure: string | null = null
   readonly #outbox: Outbox
@@ -147,6 +149,9 @@ export class DiscoveredPeers {
 
   onDiscovered(addresses: readonly MemberAddress[], nowMs: number): void {
     this.#isLookingUp = false
+    const isSame =
+      addresses.length === this.listed.length && addresses.every((one) => this.isDiscovered(one))
+    this.isUnchanged &&= isSame || this.answerCount === 0
     this.listed = addresses
     this.discoveredMs = nowMs
     this.lookupEndedMs = nowMs

@@ -54,7 +54,7 @@ export interface Situation {
   readonly voterCount: number
   /** Whether departures may lower their number. */
   readonly shrink: boolean
-  /** Whether a replica that is no member yet is on its way. `unknown` until discovery has answered afresh. */
+  /** Whether a replica that is no member yet is on its way. `unknown` is worth a wait, but no overtime. */
   readonly successor: 'coming' | 'unknown' | 'none'
   /** Time since this leader has last moved a vote to another zone. */
   readonly sinceSpreadMs: number

@@ -224,8 +224,12 @@ export class Reconciler {
         (one) => sameAddress(one.address, address) || one.directoryId === directoryId,
       )
     }
-    if (hasAnswered || (!isListFixed && discovered.recent.some(isStarting))) return 'coming'
-    return isFresh ? 'none' : 'unknown'
+    const starting = isListFixed ? [] : discovered.recent.filter(isStarting)
+    // Static records list a replica that has gone for ever. Its successor at the same address would look the same.
+    const mayBeStatic = (address: MemberAddress): boolean =>
+      discovered.isUnchanged && discovered.contactAt(address)?.directoryId !== undefined
+    if (hasAnswered || !starting.every(mayBeStatic)) return 'coming'
+    return isFresh && starting.length === 0 ? 'none' : 'unknown'
   }
 
   /** Returns the listed members, bound to their directories; `null` until each of them can read that (F7). */

@@ -257,8 +257,8 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/reconciler.ts`,
-        from: '(!isListFixed && discovered.recent.some(isStarting))',
-        to: '(isListFixed && discovered.recent.some(isStarting))',
+        from: 'isListFixed ? [] : discovered',
+        to: '!isListFixed ? [] : discovered',
       },
     ],
     found: failing(votes, 'old replicas stop every'),
@@ -271,7 +271,7 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/reconciler.ts`,
-        from: "return isFresh ? 'none' : 'unknown'",
+        from: "return isFresh && starting.length === 0 ? 'none' : 'unknown'",
         to: "return 'none'",
       },
     ],
