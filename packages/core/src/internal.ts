@@ -63,7 +63,7 @@ export {
   type Sighting,
 } from './step/announcement.ts'
 export { defaultVoterCount } from './formation/policy.ts'
-export { defaultCloseMs, defaultOvertimeMs } from './formation/departure.ts'
+export { defaultCloseMs, defaultOvertimeMs } from './formation/timing.ts'
 export type { FormationView } from './formation/formation.ts'
 export {
   maxSuperseded,

@@ -9,9 +9,7 @@ import type { Announcement } from '../step/announcement.ts'
 import type { Gap, SearchObstacle } from './obstacle.ts'
 import { oddUpTo, placed, takeFromEmptiestZone } from './policy.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
-
-/** A probe that began earlier says nothing about the present. */
-const freshProbeMs = 4_000
+import { freshProbeMs } from './timing.ts'
 
 /** A peer that has answered at a discovered address. */
 export type Answer = Announcement & { readonly address: MemberAddress }

@@ -9,18 +9,7 @@
 import { memberWith, type Configuration, type Member } from '../ensemble/configuration.ts'
 import { quorumOf } from '../ensemble/quorum.ts'
 import type { Announcement } from '../step/announcement.ts'
-
-/** The time of `close()`, unless its caller gives another. A voter may have to wait until its successor has caught up. */
-export const defaultCloseMs = 10_000
-
-/** With it the last voters go after 25 s, within the 30 s that Kubernetes gives a pod by default. */
-export const defaultOvertimeMs = 17_000
-
-/** The time that is left to a voter in overtime once a successor votes: it must still give its own vote away. */
-const afterSuccessorMs = 4_000
-
-/** The last fifth of that time, but at most this much, is for handing over the leadership. The one before is for haste. */
-const maxReserveMs = 2_000
+import { afterSuccessorMs, defaultCloseMs, maxReserveMs } from './timing.ts'
 
 /**
  * How a member goes. `released`: the others have a quorum without it. `last`: it keeps its vote, and so do too many others

@@ -15,6 +15,7 @@ import {
   type ProbeResult,
   type Sighting,
 } from '../step/announcement.ts'
+import { listingMs, rememberMs, sightingMs, slowLookupMs } from './timing.ts'
 
 /** An announcement, with the address at which its sender is reached. */
 export interface Heard extends Announcement {
@@ -38,15 +39,6 @@ export interface Contact {
   /** The last directory that has answered here. */
   directoryId: DirectoryId | undefined
 }
-
-/** An announcement is forgotten after this time. It is longer than two pauses between probes. */
-const rememberMs = 12_000
-/** An answer of discovery may be a sample, so what it has listed counts this long. */
-const listingMs = 10_000
-/** A lookup and a probe that are further apart may concern different replicas at one address. */
-const togetherMs = 1_000
-/** The status reports a lookup that takes longer. Its answer still counts. */
-const slowLookupMs = 5_000
 
 export class DiscoveredPeers {
   /** The last addresses that discovery has returned. They stay while it fails. */
@@ -140,7 +132,7 @@ export class DiscoveredPeers {
   /** Begins a probe, unless one of this address is running or has begun within `everyMs`. */
   probe(address: MemberAddress, nowMs: number, everyMs: number): void {
     const contact = this.#contactFor(address)
-    const followsLookup = contact.listedMs - contact.askedMs > Math.min(everyMs, togetherMs)
+    const followsLookup = contact.listedMs - contact.askedMs > Math.min(everyMs, sightingMs)
     if (contact.isAsked || (nowMs - contact.askedMs < everyMs && !followsLookup)) return
     contact.isAsked = true
     contact.askedMs = nowMs
@@ -238,7 +230,7 @@ export class DiscoveredPeers {
 
   #noteSighting({ address, listedMs, last }: Contact): void {
     if (last === null || 'failure' in last.result) return
-    if (Math.abs(listedMs - last.askedMs) > togetherMs) return
+    if (Math.abs(listedMs - last.askedMs) > sightingMs) return
     const { directoryId } = last.result.announcement
     // The latest is last.
     this.#sightings.delete(directoryId)

@@ -13,6 +13,7 @@
  *   readiness.ts         why a peer that has chosen its ensemble is not ready
  *   reconciler.ts        the leader proposes what policy.ts plans
  *   departure.ts         when a closing member may go
+ *   timing.ts            every time that these use
  *
  * A peer's number is that of its directory in the committed configuration. Invariants F1 to F13: docs/internals/PROTOCOL.md.
  */
@@ -52,6 +53,7 @@ import { joiningObstacle, leaderObstacle } from './readiness.ts'
 import { DiscoveredPeers, type Heard } from './discovered-peers.ts'
 import { bootstrapCause, Search } from './search.ts'
 import { Reconciler } from './reconciler.ts'
+import { decideMs } from './timing.ts'
 
 export interface FormationParts {
   readonly state: ZabState
@@ -87,8 +89,6 @@ type Phase =
   | { readonly type: 'leaving'; readonly departure: Departure; readonly hasJoined: boolean }
   | { readonly type: 'left' | 'failed'; readonly hasJoined: boolean }
 
-/** Time between two rounds of decisions, unless something happens. */
-const decideMs = 100
 const maxChanges = 20
 
 export class Formation {

@@ -8,12 +8,7 @@ import {
 import type { FormationEffect } from '../step/effects.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
-
-/** Time between two probes of an address: while something is asked of that peer, during a search or a doubt, and otherwise. */
-const probeMs = { urgent: 100, searching: 500, slowestSearch: 3_000, settled: 5_000 }
-/** A search slows down by this for each replica, so that many that start together do not spend all time on probes. */
-const searchMsPerReplica = 50
-const lookupMs = { searching: 1_000, settled: 5_000 }
+import { lookupMs, probeMs, searchMsPerReplica } from './timing.ts'
 
 /**
  * What the last probe of a member's address has shown. `vacant`: nothing listens there, or another directory does.

@@ -16,6 +16,7 @@ import {
 } from '../ensemble/configuration.ts'
 import type { DirectoryId, PeerId } from '../ids.ts'
 import type { Reach } from './neighbours.ts'
+import { awaitedMs, deadMs, fullStopMs, patienceMs } from './timing.ts'
 
 export const defaultVoterCount = 3
 
@@ -63,14 +64,11 @@ export interface Situation {
   readonly maxId: PeerId
 }
 
-/** A voter that leaves waits for a member that has been silent for less than this. */
-const awaitedMs = 2_000
-/** A voter whose address is vacant is dead after this time. Within it, another process that shares it usually takes over. */
-const deadMs = 1_000
-/** Replicas that begin to close within this time of each other are a full stop, and no reason to shrink. */
-const togetherMs = 1_000
-/** A vote moves to another zone only when the observer has been synced this long, and as long after the last such move. */
-const patienceMs = 60_000
+/**
+ * The rows of the table "Leaving" in docs/discovery.md. `a-minority` is no quorum, or would tolerate more failures alone.
+ * Without `shrink`, voters that are no quorum count as nobody.
+ */
+type WhoStays = 'a-quorum' | 'a-minority' | 'a-successor' | 'perhaps-a-successor' | 'nobody'
 
 export interface Planned {
   readonly configuration: Configuration
@@ -190,29 +188,22 @@ class Plan {
 
   /** Lets the voters go that leave and have no successor, or makes them wait. Shrinks if fewer voters tolerate more. */
   releaseVoters(): void {
-    const { conditionOf, shrink, successor } = this.#situation
-    const voters = this.#voters
-    const present = voters.filter(({ hasLeft }) => hasLeft === undefined)
+    const { conditionOf } = this.#situation
+    const present = this.#voters.filter(({ hasLeft }) => hasLeft === undefined)
     const departures = present.flatMap((voter) => conditionOf(voter).leaving ?? [])
     const isPressed = departures.some((one) => one.isPressed)
     if (departures.length === 0 || (this.#awaitsObserver && !isPressed)) return
     const others = present.filter((voter) => conditionOf(voter).leaving === null)
     const staying = others.filter((voter) => conditionOf(voter).syncedMs !== null)
-    // How many more of them may fail; below 0 they are no quorum.
-    const margin = staying.length - Math.floor(voters.length / 2) - 1
-    if (shrink && staying.length > 0 && margin < (oddUpTo(staying.length) - 1) / 2) {
-      const isStaggered = departures.every(({ forMs }) => forMs >= togetherMs)
+    const whoStays = this.#whoStays(staying, others)
+    if (whoStays === 'a-minority') {
+      const isStaggered = departures.every(({ forMs }) => forMs >= fullStopMs)
       if (isStaggered || isPressed) this.#shrinkTo(staying)
       return
     }
-    if (margin < 0) {
-      const isComing =
-        successor === 'coming' ||
-        this.#awaitsObserver ||
-        others.some((voter) => !staying.includes(voter) && this.#isAwaited(voter))
-      // The last voters wait to their end: to be marked as left would gain them nothing.
-      if (isPressed ? isComing && staying.length === 0 : isComing || successor === 'unknown') return
-    }
+    // The last voters wait to their end: to be marked as left would gain them nothing.
+    if (whoStays === 'a-successor' && (!isPressed || staying.length === 0)) return
+    if (whoStays === 'perhaps-a-successor' && !isPressed) return
     for (const voter of present.filter((one) => !others.includes(one))) {
       const cause = `voter ${String(voter.id)} has left without a successor`
       this.#set({ ...voter, hasLeft: true }, cause)
@@ -251,6 +242,19 @@ class Plan {
       proven,
     )
     return true
+  }
+
+  /** `others` are the voters that do not leave, and `staying` the synced ones among them. */
+  #whoStays(staying: readonly Member[], others: readonly Member[]): WhoStays {
+    const { shrink, successor } = this.#situation
+    // How many more of them may fail; below 0 they are no quorum.
+    const margin = staying.length - Math.floor(this.#voters.length / 2) - 1
+    const mayShrink = shrink && staying.length > 0
+    if (mayShrink && margin < (oddUpTo(staying.length) - 1) / 2) return 'a-minority'
+    if (margin >= 0) return 'a-quorum'
+    const isReturning = others.some((voter) => !staying.includes(voter) && this.#isAwaited(voter))
+    if (successor === 'coming' || this.#awaitsObserver || isReturning) return 'a-successor'
+    return successor === 'unknown' ? 'perhaps-a-successor' : 'nobody'
   }
 
   /** Takes the votes of all but an odd number of those that stay, in one step. */

@@ -11,11 +11,7 @@ import type { ZabState } from '../zab/state.ts'
 import type { Neighbours } from './neighbours.ts'
 import type { Obstacle } from './obstacle.ts'
 import type { Heard } from './discovered-peers.ts'
-
-/** An election may take this long. An announcement that is older says nothing about the present. */
-const leaderlessMs = 3_000
-/** A leader usually reaches a newcomer within this time. */
-const reachMs = 1_500
+import { leaderlessMs, reachMs } from './timing.ts'
 
 /** What a peer knows of the ensemble that it has chosen. */
 export interface Chosen {

@@ -13,20 +13,7 @@ import type { Announcement } from '../step/announcement.ts'
 import type { Neighbours } from './neighbours.ts'
 import { defaultVoterCount, planMembers, type Condition, type Situation } from './policy.ts'
 import type { Heard, DiscoveredPeers } from './discovered-peers.ts'
-
-/** A learner has caught up if it has what was committed this long ago, at most twice as long. */
-const lagMs = 500
-/** A peer that wants something of the leader repeats that much more often. */
-const freshMs = 2_000
-/**
- * A leader that leaves keeps its vote this long if there are observers. Replicas that are stopped together say so at
- * slightly different times, and a successor that leaves too would cost a second election.
- */
-const lingerMs = 500
-/** After a departure, the leader looks for successors this long and this often: one answer may be a sample. */
-const successorLookups = { forMs: 400, everyMs: 100 }
-/** An older version leaves within 8 s, and does not say when its time is nearly over. */
-const olderPressedMs = 6_000
+import { freshRequestMs, lagMs, lingerMs, olderPressedMs, successorLookups } from './timing.ts'
 
 export interface ReconcilerParts {
   readonly state: ZabState
@@ -130,7 +117,7 @@ export class Reconciler {
     const applicants = discovered.heard.filter(
       ({ joins, directoryId, atMs }) =>
         joins === ensembleId &&
-        state.nowMs - atMs < freshMs &&
+        state.nowMs - atMs < freshRequestMs &&
         // A former leader may have admitted an earlier applicant, and seen it leave.
         atMs >= this.#leadsSinceMs &&
         memberWith(configuration, directoryId) === undefined,
@@ -208,10 +195,12 @@ export class Reconciler {
       one !== undefined &&
       !one.isLeaving &&
       (!one.hasData || one.ensembleId === configuration.ensembleId) &&
-      state.nowMs - one.atMs < freshMs &&
+      state.nowMs - one.atMs < freshRequestMs &&
       memberWith(configuration, one.directoryId) === undefined
     const hasAnswered = discovered.introduced.some(isSuccessor)
-    const closing = discovered.heard.filter((one) => one.isLeaving && one.atMs > sinceMs - freshMs)
+    const closing = discovered.heard.filter(
+      (one) => one.isLeaving && one.atMs > sinceMs - freshRequestMs,
+    )
     const isStarting = (address: MemberAddress): boolean => {
       const { last = null, directoryId, listedMs = -Infinity } = discovered.contactAt(address) ?? {}
       if (listedMs < sinceMs && !discovered.isDiscovered(address)) return false

@@ -7,6 +7,7 @@ import { bestEnsembles, disagreement, foundersAmong, survey, viewOf } from './bo
 import type { Neighbours } from './neighbours.ts'
 import type { SearchObstacle } from './obstacle.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
+import { agreementMs } from './timing.ts'
 
 export type Choice =
   | { readonly type: 'join'; readonly ensembleId: EnsembleId }
@@ -20,8 +21,6 @@ export interface SearchParts {
   readonly voterCount: number
 }
 
-/** All peers must agree for this long before a bootstrap, so that discovery can catch up with replicas that start. */
-const agreementMs = 2_000
 /** So many lookups must confirm the agreement: more if fewer replicas than the voters may begin. */
 const confirmations = { usual: 1, ofFew: 4 }
 

@@ -59,8 +59,8 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F3'],
     edits: [
       {
-        file: `${core}/formation/search.ts`,
-        from: 'const agreementMs = 2_000',
+        file: `${core}/formation/timing.ts`,
+        from: 'const agreementMs = 2 * lookupMs.searching',
         to: 'const agreementMs = 0',
       },
       { file: `${core}/formation/search.ts`, from: 'usual: 1', to: 'usual: 0' },
@@ -215,8 +215,8 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/policy.ts`,
-        from: 'if (shrink && staying.length > 0 &&',
-        to: 'if (shrink && staying.length > 9 &&',
+        from: 'const mayShrink = shrink && staying.length > 0',
+        to: 'const mayShrink = shrink && staying.length > 9',
       },
     ],
     found: failing(votes, 'two of three are evicted together'),
@@ -228,9 +228,9 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F11'],
     edits: [
       {
-        file: `${core}/formation/policy.ts`,
-        from: 'const togetherMs = 1_000',
-        to: 'const togetherMs = 0',
+        file: `${core}/formation/timing.ts`,
+        from: 'const fullStopMs = 1_000',
+        to: 'const fullStopMs = 0',
       },
     ],
     found: failing(votes, 'after a full stop within a second'),
@@ -243,8 +243,8 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/policy.ts`,
-        from: 'if (shrink && staying.length > 0 &&',
-        to: 'if (staying.length > 0 &&',
+        from: 'const mayShrink = shrink && staying.length > 0',
+        to: 'const mayShrink = staying.length > 0',
       },
     ],
     found: failing(votes, 'without shrink, any two start again'),
@@ -298,7 +298,7 @@ export const formationMutants: readonly Mutant[] = [
     expects: ['F12'],
     edits: [
       {
-        file: `${core}/formation/policy.ts`,
+        file: `${core}/formation/timing.ts`,
         from: 'const deadMs = 1_000',
         to: 'const deadMs = Infinity',
       },
@@ -377,7 +377,7 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/discovered-peers.ts`,
-        from: 'if (Math.abs(listedMs - last.askedMs) > togetherMs) return',
+        from: 'if (Math.abs(listedMs - last.askedMs) > sightingMs) return',
         to: 'if (listedMs === -Infinity) return',
       },
     ],
