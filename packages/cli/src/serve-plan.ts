@@ -49,6 +49,7 @@ function memberLines({ id, ensemble }: OpenOptions): readonly string[] {
 
 function discoveryLines({
   discover,
+  volumes,
   voters = 3,
   bootstrap = true,
   address,
@@ -60,6 +61,8 @@ function discoveryLines({
     bootstrap
       ? `joins their ensemble, or bootstraps one with ${String(voters)} empty replicas`
       : 'joins their ensemble, and never bootstraps one',
+    ...(volumes === true ? ['with volumes: a lost quorum waits for its disks'] : []),
+    ...(volumes === false ? ['without volumes: a lost quorum starts again by itself'] : []),
     ...(address === undefined ? [] : [`reached at ${address}`]),
     ...(zone === '' ? [] : [`in zone ${zone}`]),
     ...(replaceAfterMs === undefined

@@ -125,6 +125,8 @@ test('serve --check shows the flags of discovery, and refuses those that do not 
   expect(plan).toMatch(
     /at dns:\/\/shop.test:7000\n.*never bootstraps one\nin zone a\n.* 30000 ms\n/s,
   )
+  expect(await check(`${dns} --volumes false`)).toEqual([0, expect.stringContaining('by itself')])
+  expect(await check(`${dns} --volumes no`)).toEqual([2, expect.stringContaining('true or false')])
   expect(await check(`${dns} --voters 4`)).toEqual([2, expect.stringContaining('odd number')])
   expect(await check(`${dns} --id 1`)).toEqual([2, expect.stringContaining('leave id out')])
   expect(await check('--zone a')).toEqual([2, expect.stringContaining('need discovery')])

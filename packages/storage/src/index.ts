@@ -10,6 +10,7 @@ export {
   type RestoredStoreOptions,
 } from './backup/restored-store.ts'
 export { seedStore } from './backup/seed-store.ts'
+export { pruneKeptStores, setStoreAside, takeStoreBack } from './backup/replaced-store.ts'
 export { backupStopped } from './backup/stopped-backup.ts'
 export { StoppedStore } from './backup/stopped-store.ts'
 export { assertOwner, isInUse, readIdentity, type RestartNote } from './directory/directory.ts'
@@ -36,6 +37,7 @@ export {
   type DiskStore,
   type LockedDirectory,
   type Store,
+  type StoredIdentity,
   type StoreOptions,
 } from './store/store.ts'
 export { defaultLogLimits, type LogLimits } from './wal/write-ahead-log.ts'

@@ -1,13 +1,13 @@
 /** Opens a store of a `MapReplica`, with functions to use it as a peer would. */
 import type { LogRecord, Page } from '@conclave/core/internal'
 import { pageCodec } from '../src/codec/page-codec.ts'
-import { openStore, type Store, type StoreOptions } from '../src/store/store.ts'
+import { openStore, type DiskStore, type StoreOptions } from '../src/store/store.ts'
 import { History, Told } from './suite/history.ts'
 import { ManualClock } from './manual-clock.ts'
 import { MapReplica, MapSink, session, znode } from './suite/replica.ts'
 
 export interface OpenedStore {
-  readonly store: Store<MapReplica>
+  readonly store: DiskStore<MapReplica>
   readonly told: Told
   readonly clock: ManualClock
   /** Appends records, and waits until they are durable. */

@@ -98,7 +98,7 @@ function membershipOf(
   }
   if (!hasFlags) return { id: id ?? 1, ensemble }
   throw new UsageError(
-    '--voters, --no-bootstrap, --address, --zone and --replace-after need discovery, such as --ensemble dns://name:7000',
+    '--volumes, --voters, --no-bootstrap, --address, --zone and --replace-after need discovery, such as --ensemble dns://name:7000',
   )
 }
 

@@ -38,6 +38,7 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
     servername: values['tls-servername'],
     jaasFile: values['jaas-file'],
     discovery: without({
+      volumes: booleanFlag(values.volumes, '--volumes'),
       voters: numberFlag(values.voters, '--voters'),
       bootstrap: values['no-bootstrap'] === true ? false : undefined,
       address: values.address,
@@ -108,6 +109,12 @@ function numberFlag(value: string | undefined, flag: string): number | undefined
   if (value === undefined) return undefined
   if (/^\d+$/.test(value)) return Number(value)
   throw new UsageError(`${flag} is ${value}: expected a number`)
+}
+
+function booleanFlag(value: string | undefined, flag: string): boolean | undefined {
+  if (value === undefined) return undefined
+  if (value === 'true' || value === 'false') return value === 'true'
+  throw new UsageError(`${flag} is ${value}: expected true or false`)
 }
 
 type Members = Exclude<OpenOptions['ensemble'], 'standalone'>

@@ -21,6 +21,11 @@ export const serveFlags = {
     about:
       'discover replicas at dns://name:7000, srv://name or a:7000,b:7000,c:7000; or list all peers',
   },
+  volumes: {
+    value: 'true|false',
+    about:
+      'with discovery: whether a replica comes back with its directory; if not, a lost quorum heals itself',
+  },
   voters: { value: 'NUMBER', about: 'with discovery: how many replicas vote; default: 3' },
   'no-bootstrap': { about: 'with discovery: only join an ensemble, and never bootstrap one' },
   address: {

@@ -7,7 +7,6 @@ import {
   maxNameLength,
   maxPeerId,
   maxZoneLength,
-  type DirectoryMark,
   type FormationOptions,
   type MemberAddress,
 } from '@conclave/core/internal'
@@ -19,6 +18,7 @@ import {
   refuseUnknownKeys,
   type Bag,
 } from '@conclave/runtime'
+import type { StoredIdentity } from '@conclave/storage'
 
 /** The option `ensemble` of identical replicas, which find each other and keep their ensemble alive. */
 export interface EnsembleDiscovery {
@@ -33,6 +33,12 @@ export interface EnsembleDiscovery {
     | readonly string[]
     | (() => readonly string[] | PromiseLike<readonly string[]>)
   /**
+   * Whether a replica comes back with its directory. `true`: no acknowledged write is lost, and the service may have to wait
+   * for its disks. `false`: after the loss of a quorum, the replicas start the ensemble again by themselves, and the last
+   * writes can be lost. Default: neither; the votes follow the replicas, and a lost quorum needs `conclave recover`.
+   */
+  readonly volumes?: boolean | undefined
+  /**
    * The name of this service and environment, such as `'shop-prod'`. Replicas with different names never mix, even if stale
    * DNS lists one for the other. A replica without a name matches any. Default: none.
    */
@@ -44,13 +50,13 @@ export interface EnsembleDiscovery {
   readonly voters?: number | undefined
   /**
    * How many empty replicas may form a new ensemble; `true` means `voters`. A number at or below half of the replicas can
-   * make two ensembles. Set `false` after the first deploy: then a loss of all data, or a split of discovery, stops the
+   * make two ensembles. With `false`, a loss of all data, or a split of discovery, stops the
    * replicas instead of starting them empty. Default: true.
    */
   readonly bootstrap?: boolean | number | undefined
   /**
-   * Whether the replicas that stay take over all votes when too many voters close. Turn it off if replicas return with their
-   * directories: then any majority can start again after a staggered stop. Default: true.
+   * Whether the replicas that stay take over all votes when too many voters close. Without that, any majority can
+   * start again after a staggered stop. `volumes` sets it. Default: true, unless `volumes` is true.
    */
   readonly shrink?: boolean | undefined
   /**
@@ -78,10 +84,10 @@ export interface Discovery extends PolicyOptions {
   readonly source: AddressSource
 }
 
-type PolicyOptions = Omit<FormationOptions, 'directoryId' | 'listedId' | DirectoryMark>
+type PolicyOptions = Omit<FormationOptions, keyof StoredIdentity>
 
 const textKeys = ['name', 'zone', 'address']
-const settingKeys = [...textKeys, 'voters', 'bootstrap', 'shrink', 'replaceAfterMs']
+const settingKeys = [...textKeys, 'voters', 'bootstrap', 'volumes', 'shrink', 'replaceAfterMs']
 const defaultReplaceAfterMs = 15_000
 const forms = "'dns://name:7000', 'srv://name' or 'a:7000,b:7000,c:7000'"
 
@@ -98,7 +104,7 @@ export function discoveryOption(value: unknown): Discovery {
   const given = isShort ? { discover: value } : (value as Bag)
   refuseUnknownKeys(given, ['discover', ...settingKeys], 'ensemble.')
   const bag = withQuery(given)
-  const { discover, shrink, address } = bag
+  const { discover, address } = bag
   const source = sourceOption(discover, isShort ? 'ensemble' : 'ensemble.discover')
   const voters = votersOption(bag)
   return {
@@ -107,7 +113,7 @@ export function discoveryOption(value: unknown): Discovery {
     name: nameOption(bag),
     voters,
     founderCount: founderCountOption(bag, voters ?? defaultVoterCount),
-    shrink: shrink === undefined || flagOption(shrink, 'ensemble.shrink'),
+    ...volumesOption(bag),
     address: address === undefined ? undefined : addressOption(address, 'ensemble.address'),
     zone: zoneOption(bag),
     replaceAfterMs: replaceAfterOption(bag),
@@ -216,6 +222,17 @@ function founderCountOption({ bootstrap = true }: Bag, voterCount: number): numb
   if (typeof bootstrap === 'boolean') return bootstrap ? voterCount : 0
   const what = 'true, false, or the number of replicas that bootstrap an ensemble'
   return integerOption(bootstrap, 'ensemble.bootstrap', { min: 1, max: maxPeerId, what })
+}
+
+/** `volumes` decides `shrink`, so a different `shrink` beside it is refused. */
+function volumesOption(bag: Bag): Pick<PolicyOptions, 'volumes' | 'shrink'> {
+  const [volumes, shrink] = ['volumes', 'shrink'].map((key) =>
+    bag[key] === undefined ? undefined : flagOption(bag[key], `ensemble.${key}`),
+  )
+  if (volumes === undefined) return { shrink: shrink ?? true }
+  if (shrink !== volumes) return { volumes, shrink: !volumes }
+  const hint = `it contradicts volumes=${String(volumes)}, which means shrink=${String(!volumes)}; leave shrink out`
+  throw badOption('ensemble.shrink', shrink, hint)
 }
 
 function nameOption({ name }: Bag): string | undefined {

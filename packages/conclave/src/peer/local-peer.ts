@@ -125,6 +125,10 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     return this.#coreStatus
   }
 
+  get isClosing(): boolean {
+    return this.#closing !== undefined
+  }
+
   get lastApplied(): Zxid {
     return this.#lastView?.lastApplied ?? this.#started().core.replica.lastApplied
   }

@@ -42,7 +42,6 @@ export async function openHere(
   const { dir, id } = options
   const ended = new AbortController()
   const find = application?.lookUp ?? (() => lookUp(options, ended.signal))
-  const parts = { options, lookUp: find, warn: application?.warn ?? warn }
   const started = await startPeer(options, {
     clock: systemClock,
     entropy: systemEntropy,
@@ -62,10 +61,13 @@ export async function openHere(
         },
       }),
     ...networkOf(options, find),
-    warn: parts.warn,
+    // The first step of the peer comes after this function has continued.
+    warn: (code, message) => replacement.onWarning(code, message),
+    reopen: (reopening) => replacement.perform(reopening),
     guests: application?.guests,
   })
-  const replacement = new StoreReplacement(started, { ...parts, store: started.store })
+  const parts = { options, store: started.store, lookUp: find, warn: application?.warn ?? warn }
+  const replacement: StoreReplacement = new StoreReplacement(started, parts)
   const recover: Recover = (request) => replacement.recover(request)
   void started.peer.closed.then(() => ended.abort())
   watchSharers(dir, started, systemClock)

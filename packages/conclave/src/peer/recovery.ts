@@ -42,6 +42,8 @@ export interface Seeding {
   readonly minEpoch: number
   /** Returns the addresses that did not answer. Throws if the survivor must not be recovered. */
   readonly check: (survivor: Survivor) => Promise<readonly string[]> | readonly string[]
+  /** The id and the first epoch, if the core has chosen them. */
+  readonly chosen?: { readonly ensembleId: number; readonly epoch: number }
   readonly restart?: RestartNote
 }
 
@@ -59,6 +61,7 @@ export async function seedFrom(store: StoppedStore, seeding: Seeding): Promise<R
       former,
       directoryId: newDirectoryId(systemEntropy),
       minEpoch: seeding.minEpoch,
+      chosen: seeding.chosen,
       restart: seeding.restart,
       clock: systemClock,
     })

@@ -17,6 +17,7 @@ import {
   type FormationOptions,
   type MemberAddress,
   type PageEnd,
+  type Reopening,
 } from '@conclave/core/internal'
 import type { Identity, Transport, TransportListener } from '@conclave/net'
 import { pageCodec, type LogListener, type SnapshotSink, type Store } from '@conclave/storage'
@@ -55,6 +56,8 @@ export interface Dependencies<S extends Store<Replica> = Store<Replica>> {
   /** With discovery: returns the addresses of the replicas. */
   discover(): Promise<readonly MemberAddress[]>
   readonly warn?: Warn | undefined
+  /** With `volumes: false`: stops the peer at once, and replaces its store. */
+  readonly reopen?: (reopening: Reopening) => void
   /** Sessions of another thread, which the peer hosts. */
   readonly guests?: GuestSessions | undefined
 }
@@ -98,6 +101,7 @@ export async function startPeer<S extends Store<Replica>>(
       store,
       discover: () => dependencies.discover(),
       warn: dependencies.warn,
+      reopen: dependencies.reopen,
     })
     driver.start({ core, log, snapshot, transport, form })
     return { peer, driver, core, store }
@@ -108,9 +112,15 @@ export async function startPeer<S extends Store<Replica>>(
   }
 }
 
-/** Throws `CONFIG_MISMATCH` for a directory whose ensemble was replaced, also while its successor does not answer (F13). */
-function refuseSuperseded({ identity, recovered }: Store<Replica>, { dir }: PeerOptions): void {
-  if (identity?.isSuperseded !== true) return
+/**
+ * Throws `CONFIG_MISMATCH` for a directory whose ensemble was replaced, also while its successor does not answer (F13).
+ * Without volumes, the peer sets its store aside instead.
+ */
+function refuseSuperseded(
+  { identity, recovered }: Store<Replica>,
+  { dir, discovery }: PeerOptions,
+): void {
+  if (identity?.isSuperseded !== true || discovery?.volumes === false) return
   const message = `${dir} belongs to ensemble ${String(recovered.ensembleId)}, which \`conclave recover\` has replaced: start this replica on an empty directory`
   throw new CoordinationError('CONFIG_MISMATCH', message, { path: dir })
 }

@@ -1,5 +1,6 @@
 /**
- * Replaces the store of a running peer with discovery. The peer stops at once, and keeps the lock of its directory until the
+ * Replaces the store of a running peer with discovery, for `recover` and for the decisions of the core. The peer
+ * stops at once, and keeps the lock of its directory until the
  * new store is in place: no process opens the former one in between. reopening-peer.ts then opens the next peer.
  *
  * A crash leaves the former store, or one that the next start completes.
@@ -7,15 +8,34 @@
 import {
   CoordinationError,
   formatZxid,
+  messageOf,
   type MemberAddress,
+  type Reopening,
   type Replica,
   type Survivor,
 } from '@conclave/core/internal'
-import { StoppedStore, type DiskStore } from '@conclave/storage'
+import {
+  pruneKeptStores,
+  setStoreAside,
+  StoppedStore,
+  takeStoreBack,
+  type DiskStore,
+  type LockedDirectory,
+  type RestartNote,
+} from '@conclave/storage'
 import { systemClock } from '@conclave/runtime'
 import type { PeerOptions } from '../options/options.ts'
+import { newDirectoryId, systemEntropy } from '../platform/entropy.ts'
+import { closedError, storageError } from './driver/failures.ts'
 import type { Warn } from './driver/formation-work.ts'
-import { askOthers, noData, notRecovered, seedFrom, type Recovered } from './recovery.ts'
+import {
+  askOthers,
+  noData,
+  notRecovered,
+  seedFrom,
+  type Recovered,
+  type Seeding,
+} from './recovery.ts'
 import type { StartedPeer } from './start-peer.ts'
 
 /** What `recover` asks of a running peer. */
@@ -34,6 +54,12 @@ export interface ReplacementParts {
   readonly lookUp: () => Promise<readonly MemberAddress[]>
   readonly warn: Warn
 }
+
+type Change<T> = (directory: LockedDirectory) => Promise<T>
+
+const restartCode = 'CONCLAVE_RESTARTED'
+/** Nobody tidies up after a replica that heals itself, so it keeps only this many of its former stores. */
+const maxKeptCount = 3
 
 export class StoreReplacement {
   readonly #started: StartedPeer
@@ -56,7 +82,35 @@ export class StoreReplacement {
     const silent = force ? [] : await askOthers(survivor, options, lookup())
     // Again, because a quorum may have returned during the questions.
     this.#survivor()
-    return this.#seed('`conclave recover` was run', { minEpoch, silent })
+    const seeding = { minEpoch: Math.max(minEpoch, options.minEpoch), check: () => silent }
+    return this.#replace('it is being recovered', this.#seed('`conclave recover` was run', seeding))
+  }
+
+  /** Does what the core has decided. If that fails, the peer opens its former store, and the core decides again. */
+  perform(reopening: Reopening): void {
+    const { peer, driver } = this.#started
+    // The core decides nothing more, so `close()` would wait for it in vain.
+    if (peer.isClosing) return driver.stop(closedError(peer.id))
+    const [why, change] = this.#changeFor(reopening)
+    this.#replace(why, async (directory) => {
+      if (reopening.type !== 'take-back') await pruneKeptStores(directory, maxKeptCount - 1)
+      await change(directory)
+    }).catch((error: unknown) => {
+      const message = `the peer in ${this.#parts.options.dir} has stopped, because ${why}. That has failed, and it is opened again: ${messageOf(error)}`
+      this.#parts.warn('CONCLAVE_PEER_FAILED', message)
+    })
+  }
+
+  /** Passes a warning of the core on. A bootstrap after the loss of all data needs no other store, but is a restart too. */
+  onWarning(code: string, message: string): void {
+    const { store, warn } = this.#parts
+    warn(code, message)
+    if (code !== restartCode) return
+    const { peer, driver } = this.#started
+    peer.lastRestart = noteOf(message)
+    store.noteRestart(peer.lastRestart).catch((error: unknown) => {
+      driver.fail(storageError('conclave.json', error))
+    })
   }
 
   /** Returns what this peer has. Throws if it has a leader, or no data. */
@@ -69,27 +123,61 @@ export class StoreReplacement {
     return { configuration, id: status.id, epoch: currentEpoch, last: lastLogged }
   }
 
-  #seed(
-    cause: string,
-    { minEpoch, silent }: { readonly minEpoch: number; readonly silent: readonly string[] },
-  ): Promise<Recovered> {
-    const { options, store, warn } = this.#parts
+  #changeFor(reopening: Reopening): readonly [why: string, change: Change<unknown>] {
+    switch (reopening.type) {
+      case 'recover': {
+        const cause = 'its quorum is gone and volumes is false'
+        const seeding = { minEpoch: 0, chosen: reopening, check: () => [] }
+        return ['it starts its ensemble again', this.#seed(cause, seeding)]
+      }
+      case 'set-aside':
+        return [
+          'it joins the ensemble that has replaced its own',
+          this.#setAside(reopening.successorId),
+        ]
+      case 'take-back':
+        return [
+          'it takes its former data back',
+          (directory) => takeStoreBack(directory, systemClock),
+        ]
+    }
+  }
+
+  #seed(cause: string, seeding: Seeding): Change<Recovered> {
     const { ensembleId, lastLogged } = this.#started.core.inspect()
-    const message = `this replica has started ensemble ${String(ensembleId)} again from its own data, because ${cause}. Writes after zxid ${formatZxid(lastLogged)} may be lost, also acknowledged ones, and all sessions and locks have ended`
-    const restart = { atMs: systemClock.wallMs(), message }
-    const seeding = { minEpoch: Math.max(minEpoch, options.minEpoch), check: () => silent, restart }
-    return this.#started.peer.endFor(reopeningError('it is being recovered'), () =>
-      store.closeAfter(async ({ path, identity }) => {
-        const recovered = await seedFrom(new StoppedStore(path, identity), seeding)
-        warn('CONCLAVE_RESTARTED', `${message}. The former files are in ${recovered.keptIn}`)
-        return { ...recovered, wasRunning: true }
-      }),
+    const restart = noteOf(
+      `this replica has started ensemble ${String(ensembleId)} again from its own data, because ${cause}. Writes after zxid ${formatZxid(lastLogged)} may be lost, also acknowledged ones, and all sessions and locks have ended`,
     )
+    return async ({ path, identity }) => {
+      const recovered = await seedFrom(new StoppedStore(path, identity), { ...seeding, restart })
+      this.#announce(restart, recovered.keptIn)
+      return { ...recovered, wasRunning: true }
+    }
+  }
+
+  #setAside(successorId: number): Change<void> {
+    const { ensembleId, lastLogged } = this.#started.core.inspect()
+    const restart = noteOf(
+      `this replica has given up the data of ensemble ${String(ensembleId)}, because ensemble ${String(successorId)} has replaced that. Its writes up to zxid ${formatZxid(lastLogged)} are lost unless the other one has them, also acknowledged ones, and all its sessions and locks have ended`,
+    )
+    return async (directory) => {
+      const next = { directoryId: newDirectoryId(systemEntropy), restart }
+      this.#announce(restart, await setStoreAside(directory, next, systemClock))
+    }
+  }
+
+  #announce({ message }: RestartNote, keptIn: string): void {
+    this.#parts.warn(restartCode, `${message}. The former files are in ${keptIn}`)
+  }
+
+  /** Stops the peer before it returns. `why` is for the sessions and calls that end with it. */
+  #replace<T>(why: string, change: Change<T>): Promise<T> {
+    const message = `this peer has stopped, because ${why}, and opens again by itself: open a new session`
+    const ending = new CoordinationError('PEER_CLOSED', message)
+    return this.#started.peer.endFor(ending, () => this.#parts.store.closeAfter(change))
   }
 }
 
-/** Returns the error of the sessions and calls that end with the former store. */
-function reopeningError(why: string): CoordinationError {
-  const message = `this peer has stopped, because ${why}, and opens again by itself: open a new session`
-  return new CoordinationError('PEER_CLOSED', message)
+function noteOf(message: string): RestartNote {
+  return { atMs: systemClock.wallMs(), message }
 }

@@ -105,6 +105,19 @@ describe('the dashboard', { timeout: 30_000 }, () => {
     ])
   })
 
+  test('a restart of the ensemble is shown for three days, with what may be lost', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const lastRestart = { atMs: 1_000, message: 'writes after zxid 1:5 may be lost' }
+    const status = { ...group.peer(1).status(), lastRestart }
+    const unread = { overview: undefined, readMs: undefined, problem: undefined, events: [] }
+    const textAfter = (days: number): string =>
+      overviewPage({ ...unread, status, nowMs: days * 86_400_000, query: new URLSearchParams() })
+        .text
+
+    expect(textAfter(3)).toContain('Writes after zxid 1:5 may be lost.')
+    expect(textAfter(4)).not.toContain('may be lost')
+  })
+
   test('the policy allows only the scripts and styles of the page', async () => {
     const { pages } = await standalone()
     const response = await pages.fetch(new Request(base))

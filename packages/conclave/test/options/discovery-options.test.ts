@@ -56,6 +56,17 @@ describe('the option ensemble', () => {
     })
   })
 
+  test.each([
+    ['', undefined, true],
+    ['volumes=true', true, false],
+    ['volumes=true&shrink=false', true, false],
+    ['volumes=false&shrink=true&bootstrap=false', false, true],
+  ])('with ?%s, volumes is %s and shrink is %s', (query, volumes, shrink) => {
+    const { discovery } = resolved(`dns://shop:7000?${query}`)
+
+    expect([discovery?.volumes, discovery?.shrink]).toEqual([volumes, shrink])
+  })
+
   test('a standalone peer needs no id, and ignores a secret', () => {
     expect(resolved('standalone', { secret: '' })).toMatchObject({ id: 1, network: null })
   })
@@ -81,6 +92,9 @@ describe('the option ensemble', () => {
     [`${discover}?bootstrap=0`, {}, 'ensemble.bootstrap is 0'],
     [`${discover}?bootstrap`, {}, 'ensemble.bootstrap is ""'],
     [`${discover}?shrink=no`, {}, 'ensemble.shrink is "no"'],
+    [`${discover}?volumes=none`, {}, 'ensemble.volumes is "none"'],
+    [`${discover}?volumes=false&shrink=false`, {}, 'shrink is false: it contradicts volumes=false'],
+    [{ discover, volumes: true, shrink: true }, {}, 'shrink is true: it contradicts volumes=true'],
     [`${discover}?voters=2`, {}, 'odd number'],
     [`${discover}?name=`, {}, 'ensemble.name is ""'],
     [`${discover}?name=a?bootstrap=false`, {}, 'separate settings with &'],

@@ -80,6 +80,8 @@ export interface RestoredStoreOptions {
   readonly minEpoch?: number
   /** For the seed of an ensemble with discovery, whose only member is bound to a directory. */
   readonly lineage?: Required<Pick<Configuration, 'cause' | 'supersedes'>>
+  /** The id and the first epoch, if a peer has chosen them. Default: they follow from the backup and the other options. */
+  readonly chosen?: { readonly ensembleId: EnsembleId; readonly epoch: number } | undefined
   readonly clock: Clock
 }
 
@@ -148,7 +150,7 @@ async function restoreLocked(
   }
 }
 
-export function asCoordinationError(path: string, error: unknown): unknown {
+function asCoordinationError(path: string, error: unknown): unknown {
   if (error instanceof CoordinationError || error instanceof InvariantError) return error
   return new CoordinationError(
     'STORAGE_FAILED',
@@ -188,7 +190,7 @@ async function removeRemains(path: string): Promise<void> {
 /** Creates the complete store of a peer. */
 export async function buildStore(
   backup: BackupReader,
-  { dir, peerId, members, attempt, minEpoch = 0, lineage, clock }: RestoredStoreOptions,
+  { dir, peerId, members, attempt, minEpoch = 0, chosen, lineage, clock }: RestoredStoreOptions,
 ): Promise<RestoredStore> {
   let onAppended: (error?: unknown) => void = () => undefined
   const appended = new Promise<void>((resolve, reject) => {
@@ -217,12 +219,13 @@ export async function buildStore(
   try {
     const replica = await install(backup, store.snapshot)
     const { last } = replica.end
-    const epoch = Math.max(nextEpoch(last, attempt), minEpoch)
+    const epoch = chosen?.epoch ?? Math.max(nextEpoch(last, attempt), minEpoch)
     // Peers that begin in different epochs have different histories, and must not meet. In the plain case the id is the
     // one that older versions compute, so that their restored peers fit.
     const isPlain = epoch === epochOf(last) + epochsSkipped * attempt
     const origin = isPlain ? `${attempt}` : `${attempt}@${epoch}`
-    const ensembleId = ensembleIdOf(backup.sha256, members, `${origin}${newDirectoryId ?? ''}`)
+    const ensembleId =
+      chosen?.ensembleId ?? ensembleIdOf(backup.sha256, members, `${origin}${newDirectoryId ?? ''}`)
     const pages = endSessions(replica, epoch, backup.header.takenMs)
     const records: LogRecord[] = [
       { type: 'accepted-epoch', epoch, leader: 0 },

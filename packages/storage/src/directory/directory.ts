@@ -8,7 +8,7 @@
  *   lock/holder     the holder of the lock, for the error message that others receive
  *   log/ snapshot/  the data: see store.ts
  *   damaged-<time>/ a corrupt store that was quarantined
- *   recovered-<time>/ the store from before a recovery
+ *   recovered-<time>/ the store from before a recovery, or one that was set aside for a recovered ensemble
  *
  * Every error is a `CoordinationError` that names the directory, the problem and what to do.
  */
@@ -35,7 +35,7 @@ import {
 import { hasEnded, isElsewhere, type ProcessDescription } from './former-owner.ts'
 import { isMissing, makeDirectory, syncDirectory, replaceFile } from '../files/files.ts'
 import { movedError, type StoreDirectory } from '../files/place.ts'
-import { identityName, restoringName, switchStores } from './store-switch.ts'
+import { identityName, keptPattern, restoringName, switchStores } from './store-switch.ts'
 import { isSystemFile } from './system-files.ts'
 
 /**
@@ -59,6 +59,10 @@ export interface DirectoryIdentity {
   readonly isSuperseded: boolean
   /** The folder that receives the store, while a recovered one takes its place. The next start finishes that. */
   readonly switchingFrom: string | null
+  /** The folder with the store that takes its place; `null` for a store that was built for that. */
+  readonly switchingTo: string | null
+  /** The folder with the superseded store that this one replaces. The peer takes that back if it gets no other data. */
+  readonly setAside: string | null
   /** Why this store has taken the place of another one while its peer ran. */
   readonly restart: RestartNote | null
   /** True if this store replaces one that was quarantined, and no leader has healed it yet. */
@@ -174,8 +178,8 @@ export async function openDirectory(options: DirectoryOptions): Promise<Director
     const wallMs = options.clock.wallMs()
     const formerHasEnded = former.every((holder) => hasEnded(holder, wallMs))
     await writeHolder(path, lock.claim, { wallMs, formerHasEnded })
-    const keptIn = (await readIdentity(path))?.switchingFrom ?? null
-    if (keptIn !== null) await switchStores(path, keptIn)
+    const { switchingFrom = null, switchingTo = null } = (await readIdentity(path)) ?? {}
+    if (switchingFrom !== null) await switchStores(path, switchingFrom, switchingTo)
     const found = await readIdentity(path)
     if (found !== null) assertIdentity(found, options)
     const identity = identityFor(options, found ?? newIdentity(options.peerId))
@@ -202,13 +206,15 @@ async function assertSyncable(path: string): Promise<void> {
   }
 }
 
-function newIdentity(peerId: PeerId): DirectoryIdentity {
+export function newIdentity(peerId: PeerId): DirectoryIdentity {
   const marks = {
     hasSeenData: false,
     isSuperseded: false,
     unhealed: false,
     settingAside: null,
     switchingFrom: null,
+    switchingTo: null,
+    setAside: null,
     restart: null,
   }
   const formatVersion = directoryFormats.listed
@@ -281,6 +287,7 @@ async function assertOursOrEmpty(path: string): Promise<void> {
 function format(identity: DirectoryIdentity): string {
   const { formatVersion, peerId, ensembleId, unhealed, settingAside } = identity
   const { directoryId, hasSeenData, isSuperseded, switchingFrom, restart } = identity
+  const { switchingTo, setAside } = identity
   const shown = {
     formatVersion,
     peerId,
@@ -289,6 +296,8 @@ function format(identity: DirectoryIdentity): string {
     ...(hasSeenData ? { hasSeenData } : {}),
     ...(isSuperseded ? { isSuperseded } : {}),
     ...(switchingFrom === null ? {} : { switchingFrom }),
+    ...(switchingTo === null ? {} : { switchingTo }),
+    ...(setAside === null ? {} : { setAside }),
     ...(restart === null ? {} : { restart }),
     ...(unhealed ? { unhealed } : {}),
     ...(settingAside === null ? {} : { settingAside }),
@@ -309,6 +318,7 @@ export async function readIdentity(path: string): Promise<DirectoryIdentity | nu
   const { formatVersion, peerId, ensembleId = 0 } = found ?? {}
   const { isSuperseded = false, unhealed = false, settingAside = null } = found ?? {}
   const { directoryId = null, hasSeenData = false, switchingFrom = null } = found ?? {}
+  const { switchingTo = null, setAside = null } = found ?? {}
   const formats: readonly unknown[] = Object.values(directoryFormats)
   if (Number.isSafeInteger(formatVersion) && !formats.includes(formatVersion)) {
     throw new CoordinationError(
@@ -325,7 +335,9 @@ export async function readIdentity(path: string): Promise<DirectoryIdentity | nu
     typeof isSuperseded === 'boolean' &&
     typeof hasSeenData === 'boolean' &&
     isNullOrLike(directoryId, /^[0-9a-f]{32}$/) &&
-    isNullOrLike(switchingFrom, /^recovered-[\w.-]+$/) &&
+    isNullOrLike(switchingFrom, keptPattern) &&
+    isNullOrLike(switchingTo, keptPattern) &&
+    isNullOrLike(setAside, keptPattern) &&
     (settingAside === null || isSettingAside(settingAside))
   if (!isSound) {
     throw new CoordinationError(
@@ -342,6 +354,8 @@ export async function readIdentity(path: string): Promise<DirectoryIdentity | nu
     hasSeenData,
     isSuperseded,
     switchingFrom,
+    switchingTo,
+    setAside,
     restart: restartIn(found?.['restart']),
     unhealed,
     settingAside: settingAside as SettingAside | null,

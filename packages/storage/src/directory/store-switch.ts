@@ -7,6 +7,8 @@ import { pooledFiles, removeDirectory, rename, syncDirectory } from '../files/fi
 export const identityName = 'conclave.json'
 /** Exists while a store is built from a backup. */
 export const restoringName = 'restoring'
+/** The names of the folders that keep a store which was replaced. */
+export const keptPattern = /^recovered-[\w.-]+$/
 /** The folders of a store. */
 export const storeParts = ['log', 'snapshot'] as const
 
@@ -22,12 +24,22 @@ export function folderName(
   return name
 }
 
+/** Returns true if this folder of the directory has all parts of a store. */
+export async function hasStore(path: string, folder: string | null): Promise<boolean> {
+  const names = folder === null ? [] : await pooledFiles.list(join(path, folder))
+  return [identityName, ...storeParts].every((name) => names.includes(name))
+}
+
 /**
- * Moves the store into the folder `keptIn`, and the one in `restoring/` into its place. `conclave.json` asks for this until
+ * Moves the store into the folder `keptIn`, and the one in `next` or `restoring/` into its place. `conclave.json` asks for this until
  * it is replaced, which comes last, so it can be repeated after a crash at any point.
  */
-export async function switchStores(path: string, keptIn: string): Promise<void> {
-  const [kept, built] = [join(path, keptIn), join(path, restoringName)]
+export async function switchStores(
+  path: string,
+  keptIn: string,
+  next: string | null,
+): Promise<void> {
+  const [kept, built] = [join(path, keptIn), join(path, next ?? restoringName)]
   const move = async (name: string, from: string, to: string): Promise<void> => {
     await rename(join(from, name), join(to, name))
     await Promise.all([syncDirectory(to), syncDirectory(from)])

@@ -37,6 +37,7 @@ import {
   type RestartNote,
 } from '../directory/directory.ts'
 import type { ProcessDescription } from '../directory/former-owner.ts'
+import { hasStore } from '../directory/store-switch.ts'
 import { pooledFiles, type Files } from '../files/files.ts'
 import {
   createLevelSnapshot,
@@ -76,7 +77,10 @@ export interface StoreOptions<T> {
 }
 
 /** What a directory knows of a peer with discovery. */
-export type StoredIdentity = Pick<FormationOptions, 'directoryId' | 'listedId' | DirectoryMark>
+export type StoredIdentity = Pick<
+  FormationOptions,
+  'directoryId' | 'listedId' | 'hasSetAside' | DirectoryMark
+>
 
 export interface Store<T> {
   /** `null` if the store was never opened with discovery. */
@@ -203,7 +207,8 @@ async function openParts<T>(
     // Only now that the snapshot in use is known to be sound: a corrupt store is kept whole.
     await removeOtherSnapshots(snapshotPath, name)
     log.follow(snapshot)
-    return new OpenStore(directory, log, snapshot, recovered)
+    const hasSetAside = await hasStore(directory.path, directory.identity.setAside)
+    return new OpenStore(directory, { log, snapshot, recovered }, hasSetAside)
   } catch (error) {
     // Nobody may read the files when the store is quarantined.
     await log?.close()
@@ -253,9 +258,15 @@ class OpenStore<T> implements DiskStore<T> {
   readonly recovered: RecoveredState<T>
   readonly followsCrash: boolean
   readonly #directory: Directory
+  readonly #hasSetAside: boolean
   #closed: Promise<void> | null = null
 
-  constructor(directory: Directory, log: Log, snapshot: Snapshot<T>, recovered: RecoveredState<T>) {
+  constructor(
+    directory: Directory,
+    { log, snapshot, recovered }: Pick<Store<T>, 'log' | 'snapshot' | 'recovered'>,
+    hasSetAside: boolean,
+  ) {
+    this.#hasSetAside = hasSetAside
     this.#directory = directory
     this.log = log
     this.snapshot = snapshot
@@ -273,7 +284,14 @@ class OpenStore<T> implements DiskStore<T> {
     const mayBind = formatVersion === directoryFormats.bound
     return directoryId === null
       ? null
-      : { directoryId, listedId: peerId, hasSeenData, mayBind, isSuperseded }
+      : {
+          directoryId,
+          listedId: peerId,
+          hasSeenData,
+          mayBind,
+          isSuperseded,
+          ...(this.#hasSetAside ? { hasSetAside: true } : {}),
+        }
   }
 
   mark(mark: DirectoryMark): Promise<void> {

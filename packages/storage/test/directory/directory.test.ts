@@ -29,6 +29,8 @@ const withoutDiscovery = {
   hasSeenData: false,
   isSuperseded: false,
   switchingFrom: null,
+  switchingTo: null,
+  setAside: null,
   restart: null,
 }
 

@@ -4,6 +4,7 @@ import {
   type Event,
   type FormationEffect,
   type MemberAddress,
+  type Reopening,
 } from '@conclave/core/internal'
 import type { Transport } from '@conclave/net'
 import type { Store } from '@conclave/storage'
@@ -20,9 +21,17 @@ export interface FormationParts {
   readonly store: Pick<Store<unknown>, 'identity' | 'mark'>
   readonly discover: () => Promise<readonly MemberAddress[]>
   readonly warn: Warn | undefined
+  /** Stops the peer at once, and replaces its store. */
+  readonly reopen: ((reopening: Reopening) => void) | undefined
 }
 
-export function formationWork({ transport, store, discover, warn }: FormationParts): FormationWork {
+export function formationWork({
+  transport,
+  store,
+  discover,
+  warn,
+  reopen,
+}: FormationParts): FormationWork {
   return async (effect) => {
     if (transport === null) return null
     switch (effect.type) {
@@ -46,6 +55,7 @@ export function formationWork({ transport, store, discover, warn }: FormationPar
         warn?.(effect.code, effect.message)
         return null
       case 'reopen':
+        reopen?.(effect.reopening)
         return null
       case 'connect': {
         const { id, ensembleId, configuration, peers } = effect
