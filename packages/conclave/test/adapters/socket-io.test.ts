@@ -1,4 +1,5 @@
 /** Real Socket.IO servers and clients on one peer. test/system/acceptance has them on replicas that are killed. */
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -220,4 +221,13 @@ test('the app of a server closes without a quorum', async () => {
   await Promise.all([app.close(), other.close()])
 
   expect(errors.join()).toContain('the app has closed without an answer')
+})
+
+test('the adapter keeps no AsyncLocalStorage on, which would slow every promise', async () => {
+  const run = vi.spyOn(AsyncLocalStorage.prototype, 'run')
+  endings.push(() => run.mockRestore())
+  const { io } = await replica()
+  await io.fetchSockets()
+
+  expect(run).not.toHaveBeenCalled()
 })

@@ -58,6 +58,7 @@ import {
 import type { HeldLocks } from './several-locks.ts'
 import type {
   JobStats,
+  RepeatedWork,
   SessionWork,
   SupervisedWork,
   Work,
@@ -121,6 +122,15 @@ export class App implements AsyncDisposable {
   eachSession(name: string, work: SessionWork, options?: WorkOptions): Work {
     checkFunction(work, name)
     checkOptions(options, ['isEndless'], name)
+    return this.#eachSession(name, work, options).handle()
+  }
+
+  /** @internal The same for an adapter, whose work never stops itself. So it need not slow promises to recognize that. */
+  eachSessionOfAdapter(name: string, work: SessionWork): Pick<Work, 'stop'> {
+    return this.#eachSession(name, work)
+  }
+
+  #eachSession(name: string, work: SessionWork, options?: WorkOptions): RepeatedWork {
     const supervised: SupervisedWork = async (session, signal, supervisor) => {
       const own = follow(session.alive)
       const task = { name, kind: 'lasting', signal: own, stopping: signal } as const
@@ -128,9 +138,7 @@ export class App implements AsyncDisposable {
       own.release()
       if (ending.state === 'failed') throw ending.error
     }
-    return this.#reconnecting
-      .eachSession(name, supervised, { isEndless: options?.isEndless })
-      .handle()
+    return this.#reconnecting.eachSession(name, supervised, { isEndless: options?.isEndless })
   }
 
   /**

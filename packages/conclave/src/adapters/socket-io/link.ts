@@ -52,7 +52,7 @@ export class Link {
   readonly #name: string
   readonly #topic: Topic<Part>
   readonly #listener: LinkListener
-  readonly #work: Work
+  readonly #work: Pick<Work, 'stop'>
   /** For each server, the parts of its present message that have arrived. */
   readonly #parts = new Map<string, Uint8Array[]>()
   #events: Subscription<Part> | undefined
@@ -67,7 +67,7 @@ export class Link {
     this.#listener = listener
     let onStarted = (): void => undefined
     const started = new Promise<void>((resolve) => (onStarted = resolve))
-    this.#work = app.eachSession(`adapter ${name}`, (session, signal) =>
+    this.#work = app.eachSessionOfAdapter(`adapter ${name}`, (session, signal) =>
       this.#run(session, signal, onStarted),
     )
     this.started = briefly(started)
