@@ -2,6 +2,7 @@
  * `join` as applications call it: also with the address of servers, and with credentials, TLS and an ACL. The recipes
  * know nothing of these. They get a function that opens sessions.
  */
+import { emitWarning } from 'node:process'
 import type { AclLine, Call, Session } from '@conclave/core'
 import {
   join as joinSource,
@@ -58,6 +59,12 @@ export async function join(
   )
   const access = { auth, sasl, tls }
   const open = typeof source === 'string' ? connecting(source, access) : opening(source, access)
+  if (others.clock === undefined && typeof source === 'object' && 'hasVirtualTime' in source) {
+    emitWarning(
+      `the app at ${path} has joined a peer of conclave/testing with the real clock, so advance() does not reach its jobs and timeouts; pass { clock: group.clock } to join()`,
+      'ConclaveTestWarning',
+    )
+  }
   if (acl === undefined) return joinSource(open, path, others)
   const lines = defaultAclOf(acl)
   return joinSource(async (given) => withDefaultAcl(await open(given), lines), path, others)

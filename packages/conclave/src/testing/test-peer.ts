@@ -14,6 +14,8 @@ import type { VirtualTime } from './virtual-time.ts'
 
 export class TestPeer implements Peer, InspectedPeer {
   readonly closed: Promise<CoordinationError | undefined>
+  /** For `join`, which warns if it gets no clock. */
+  readonly hasVirtualTime = true
   readonly #peer: LocalPeer
   readonly #time: VirtualTime
   readonly #recorder: Recorder

@@ -1,4 +1,6 @@
+import { once } from 'node:events'
 import type { CoordinationError } from 'conclave'
+import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
 
@@ -142,4 +144,12 @@ describe('a closed ensemble', { timeout: 30_000 }, () => {
     await closing
     expect(await group.peer(1).closed).toBeUndefined()
   })
+})
+
+test('an app that keeps the real clock gets a warning that names group.clock', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const warned = once(process, 'warning')
+  await (await join(group.peer(1), '/shop')).close()
+
+  expect(String((await warned)[0])).toContain('pass { clock: group.clock }')
 })
