@@ -78,9 +78,11 @@ export async function trimTopic(
   let { header, bytes } = topic
   let { version } = topic.stat
   let isKeeping = false
+  const newest = segments.findLast((one) => one.incarnation === header.incarnation)
   for (const [at, segment] of segments.entries()) {
     const isOwn = segment.incarnation === header.incarnation
-    if (isOwn && !isSealed(segment.stat)) continue
+    // An older one that is not sealed comes from a dump. Nobody writes to it.
+    if (segment === newest && !isSealed(segment.stat)) continue
     // Subscribers get time for the segment that was just sealed, however large it is.
     const isTooLarge = bytes > shareBytes || (bytes > header.maxBytes && at < segments.length - 2)
     if (isOwn) isKeeping ||= !isTooLarge && nowMs - segment.stat.mtime < header.maxAgeMs

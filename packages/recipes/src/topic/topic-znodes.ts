@@ -7,7 +7,7 @@
 import { CoordinationError, type Session, type Stat } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import { isBag } from '@conclave/runtime'
-import { codeOf } from '../support/error-codes.ts'
+import { codeOf, ignoring } from '../support/error-codes.ts'
 import { ensureZnode, repeatWrite, type Dependencies } from '../support/repeated-write.ts'
 import { maxTopics } from './limits.ts'
 import {
@@ -130,7 +130,8 @@ async function tryOpen(
 ): Promise<OpenTopic | undefined> {
   const { session } = dependencies
   const root = await readRoot(session, path)
-  const newest = root?.segments.findLast((one) => one.incarnation === root.header?.incarnation)
+  const own = root?.segments.filter((one) => one.incarnation === root.header?.incarnation) ?? []
+  const newest = own.at(-1)
   if (root?.header === undefined || newest === undefined) {
     return begin(dependencies, path, root, initial)
   }
@@ -141,12 +142,27 @@ async function tryOpen(
     const isBroken = (await session.exists(path))?.pzxid === root.stat.pzxid
     return isBroken ? begin(dependencies, path, root, initial) : undefined
   }
+  await sealLoaded(session, path, own.slice(0, -1))
   const header = { ...root.header, ...retention }
   const text = JSON.stringify(header)
   if (text !== JSON.stringify(root.header) || (isTouching && segment.numChildren === 0)) {
     await session.set(path, text, { version: root.stat.version })
   }
   return { header, end: withBatch(newest, batchCountOf(segment)) }
+}
+
+/** Seals the segments before the newest again if they come from a dump, which has no versions. */
+async function sealLoaded(
+  session: Session,
+  path: string,
+  older: readonly SegmentId[],
+): Promise<void> {
+  const oldest = older[0] && (await session.exists(segmentPath(path, older[0])))
+  if (oldest === undefined || isSealed(oldest)) return
+  // The oldest last, because it says whether the others are done.
+  for (const id of older.toReversed()) {
+    await session.set(segmentPath(path, id), '', { version: 0 }).catch(ignoring('BAD_VERSION'))
+  }
 }
 
 /** Begins an incarnation. `root` is what is left of a former one. */
