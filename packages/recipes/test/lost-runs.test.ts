@@ -10,23 +10,37 @@ const everySecond = { everyMs: 1_000 }
 const one = (): number => 1
 
 describe('a job', () => {
-  test('records the times that come during a long run, and reports them at most once a minute', async () => {
+  test('has no failure for the times that its long runs displace', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app, errors } = await memberOf(group)
-    const job = app.schedule('a', everySecond, () => group.clock.sleep(3_000), { historySize: 100 })
-    await group.advance(30_000)
-    const history = (await job.history()).toReversed()
-    const times = history.flatMap(({ plannedAt, skipped }) =>
-      Array.from(
-        { length: skipped?.count ?? 1 },
-        (_, at) => (skipped?.firstAt ?? plannedAt).getTime() + at * 1_000,
-      ),
-    )
+    const poll = (): Promise<void> => group.clock.sleep(2_500)
+    const job = app.schedule('a', everySecond, poll)
+    const plans = app.schedules('a', poll)
+    await plans.set('b', everySecond)
+    await group.advance(100_000)
+    const records = [...(await job.history()), ...(await plans.history('b'))]
 
-    expect(times).toEqual(Array.from({ length: 28 }, (_, at) => times[0]! + at * 1_000))
-    expect(errors.map(String)).toEqual([expect.stringContaining('did not run for 2 times')])
-    await group.advance(60_000)
-    expect(String(errors[1])).toMatch(/the last of \d+ such cases/)
+    expect(new Set(records.map(({ state }) => state))).not.toContain('failed')
+    expect([records.length, errors]).toEqual([25, []])
+  })
+
+  test('records the times without a process, and reports them', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app, errors } = await memberOf(group)
+    const first = app.schedule('a', everySecond, one)
+    await group.advance(2_500)
+    await first.stop()
+    await group.advance(5_000)
+    const job = app.schedule('a', everySecond, one)
+    await group.advance(100)
+
+    expect(await job.history()).toContainEqual(
+      expect.objectContaining({
+        state: 'failed',
+        skipped: expect.objectContaining({ count: 4 }) as object,
+      }),
+    )
+    expect(errors.map(String)).toEqual([expect.stringContaining('did not run for 4 times')])
   })
 
   test('records no time of a pause', async () => {
@@ -105,11 +119,11 @@ describe('a record of once', () => {
       for (let call = 0; call < 6; call += 1) {
         await Promise.all(apps.map((app) => app.once('a', () => (count += 1), { keepMs: 1_000 })))
         counts.push(count)
+        expect(await (await apps[0]!.session()).children('/shop/once/a')).toEqual([])
         await group.advance(600)
       }
 
       expect(counts).toEqual([1, 1, 2, 2, 3, 3])
-      expect(await (await apps[0]!.session()).children('/shop/once/a')).toEqual([])
     },
   )
 })

@@ -51,6 +51,37 @@ describe.each(works)('the function of %s', (_, begin) => {
     expect(steps).toEqual(['begun', 'ended', 'stopped'])
   })
 
+  test('is waited for when a timer that it has started awaits its stop', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    const steps: string[] = []
+    const work = begin(app, async () => {
+      void group.clock
+        .sleep(100)
+        .then(async () => steps.push(await work.stop().then(() => 'stopped')))
+      await group.clock.sleep(20_000)
+      steps.push('ended')
+    })
+    await group.until(() => steps.length === 2)
+
+    expect(steps).toEqual(['ended', 'stopped'])
+  })
+
+  test('does not hang if it awaits its stop through a callback', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    let hasEnded = false
+    const work = begin(app, async () => {
+      await new Promise<void>((resolve) => {
+        void group.clock.sleep(100).then(() => work.stop().then(() => resolve()))
+      })
+      hasEnded = true
+    })
+    await group.advance(62_000)
+
+    expect([hasEnded, app.health().works]).toEqual([true, []])
+  })
+
   test('that awaits close() gets TIMEOUT, and the app closes', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await memberOf(group)

@@ -9,6 +9,7 @@ import {
   checkHoldCall,
   contend,
   holdKeys,
+  type CheckedHoldCall,
   type HoldCall,
   type LockRequest,
 } from '../lock/contend.ts'
@@ -26,7 +27,7 @@ import {
   type Abortable,
   type FollowingSignal,
 } from '../support/abort-signals.ts'
-import { attempt, resultOf, type Task } from '../support/attempt.ts'
+import { attempt, resultOf, type Ending, type Task } from '../support/attempt.ts'
 import { Deadline } from '../support/deadline.ts'
 import { codeOf } from '../support/error-codes.ts'
 import type { Holder } from '../support/long-waits.ts'
@@ -132,7 +133,7 @@ export class AppLocks {
   run<T>(
     wanted: Wanted,
     fn: LockFunction<T>,
-    call: HoldCall,
+    call: CheckedHoldCall,
     mode: Mode,
   ): Promise<Ran<T> | undefined> {
     const { what } = wanted
@@ -140,8 +141,7 @@ export class AppLocks {
     return this.#reconnecting.owning(what, async () => {
       const held = await this.#take(wanted, this.#deadline(what, call, mode), mode)
       if (held === undefined) return undefined
-      const task = this.#task(what, 'call', held.ending, call)
-      const ending = await attempt(this.#reconnecting.calls, task, () =>
+      const ending = await this.#attempt(what, 'call', held.ending, call, () =>
         this.#ownWaits.hold(wanted, fn, held),
       )
       await held.release()
@@ -183,7 +183,7 @@ export class AppLocks {
   #runAll<T>(
     names: readonly string[],
     fn: (held: HeldLocks) => T | PromiseLike<T>,
-    call: HoldCall,
+    call: CheckedHoldCall,
     mode: Mode,
     isReentrant: boolean,
   ): Promise<Ran<T> | undefined> {
@@ -203,9 +203,8 @@ export class AppLocks {
         return this.#take(this.named(name), deadline, mode, lost)
       })
       if (locks === undefined) return undefined
-      const signal = signalOfAll(locks)
-      const task = this.#task(what, 'call', signal, call)
-      const ending = await attempt(this.#reconnecting.calls, task, () =>
+      const signal = signalOfAll(locks, call.ownerSignal)
+      const ending = await this.#attempt(what, 'call', signal, call, () =>
         this.#callWith(locks, signal, fn, isReentrant),
       )
       signal.abort(new CoordinationError('ABORTED', 'the locks were released'))
@@ -238,7 +237,9 @@ export class AppLocks {
   ): Promise<Holding | undefined> {
     const reconnecting = this.#reconnecting
     const { what, path, requestIn } = wanted
-    const turn = { waits: mode === 'wait', timeoutMs: deadline.timeoutMs }
+    let endQueued: (() => void) | undefined
+    const onQueued = (): void => void (endQueued ??= reconnecting.grace.beginWait())
+    const turn = { waits: mode === 'wait', timeoutMs: deadline.timeoutMs, onQueued }
     const taking = deadline.during((signal) => {
       if (lost?.aborted === true) signal.abort(lost.reason)
       else if (lost !== undefined) signal.onRelease(listen(lost, () => signal.abort(lost.reason)))
@@ -257,6 +258,8 @@ export class AppLocks {
       // It has timed out between two sessions.
       publishTimedOut(path)
       throw reconnecting.silenceError({ ...turn, what, path, clock: reconnecting.clock })
+    } finally {
+      endQueued?.()
     }
   }
 
@@ -282,8 +285,8 @@ export class AppLocks {
   }
 
   /** Holds an acquired lock until it is released, its session ends, or the app has waited for it long enough. */
-  async #keep(what: string, held: Holding, call: HoldCall): Promise<void> {
-    const { calls, clock, closing, onError } = this.#reconnecting
+  async #keep(what: string, held: Holding, call: CheckedHoldCall): Promise<void> {
+    const { clock, closing, onError } = this.#reconnecting
     const over = follow(held.sessionAlive)
     held.onRelease(() => over.abort(undefined))
     // Nobody waits for a handle whose znode is deleted.
@@ -302,7 +305,7 @@ export class AppLocks {
     }
     if (closing.aborted) giveUp()
     else over.onRelease(closing.onAbort(giveUp))
-    await attempt(calls, this.#task(what, 'handle', held.ending, call), () => whenAborted(over))
+    await this.#attempt(what, 'handle', held.ending, call, () => whenAborted(over))
     over.abort(undefined)
     await held.release()
   }
@@ -317,8 +320,19 @@ export class AppLocks {
     return first && { key: names.at(-1)?.path ?? '', id: first.id }
   }
 
-  #task(name: string, kind: Task['kind'], signal: FollowingSignal, limits: HoldCall): Task {
-    return { name, kind, signal, stopping: this.#reconnecting.closing, limits }
+  /** Runs the function of a call. Its signal aborts when the app closes, and with the owner that was passed as the options. */
+  #attempt<T>(
+    name: string,
+    kind: Task['kind'],
+    signal: FollowingSignal,
+    limits: CheckedHoldCall,
+    fn: () => T | PromiseLike<T>,
+  ): Promise<Ending<T>> {
+    const { calls, closing } = this.#reconnecting
+    const { ownerSignal } = limits
+    const either = ownerSignal && follow(closing, ownerSignal)
+    const ended = attempt(calls, { name, kind, signal, stopping: either ?? closing, limits }, fn)
+    return either === undefined ? ended : ended.finally(() => either.release())
   }
 
   #deadline(what: string, call: Call, mode: Mode): Deadline {

@@ -1,7 +1,7 @@
 /** `once` and `schedule` of an `App`: the recipes continue in its next session if one ends. */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { checkOptions } from '@conclave/runtime'
+import { checkOptions, withCaller } from '@conclave/runtime'
 import { checkOnceCall, type OnceCall } from '../jobs/once/once-call.ts'
 import { OnceRun } from '../jobs/once/once-run.ts'
 import { Once, type OnceRecord } from '../jobs/once/once.ts'
@@ -19,6 +19,7 @@ import {
 } from '../jobs/schedule/schedule.ts'
 import type { When } from '../jobs/times/scheduled-times.ts'
 import { orAborted } from '../support/abort-signals.ts'
+import type { BeginWait } from '../support/long-waits.ts'
 import { encodeName } from '../support/names.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import type { Owner } from '../support/owner.ts'
@@ -66,19 +67,28 @@ export async function runOnce<T>(
   checkFunction(fn, what)
   const call = checkOnceCall(given)
   const { clock, entropy } = reconnecting
-  const { calls: supervisor, closing, longWaits } = reconnecting
+  const { calls: supervisor, closing, longWaits, grace } = reconnecting
+  const beginWait: BeginWait = (name, find) => {
+    const [endLongWait, endQueued] = [longWaits.begin(name, find), grace.beginWait()]
+    return (hasPassed) => {
+      endLongWait(hasPassed)
+      endQueued()
+    }
+  }
   const context = {
     name: what,
     path: pathOf(path, 'once', key),
     runner: { id, clock, entropy },
     supervisor,
     closing,
-    beginWait: longWaits.begin,
+    beginWait,
   }
-  return reconnecting.owning(what, () => {
-    const { result, ended } = new OnceRun(fn, call, context).begin(reconnecting)
-    reconnecting.keepOwning(what, ended)
-    return result
+  reconnecting.refuseClosed(what)
+  const { result, ended } = new OnceRun(fn, call, context).begin(reconnecting)
+  reconnecting.keepOwning(what, ended)
+  return withCaller(result).catch((error: unknown) => {
+    reconnecting.cuts.onFailure()
+    throw error
   })
 }
 

@@ -7,6 +7,7 @@
 import { CoordinationError } from '@conclave/core'
 import { TransientMap } from '@conclave/core/internal'
 import type { HeldLock } from '../lock/held-lock.ts'
+import { isOnStack, nameFrame } from '../support/call-stack.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Wanted } from './app-locks.ts'
 
@@ -15,7 +16,6 @@ const inspectionMs = 250
 const maxInspected = 500
 
 const noLongerNeeded = new Error('no call waits')
-let frameCount = 0
 
 /** What runs while this process has a lock. */
 export type LockFunction<T> = (held: HeldLock) => T | PromiseLike<T>
@@ -162,23 +162,5 @@ export class OwnWaits {
 
 /** Returns true if a function of the lock awaits the async function that calls this, directly or through others. */
 function isAwaitedBy(held: Held): boolean {
-  if (held.frameName === undefined) {
-    held.frameName = `lock_holder_${String((frameCount += 1))}`
-    Object.defineProperty(held.frame, 'name', { value: held.frameName })
-  }
-  const { stackTraceLimit } = Error
-  const prepare: unknown = Reflect.get(Error, 'prepareStackTrace')
-  const hasFrame = (_: unknown, frames: readonly { getFunctionName(): unknown }[]): boolean =>
-    frames.some((frame) => frame.getFunctionName() === held.frameName)
-  // To format the frames would take longer than to find them.
-  Reflect.set(Error, 'prepareStackTrace', hasFrame)
-  Reflect.set(Error, 'stackTraceLimit', Infinity)
-  try {
-    const here: { stack?: unknown } = {}
-    Error.captureStackTrace(here)
-    return here.stack === true
-  } finally {
-    Reflect.set(Error, 'prepareStackTrace', prepare)
-    Reflect.set(Error, 'stackTraceLimit', stackTraceLimit)
-  }
+  return isOnStack((held.frameName ??= nameFrame(held.frame)))
 }

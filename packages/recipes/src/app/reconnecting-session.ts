@@ -15,6 +15,7 @@ import { safely } from '../support/application-callbacks.ts'
 import type { Task } from '../support/attempt.ts'
 import { Backoff } from '../support/backoff.ts'
 import type { Clock } from '../support/clock.ts'
+import { Cuts } from '../support/cuts.ts'
 import { Deadline } from '../support/deadline.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { codeOf, isEnding } from '../support/error-codes.ts'
@@ -55,7 +56,7 @@ export interface KeepingOptions {
 export interface CloseOptions extends Call {
   /**
    * The time that locks, `once` and runs of jobs get to finish before their signals abort, in ms. No run of a job begins
-   * here meanwhile, and everything else continues. `timeoutMs` counts from its end. Default: 0.
+   * here meanwhile, and everything else continues. It ends early if calls only wait for other processes. `timeoutMs` counts from its end. Default: 0.
    */
   readonly graceMs?: number | undefined
 }
@@ -67,6 +68,7 @@ export class ReconnectingSession {
   readonly longWaits: LongWaits
   /** Aborts when the app closes. Then all work ends, and no other session is opened. */
   readonly closing = follow()
+  readonly cuts = new Cuts(this.closing)
   /** How long `close` waits for handles, from then on. */
   handleMs = defaultCloseMs
   readonly #options: KeepingOptions
@@ -87,7 +89,7 @@ export class ReconnectingSession {
     this.#options = options
     this.grace = new Grace(options.clock)
     this.onError = safely('onError', options.onError)
-    this.calls = new Supervisor(options.clock, this.onError)
+    this.calls = new Supervisor(options.clock, this.onError, this.cuts)
     this.longWaits = new LongWaits(options.clock, this.onError, this.closing)
     if (first === undefined) {
       this.#session = this.#reopen()
@@ -210,6 +212,11 @@ export class ReconnectingSession {
     ).catch((error: unknown) => this.onError(error, name))
   }
 
+  /** Returns true if the caller may belong to the function `name` of the work `work`. */
+  mayBeCalledBy(work: string, name: string): boolean {
+    return [...(this.#works.get(work) ?? [])].some((one) => one.supervisor.mayBeCalledBy(name))
+  }
+
   /** Returns the error for a wait that has timed out without a session. */
   silenceError(wait: Wait): WaitTimeout {
     return silenceError(
@@ -222,6 +229,7 @@ export class ReconnectingSession {
   /** Throws `SESSION_CLOSED` if the app is closed or closing. */
   refuseClosed(name: string): void {
     if (!this.isClosing) return
+    this.cuts.onFailure()
     throw new CoordinationError('SESSION_CLOSED', `${name} failed: the app is closed; join again`)
   }
 
@@ -346,7 +354,17 @@ export class ReconnectingSession {
   }
 
   #track<T>(name: string, running: Promise<T>): Promise<T> {
-    const settled = running.finally(() => this.#running.delete(settled))
+    const settled: Promise<T> = running.then(
+      (result) => {
+        this.#running.delete(settled)
+        return result
+      },
+      (error: unknown) => {
+        this.#running.delete(settled)
+        this.cuts.onFailure()
+        throw error
+      },
+    )
     this.#running.set(settled, name)
     return settled
   }

@@ -54,7 +54,8 @@ export interface PlanOptions<Data = unknown> extends Call {
 export interface Schedules<Data = unknown> extends Work {
   /**
    * Stores the plan `key`, or replaces it. Only times after now run, unless it had them already. Other times end the
-   * retries of an earlier run; a run that lasts continues. A key has at most 200 bytes. Rejects with `BAD_ARGUMENT` or `BAD_OPTION` if the plan is invalid.
+   * retries of an earlier run, unless that run's function sets them. A run that lasts continues. A key has at most 200 bytes.
+   * Rejects with `BAD_ARGUMENT` or `BAD_OPTION` if the plan is invalid.
    */
   set(key: string, when: When | Date, options?: PlanOptions<Data>): Promise<void>
   /** Deletes the plan with its last run, if it exists. No run begins after that, and the signal of one that lasts aborts. */
@@ -117,7 +118,10 @@ export function beginSchedules<Data>(
         data === undefined
           ? undefined
           : JSON.parse(jsonText(data, `the data of the plan ${key}`, maxDataBytes))
-      await perform(call, (one, signal) => setPlan(one, znode, { ...timing, data: copy }, signal))
+      const isOwn = reconnecting.mayBeCalledBy(what, runName(name, key))
+      await perform(call, (one, signal) =>
+        setPlan(one, znode, { ...timing, data: copy }, isOwn, signal),
+      )
     },
     async delete(key, call) {
       const znode = planPath(path, key)
@@ -165,6 +169,10 @@ function controlsOf(
   }
 }
 
+function runName(name: string, key: string): string {
+  return `plan ${key} of ${name}`
+}
+
 function beginRuns(
   { reconnecting, id }: JobMember,
   { name, path }: { readonly name: string; readonly path: string },
@@ -173,7 +181,7 @@ function beginRuns(
 ): Work {
   const { clock, entropy, grace } = reconnecting
   const what = `schedules ${name}`
-  const nameOf = (key?: string): string => (key === undefined ? what : `plan ${key} of ${name}`)
+  const nameOf = (key?: string): string => (key === undefined ? what : runName(name, key))
   checkOptions(options, optionKeys, what)
   // Each plan has its own times: the interval only lets `checkPlan` check the options.
   const { missed, maxLateMs } = checkPlan({ everyMs: 1_000 }, options, clock)

@@ -57,12 +57,16 @@ export async function releaseAll(locks: ReadonlyMap<string, Held>): Promise<void
   await Promise.all(Array.from(locks.values(), (held) => held.release()))
 }
 
-/** Returns a signal that aborts with that of any lock. A time limit and the end of the app abort all of them. */
-export function signalOfAll(locks: ReadonlyMap<string, Held>): FollowingSignal {
+/** Returns a signal that aborts with that of any lock. A time limit, the end of the app and that of `owner` abort all of them. */
+export function signalOfAll(
+  locks: ReadonlyMap<string, Held>,
+  owner: AbortSignal | undefined,
+): FollowingSignal {
   const endings = Array.from(locks.values(), ({ ending }) => ending)
   const all = follow(...endings)
   all.onAbort(() => {
-    const isForAll = ['TIMEOUT', 'SESSION_CLOSED'].includes(codeOf(all.reason) ?? '')
+    const isForAll =
+      owner?.aborted === true || ['TIMEOUT', 'SESSION_CLOSED'].includes(codeOf(all.reason) ?? '')
     if (isForAll) for (const ending of endings) ending.abort(all.reason)
   })
   return all

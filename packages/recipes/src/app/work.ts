@@ -4,13 +4,17 @@ import type { JobFigures } from '../jobs/runs/reports.ts'
 import { follow, type Abortable } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
 import type { Clock } from '../support/clock.ts'
+import type { Cuts } from '../support/cuts.ts'
+import { Deadline } from '../support/deadline.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { isEnding } from '../support/error-codes.ts'
-import type { Problem, WorkProblem } from '../support/problem.ts'
+import { stuckMs, type Problem, type WorkProblem } from '../support/problem.ts'
 import { Supervisor } from '../support/supervisor.ts'
 
 /** The backoff after a failure doubles up to a minute. */
 const failureBackoff = { fromMs: 1_000, upToMs: 60_000 }
+/** How long `stop()` waits for a function that has made the call itself, and does not seem to await it. */
+const ownStopMs = 1_000
 
 /**
  * Work in one session. `signal` aborts when the session ends or the work is stopped. When the function resolves before
@@ -29,8 +33,8 @@ export interface Work extends AsyncDisposable {
   /** What it is, such as `lead poller`. */
   readonly name: string
   /**
-   * Aborts the signal of the work, and resolves when it has ended. Calling it again has no effect. Called by the work's own
-   * function, or by what that has started, it resolves at once, and the work ends with that function.
+   * Aborts the signal of the work, and resolves when it has ended. Calling it again has no effect. If the work's own
+   * function awaits it, it resolves without that wait, and the work ends with that function.
    */
   stop(): Promise<void>
   /** The same as `stop()`. */
@@ -76,6 +80,7 @@ export interface RepeatedWorkOptions extends WorkOptions {
 export interface WorkDependencies {
   readonly clock: Clock
   readonly entropy: Entropy
+  readonly cuts: Cuts
   /** Waits for a session that lives. Rejects if the signal aborts. */
   session(signal: AbortSignal): Promise<Session>
   readonly onError: (error: unknown, work: string) => void
@@ -113,7 +118,7 @@ export class RepeatedWork {
     this.name = name
     this.#dependencies = dependencies
     this.#stopping = follow(closing)
-    this.supervisor = new Supervisor(dependencies.clock, dependencies.onError)
+    this.supervisor = new Supervisor(dependencies.clock, dependencies.onError, dependencies.cuts)
     this.#problem = problem
     this.stats = stats
     this.identity = identity
@@ -146,10 +151,20 @@ export class RepeatedWork {
   }
 
   async stop(): Promise<void> {
-    const own = this.supervisor.callingAttempt()
+    const { supervisor } = this
+    const own = supervisor.callingAttempt()
     own?.onAsked()
+    const patienceMs = supervisor.isOnStack() ? ownStopMs : stuckMs
     this.#stopping.abort(new Error(`${this.name} was stopped`))
-    if (own === undefined) await this.ended
+    // Callers begin to await after this call has returned; those that return its promise, a microtask later.
+    await Promise.resolve()
+    await Promise.resolve()
+    if (supervisor.isOnStack()) return
+    if (own === undefined) return this.ended
+    // The function has started this caller, and may await it in a way that no stack trace shows.
+    await new Deadline({ timeoutMs: patienceMs }, supervisor.clock, this.name).awaitAtMost(
+      this.ended,
+    )
   }
 
   async #repeat(work: SupervisedWork, isEndless: boolean): Promise<void> {

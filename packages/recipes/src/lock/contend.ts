@@ -14,6 +14,7 @@ import {
 import { Deadline } from '../support/deadline.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { checkFunction } from '../support/option-checks.ts'
+import { ownerSignalOf } from '../support/owner.ts'
 import { certainty } from '../support/ownership.ts'
 import { Supervisor } from '../support/supervisor.ts'
 import { silenceError } from '../support/wait-timeout.ts'
@@ -39,17 +40,27 @@ export interface LockRequest {
   readonly onEntered?: () => Promise<void>
 }
 
-/** Options of a call that waits for a lock, and then holds it. `signal` and `timeoutMs` limit the wait. */
+/**
+ * Options of a call that waits for a lock, and then holds it. `signal` and `timeoutMs` limit the wait. If the options
+ * are an owner, such as the run of a job, the signal of the lock also aborts with that of the owner.
+ */
 export interface HoldCall extends Call, TimeLimits {}
 
 /** The options that `HoldCall` has. */
 export const holdKeys = [...callKeys, ...timeLimitKeys]
 
+/** The same after the check. */
+export interface CheckedHoldCall extends HoldCall {
+  /** The `signal`, if the options are an owner. */
+  readonly ownerSignal?: AbortSignal | undefined
+}
+
 /** Checks the options of a call. Throws `BAD_OPTION`. */
-export function checkHoldCall(given: HoldCall | undefined, known = holdKeys): HoldCall {
+export function checkHoldCall(given: HoldCall | undefined, known = holdKeys): CheckedHoldCall {
   if (given === undefined) return {}
   checkCallOptions(given, known, mistakenKeys)
-  return { signal: given.signal, timeoutMs: given.timeoutMs, ...checkTimeLimits(given) }
+  const { signal, timeoutMs } = given
+  return { signal, timeoutMs, ownerSignal: ownerSignalOf(given), ...checkTimeLimits(given) }
 }
 
 /** How other libraries limit a holder. */
@@ -62,7 +73,7 @@ const mistakenKeys = ['ttl', 'ttlMs', 'lockTimeout', 'maxHoldMs']
 export async function contend(
   request: LockRequest,
   signal: FollowingSignal,
-  { waits, timeoutMs }: Pick<Acquisition, 'waits' | 'timeoutMs'>,
+  { waits, timeoutMs, onQueued }: Pick<Acquisition, 'waits' | 'timeoutMs' | 'onQueued'>,
 ): Promise<Holding | undefined> {
   const { queue, kind, what, findBlocker, size, onEntering, onEntered } = request
   const acquisition: Acquisition = {
@@ -71,6 +82,7 @@ export async function contend(
     isMarked: size !== undefined,
     waits,
     timeoutMs,
+    onQueued,
   }
   const sinceMs = queue.clock.now()
   let node: LockNode | undefined
@@ -154,14 +166,16 @@ export class LockSide {
 
   /** Waits for the lock, as `Lock.acquire` does. */
   async acquire(call?: Call): Promise<HeldLock> {
-    return acquire(this.#request, this.#deadline(checkCallOptions(call)))
+    const held = await acquire(this.#request, this.#deadline(checkCallOptions(call)))
+    return held.endingWith(ownerSignalOf(call))
   }
 
   /** Takes the lock if nobody is in its way. Returns `undefined` otherwise. */
   async tryAcquire(call?: Call): Promise<HeldLock | undefined> {
     const deadline = this.#deadline(checkCallOptions(call))
     const acquisition = { waits: false, timeoutMs: deadline.timeoutMs }
-    return deadline.during((signal) => contend(this.#request, signal, acquisition))
+    const held = await deadline.during((signal) => contend(this.#request, signal, acquisition))
+    return held?.endingWith(ownerSignalOf(call))
   }
 
   /** Waits for the lock, runs `fn`, and releases the lock after `fn` has settled. */
@@ -171,7 +185,13 @@ export class LockSide {
     const limits = checkHoldCall(call)
     const held = await acquire(this.#request, this.#deadline(limits))
     const supervisor = new Supervisor(queue.clock, safely('onError', this.#onError ?? warnOfError))
-    const task = { name, kind: 'call', signal: held.ending, limits } as const
+    const task = {
+      name,
+      kind: 'call',
+      signal: held.ending,
+      stopping: limits.ownerSignal,
+      limits,
+    } as const
     const ending = await attempt(supervisor, task, () => fn(held))
     await held.release()
     return resultOf(ending)

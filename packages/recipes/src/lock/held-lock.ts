@@ -1,5 +1,5 @@
 /** What a contender holds after its turn has come. contend.ts has the way there. */
-import type { Abortable, FollowingSignal } from '../support/abort-signals.ts'
+import { listen, type Abortable, type FollowingSignal } from '../support/abort-signals.ts'
 import { Deadline } from '../support/deadline.ts'
 import type { Owner, OwnershipProof } from '../support/owner.ts'
 import type { Ownership } from '../support/ownership.ts'
@@ -50,6 +50,14 @@ export class Holding implements HeldLock {
   /** Aborts when the session has ended, and the znode with it. */
   get sessionAlive(): AbortSignal {
     return this.#node.queue.session.alive
+  }
+
+  /** Aborts the signal with that of another owner, if there is one. The lock is kept until `release`. */
+  endingWith(owner: AbortSignal | undefined): this {
+    const end = (): void => this.ending.abort(owner?.reason)
+    if (owner?.aborted === true) end()
+    else if (owner !== undefined) this.ending.onRelease(listen(owner, end))
+    return this
   }
 
   /** Calls back when `release` is called. */

@@ -20,13 +20,12 @@ import { enter, leave, type Entered } from './contender-writes.ts'
 import type { ContenderKind } from './layout.ts'
 import type { Listing } from './listing.ts'
 import { LocalQueue } from './local-queue.ts'
-import type { ContenderQueue, QueuedName } from './queue.ts'
+import type { Contender, ContenderQueue, QueuedName } from './queue.ts'
 
-/**
- * How long a caller that has cancelled waits for the deletion of its znode. After that it goes on
- * without waiting.
- */
+/** How long a caller that has cancelled waits for the deletion of its znode. After that it continues without waiting. */
 const leavingMs = 1_000
+/** The same if the ensemble has not even answered its entry, or its time is over and the reason is known. */
+const briefLeavingMs = 100
 
 /** How a contender behaves in its queue. */
 export interface Acquisition {
@@ -39,6 +38,8 @@ export interface Acquisition {
   readonly isMarked: boolean
   /** Whether it waits, or returns `busy`. */
   readonly waits: boolean
+  /** Is called when it has a place in a queue that others may be in. */
+  readonly onQueued?: (() => void) | undefined
 }
 
 /** One look at the queue. */
@@ -57,6 +58,7 @@ export class LockNode {
   /** The list of contenders that the last look used. */
   #listing: Listing | undefined
   #leaving: Promise<void> | undefined
+  #hasEntered = false
   /** True once it is in a queue that it has not created. */
   #hasWaited = false
 
@@ -80,6 +82,7 @@ export class LockNode {
     onEntered?: () => Promise<void>,
   ): Promise<Ownership | 'busy' | 'gone'> {
     const entered = await orAborted(this.#entered, signal)
+    this.#hasEntered = true
     const certain = this.#certainSinceEntry
     this.#certainSinceEntry = undefined
     if (entered.isFirst && certain !== undefined) await this.#catchUp(certain, signal)
@@ -89,6 +92,7 @@ export class LockNode {
       return ownership
     }
     this.#hasWaited = true
+    acquisition.onQueued?.()
     // Before `onEntered`, whose reads can overtake each other: a contender that lines up late lists the queue by itself.
     const place = acquisition.waits ? this.#local.lineUp(entered.stat.czxid) : undefined
     try {
@@ -145,7 +149,7 @@ export class LockNode {
           latest = look()
         } else {
           await this.#catchUp(certain, signal)
-          if (certain.aborted) continue
+          if (latest.certain.aborted) continue
           ownership = new Ownership(certain, path, stat)
           void ownership.endWhenDeleted(session, this.queue.path, ownWatch)
           return ownership
@@ -202,20 +206,29 @@ export class LockNode {
    * deleted soon; then the deletion continues in the background. A `TIMEOUT` says who was in the way.
    */
   async cancel(acquisition: Acquisition, error: unknown): Promise<unknown> {
-    const { clock, path } = this.queue
+    const { session, clock, path } = this.queue
     const code = codeOf(error)
-    // Before the deletion, which a later read would wait for.
-    const holder =
-      code === 'TIMEOUT' && this.#hasWaited ? this.#local.holder(this.queue) : undefined
-    const left = Promise.all([holder, this.leave()]).catch(() => undefined)
+    let holder: Contender | undefined
+    const leave = async (): Promise<true> => {
+      // Before the deletion, which a later read would wait for.
+      if (code === 'TIMEOUT' && this.#hasWaited) holder = await this.#local.holder(this.queue)
+      await this.leave()
+      return true
+    }
+    const left = leave().catch(() => undefined)
+    const within = (timeoutMs: number): Promise<true | undefined> =>
+      new Deadline({ timeoutMs }, clock, acquisition.what).awaitAtMost(left)
     // A try times out only because there is no answer.
     const isHopeless = code === 'TIMEOUT' && !acquisition.waits
-    const deadline = new Deadline({ timeoutMs: leavingMs }, clock, acquisition.what)
-    const known = isHopeless ? undefined : await deadline.awaitAtMost(left)
+    let known = isHopeless ? undefined : await within(briefLeavingMs)
+    const isWorthWaiting = this.#hasEntered && holder === undefined && !session.certain().aborted
+    if (!isHopeless && isWorthWaiting) known ??= await within(leavingMs - briefLeavingMs)
     if (code === 'TIMEOUT') {
       const wait = { ...acquisition, path, clock }
-      if (known?.[0] !== undefined) return heldError(wait, known[0].id)
-      return silenceError(wait, { outcome: known === undefined ? 'unknown' : 'not-applied' })
+      const outcome = known === undefined ? 'unknown' : 'not-applied'
+      const isAnswering = known !== undefined || !session.certain().aborted
+      if (holder !== undefined && isAnswering) return heldError(wait, holder.id, outcome)
+      return silenceError(wait, { outcome })
     }
     if (known !== undefined || code === undefined) return error
     const message = `${messageOf(error)}; its znode could not be deleted yet, so it may still block others until the session ends`

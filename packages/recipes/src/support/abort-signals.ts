@@ -50,6 +50,11 @@ export class FollowingSignal {
     return this.#controller.signal
   }
 
+  /** True once somebody has asked for `signal`. Until then, no code of the application can have noticed an abort. */
+  get isExposed(): boolean {
+    return this.#controller !== undefined
+  }
+
   throwIfAborted(): void {
     if (this.aborted) throw this.reason
   }

@@ -46,11 +46,13 @@ export interface Task {
   readonly kind: 'call' | 'handle' | 'run' | 'lasting'
   /** The signal of the function. */
   readonly signal: FollowingSignal
-  /** Aborts that signal, because the work is stopped or the app closes. */
+  /** Aborts that signal, because the work is stopped, the app closes, or the owner that has called it ends. */
   readonly stopping?: Abortable | undefined
   /** Makes the reason of the signal from that of `stopping`. Default: it is the same. */
   readonly reasonOf?: (cause: unknown) => unknown
   readonly limits?: TimeLimits
+  /** How to run the function again, for one whose result is kept although its signal has aborted. */
+  readonly rerun?: string
   /** Receives the reports. Never throws. Default: `onError` of the supervisor. */
   readonly onError?: (error: unknown) => void
 }
@@ -106,6 +108,7 @@ export class Attempt {
   /** Rejects when the function is abandoned; `undefined` if it never is. */
   readonly abandoned: Promise<never> | undefined
   readonly #supervisor: Supervisor
+  readonly #isReachedByClose: (() => boolean) | undefined
   #abort: Abort | undefined
   #abandon: ((error: Error) => void) | undefined
   #abandonment: CoordinationError | undefined
@@ -113,7 +116,8 @@ export class Attempt {
   constructor(supervisor: Supervisor, task: Task) {
     this.#supervisor = supervisor
     this.task = task
-    const { signal, stopping, limits } = task
+    const { kind, rerun, signal, stopping, limits } = task
+    if (kind === 'run' || rerun !== undefined) this.#isReachedByClose = supervisor.cuts?.watch()
     if (limits?.abandonAfterMs !== undefined) {
       this.abandoned = new Promise((_, reject) => (this.#abandon = reject))
     }
@@ -130,17 +134,22 @@ export class Attempt {
   }
 
   returned<T>(value: T): Ending<T> {
-    const { name, kind, signal } = this.task
+    const { name, kind, signal, rerun } = this.task
     const abort = signal.aborted ? this.#abort : undefined
     if (abort === 'lost' && (kind === 'call' || kind === 'handle')) {
-      const message = `${name} was lost before its ${kind === 'call' ? 'function had ended' : 'release'}, so another owner may have run at the same time: ${messageOf(signal.reason)}; stop when the signal aborts, and fence writes with the token`
+      const message = `${name} was lost before its ${kind === 'call' ? 'function had ended' : 'release'}, so another owner may have run at the same time: ${messageOf(signal.reason)}; stop when the signal aborts, and fence writes with the token${this.#keptNote}`
       const cause: unknown = signal.reason
       this.#report(
         new CoordinationError(codeOf(cause) ?? 'ABORTED', message, { cause, outcome: 'unknown' }),
       )
     }
-    // Nobody knows how much of its work a run has done that returns because it was told to.
-    const isCutShort = kind === 'run' && (abort === 'lost' || abort === 'stopped')
+    // Nobody knows how much of its work a function has done that returns after it was told to stop.
+    const wasTold = abort === 'stopped' && (signal.isExposed || this.#isReachedByClose?.() === true)
+    if (wasTold && kind === 'call' && rerun !== undefined) {
+      const message = `${name} has returned after its signal aborted, so it counts as finished; if it has stopped early, ${rerun}, and let it throw when its signal aborts`
+      this.#report(new CoordinationError('ABORTED', message, { cause: signal.reason }))
+    }
+    const isCutShort = kind === 'run' && (abort === 'lost' || wasTold)
     if (isCutShort) return { state: 'interrupted', abort, error: signal.reason, hasReturned: true }
     return { state: 'done', abort, value }
   }
@@ -160,6 +169,13 @@ export class Attempt {
     return { state: 'interrupted', abort, error, hasReturned: false }
   }
 
+  /** The end of a report about an abort after which a result is kept. */
+  get #keptNote(): string {
+    const { rerun } = this.task
+    if (rerun === undefined) return ''
+    return `. A function that returns counts as finished; if it has stopped early, ${rerun}`
+  }
+
   #isCausedByAbort(error: unknown): boolean {
     const { kind, signal } = this.task
     if (isCausedBy(signal, error)) return true
@@ -173,16 +189,17 @@ export class Attempt {
   }
 
   #onStopping(cause: unknown): void {
-    const { signal, reasonOf } = this.task
+    const { kind, signal, reasonOf } = this.task
     if (signal.aborted) return
     this.#abort ??= 'stopped'
+    if (kind === 'call' || kind === 'handle') this.#supervisor.cuts?.onAborted(signal)
     signal.abort(reasonOf === undefined ? cause : reasonOf(cause))
   }
 
   #onTimeout(maxRunMs: number): void {
     const { name, signal } = this.task
     if (signal.aborted) return
-    const message = `${name} has lasted ${String(maxRunMs)} ms (maxRunMs), so its signal aborted; make it faster, or raise that`
+    const message = `${name} has lasted ${String(maxRunMs)} ms (maxRunMs), so its signal aborted; make it faster, or raise that${this.#keptNote}`
     const timeout = new CoordinationError('TIMEOUT', message)
     signal.abort(timeout)
     this.#report(timeout)

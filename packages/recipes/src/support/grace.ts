@@ -2,12 +2,17 @@
 import type { Clock } from './clock.ts'
 import { Wakeup } from './wakeup.ts'
 
+/** Also the time for which calls that only wait keep the grace from ending: the turn of one may be moments away. */
 const lookMs = 250
 
 export class Grace {
   readonly #clock: Clock
   readonly #wakeup: Wakeup
   #runningCount = 0
+  /** How many of those only wait for another owner. */
+  #waitingCount = 0
+  /** The number of times that a call or a run has ended, or has begun to wait. */
+  #changeCount = 0
   #over: Promise<void> | undefined
 
   constructor(clock: Clock) {
@@ -27,11 +32,19 @@ export class Grace {
       return await run()
     } finally {
       this.#runningCount -= 1
+      this.#changeCount += 1
       if (this.hasBegun && this.#runningCount === 0) this.#wakeup.wake()
     }
   }
 
-  /** Resolves when none lasts, when `isInVain` says that the rest cannot finish, or `ms` after the first call. */
+  /** Notes that a call of `during` waits for another owner, until the returned function is called. */
+  beginWait(): () => void {
+    this.#waitingCount += 1
+    this.#changeCount += 1
+    return () => (this.#waitingCount -= 1)
+  }
+
+  /** Resolves when none lasts or all only wait, when `isInVain` says that the rest cannot finish, or `ms` after the first call. */
   give(ms: number, isInVain: () => boolean): Promise<void> {
     this.#over ??= this.#wait(this.#clock.now() + ms, isInVain)
     return this.#over
@@ -39,7 +52,9 @@ export class Grace {
 
   async #wait(untilMs: number, isInVain: () => boolean): Promise<void> {
     while (this.#runningCount > 0 && this.#clock.now() < untilMs && !isInVain()) {
+      const changeCount = this.#changeCount
       await this.#wakeup.wait(Math.min(untilMs, this.#clock.now() + lookMs))
+      if (this.#waitingCount === this.#runningCount && this.#changeCount === changeCount) return
     }
   }
 }

@@ -29,3 +29,12 @@ export interface Owner {
   /** For `txn().guard(owner)`, which makes a write fail once the ownership is over. */
   readonly proof: OwnershipProof
 }
+
+/** Returns the signal of a call's options if they are an owner, a copy of one, or what the function of several locks gets. */
+export function ownerSignalOf(options: object | undefined): AbortSignal | undefined {
+  if (options === undefined || !('signal' in options)) return undefined
+  const isOwner =
+    ('proof' in options && 'token' in options) ||
+    ('owner' in options && typeof options.owner === 'function')
+  return isOwner ? (options.signal as AbortSignal | undefined) : undefined
+}

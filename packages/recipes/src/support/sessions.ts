@@ -8,6 +8,7 @@ import { checkCallOptions, readKeys } from '@conclave/runtime'
 import { follow, whenAborted, type Abortable } from './abort-signals.ts'
 import { Backoff } from './backoff.ts'
 import type { Clock } from './clock.ts'
+import type { Cuts } from './cuts.ts'
 import { Deadline } from './deadline.ts'
 import type { Entropy } from './entropy.ts'
 import { codeOf, isOutcomeUnknown } from './error-codes.ts'
@@ -17,6 +18,8 @@ const afterFailure = { fromMs: 100, upToMs: 10_000 }
 
 /** Sessions that follow each other. `join` has one of these for each app. */
 export interface Sessions {
+  /** Set for an app. */
+  readonly cuts?: Cuts
   /** Returns a session that lives. Rejects if there will be none, and if the signal aborts. */
   readonly session: (signal: Abortable) => Promise<Session>
   /**

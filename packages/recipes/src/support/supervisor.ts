@@ -7,7 +7,9 @@ import { CoordinationError } from '@conclave/core'
 import { TransientSet } from '@conclave/core/internal'
 import { after, whenAborted } from './abort-signals.ts'
 import type { Attempt, Task } from './attempt.ts'
+import { isOnStack, nameFrame } from './call-stack.ts'
 import type { Clock } from './clock.ts'
+import type { Cuts } from './cuts.ts'
 import { stuckMs, type Problem } from './problem.ts'
 
 /** The attempt that the running code belongs to. Before Node 24 it slows every promise, so it is only on while needed. */
@@ -18,12 +20,18 @@ export class Supervisor {
   readonly clock: Clock
   /** Never throws. */
   readonly onError: (error: unknown, work: string) => void
+  /** Those of its app, if it has one. */
+  readonly cuts: Cuts | undefined
   readonly #running = new TransientSet<Attempt>()
   readonly #stuck = new Map<Attempt, Problem>()
-  #isTracing = false
+  /** Calls and awaits each function while tracing is on, so that a stack trace shows it. */
+  readonly #frame = async (fn: () => unknown): Promise<unknown> => await fn()
+  /** Set while tracing is on. */
+  #frameName: string | undefined
 
-  constructor(clock: Clock, onError: (error: unknown, work: string) => void) {
+  constructor(clock: Clock, onError: (error: unknown, work: string) => void, cuts?: Cuts) {
     this.clock = clock
+    this.cuts = cuts
     this.onError = onError
   }
 
@@ -37,9 +45,9 @@ export class Supervisor {
     return Array.from(this.#stuck, ([{ task }, problem]) => ({ name: task.name, problem }))
   }
 
-  /** Turns on or off what `callingAttempt` needs. */
+  /** Turns on or off what `callingAttempt` and `isOnStack` need. */
   trace(isOn: boolean): void {
-    this.#isTracing = isOn
+    this.#frameName = isOn ? nameFrame(this.#frame) : undefined
     if (!isOn) for (const one of this.#running) untrace(one)
   }
 
@@ -49,12 +57,23 @@ export class Supervisor {
     return one !== undefined && this.#running.has(one) ? one : undefined
   }
 
+  /** Returns true if the function of this name runs, and may have started the caller. Without tracing, nothing rules that out. */
+  mayBeCalledBy(name: string): boolean {
+    if (this.#frameName !== undefined) return this.callingAttempt()?.task.name === name
+    return this.tasks.some((task) => task.name === name)
+  }
+
+  /** Returns true if one of the functions is known to call or await the caller. */
+  isOnStack(): boolean {
+    return this.#frameName !== undefined && this.#running.size > 0 && isOnStack(this.#frameName)
+  }
+
   /** Calls the function of an attempt. It runs until `end`. */
-  begin<T>(one: Attempt, fn: () => T): T {
+  begin<T>(one: Attempt, fn: () => T | PromiseLike<T>): T | PromiseLike<T> {
     this.#running.add(one)
-    if (!this.#isTracing) return fn()
+    if (this.#frameName === undefined) return fn()
     traced.add(one)
-    return caller.run(one, fn)
+    return caller.run(one, this.#frame, fn) as Promise<T>
   }
 
   end(one: Attempt): void {

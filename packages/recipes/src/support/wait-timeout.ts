@@ -23,9 +23,13 @@ export interface Wait {
 }
 
 /** Returns the error for a wait behind `holder`. */
-export function heldError({ what, timeoutMs, path, clock }: Wait, holder: string): WaitTimeout {
+export function heldError(
+  { what, timeoutMs, path, clock }: Wait,
+  holder: string,
+  outcome: CoordinationError['outcome'] = 'not-applied',
+): WaitTimeout {
   const message = `${what} was cancelled after ${String(timeoutMs)} ms (timeoutMs): ${holder} has it; try again, or wait longer`
-  const error = new CoordinationError('TIMEOUT', withNote(clock, message), { path })
+  const error = new CoordinationError('TIMEOUT', withNote(clock, message), { path, outcome })
   return Object.assign(error, { waitedFor: 'holder', holder } as const)
 }
 

@@ -63,7 +63,12 @@ export class Topics {
     call: Call | undefined,
   ): Promise<string> {
     if (!this.#hasBegun) this.#begin()
-    return this.#backlog.publish(path, retention, bytes, call)
+    const published = this.#backlog.publish(path, retention, bytes, call)
+    if (!this.#closing.aborted) return published
+    return published.catch((error: unknown) => {
+      this.#shared.sessions.cuts?.onFailure()
+      throw error
+    })
   }
 
   async subscribe<T>(
@@ -75,6 +80,7 @@ export class Topics {
     if (!this.#hasBegun) this.#begin()
     const { header, end } = await this.#open(path, retention, call)
     this.#sweeper.onOpened(header.maxAgeMs)
+    this.#shared.sessions.cuts?.onSubscribed()
     const from = since === 'oldest' ? startOf(header, header.first) : (since ?? end)
     const over =
       call.signal === undefined ? follow(this.#closing) : follow(this.#closing, call.signal)
@@ -132,9 +138,9 @@ export class Topics {
       )
       await whenAborted(closing)
       this.#closing.abort(closing.reason)
-      await new Deadline({ timeoutMs: flushMs }, clock, 'topics').awaitAtMost(
-        this.#backlog.flushed(),
-      )
+      const flushed = this.#backlog.flushed().then(() => true)
+      const deadline = new Deadline({ timeoutMs: flushMs }, clock, 'topics')
+      if ((await deadline.awaitAtMost(flushed)) === undefined) sessions.cuts?.onFailure()
     }
     // It only fails if the app is closing.
     sessions

@@ -178,21 +178,33 @@ test('a run that outlasts its session keeps one place, and close() waits for it'
   expect(ended).toEqual(['short', 'long', 'closed'])
 })
 
-test('a run that is interrupted after it has set its next date is reported, although it had attempts left', async () => {
-  await using group = await ensemble({ peers: 1 })
-  const [{ app }, next] = [await memberOf(group), await memberOf(group)]
-  const renew = async ({ signal }: PlanRun): Promise<void> => {
-    await plans.set('b', new Date(group.clock.now() + 86_400_000))
-    await group.clock.sleep(60_000, signal)
-  }
-  const plans = app.schedules('a', renew, { retry })
-  await plans.set('b', new Date(group.clock.now()))
-  await group.advance(2_000)
-  await app.close()
-  next.app.schedules('a', hang, { retry })
-  await group.advance(2_000)
+describe('a run during which its plan gets another date', () => {
+  test.each([
+    ['gets its next attempt if its function has set that, and throws', 'throws', [1, 2]],
+    ['gets it if its function has set that, and is interrupted', 'is interrupted', [1, 2]],
+    ['gets none if other code of its process has set that', 'is moved', [1]],
+  ])('%s', async (_, ending, expected) => {
+    await using group = await ensemble({ peers: 1 })
+    const [{ app }, next] = [await memberOf(group), await memberOf(group)]
+    const tomorrow = new Date(group.clock.now() + 86_400_000)
+    const attempts: number[] = []
+    const renew = async ({ attempt, signal }: PlanRun): Promise<void> => {
+      if (attempts.push(attempt) > 1) return
+      if (ending !== 'is moved') await plans.set('b', tomorrow)
+      await group.clock.sleep(ending === 'is interrupted' ? 60_000 : 3_000, signal)
+      fail()
+    }
+    const plans = app.schedules('a', renew, { retry })
+    await plans.set('b', new Date(group.clock.now()))
+    await group.advance(2_000)
+    if (ending === 'is moved') await plans.set('b', tomorrow)
+    await group.advance(2_000)
+    await app.close()
+    const others = next.app.schedules('a', renew, { retry })
+    await group.advance(15_000)
 
-  expect(next.errors.map(String)).toEqual([expect.stringContaining('that run is not repeated')])
+    expect([attempts, await others.nextRun('b')]).toEqual([expected, tomorrow])
+  })
 })
 
 test('a single date that passes during a pause is recorded and reported, for a plan and a job', async () => {

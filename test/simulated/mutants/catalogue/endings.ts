@@ -39,8 +39,8 @@ export const endingMutants: readonly Mutant[] = [
     'times that a later one overtakes leave no record',
     {
       file: 'jobs/schedule/next-step.ts',
-      from: '{ plannedMs: next.plannedMs }, 1), missed }',
-      to: '{ plannedMs: next.plannedMs }, 1) }',
+      from: '{ plannedMs: next.plannedMs }), missed }',
+      to: '{ plannedMs: next.plannedMs }) }',
     },
     simulated,
   ),

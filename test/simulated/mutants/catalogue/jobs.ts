@@ -56,8 +56,8 @@ export const jobMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/jobs/schedule/next-step.ts`,
-        from: 'attempt < rules.attempts ? retryMsOf(stored) : undefined',
-        to: 'attempt < rules.attempts && (stored.plannedMs ?? 0) >= (plan.times.upTo(nowMs) ?? 0) ? retryMsOf(stored) : undefined',
+        from: 'allowsAnother(rules, stored) ? retryMsOf(stored) : undefined',
+        to: 'allowsAnother(rules, stored) && (stored.plannedMs ?? 0) >= (plan.times.upTo(nowMs) ?? 0) ? retryMsOf(stored) : undefined',
       },
     ],
     found: simulated,

@@ -175,8 +175,8 @@ export const planMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/jobs/plans/plan-writes.ts`,
-        from: '{ id: plan.id, sinceMs, ...given,',
-        to: '{ id: plan.id, ...given,',
+        from: '{ id: plan.id, sinceMs, setBy,',
+        to: '{ id: plan.id, setBy,',
       },
     ],
     found: unit('keep a missed time if the same times are set again'),

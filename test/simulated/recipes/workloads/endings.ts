@@ -1,7 +1,7 @@
 /**
  * How work ends, in members that close and join again.
  *
- * - Every scheduled time of a job and of a stored plan ends as done, or as a loss that is recorded and reported. A run that
+ * - Every scheduled time of a job and of a stored plan is displaced by a run, or ends as done, or as a loss that is recorded and reported. A run that
  *   counts as done has done all of its work.
  * - Every call of a lock or of `once` settles in bounded time after its function has ended. One that was lost is reported.
  */
@@ -176,15 +176,21 @@ function checkTimes(
   for (let ms = firstMs; ms <= doneMs; ms += periodsMs[kind]) {
     const name = `${kind} ${new Date(ms).toISOString()}`
     const last = history.find((one) => timesOf(one)[0] <= ms && ms <= timesOf(one)[1])
-    run.require(last !== undefined, `${name} has a record`)
-    if (last === undefined) return
+    if (last === undefined) {
+      const isDisplaced = history.some(
+        ({ plannedAt, endedAt, skipped }) =>
+          !skipped && plannedAt.getTime() < ms && ms <= (endedAt?.getTime() ?? 0) + 1_000,
+      )
+      run.require(isDisplaced, `${name} has a record, unless a run has displaced it`)
+      continue
+    }
     const { state, attempt, plannedAt, skipped } = last
     if (state === 'done')
       run.require(finished.has(name), `${name} is done only with all of its work`)
     else if (skipped !== undefined)
       run.require(isReported(plannedAt, 'did not run'), `the skipped ${name} is reported`)
     else {
-      run.require(attempt === options?.retry.attempts, `${name} gets all of its attempts`)
+      run.require(attempt >= (options?.retry.attempts ?? 1), `${name} gets all of its attempts`)
       const isTold =
         state === 'failed'
           ? reports.some((one) => one.includes(`${name} has failed`))

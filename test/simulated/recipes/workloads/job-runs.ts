@@ -8,7 +8,7 @@
  * | pause | only requested runs begin during it | the job catches up afterwards |
  * | run now | a request begins at most one run | each request is served |
  * | history | it has the attempts in their order, once | it has all of them |
- * | grace | no run is aborted or begun during it | `close()` ends |
+ * | grace | no run is aborted or begun during it; an attempt that the close interrupts does not count | `close()` ends |
  */
 import { JobControl, join, type App, type JobRecord, type JobRun } from 'conclave/recipes'
 import type { Member, Recipe, Run } from '../recipe.ts'
@@ -190,14 +190,21 @@ function checkHistory(ledger: Ledger, history: readonly JobRecord[]): void {
   run.require(new Set(called).size === called.length, `no attempt runs twice: ${called.join()}`)
   const keptCalls = kept.filter((name) => called.includes(name)).join()
   run.require(keptCalls === called.join(), `the history has all attempts: ${kept.join()}`)
+  const closed = calls.filter(({ signal }) => signal.aborted && isClosed(signal)).map(nameOf)
+  /** The attempts of the run so far, without those that a close has interrupted. */
+  let counted = 0
   for (const [at, one] of history.entries()) {
     const before = history[at - 1]
-    const isOver = before === undefined || before.state === 'done' || before.attempt === attempts
+    if (before?.attempt === 1) counted = 0
+    const isClosing = before?.endedAt !== undefined && closed.includes(nameOf(before))
+    const backoffPower = counted
+    if (!isClosing) counted += 1
+    const isOver = before === undefined || before.state === 'done' || counted === attempts
     const expected = isOver ? `${keyOf(one)} #1` : `${keyOf(before)} #${before.attempt + 1}`
     run.require(nameOf(one) === expected, `${expected} is next, but there is ${nameOf(one)}`)
     if (isOver || requestCount > 0) continue
     const waitedMs = one.startedAt.getTime() - (before.endedAt ?? before.startedAt).getTime()
-    const leastMs = backoffMs * 2 ** (before.attempt - 1) - 1
+    const leastMs = backoffMs * 2 ** backoffPower - 1
     run.require(waitedMs >= leastMs, `${nameOf(one)} keeps its backoff, but waited ${waitedMs} ms`)
   }
   const firsts = history.filter(({ attempt }) => attempt === 1)

@@ -65,7 +65,7 @@ export const recipe: Recipe = (run) => {
       }
       await app.close().catch(() => undefined)
     },
-    check: () => Promise.resolve(run.require(completed.size > 0, 'some owner completes a write')),
+    check: async () => run.require(completed.size > 0, 'some owner completes a write'),
   }
 }
 

@@ -251,7 +251,7 @@ export class OnceRun<T> {
 
   /** Runs the function. Its end is stored by `#store`, in this session or the next one. */
   async #perform(session: Session, run: Run): Promise<void> {
-    const { name, supervisor, runner } = this.#context
+    const { name, path, supervisor, runner } = this.#context
     const { ownership } = run
     const reasonOf = (cause: unknown): Error =>
       new CoordinationError('ABORTED', `${name} was cancelled: its signal aborted`, { cause })
@@ -260,6 +260,7 @@ export class OnceRun<T> {
       kind: 'call',
       signal: ownership.ending,
       stopping: this.#cancelled,
+      rerun: `delete its record with \`conclave rm ${path} --recursive\` to run it again`,
     } as const
     const ending = await attempt(supervisor, { ...task, reasonOf, limits: this.#call }, () => {
       ownership.ending.throwIfAborted()

@@ -164,7 +164,7 @@ export class PlanRuns {
     const key = keyAt(path)
     const own = { key, data: plan.data, delete: () => this.#deleteOwn(path, reading, run) }
     monitor.onBegun(path, planned.nextMs)
-    const wrongClock = await performRun(znode, run, (given) => fn({ ...given, ...own }), {
+    const wrongClock = await performRun(znode, run, (given) => fn(Object.assign(given, own)), {
       name: nameOf(key),
       subject: `the plan at ${path}`,
       rules,

@@ -1,7 +1,7 @@
 /** Decides what a member does next with one stored schedule. It adds to next-step.ts: lost runs, and what counts as late. */
 import type { MissedTimes } from '../runs/history.ts'
 import { isLost } from '../runs/run-record.ts'
-import type { RunRules } from '../runs/run-rules.ts'
+import { allowsAnother, type RunRules } from '../runs/run-rules.ts'
 import { nextAttempt, type NextAttempt } from '../schedule/next-step.ts'
 import type { Plan } from '../times/next-run.ts'
 import { progressOf, timesOf } from './plan-times.ts'
@@ -37,7 +37,7 @@ export function planStep(
   const times = timesOf(reading)
   const progress = progressOf(reading, record, times)
   // Its attempts can also have ended with a `set`, or with the option `retry`.
-  const isLast = isLost(progress.stored) || (record.attempt ?? 1) >= rules.attempts
+  const isLast = isLost(progress.stored) || !allowsAnother(rules, record)
   if (record.state === 'interrupted' && isLast && record.isReported !== true) {
     return { type: 'report', dueMs: Math.min(record.startedMs ?? nowMs, nowMs) }
   }

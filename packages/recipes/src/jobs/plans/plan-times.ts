@@ -43,7 +43,10 @@ function isDate(when: unknown): when is Date {
   return Object.prototype.toString.call(when) === '[object Date]'
 }
 
-/** Returns what decides about the next run of a plan. A run of times that `set` has replaced gets no further attempt. */
+/**
+ * Returns what decides about the next run of a plan. A run of times that `set` has replaced gets no further attempt,
+ * unless its own function has called that.
+ */
 export function progressOf(
   reading: PlanReading,
   record: PlanRecord,
@@ -51,9 +54,12 @@ export function progressOf(
 ): Progress {
   const { plannedMs = 0, skippedMs, sinceMs } = record
   const isOwnTime = (ms: number): boolean => times.upTo(ms) === ms
-  // Older versions do not say which times their run had.
+  // Older versions do not say which times their run had. And a plan from a dump is younger than its record says.
+  const isUnknown = sinceMs === undefined || sinceMs < reading.stat.ctime
   const isReplaced = (): boolean =>
-    sinceMs === undefined ? !isOwnTime(plannedMs) : sinceMs !== reading.sinceMs
+    sinceMs !== reading.sinceMs &&
+    record.run !== reading.plan.setBy &&
+    !(isUnknown && isOwnTime(plannedMs))
   return {
     stored: retryMsOf(record) !== undefined && isReplaced() ? { ...record, attempts: 0 } : record,
     details: reading.plan,

@@ -6,6 +6,7 @@ import { Backoff } from '../../support/backoff.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import { ensureZnode, isPassing, type Dependencies } from '../../support/repeated-write.ts'
 import type { Requests } from '../runs/requests.ts'
+import { parseRun } from '../runs/run-record.ts'
 import {
   childrenOf,
   idleRecord,
@@ -18,11 +19,15 @@ import {
 const conflictBackoff = { fromMs: 5, upToMs: 1_000 }
 const conflicts: readonly unknown[] = ['BAD_VERSION', 'NODE_EXISTS', 'NO_NODE', 'NOT_EMPTY']
 
-/** Creates or replaces the plan at `path`. Its record and its pause stay, and so does its start if the times are the same. */
+/**
+ * Creates or replaces the plan at `path`. Its record and its pause stay, and so does its start if the times are the same.
+ * `isOwn` says that the plan's running function calls this.
+ */
 export function setPlan(
   dependencies: Dependencies,
   path: string,
   given: Pick<PlanJson, 'when' | 'timeZone' | 'data'>,
+  isOwn: boolean,
   signal: AbortSignal,
 ): Promise<void> {
   const { session, entropy } = dependencies
@@ -44,9 +49,13 @@ export function setPlan(
       if (sinceMs !== undefined && isSame('data')) return
       const { pausedMs, resumedMs, requestedMs, requestCount } = plan
       const requests: Requests = { pausedMs, resumedMs, requestedMs, requestCount }
+      const record = await session.find(recordPath)
+      const ownRun = isOwn && record ? parseRun(record.data, recordPath).run : undefined
+      const setBy = sinceMs === undefined ? ownRun : plan.setBy
       // The version alone could be that of a plan that was deleted and set again.
-      if (await session.exists(recordPath)) txn.check(recordPath, -1)
-      txn.set(path, JSON.stringify({ id: plan.id, sinceMs, ...given, ...requests }), stat.version)
+      if (record !== undefined) txn.check(recordPath, -1)
+      const text = JSON.stringify({ id: plan.id, sinceMs, setBy, ...given, ...requests })
+      txn.set(path, text, stat.version)
     }
     await txn.commit({ signal })
   })

@@ -42,6 +42,8 @@ export interface PlanJson extends PlanTiming, Requests {
   readonly id: string
   /** Since when the plan has these times, if that was before the last write of the znode. */
   readonly sinceMs?: number | undefined
+  /** The run whose function has set these times. It keeps its further attempts. Older versions leave it out. */
+  readonly setBy?: string | undefined
   readonly data?: unknown
 }
 

@@ -51,7 +51,7 @@ export function skippedRecord(
       : `${count === maxCounted ? 'at least ' : ''}${String(count)} times from ${iso(firstMs)} to ${iso(lastMs)}`
   const reason =
     lateMs === undefined
-      ? "the next time came first, because a run lasted, no process was there, or there was no quorum; set missed to 'all' if each time must run"
+      ? "the next time came first, because no process was there or had room for it, or there was no quorum; set missed to 'all' if each time must run"
       : `it is ${String(Math.round(lateMs))} ms late, more than ${String(maxLateMs)} (maxLateMs); call runNow(), raise that, or set missed to 'once'`
   const error = { name: 'Skipped', message: `did not run for ${which}: ${reason}` }
   const nowMs = clock.now()

@@ -5,7 +5,7 @@ import { codeOf } from '../../support/error-codes.ts'
 import type { Owner } from '../../support/owner.ts'
 import type { Supervisor } from '../../support/supervisor.ts'
 import { describeFailure, endedRecord, isLost, type StoredRun } from './run-record.ts'
-import type { RunRules } from './run-rules.ts'
+import { uncounted, type RunRules } from './run-rules.ts'
 import type { Run, RunZnode } from './run-znode.ts'
 
 /** What the function of a job gets: the proof that it owns this run, and the time that it runs for. */
@@ -78,21 +78,25 @@ export async function performRun(
   }
   const reasonOf = (cause: unknown): Error =>
     new CoordinationError('ABORTED', `${subject} was stopped`, { cause })
-  const { signal, token, proof } = ownership
-  const plannedAt = new Date(requestedMs ?? plannedMs)
+  const { token, proof } = ownership
   const given = {
-    signal,
+    // A getter, because a run that never reads it cannot have stopped early.
+    get signal() {
+      return ownership.signal
+    },
     token,
     proof,
-    plannedAt,
+    plannedAt: new Date(requestedMs ?? plannedMs),
     attempt: number,
     isManual: requestedMs !== undefined,
   }
-  const task = { name, kind: 'run', signal: ownership.ending, stopping, reasonOf } as const
+  const rerun = 'call runNow() to run it again'
+  const task = { name, kind: 'run', signal: ownership.ending, stopping, reasonOf, rerun } as const
   const ending = await attempt(supervisor, { ...task, limits: rules, onError: onFailure }, () =>
     fn(given),
   )
   let ended = endedRecord(stored, ending, supervisor.clock.now())
+  if (ending.state === 'interrupted' && ending.abort === 'stopped') ended = uncounted(ended)
   if (ending.state === 'interrupted' && ending.hasReturned) {
     // A plan that is deleted loses nothing. Its function often does that itself.
     const isGone = codeOf(ending.error) === 'NO_NODE' && !(await znode.exists())

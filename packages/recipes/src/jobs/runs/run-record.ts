@@ -54,6 +54,8 @@ export interface StoredRun {
   /** The number of this attempt, and of all that its writer allows. Left out if that is one. */
   readonly attempt?: number
   readonly attempts?: number
+  /** The number of attempts so far that a `close()` or `stop()` has interrupted. `attempts` is higher by this. */
+  readonly uncounted?: number
   /** The time between this attempt and the next one. */
   readonly backoffMs?: number
   /** When `runNow()` asked for this run. `plannedMs` is that of an earlier run then. */

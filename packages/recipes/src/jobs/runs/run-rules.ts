@@ -5,7 +5,7 @@ import type { StoredRun } from './run-record.ts'
 
 /** How a run is repeated after its function has thrown, or was interrupted. */
 export interface RetryOptions {
-  /** The number of attempts in all, from 1 to 1,000. */
+  /** The number of attempts in all, from 1 to 1,000. With more than one, those that `close()` or `stop()` interrupts do not count. */
   readonly attempts: number
   /** The time between the first attempt and the second, in ms. It doubles after each attempt. Default: 1,000. */
   readonly backoffMs?: number | undefined
@@ -61,11 +61,32 @@ export function checkRules(options: RunOptions): RunRules {
   }
 }
 
-/** Returns what the record of an attempt says about the next one. It is written first, because the process can die. */
+/**
+ * Returns what the record of an attempt says about the next one. It is written first, because the process can die.
+ * `previous` is the attempt before it, unless it is the first.
+ */
 export function attemptFields(
   { attempts, backoffMs, maxBackoffMs }: RunRules,
-  attempt: number,
-): Pick<StoredRun, 'attempt' | 'attempts' | 'backoffMs'> {
+  previous?: StoredRun,
+): Pick<StoredRun, 'attempt' | 'attempts' | 'uncounted' | 'backoffMs'> {
   if (attempts === 1) return {}
-  return { attempt, attempts, backoffMs: Math.min(backoffMs * 2 ** (attempt - 1), maxBackoffMs) }
+  const attempt = previous === undefined ? 1 : (previous.attempt ?? 1) + 1
+  const count = previous?.uncounted ?? 0
+  return {
+    attempt,
+    attempts: attempts + count,
+    ...(count > 0 && { uncounted: count }),
+    backoffMs: Math.min(backoffMs * 2 ** (attempt - count - 1), maxBackoffMs),
+  }
+}
+
+/** Returns the record of an attempt that does not count against `retry.attempts`. Without `retry`, nothing is repeated. */
+export function uncounted(stored: StoredRun): StoredRun {
+  if (stored.attempts === undefined) return stored
+  return { ...stored, attempts: stored.attempts + 1, uncounted: (stored.uncounted ?? 0) + 1 }
+}
+
+/** Returns true if the rules allow an attempt after this one. A function whose `retry` was taken away may not be safe to repeat. */
+export function allowsAnother({ attempts }: RunRules, stored: StoredRun): boolean {
+  return attempts > 1 && (stored.attempt ?? 1) - (stored.uncounted ?? 0) < attempts
 }

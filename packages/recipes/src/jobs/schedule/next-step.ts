@@ -5,7 +5,7 @@
 import type { MissedTimes } from '../runs/history.ts'
 import { openRequestMs, type Requests } from '../runs/requests.ts'
 import { retryMsOf, type StoredRun } from '../runs/run-record.ts'
-import { attemptFields, type RunRules } from '../runs/run-rules.ts'
+import { allowsAnother, attemptFields, type RunRules } from '../runs/run-rules.ts'
 import type { Planned, RunReading } from '../runs/run-znode.ts'
 import { nextRun, type Plan } from '../times/next-run.ts'
 import type { ScheduledTimes } from '../times/scheduled-times.ts'
@@ -43,6 +43,16 @@ export function excusedMs(times: ScheduledTimes, { resumedMs }: Requests): numbe
   return resumedMs === undefined || times.after(resumedMs) === undefined ? -Infinity : resumedMs
 }
 
+/** The end of a run and the start of the next are two writes. Times between them are displaced too. */
+const changeOverMs = 1_000
+
+/** Returns up to when the last run has displaced times, by outlasting them. */
+function displacedMs(times: ScheduledTimes, { plannedMs, startedMs, endedMs }: StoredRun): number {
+  if (endedMs === undefined) return -Infinity
+  const firstMs = times.after(plannedMs ?? startedMs ?? endedMs) ?? Infinity
+  return firstMs <= endedMs ? endedMs + changeOverMs : -Infinity
+}
+
 /** Decides the next step of a job or a stored schedule. */
 export function nextAttempt(
   plan: Plan,
@@ -53,21 +63,30 @@ export function nextAttempt(
   const requestedMs = openRequestMs(details, stored)
   if (details.pausedMs !== undefined && requestedMs === undefined) return { type: 'paused' }
   const { times } = plan
-  const { plannedMs, attempt = 1 } = stored
-  const run = (dueMs: number, fields: Planned, number: number): NextAttempt & { type: 'run' } => {
+  const { plannedMs } = stored
+  const run = (
+    dueMs: number,
+    fields: Planned,
+    previous?: StoredRun,
+  ): NextAttempt & { type: 'run' } => {
     // Further attempts and requests use up no scheduled time.
     const kept = { ...(plannedMs !== undefined && { plannedMs }), nextMs: times.after(nowMs) }
-    return { type: 'run', dueMs, planned: { ...kept, ...fields, ...attemptFields(rules, number) } }
+    return {
+      type: 'run',
+      dueMs,
+      planned: { ...kept, ...fields, ...attemptFields(rules, previous) },
+    }
   }
-  // A function whose option `retry` was taken away may not be safe to repeat.
-  const retryMs = attempt < rules.attempts ? retryMsOf(stored) : undefined
+  const retryMs = allowsAnother(rules, stored) ? retryMsOf(stored) : undefined
   if (retryMs !== undefined) {
     if (retryMs > nowMs && requestedMs === undefined) return { type: 'backoff', untilMs: retryMs }
-    return run(Math.min(retryMs, nowMs), { requestedMs: stored.requestedMs }, attempt + 1)
+    return run(Math.min(retryMs, nowMs), { requestedMs: stored.requestedMs }, stored)
   }
-  if (requestedMs !== undefined) return run(Math.min(requestedMs, nowMs), { requestedMs }, 1)
+  if (requestedMs !== undefined) return run(Math.min(requestedMs, nowMs), { requestedMs })
   const next = nextRun(plan, coveredMs, nowMs)
-  const afterMs = Math.max(coveredMs, skippedMs, excusedMs(times, details))
+  // A displaced time is no loss if a later one runs now.
+  const overtakenMs = next.type === 'run' ? displacedMs(times, stored) : -Infinity
+  const afterMs = Math.max(coveredMs, skippedMs, excusedMs(times, details), overtakenMs)
   const firstMs = times.after(afterMs) ?? Infinity
   const upToMs = next.type === 'run' ? next.plannedMs - 1 : nowMs
   const lastMs = firstMs <= upToMs ? times.upTo(upToMs) : undefined
@@ -76,7 +95,7 @@ export function nextAttempt(
       ? undefined
       : { firstMs, lastMs, lateMs: next.type === 'run' ? undefined : nowMs - lastMs }
   if (next.type === 'wait') return { ...next, missed }
-  return { ...run(next.plannedMs, { plannedMs: next.plannedMs }, 1), missed }
+  return { ...run(next.plannedMs, { plannedMs: next.plannedMs }), missed }
 }
 
 /** Decides the next step of a job. `startedMs` is when this member began to follow its plan. */
