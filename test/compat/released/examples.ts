@@ -26,8 +26,8 @@ const helpers = [
 /** These use the sources or the documents of their repository, not the package. */
 const ofRepository = /(deploy|documents)\.test\.ts$|streams[\\/](launcher|main)\.ts$/
 
-/** Returns how many tests of examples have passed. */
-export async function checkExamples(project: Project, release: Release): Promise<number> {
+/** Returns a summary. */
+export async function checkExamples(project: Project, release: Release): Promise<string> {
   const folder = join(project.folder, release)
   const hasSecurity = existsSync(join(releaseFolder(release), 'test/examples/security.test.ts'))
   for (const path of hasSecurity ? [...copied, ...helpers] : copied) {
@@ -56,7 +56,9 @@ export async function checkExamples(project: Project, release: Release): Promise
   if (release === '00a49da') await checkNumberedJob(project, read('examples/report-job.ts'))
   if (release === '3cd0727') await checkReportJob(project, ['node'], read('examples/report-job.ts'))
   if (existsSync(join(folder, 'examples/adapters'))) await checkHosts(project, '', read)
-  return runTests(folder)
+  // tests.ts runs those of later releases.
+  if (!existsSync(join(folder, 'test/examples'))) return 'they compile and run'
+  return `they compile and run, with ${await runTests(folder)} tests`
 }
 
 /** This example expects a local read to show a write at another peer. With its own release, it fails for half of all seeds. */

@@ -29,11 +29,13 @@ export function entriesOf(folder: string, packageName = 'conclave'): Map<string,
   return entries
 }
 
+/** The same for all packages. */
+export function allEntriesOf(folder: string): [name: string, source: string][] {
+  return readdirSync(join(folder, 'packages')).flatMap((name) => [...entriesOf(folder, name)])
+}
+
 /** The same settings, where our packages are those of the release. */
 export function sourceOptions(folder: string): ts.CompilerOptions {
-  const entries = readdirSync(join(folder, 'packages')).flatMap((name) => [
-    ...entriesOf(folder, name),
-  ])
-  const paths = Object.fromEntries(entries.map(([name, source]) => [name, [source]]))
+  const paths = Object.fromEntries(allEntriesOf(folder).map(([name, source]) => [name, [source]]))
   return { ...applicationOptions, paths }
 }

@@ -1,6 +1,7 @@
 /**
  * `.ci/run released`: checks that the programs of each released commit compile and run with today's package, installed
- * from its tarball. It continues after a failure, so that one run shows all that is broken.
+ * from its tarball. It continues after a failure, so that one run shows all that is broken. With `--tests`, it runs only the
+ * tests of the releases.
  */
 import assert from 'node:assert/strict'
 import { symlinkSync } from 'node:fs'
@@ -13,6 +14,7 @@ import { root } from '../../support/source-files.ts'
 import { releasedProgram } from '../../system/acceptance/released-program.ts'
 import { checkDeclarations } from './declarations.ts'
 import { checkExamples } from './examples.ts'
+import { checkTests, testsToRun } from './tests.ts'
 
 async function check(name: string, fn: () => string | Promise<string>): Promise<void> {
   try {
@@ -27,17 +29,28 @@ const project = await installedProject()
 // The project finds test tools and the hosts of adapters one folder up.
 symlinkSync(join(root, 'node_modules'), join(project.folder, '../node_modules'))
 
-await check('contexts as the options of calls', async () => {
-  const program = 'test/compat/released/contexts.ts'
-  for (const file of [await releasedProgram(program, '00a49da'), await installedProgram(program)]) {
-    assert.equal(await run('node', [fileURLToPath(file)]), 'done\n')
+// The tests often wait, and the compiler uses only one core.
+await Promise.all([checkAllTests(), process.argv.includes('--tests') || checkPrograms()])
+
+async function checkAllTests(): Promise<void> {
+  for (const [release, files] of await testsToRun()) {
+    await check(`tests of ${release}`, () => checkTests(project, release, files))
   }
-  return 'accepted, as by 00a49da'
-})
-for (const release of releases) {
-  await check(`types of ${release}`, () => `${checkDeclarations(project, release)} uses compile`)
-  await check(
-    `examples of ${release}`,
-    async () => `they compile and run, with ${await checkExamples(project, release)} tests`,
-  )
+}
+
+async function checkPrograms(): Promise<void> {
+  await check('contexts as the options of calls', async () => {
+    const program = 'test/compat/released/contexts.ts'
+    for (const file of [
+      await releasedProgram(program, '00a49da'),
+      await installedProgram(program),
+    ]) {
+      assert.equal(await run('node', [fileURLToPath(file)]), 'done\n')
+    }
+    return 'accepted, as by 00a49da'
+  })
+  for (const release of releases) {
+    await check(`types of ${release}`, () => `${checkDeclarations(project, release)} uses compile`)
+    await check(`examples of ${release}`, () => checkExamples(project, release))
+  }
 }
