@@ -59,6 +59,7 @@ export {
   maxSightings,
   type Announcement,
   type DirectoryMark,
+  type HealingClaims,
   type ProbeResult,
   type Sighting,
 } from './step/announcement.ts'

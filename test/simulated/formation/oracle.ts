@@ -15,6 +15,8 @@ export class Oracle {
   /** The longest write, and the failed ones, of each replica. */
   readonly longestWriteMs = new Map<Replica, number>()
   readonly failures = new Map<Replica, unknown>()
+  /** Further checks of each look. */
+  also: () => void = () => undefined
   readonly #world: World
   /** The acknowledged writes, with their ensembles. */
   readonly #written = new Map<string, number>()
@@ -78,6 +80,7 @@ export class Oracle {
   /** Throws if an invariant is broken. */
   look(): void {
     if (this.#fallen !== undefined) throw new Error(`the token of ${this.#fallen} has not risen`)
+    this.also()
     for (const replica of this.#world.replicas) {
       if (!replica.isRunning) this.#checkEnd(replica)
     }
@@ -121,6 +124,8 @@ export class Oracle {
     }
     if (this.#begun.has(ensembleId)) return
     this.#begun.add(ensembleId)
+    // F14 and F15 apply instead.
+    if (replica.inside.options.discovery?.volumes === false) return
     const name = this.#world.nameOf(replica)
     if (this.#witnesses.has(replica)) throw new Error(`F3: ${name} bootstraps, but has seen data`)
     const ports = this.#discovered.get(replica) ?? []

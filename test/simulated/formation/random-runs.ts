@@ -1,4 +1,5 @@
 /** Runs of formation under random faults. The seed decides the kind of run, and everything in it. */
+import { disasters, type Healed } from './healing/disasters.ts'
 import { operations, type Loss } from './operations.ts'
 import { hasQuorum } from './oracle.ts'
 import { smallDeploys } from './small-deploys.ts'
@@ -8,7 +9,7 @@ import { replaceAfterMs, World, type Replica } from './world.ts'
  * How a run has ended: with one ensemble that has all writes; without a quorum of disks, and with that advice; or with two
  * ensembles of replicas that could not discover each other, which all report it.
  */
-export type Ending = 'settled' | 'quorum lost' | 'two ensembles' | Loss
+export type Ending = 'settled' | 'quorum lost' | 'two ensembles' | Loss | Healed
 
 export interface Result {
   readonly ending: Ending | undefined
@@ -21,16 +22,18 @@ const faultKinds = [bootstrapUnderFaults, churn, rollouts, returningReplicas]
 /**
  * `faults`: disks, networks and discovery fail in any way. `operations`: what happens to a service without volumes.
  * `lags`: deploys of a small service, or one of the other runs, while single connections fall behind.
+ * `healing`: disasters of a service with `volumes=false`.
  */
-export const runKinds = ['faults', 'operations', 'lags'] as const
+export const runKinds = ['faults', 'operations', 'lags', 'healing'] as const
 export type RunKind = (typeof runKinds)[number]
 
 export async function runSeed(seed: number, kind: RunKind = 'faults'): Promise<Result> {
   // Few numbers, so that they are reused.
   const world = new World(seed, kind === 'faults' ? 9 : 20)
-  const run = kind === 'faults' ? (faultKinds[seed % faultKinds.length] ?? churn) : operations
+  const faults = faultKinds[seed % faultKinds.length] ?? churn
+  const runs = { faults, operations, lags: underLags, healing: disasters }
   try {
-    const ending = await (kind === 'lags' ? underLags(world) : run(world))
+    const ending = await runs[kind](world)
     world.checkHistories()
     return { ending, failure: undefined, world }
   } catch (error) {

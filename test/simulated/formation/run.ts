@@ -23,6 +23,7 @@ if (kinds.length === 0) throw new Error(`--kind must be ${runKinds.join(' or ')}
 const counts = new Map<string, number>()
 const count = (what: string, more: number): unknown =>
   counts.set(what, (counts.get(what) ?? 0) + more)
+let healedMs = 0
 const startMs = performance.now()
 for (let seed = first; seed < first + seeds; seed += 1) {
   for (const kind of kinds) {
@@ -30,6 +31,7 @@ for (let seed = first; seed < first + seeds; seed += 1) {
     count(ending, 1)
     count('acknowledged writes', world.oracle.writeCount)
     count('reused numbers', world.oracle.reusedCount)
+    healedMs = Math.max(healedMs, world.healedMs)
     if (values.trace) console.log(world.trace.join('\n'))
     if (failure === undefined) continue
     console.log(`seed ${seed} failed: ${failure}`)
@@ -43,3 +45,5 @@ const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)
 console.log(
   `${seeds} seeds in ${seconds} s: ${[...counts].map(([what, n]) => `${n} ${what}`).join(', ')}`,
 )
+if (healedMs > 0)
+  console.log(`the longest time until a write after the last fault: ${healedMs.toFixed(0)} ms`)

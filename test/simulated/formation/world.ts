@@ -12,7 +12,10 @@ import {
   replicaOptions,
 } from '../../../packages/conclave/src/testing/ensemble-options.ts'
 import { Recorder } from '../../../packages/conclave/src/testing/recorder.ts'
-import { TestMember } from '../../../packages/conclave/src/testing/test-member.ts'
+import {
+  TestMember,
+  type MemberDependencies,
+} from '../../../packages/conclave/src/testing/test-member.ts'
 import { VirtualTime } from '../../../packages/conclave/src/testing/virtual-time.ts'
 import { Delays } from './delays.ts'
 import { Oracle, viewOf } from './oracle.ts'
@@ -38,6 +41,8 @@ export class World {
   readonly trace: string[] = []
   /** The codes of the warnings of each replica. */
   readonly warnings = new Map<Replica, readonly string[]>()
+  /** How long the service has needed to write again after its last fault, in a run that measures that. */
+  healedMs = 0
   /** The replicas whose disks exist. */
   replicas: readonly Replica[] = []
   /** Returns the ports that discovery returns to a replica. */
@@ -122,6 +127,7 @@ export class World {
   async add(
     { service = 'shop', ...policy }: Policy = {},
     port = this.#names.size + 1,
+    adapt?: MemberDependencies['adapt'],
   ): Promise<Replica> {
     const recorder = this.#recorders.get(service) ?? new Recorder(this.#time)
     this.#recorders.set(service, recorder)
@@ -144,6 +150,7 @@ export class World {
       {
         ...parts,
         discover,
+        adapt,
         warn: (code) => this.warnings.set(replica, [...(this.warnings.get(replica) ?? []), code]),
       },
     )

@@ -40,6 +40,8 @@ export interface MemberDependencies {
   readonly discover: (member: TestMember) => Promise<readonly MemberAddress[]>
   /** Default: a test causes its bootstraps and stops on purpose, so nobody is warned. */
   readonly warn?: Dependencies['warn']
+  /** Replaces parts of each start, for simulations with other disks or clocks. */
+  readonly adapt?: ((dependencies: Dependencies) => Dependencies) | undefined
 }
 
 /** The parts of a member, with which Conclave's own tests give it an endpoint. */
@@ -212,13 +214,14 @@ export class TestMember {
   }
 
   async #start(): Promise<TestPeer> {
-    const { time, recorder, seed } = this.#dependencies
+    const { time, recorder, seed, adapt } = this.#dependencies
     this.#starts += 1
     // A new random stream for each start, which does not depend on how much the last run used.
     const stream =
       this.#number + streamsPerStart * this.#starts + 2 ** 20 * Math.floor(this.#number / 256)
     const clock = new PeerClock(time, new Random(seed, 'step', stream))
-    const started = await startPeer(this.#options, this.#dependenciesOf(clock, stream))
+    const dependencies = this.#dependenciesOf(clock, stream)
+    const started = await startPeer(this.#options, adapt?.(dependencies) ?? dependencies)
     const shown = new TestPeer(started.peer, time, recorder)
     const run: Run = { ...started, clock, shown }
     this.#run = run

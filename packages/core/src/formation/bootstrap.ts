@@ -11,6 +11,11 @@ import { oddUpTo, placed, takeFromEmptiestZone } from './policy.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
 import { freshProbeMs } from './timing.ts'
 
+/** The cause of the first configuration, unless that comes from a recovery. */
+export const bootstrapCause = 'bootstrap'
+/** The same if replicas without volumes have waited for the data of a former ensemble first (F15). */
+export const renewalCause = 'bootstrap, because no replica has data any more'
+
 /** A peer that has answered at a discovered address. */
 export type Answer = Announcement & { readonly address: MemberAddress }
 
@@ -35,7 +40,7 @@ export function survey(
     const mustAnswer = discovered.isDiscovered(address)
     const last = discovered.contactAt(address)?.last ?? null
     if (last !== null && 'failure' in last.result) {
-      if (mustAnswer) return { type: 'probe-failed', failure: last.result.failure }
+      if (mustAnswer) return { type: 'probe-failed', ...last.result }
     } else if (last === null || 'failure' in last.result || nowMs - last.askedMs > freshProbeMs) {
       if (mustAnswer) return { type: 'no-answer', address }
     } else if (mustAnswer || discovered.isListed(last.result.announcement.directoryId)) {
@@ -106,6 +111,8 @@ export function bestEnsembles(
   if (led.length > 0) return led
   const filled = idsOf(live.filter(({ hasData }) => hasData))
   if (filled.length > 0) return filled
-  // A peer that has seen data takes part in no other bootstrap than the one that it has entered.
-  return idsOf(own.hasSeenData ? live.filter((one) => one === own) : live).slice(0, 1)
+  // A peer that has seen data takes part in no other bootstrap than the one that it has entered, or a renewal.
+  const isOpen = (one: Announcement): boolean =>
+    one === own || (own.healing !== undefined && one.configuration?.cause === renewalCause)
+  return idsOf(own.hasSeenData ? live.filter(isOpen) : live).slice(0, 1)
 }

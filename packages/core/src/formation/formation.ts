@@ -4,7 +4,7 @@
  *
  *   searching ──► joining ──► serving      it has data; then it is ready for the first time
  *   any of these ──► leaving ──► left      `close()`; then it may go
- *   any of these ──► failed                it must not run
+ *   any of these ──► stopped               it must not run, or its host replaces its store
  *
  *   discovered-peers.ts  lookups and probes, and what they have found
  *   neighbours.ts        whom a peer probes, and keeps links to
@@ -13,9 +13,10 @@
  *   readiness.ts         why a peer that has chosen its ensemble is not ready
  *   reconciler.ts        the leader proposes what policy.ts plans
  *   departure.ts         when a closing member may go
+ *   healing/             what replicas without volumes do besides
  *   timing.ts            every time that these use
  *
- * A peer's number is that of its directory in the committed configuration. Invariants F1 to F13: docs/internals/PROTOCOL.md.
+ * A peer's number is that of its directory in the committed configuration. Invariants F1 to F18: docs/internals/PROTOCOL.md.
  */
 import {
   formatAddress,
@@ -36,8 +37,9 @@ import type { FormationOptions } from '../step/recovered-state.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Zab } from '../zab/zab.ts'
 import type { Announcement, DirectoryMark, ProbeResult } from '../step/announcement.ts'
-import { hasOtherName } from './bootstrap.ts'
+import { bootstrapCause, hasOtherName, renewalCause } from './bootstrap.ts'
 import { Departure, farewellOf } from './departure.ts'
+import { Healing } from './healing/healing.ts'
 import { Neighbours } from './neighbours.ts'
 import {
   bootstrapWarning,
@@ -46,12 +48,13 @@ import {
   overtimeWarning,
   supersededDetail,
 } from './notices.ts'
-import { describe, type Obstacle } from './obstacle.ts'
+import type { Obstacle } from './obstacle.ts'
 import { OwnAddress } from './own-address.ts'
 import { defaultVoterCount } from './policy.ts'
 import { joiningObstacle, leaderObstacle } from './readiness.ts'
 import { DiscoveredPeers, type Heard } from './discovered-peers.ts'
-import { bootstrapCause, Search } from './search.ts'
+import { Search } from './search.ts'
+import { describe } from './reasons.ts'
 import { Reconciler } from './reconciler.ts'
 import { decideMs } from './timing.ts'
 
@@ -87,7 +90,7 @@ type Phase =
   | { readonly type: 'searching'; readonly search: Search }
   | { readonly type: 'joining' | 'serving' }
   | { readonly type: 'leaving'; readonly departure: Departure; readonly hasJoined: boolean }
-  | { readonly type: 'left' | 'failed'; readonly hasJoined: boolean }
+  | { readonly type: 'left' | 'stopped'; readonly hasJoined: boolean }
 
 const maxChanges = 20
 
@@ -97,6 +100,7 @@ export class Formation {
   readonly #state: ZabState
   readonly #discovered: DiscoveredPeers
   readonly #neighbours: Neighbours
+  readonly #healing: Healing | null
   readonly #boot: number
   readonly #address: OwnAddress
   /** The marks of the directory: `true` once they are durable. */
@@ -136,6 +140,8 @@ export class Formation {
     this.#phase = this.#hasData
       ? { type: 'joining' }
       : { type: 'searching', search: new Search({ discovered, neighbours, random, voterCount }) }
+    this.#healing =
+      options.volumes === false ? new Healing({ ...parts, options, discovered, voterCount }) : null
     this.#known = state.configurations.committed
     this.#unchecked = this.#member?.address
   }
@@ -170,6 +176,7 @@ export class Formation {
       sightings: this.#discovered.sightings,
       reached: this.#reconciler?.reached ?? [],
       isPressed: phase.type === 'leaving' && phase.departure.isPressed(nowMs),
+      healing: this.#healing?.claims,
     }
   }
 
@@ -183,13 +190,14 @@ export class Formation {
         address: address && formatAddress(address),
         hasLeader: leader !== 0,
       }))
+    const pending = this.#obstacle?.type === 'restarting' ? this.#obstacle : null
     return {
       directoryId: this.#options.directoryId,
       discoveryFailure: this.#discovered.trouble,
       changes: this.#changes,
       otherEnsembles: [...new Map(others.map((one) => [one.ensembleId, one])).values()],
       isInOvertime: this.#isInOvertime,
-      restart: null,
+      restart: pending && { type: pending.how, inMs: pending.inMs },
     }
   }
 
@@ -246,8 +254,9 @@ export class Formation {
     this.#nextDecisionMs = nowMs + decideMs
     this.#discovered.update(nowMs, this.#phase.type === 'searching')
     this.#heed()
+    this.#heal()
     const phase = this.#phase
-    if (phase.type === 'left' || phase.type === 'failed') return
+    if (phase.type === 'left' || phase.type === 'stopped') return
     if (phase.type === 'searching') this.#obstacle = this.#search(phase.search)
     else this.#obstacle = null
     if (phase.type === 'joining' || phase.type === 'serving') this.#chosen = this.#state.ensembleId
@@ -257,6 +266,7 @@ export class Formation {
     const leading = this.#findLeader()
     this.#lead()
     this.#obstacle ??= this.#synced.is ? this.#join(leading) : this.#leaderObstacle()
+    if (this.#healing !== null) this.#obstacle = this.#healing.amend(this.#obstacle)
     if (phase.type === 'leaving') this.#depart(phase.departure)
     this.#neighbours.connect()
     this.#probe(leading)
@@ -321,16 +331,26 @@ export class Formation {
     for (const { hasData, configuration, address } of this.#discovered.introduced) {
       if (!this.#hasData) {
         if (hasData) this.#mark('hasSeenData')
-      } else if (configuration?.supersedes?.includes(ensembleId) === true) {
+      } else if (this.#healing === null && configuration?.supersedes?.includes(ensembleId)) {
         this.#mark('isSuperseded')
         return this.#fail('CONFIG_MISMATCH', supersededDetail(ensembleId, address))
       }
     }
   }
 
+  #heal(): void {
+    const { type } = this.#phase
+    if (this.#healing === null || type === 'left' || type === 'stopped') return
+    const remedy = this.#healing.step(this.announcement, this.#wallMs)
+    if (remedy === null) return
+    if (remedy.type === 'found') return this.#enter(remedy.configuration)
+    this.#phase = { type: 'stopped', hasJoined: this.#hasJoined }
+    this.#state.outbox.add({ type: 'reopen', reopening: remedy })
+  }
+
   #fail(code: ErrorCode, detail: string): void {
-    if (this.#phase.type === 'failed') return
-    this.#phase = { type: 'failed', hasJoined: this.#hasJoined }
+    if (this.#phase.type === 'stopped') return
+    this.#phase = { type: 'stopped', hasJoined: this.#hasJoined }
     this.#state.fail(code, detail)
   }
 
@@ -347,7 +367,8 @@ export class Formation {
     this.#chosen = ensembleId
     if (this.#hasData) {
       this.#phase = { type: 'joining' }
-      if (this.#known?.cause === bootstrapCause) outbox.add(bootstrapWarning(ensembleId))
+      const isFounder = [bootstrapCause, renewalCause].includes(this.#known?.cause ?? '')
+      if (isFounder) outbox.add(bootstrapWarning(ensembleId, this.#options.volumes))
       return null
     }
     if (this.#parts.zab.role !== 'looking') return null
@@ -387,6 +408,7 @@ export class Formation {
   #takeNumber(): void {
     const { ensembleId, configurations } = this.#state
     const { committed } = configurations
+    if (this.#healing?.mayVote === false) return
     const isListed = committed !== null && !isBound(committed)
     const isWithheld = this.#unchecked !== undefined || this.#chosen !== ensembleId
     const bound = isWithheld ? 0 : (this.#member?.id ?? 0)
@@ -440,6 +462,7 @@ export class Formation {
     // A quorum has promised this epoch. Before that, elections can repeat for ever although the quorum is lost.
     if (this.#parts.zab.status.phase === 'synchronization') return null
     const chosen = {
+      own: this.announcement,
       ensembleId: this.#chosen,
       newest: this.#newest,
       announcements: this.#otherMembers,
@@ -480,6 +503,7 @@ export class Formation {
     neighbours.probe({
       urgent: this.#unchecked === undefined ? asked : [this.#unchecked, ...asked],
       doubtful: neighbours.addressesOf(this.#reconciler?.doubtful ?? []),
+      watched: this.#healing?.watched ?? [],
       own: isUnlisted ? watched : undefined,
       // Some platforms unlist a replica that stops. Its probes must still keep newcomers from a bootstrap.
       isSearching: leading === undefined || !areBound || this.#phase.type === 'leaving',

@@ -1,5 +1,6 @@
 /** Where the other members are, whom a peer keeps links to, whom it probes how often, and what its probes show. */
 import {
+  formatAddress,
   isWildcard,
   sameAddress,
   type Member,
@@ -8,7 +9,7 @@ import {
 import type { FormationEffect } from '../step/effects.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
-import { lookupMs, probeMs, searchMsPerReplica } from './timing.ts'
+import { leaderlessMs, lookupMs, probeMs, searchMsPerReplica } from './timing.ts'
 
 /**
  * What the last probe of a member's address has shown. `vacant`: nothing listens there, or another directory does.
@@ -22,6 +23,8 @@ export interface Wishes {
   readonly urgent: readonly MemberAddress[]
   /** It does not know whether these answer. */
   readonly doubtful: readonly MemberAddress[]
+  /** It wants these probed like listed ones. */
+  readonly watched: readonly MemberAddress[]
   /** Its own address, if discovery does not list that. */
   readonly own: MemberAddress | undefined
   /** It has no leader, or leaves. */
@@ -76,7 +79,7 @@ export class Neighbours {
    * Begins the lookups and probes that are due. A peer that is not searching leaves out the members that it has links
    * to: it only looks for peers that have moved, and for a second ensemble.
    */
-  probe({ urgent, doubtful, own, isSearching, probesLinked, members }: Wishes): void {
+  probe({ urgent, doubtful, watched, own, isSearching, probesLinked, members }: Wishes): void {
     const { id, nowMs } = this.#state
     const discovered = this.#discovered
     discovered.lookUp(nowMs, isSearching ? lookupMs.searching : lookupMs.settled)
@@ -90,7 +93,7 @@ export class Neighbours {
       (one) => one.id === id || (!probesLinked && this.#state.isLinked(one.id)),
     )
     const skipped = isSearching ? [] : this.addressesOf(near)
-    for (const address of [...recent, ...this.addressesOf(members)]) {
+    for (const address of [...recent, ...watched, ...this.addressesOf(members)]) {
       if (!skipped.some((one) => sameAddress(one, address)))
         discovered.probe(address, nowMs, everyMs)
     }
@@ -113,17 +116,23 @@ export class Neighbours {
   }
 
   /**
-   * Returns a failure behind which replicas may still run, or `null`. An address that is listed and silent suggests a
-   * firewall. One that is not listed any more suggests that its machine is gone.
+   * Returns why a quorum may run although these members do not answer, or `null`. An address that is listed and silent
+   * suggests a firewall. One that is not listed any more suggests that its machine is gone.
    */
   hindranceAmong(members: readonly Member[]): string | null {
     const discovered = this.#discovered
-    for (const address of [...discovered.listed, ...this.addressesOf(members)]) {
-      const result = discovered.contactAt(address)?.last?.result
-      if (result === undefined || !('failure' in result) || result.isVacant) continue
-      if (result.isRefused || discovered.isDiscovered(address)) return result.failure
+    const stored = this.addressesOf(members)
+    let unanswered: MemberAddress | undefined
+    for (const address of [...discovered.listed, ...stored]) {
+      const { result, askedMs = -Infinity } = discovered.contactAt(address)?.last ?? {}
+      if (result !== undefined && 'failure' in result) {
+        const mayRun = result.isRefused || discovered.isDiscovered(address)
+        if (mayRun && !result.isVacant) return result.failure
+      } else if (this.#state.nowMs - askedMs >= leaderlessMs) unanswered ??= address
     }
-    return null
+    // Until that probe has timed out, the last answer is from before a partition.
+    if (unanswered !== undefined) return `${formatAddress(unanswered)} has not answered yet`
+    return discovered.failure === null ? null : `discovery fails: ${discovered.failure}`
   }
 
   /** Returns where these members are: where each has last said, or else where the configuration has it. */

@@ -1,4 +1,4 @@
-/** The warnings and errors of formation. What a peer waits for is in obstacle.ts. */
+/** The warnings and errors of formation. What a peer waits for is in reasons.ts. */
 import { formatAddress, type MemberAddress } from '../ensemble/configuration.ts'
 import type { EnsembleId } from '../ids.ts'
 import type { FormationEffect } from '../step/effects.ts'
@@ -6,8 +6,12 @@ import type { Farewell } from './departure.ts'
 
 type Warning = Extract<FormationEffect, { readonly type: 'warn' }>
 
-export function bootstrapWarning(ensembleId: EnsembleId): Warning {
-  const message = `the replicas have begun a new ensemble, ${String(ensembleId)}, without data. That is right for a first deploy. Otherwise the former data is lost, and fencing tokens start low again: bootstrap=false makes the replicas wait instead`
+export function bootstrapWarning(ensembleId: EnsembleId, volumes: boolean | undefined): Warning {
+  const tokens =
+    volumes === false
+      ? 'rise only if the clock has passed its last epoch, so set minToken if a database refuses them'
+      : 'start low again'
+  const message = `the replicas have begun a new ensemble, ${String(ensembleId)}, without data. That is right for a first deploy. Otherwise the former data is lost, and fencing tokens ${tokens}: bootstrap=false makes the replicas wait instead`
   return { type: 'warn', code: 'CONCLAVE_BOOTSTRAP', message }
 }
 
@@ -38,6 +42,6 @@ export function supersededDetail(
   return `this peer belongs to ensemble ${String(ensembleId)}, which \`conclave recover\` has replaced, as ${nameOf(address)} says: start this replica on an empty directory`
 }
 
-function nameOf(address: MemberAddress | undefined): string {
+export function nameOf(address: MemberAddress | undefined): string {
   return address === undefined ? 'another replica' : formatAddress(address)
 }

@@ -15,6 +15,7 @@ import { leaderlessMs, reachMs } from './timing.ts'
 
 /** What a peer knows of the ensemble that it has chosen. */
 export interface Chosen {
+  readonly own: Announcement
   readonly ensembleId: EnsembleId
   readonly newest: Configuration | null
   readonly announcements: readonly Heard[]
@@ -41,7 +42,7 @@ export function joiningObstacle(
 export function leaderObstacle(
   state: ZabState,
   neighbours: Neighbours,
-  { ensembleId, newest, announcements }: Chosen,
+  { own, ensembleId, newest, announcements }: Chosen,
   sinceMs: number,
 ): Obstacle | null {
   const { id, nowMs } = state
@@ -51,7 +52,11 @@ export function leaderObstacle(
   }
   if (nowMs - sinceMs < leaderlessMs) return id === 0 ? { type: 'joining', ensembleId } : null
   const members = id === 0 ? (newest?.members ?? []) : state.members
-  const present = [id, ...state.links, ...running.map((one) => one.id)]
+  // Without volumes, a member runs without its number until it may vote (F16).
+  const withheld = [own, ...running]
+    .filter(({ healing, ensembleId: its }) => healing !== undefined && its === ensembleId)
+    .flatMap(({ directoryId }) => memberWith(newest, directoryId)?.id ?? [])
+  const present = [id, ...state.links, ...running.map((one) => one.id), ...withheld]
   const voters = id === 0 ? votersOf(members) : state.voters
   const missing = voters.filter((voter) => !present.includes(voter))
   return {

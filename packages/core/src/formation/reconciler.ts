@@ -24,6 +24,7 @@ export interface ReconcilerParts {
   /** `undefined` keeps more than the default if there are more. */
   readonly voters: number | undefined
   readonly shrink: boolean
+  readonly volumes?: boolean | undefined
   readonly isListFixed: boolean
   readonly replaceAfterMs: number
   readonly maxId: PeerId
@@ -189,6 +190,8 @@ export class Reconciler {
     const { state, discovered, isListFixed } = this.#parts
     const sinceMs = this.#leaving.latestMs
     if (sinceMs === -Infinity) return 'none'
+    // Without volumes the data would end here, and DNS may list a successor only later.
+    if (this.#parts.volumes === false) return 'coming'
     const isFresh = discovered.lookupEndedMs >= sinceMs + successorLookups.forMs
     if (!isFresh) discovered.lookUp(state.nowMs, successorLookups.everyMs)
     const isSuccessor = (one: Heard | undefined): boolean =>

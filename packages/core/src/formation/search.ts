@@ -3,7 +3,14 @@ import type { Configuration } from '../ensemble/configuration.ts'
 import type { EnsembleId } from '../ids.ts'
 import type { Random } from '../random.ts'
 import type { Announcement } from '../step/announcement.ts'
-import { bestEnsembles, disagreement, foundersAmong, survey, viewOf } from './bootstrap.ts'
+import {
+  bestEnsembles,
+  bootstrapCause,
+  disagreement,
+  foundersAmong,
+  survey,
+  viewOf,
+} from './bootstrap.ts'
 import type { Neighbours } from './neighbours.ts'
 import type { SearchObstacle } from './obstacle.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
@@ -83,9 +90,6 @@ export class Search {
     return { type: 'found', configuration: { ensembleId: random.identifier(), ...founding } }
   }
 }
-
-/** The cause of the first configuration, unless that comes from a recovery. */
-export const bootstrapCause = 'bootstrap'
 
 function waitFor(obstacle: SearchObstacle): Choice {
   return { type: 'wait', obstacle }

@@ -75,3 +75,12 @@ export const fullStopMs = 1_000
 export const lingerMs = fullStopMs / 2
 /** After a departure, the leader looks for successors this long and this often: one answer may be a sample. */
 export const successorLookups = { forMs: 4 * decideMs, everyMs: decideMs }
+
+// Starting again without volumes.
+
+/** The replicas agree for this long before they start their ensemble again. It outlasts the DNS cache of Kubernetes. */
+export const restartHoldMs = 30_000
+/** They agree this much longer than the longest session timeout, too. */
+export const sessionMarginMs = 2_000
+/** A peer that has not synced takes its files back when their successor has had no leader for two elections. */
+export const takeBackMs = 2 * leaderlessMs

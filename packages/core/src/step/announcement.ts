@@ -61,6 +61,26 @@ export interface Announcement {
   readonly reached: readonly number[] | undefined
   /** True if it leaves, and its time for that is nearly over. */
   readonly isPressed: boolean | undefined
+  /** Only from a peer with `volumes=false`. */
+  readonly healing?: HealingClaims | undefined
+}
+
+/** What replicas without volumes must know of each other to start their ensemble again. */
+export interface HealingClaims {
+  /** A hash of the starts of the replicas with which it would do that; 0 if it would not. */
+  readonly view: number
+  /** How long they must agree on that, for the sessions in its log. */
+  readonly holdMs: number
+  /** True if they have agreed for that long, and it has stopped voting. */
+  readonly hasAgreed: boolean
+  /** True if its store was corrupt, and is not restored yet. */
+  readonly isDamaged: boolean
+  /** True if its directory has that mark. */
+  readonly isSuperseded: boolean
+  /** The highest epoch that it has heard of, in any ensemble. */
+  readonly heardEpoch: number
+  /** The epoch of its time of day; 0 if its clock must be wrong. */
+  readonly clockEpoch: number
 }
 
 export type ProbeResult =

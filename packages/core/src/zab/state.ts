@@ -65,6 +65,8 @@ export class ZabState {
   lastCommitted: Zxid
   /** While true, only durable pages are applied, so that a checkpoint can begin. */
   applyOnlyDurable = false
+  /** An epoch that this peer chooses is above this one, which another ensemble may have used (F18). */
+  knownEpoch = 0
 
   #nowMs = 0
   #checksSilence = true
@@ -180,9 +182,9 @@ export class ZabState {
     return this.#acceptedEpoch
   }
 
-  /** A new epoch must be above this one: acceptedEpoch, or more because of `minEpoch`. */
+  /** A new epoch must be above this one: acceptedEpoch, or more because of `knownEpoch` or `minEpoch`. */
   get epochFloor(): number {
-    return Math.max(this.#acceptedEpoch, (this.options.minEpoch ?? 0) - 1)
+    return Math.max(this.#acceptedEpoch, this.knownEpoch, (this.options.minEpoch ?? 0) - 1)
   }
 
   /** The leader to which acceptedEpoch is promised. */

@@ -131,6 +131,18 @@ export class Zab implements Agreement {
     state.machine.renumber(id)
   }
 
+  /** Gives up this peer's number at once, also as the leader. */
+  resign(): void {
+    if (this.#phase instanceof Leading) this.#startElection('resigns')
+    this.renumber(0)
+  }
+
+  /** Ends this leader's epoch in order. It may lead the next one too. */
+  endEpoch(): void {
+    if (this.#phase instanceof Leading) this.#phase.handOver()
+    this.#settle()
+  }
+
   /** Takes over a newer committed configuration of this ensemble. Only a looking peer needs that. */
   learnOf(configuration: Configuration | null): void {
     if (!(this.#phase instanceof Election) || this.#closing) return

@@ -6,6 +6,7 @@ import {
   maxSightings,
   maxZoneLength,
   type Announcement,
+  type HealingClaims,
   type Sighting,
 } from '@conclave/core/internal'
 import {
@@ -37,10 +38,16 @@ export function encodeAnnouncement(one: Announcement): Uint8Array {
   )
 }
 
-function laterFields({ name, sightings, reached, isPressed }: Announcement): unknown[] {
+function laterFields({ name, sightings, reached, isPressed, healing }: Announcement): unknown[] {
   if (sightings === undefined) return []
   const sighted = sightings.map((one) => [one.directoryId, ...addressFields(one.address)])
-  return [name ?? null, sighted, reached ?? [], isPressed === true]
+  const fields = [name ?? null, sighted, reached ?? [], isPressed === true]
+  return healing === undefined ? fields : [...fields, healingFields(healing)]
+}
+
+function healingFields(one: HealingClaims): unknown[] {
+  const restart = [one.view, one.holdMs, one.hasAgreed]
+  return [...restart, one.isDamaged, one.isSuperseded, one.heardEpoch, one.clockEpoch]
 }
 
 /** Throws `ProtocolError`. */
@@ -67,6 +74,7 @@ export function decodeAnnouncement(body: Uint8Array): Announcement {
     founderCount: tuple.peer('founderCount'),
     view: tuple.count('view'),
     ...readLaterFields(tuple),
+    healing: readHealing(tuple.more ? tuple.tupleOrNull('healing') : null),
   }
 }
 
@@ -80,6 +88,19 @@ function readLaterFields(
     sightings: tuple.each('sightings', (list) => readSighting(list.tuple('one')), maxSightings),
     reached: tuple.each('reached', (list) => list.count('a boot'), maxPeerId),
     isPressed: tuple.boolean('isPressed'),
+  }
+}
+
+function readHealing(tuple: Tuple | null): HealingClaims | undefined {
+  if (tuple === null) return undefined
+  return {
+    view: tuple.count('view'),
+    holdMs: tuple.count('holdMs'),
+    hasAgreed: tuple.boolean('hasAgreed'),
+    isDamaged: tuple.boolean('isDamaged'),
+    isSuperseded: tuple.boolean('isSuperseded'),
+    heardEpoch: tuple.epoch('heardEpoch'),
+    clockEpoch: tuple.epoch('clockEpoch'),
   }
 }
 

@@ -302,7 +302,7 @@ function ensembleIdOf(sha256: Buffer, members: readonly Member[], origin: string
 }
 
 /** Returns the pages that end all sessions, and delete their ephemerals. */
-function endSessions(replica: Replica, epoch: number, timeMs: number): readonly Page[] {
+export function endSessions(replica: Replica, epoch: number, timeMs: number): readonly Page[] {
   const pages: Page[] = []
   const header = { timeMs, session: noSession, requestId: 0 }
   // Changes nothing, but begins the new epoch, so that the zxid rises even without sessions.

@@ -32,7 +32,7 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/bootstrap.ts`,
-        from: "if (mustAnswer) return { type: 'probe-failed', failure: last.result.failure }",
+        from: "if (mustAnswer) return { type: 'probe-failed', ...last.result }",
         to: 'continue',
       },
     ],

@@ -1,0 +1,28 @@
+/**
+ * Which of two ensembles continues. Both sides compute the same answer, and a further recovery does not change it.
+ *
+ * Invariant F17: a recovered ensemble beats its ancestors, and the higher id decides where two lines have parted.
+ */
+import type { EnsembleId } from '../../ids.ts'
+import type { Announcement } from '../../step/announcement.ts'
+
+type Descent = Pick<Announcement, 'ensembleId' | 'configuration'>
+
+/** Returns a positive number if the ensemble of `a` beats that of `b`, 0 if it is the same, and `null` if they are unrelated. */
+export function compareLineages(a: Descent, b: Descent): number | null {
+  const [ofA, ofB] = [lineageOf(a), lineageOf(b)]
+  const common = ofA.findLast((id) => ofB.includes(id))
+  if (common === undefined) return null
+  const heirIn = (lineage: readonly EnsembleId[]): number =>
+    lineage[lineage.indexOf(common) + 1] ?? 0
+  return heirIn(ofA) - heirIn(ofB)
+}
+
+/** Returns true if both have data, and the ensemble of `a` beats that of `b`. */
+export function beats(a: Announcement, b: Announcement): boolean {
+  return a.hasData && b.hasData && (compareLineages(a, b) ?? 0) > 0
+}
+
+function lineageOf({ ensembleId, configuration }: Descent): readonly EnsembleId[] {
+  return [...(configuration?.supersedes ?? []), ensembleId]
+}

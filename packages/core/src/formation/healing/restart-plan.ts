@@ -1,0 +1,85 @@
+/**
+ * Whether the replicas that answer may start their ensemble again, and which of them does it. `hold.ts` keeps the time.
+ *
+ * Invariants: F14, they are enough, all have the setting, and among them is neither a leader nor a quorum; F15, the newest
+ * log continues, and only replicas of which none has data bootstrap.
+ */
+import { isBound, memberWith } from '../../ensemble/configuration.ts'
+import type { Quorum } from '../../ensemble/quorum.ts'
+import type { Announcement } from '../../step/announcement.ts'
+import type { Answer } from '../bootstrap.ts'
+import type { RestartBlock } from '../obstacle.ts'
+import { compareLineages } from './lineage.ts'
+
+export interface RestartPlan {
+  readonly type: 'recover' | 'bootstrap'
+  /** The replica that does it. */
+  readonly actor: Announcement
+}
+
+export interface Gathering {
+  readonly own: Announcement
+  /** All that count, `own` included. */
+  readonly replicas: readonly Announcement[]
+  /** Those of them that discovery lists. */
+  readonly listed: readonly Answer[]
+  /** The quorum by this peer's log, and the number of voters that there should be. */
+  readonly quorum: Quorum
+  readonly voterCount: number
+}
+
+export function planRestart(gathering: Gathering): RestartPlan | RestartBlock {
+  const { replicas, listed } = gathering
+  const led = replicas.find(({ leader }) => leader !== 0)
+  if (led !== undefined) return { type: 'led', address: led.address }
+  const other = replicas.find(({ healing }) => healing === undefined)
+  if (other !== undefined) return { type: 'has-volumes', address: other.address }
+  const leaving = replicas.find(({ isLeaving }) => isLeaving)
+  if (leaving !== undefined) return { type: 'closing', address: leaving.address }
+  if (listed.length === 0) return { type: 'none-listed' }
+  const holders = replicas.filter(({ hasData }) => hasData)
+  return holders.length > 0 ? planRecovery(gathering, holders) : planBootstrap(gathering)
+}
+
+function planRecovery(
+  { own, replicas, quorum, voterCount }: Gathering,
+  holders: readonly Announcement[],
+): RestartPlan | RestartBlock {
+  const survivors = holders.filter(({ healing }) => healing?.isDamaged === false).sort(newestFirst)
+  const [actor] = survivors
+  if (actor === undefined) return { type: 'damaged' }
+  const stranger = survivors.find((one) => compareLineages(one, actor) === null)
+  if (stranger !== undefined) {
+    return { type: 'several-ensembles', ensembleIds: [actor.ensembleId, stranger.ensembleId] }
+  }
+  const { configuration } = actor
+  if (configuration === null || !isBound(configuration)) return { type: 'not-bound' }
+  // Only the newest log knows every configuration that an election would need.
+  const voting = survivors
+    .filter((one) => one.ensembleId === actor.ensembleId && one.healing?.isSuperseded === false)
+    .flatMap(({ directoryId }) => memberWith(configuration, directoryId)?.id ?? [])
+  if (actor === own && quorum.includes(voting)) return { type: 'quorum' }
+  const stayed = configuration.members.filter(({ hasLeft }) => hasLeft === undefined)
+  const needed = Math.min(own.founderCount || voterCount, stayed.length)
+  if (replicas.length < needed)
+    return { type: 'too-few-to-restart', found: replicas.length, needed }
+  return { type: 'recover', actor }
+}
+
+function planBootstrap({ own, listed }: Gathering): RestartPlan | RestartBlock {
+  const { founderCount } = own
+  const [actor] = listed
+  if (founderCount === 0) return { type: 'bootstrap-off', gap: null }
+  if (actor === undefined || listed.length < founderCount) {
+    return { type: 'too-few', found: listed.length, needed: founderCount }
+  }
+  const odd = listed.find((one) => one.founderCount !== founderCount)
+  if (odd !== undefined) return { type: 'other-settings', address: odd.address }
+  return { type: 'bootstrap', actor }
+}
+
+/** Orders logs as an election does, after their ensembles. */
+function newestFirst(a: Announcement, b: Announcement): number {
+  const byLog = (compareLineages(b, a) ?? 0) || b.epoch - a.epoch || b.last - a.last
+  return byLog || (a.directoryId < b.directoryId ? -1 : 1)
+}

@@ -1,0 +1,162 @@
+/** The sentences of the status: what a peer waits for, what blocks that, and what a person can do. */
+import { formatAddress } from '../ensemble/configuration.ts'
+import { nameOf } from './notices.ts'
+import type {
+  Gap,
+  HealingObstacle,
+  Leaderless,
+  Obstacle,
+  RestartBlock,
+  SearchObstacle,
+} from './obstacle.ts'
+
+const unready = 'let discovery also return the replicas that are not ready'
+const manual = 'if replicas are gone for good, see "Losing a quorum" in docs/discovery.md'
+
+/** Returns what the peer waits for, and what to do about it. */
+export function describe(obstacle: Obstacle): string {
+  switch (obstacle.type) {
+    case 'joining':
+      return `joins ensemble ${String(obstacle.ensembleId)}`
+    case 'applying':
+      return `asks the leader of ensemble ${String(obstacle.ensembleId)} to admit this peer`
+    case 'unbound':
+      return `ensemble ${String(obstacle.ensembleId)} admits newcomers once all its listed members use discovery`
+    case 'unstable':
+      return 'is synced, and waits until it votes, or all voters are synced'
+    case 'unreached': {
+      const at = obstacle.at === undefined ? 'any address' : formatAddress(obstacle.at)
+      return `is synced, but the leader, peer ${String(obstacle.leader)}, has not reached it at ${at}: let the other replicas connect to that address, or correct ensemble.address`
+    }
+    case 'superseded':
+    case 'doubting':
+    case 'restarting':
+    case 'restart-blocked':
+      return describeHealing(obstacle)
+    case 'leaderless':
+      return describeLeaderless(obstacle)
+    default:
+      return describeSearch(obstacle)
+  }
+}
+
+function describeLeaderless({ ensembleId, missing, hasQuorum, hindrance }: Leaderless): string {
+  const name = `ensemble ${String(ensembleId)} has no leader`
+  if (hasQuorum) {
+    return `${name}, although a quorum of its voters runs: check that they can connect to each other`
+  }
+  const silent = `${name}, and voters ${missing.join(', ')} do not answer`
+  if (hindrance !== null) return `${silent}: ${hindrance}; ${manual}`
+  return (
+    `${silent}: start a quorum of its voters on their directories; if their disks are gone for good, run ` +
+    '`conclave recover --dir` on the survivor with the newest data'
+  )
+}
+
+function describeSearch(obstacle: SearchObstacle): string {
+  switch (obstacle.type) {
+    case 'bootstrap-off':
+      return `no ensemble answers, and bootstrap is false${obstacle.gap === null ? '' : `: ${describeGap(obstacle.gap)}`}`
+    case 'seen-data': {
+      const fact = 'an ensemble with data has answered earlier, so no new one is begun'
+      if (obstacle.hindrance !== null) return `${fact}: ${obstacle.hindrance}; ${manual}`
+      return (
+        `${fact}: start its peers again, or run \`conclave recover --dir\` on a survivor; to begin without that ` +
+        'data, stop all replicas and empty their directories'
+      )
+    }
+    case 'too-few':
+      return `a new ensemble needs more replicas, discovery finds ${String(obstacle.found)} of ${String(obstacle.needed)}: start more, and let discovery also return those that are not ready; a service with fewer replicas gives their number as ensemble.bootstrap`
+    case 'unlisted':
+      return 'discovery does not return this peer, so it waits for an ensemble of the others'
+    case 'other-settings':
+      return `${formatAddress(obstacle.address)} has other settings: give every replica the same voters and bootstrap`
+    case 'other-view':
+      return `${formatAddress(obstacle.address)} does not find the same replicas as this peer yet`
+    case 'agreeing':
+      return `bootstrap: ${String(obstacle.count)} replicas agree`
+    case 'several-ensembles':
+      return `the ensembles ${obstacle.ensembleIds.join(' and ')} answer under one name: stop the replicas of all but one, and empty their directories`
+    case 'probe-failed':
+      return `every discovered address must answer, but ${obstacle.failure}${causeOf(obstacle)}`
+    default:
+      return describeGap(obstacle)
+  }
+}
+
+function describeGap(gap: Gap): string {
+  switch (gap.type) {
+    case 'no-lookup':
+      return 'waits for discovery'
+    case 'lookup-failed':
+      // A Service without ready pods has no records.
+      return `discovery fails: ${gap.failure}${/ENOTFOUND|ENODATA/.test(gap.failure) ? `. If the name is right, ${unready}` : ''}`
+    case 'no-answer':
+      return `waits for an answer of ${formatAddress(gap.address)}`
+    case 'probe-failed':
+      return gap.failure
+    case 'other-name':
+      return `discovery lists ${formatAddress(gap.address)}, which has data under the name ${JSON.stringify(gap.name)}: correct ensemble.name, or let discovery list only this service`
+  }
+}
+
+function describeHealing(obstacle: HealingObstacle): string {
+  switch (obstacle.type) {
+    case 'superseded':
+      return `ensemble ${String(obstacle.by)} has replaced this peer's: once it serves in a higher epoch, this peer sets its files aside and joins it`
+    case 'doubting': {
+      const { doubt } = obstacle
+      const why =
+        doubt.type === 'rival'
+          ? `${nameOf(doubt.address)} belongs to another line of it`
+          : describeBlock(doubt)
+      return `does not vote until it knows that its ensemble was not replaced: ${why}`
+    }
+    case 'restarting': {
+      // In steps, because every change of the status is reported.
+      const time = `in about ${String(5 * Math.max(1, Math.ceil(obstacle.inMs / 5_000)))} s`
+      return obstacle.how === 'recover'
+        ? `the quorum is lost: ${time}, the ensemble starts again with the data of ${nameOf(obstacle.address)}, unless its voters return`
+        : `no replica has data any more: ${time}, they begin a new ensemble, unless one with data returns`
+    }
+    case 'restart-blocked': {
+      const { missing, block } = obstacle
+      const lost =
+        missing.length > 0 ? `voters ${missing.join(', ')} do not answer` : 'no ensemble answers'
+      return `${lost}, and the replicas cannot start again by themselves yet: ${describeBlock(block)}`
+    }
+  }
+}
+
+function describeBlock(block: RestartBlock): string {
+  switch (block.type) {
+    case 'quorum':
+      return 'a quorum of the voters runs; check that they can connect to each other'
+    case 'led':
+      return `${nameOf(block.address)} has a leader; if that is another ensemble, replace the replicas of the one that you do not need`
+    case 'has-volumes':
+      return `${nameOf(block.address)} does not have volumes=false; give every replica that setting, or ${manual}`
+    case 'closing':
+      return `${nameOf(block.address)} is closing`
+    case 'disagrees':
+      return `${nameOf(block.address)} does not find the same replicas as this peer, or is blocked; see its status`
+    case 'none-listed':
+      return `discovery lists no replica; ${unready}`
+    case 'damaged':
+      return 'the only stores with data were corrupt; restore a backup, or replace those replicas to begin without data'
+    case 'not-bound':
+      return `not all members have used discovery; ${manual}`
+    case 'too-few-to-restart':
+      return `${String(block.found)} of ${String(block.needed)} replicas answer; start more, and ${unready}`
+    default:
+      return describeSearch(block)
+  }
+}
+
+/** Names the usual cause of a listed address that does not answer. */
+function causeOf({ isRefused, isVacant }: Gap & { readonly type: 'probe-failed' }): string {
+  if (isRefused) return ''
+  return isVacant
+    ? '. If that replica crashes at every start, repair it in place, which keeps its directory'
+    : '. If its machine is dead, remove that replica, so that discovery stops listing it'
+}

@@ -1,0 +1,242 @@
+/**
+ * Random runs of a service with `volumes=false`. Whatever has happened, it must write again within `healedWithinMs` once
+ * three replicas run and every listed address answers. Then all replicas must be one ensemble.
+ */
+import type { World } from '../world.ts'
+import { Service, type Pod } from './service.ts'
+
+/** The 30 s of agreement, after a probe has timed out and files were taken back, and before an election. */
+export const healedWithinMs = 45_000
+
+const dayMs = 86_400_000
+const clockErrorsMs = [-20_000 * dayMs, -200 * dayMs, 3_000 * dayMs, 30_000 * dayMs]
+
+export type Healed = 'healed' | 'unrelated ensembles'
+
+export async function disasters(world: World): Promise<Healed> {
+  const run = new Run(world)
+  await run.deploy()
+  for (let count = world.random.integer(1, 4); count > 0; count -= 1) {
+    await run.disaster()
+    // Often until the moment in which the replicas act.
+    await world.advance(
+      world.pick([0, 3_000, 15_000, world.random.integer(29_000, 36_000), 42_000]),
+    )
+  }
+  return run.end()
+}
+
+class Run {
+  readonly #world: World
+  readonly #service: Service
+  readonly #size: number
+  #isCalm = false
+
+  constructor(world: World) {
+    const service = new Service(world)
+    this.#world = world
+    this.#service = service
+    this.#size = world.pick([3, 3, 3, 4, 5])
+    service.dns.staleMs = world.pick([0, 0, 2_000, 12_000])
+    world.delays.maxLagMs = world.pick([0, 0, 100])
+    // Unrelated ensembles behave as with volumes, which other runs check.
+    service.referee.onBootstrap = () => service.stopped.forEach((pod) => service.lose(pod))
+    service.onReopening = (pod, { type }) => this.#survivesReopening(pod, type === 'set-aside')
+  }
+
+  async deploy(): Promise<void> {
+    await this.#replace()
+    await this.#world.settle()
+    this.#service.dns.maxRecords = this.#world.pick([Infinity, Infinity, Infinity, 3])
+  }
+
+  async disaster(): Promise<void> {
+    const disasters = [
+      () => this.#loseMachines(),
+      () => this.#loseMachines(),
+      () => this.#crashAndUnlist(),
+      () => this.#crashAndUnlist(),
+      () => this.#bringBack(),
+      () => this.#partition(false),
+      () => this.#partition(true),
+      () => this.#pause(),
+      () => this.#crashLoop(),
+      () => this.#failDns(),
+      () => this.#drain(),
+    ]
+    await this.#world.pick(disasters)()
+  }
+
+  async end(): Promise<Healed> {
+    const [world, service] = [this.#world, this.#service]
+    this.#isCalm = true
+    if (world.pick([true, false])) await this.#bringBack()
+    for (const pod of service.stopped) service.lose(pod)
+    await this.#replace()
+    await world.until('DNS is right', () =>
+      service.listed.every(({ replica }) => replica.isRunning),
+    )
+    const [fromMs, count] = [world.nowMs, world.oracle.writeCount]
+    const isUnrelated = (): boolean => service.referee.hasStrangers
+    await world.until(
+      'a write',
+      () => world.oracle.writeCount > count || isUnrelated(),
+      healedWithinMs,
+    )
+    world.healedMs = world.nowMs - fromMs
+    await world.until('one ensemble', () => world.isSettled() || isUnrelated(), 2 * healedWithinMs)
+    if (isUnrelated() && !service.referee.isDiscoveryWhole) return 'unrelated ensembles'
+    await world.settle()
+    return 'healed'
+  }
+
+  /** Returns some of the running pods, mostly enough to end the quorum. */
+  #victims(): Pod[] {
+    const { running } = this.#service
+    const count = this.#world.pick([1, running.length - 1, running.length - 1, 2, running.length])
+    return this.#world.shuffled(running).slice(0, Math.max(0, count))
+  }
+
+  /** Starts new pods until enough run. One at a time may have a wrong clock. */
+  async #replace(): Promise<void> {
+    const [world, service] = [this.#world, this.#service]
+    const existing = (): Pod[] => service.pods.filter((pod) => world.replicas.includes(pod.replica))
+    while (existing().filter((pod) => pod.unlistedMs === Infinity).length < this.#size) {
+      const mayErr = existing().every((pod) => pod.clockErrorMs === 0)
+      const errs = mayErr && world.random.integer(0, 2) === 0
+      await service.add({}, errs ? world.pick(clockErrorsMs) : 0)
+      await world.advance(world.pick([0, 0, 700]))
+    }
+  }
+
+  /** Pods end with their disks, one after the other, so that the logs differ. A dead node answers nothing, and stays listed. */
+  async #loseMachines(): Promise<void> {
+    const [world, service] = [this.#world, this.#service]
+    const [victims, areNodesDead] = [this.#victims(), world.pick([false, false, true])]
+    for (const pod of victims) {
+      if (pod.replica.isStarting) continue
+      if (areNodesDead) world.vanish(pod.replica)
+      service.lose(pod)
+      if (areNodesDead) pod.unlistedMs += world.pick([0, 20_000, 40_000])
+      await world.advance(world.pick([0, 0, 500]))
+    }
+    await this.#replace()
+    await this.#untilUnlisted(victims)
+  }
+
+  async #untilUnlisted(pods: readonly Pod[]): Promise<void> {
+    const times = pods.map(({ unlistedMs }) => unlistedMs).filter(Number.isFinite)
+    await this.#world.advance(Math.max(0, Math.max(...times) - this.#world.nowMs))
+  }
+
+  /** The platform gives pods up whose disks still exist. */
+  async #crashAndUnlist(): Promise<void> {
+    for (const pod of this.#victims()) {
+      this.#service.crash(pod)
+      this.#service.unlist(pod)
+    }
+    await this.#replace()
+  }
+
+  async #bringBack(): Promise<void> {
+    for (const pod of this.#service.stopped) {
+      if (this.#service.stopped.includes(pod)) await this.#service.start(pod)
+    }
+  }
+
+  /** With `unlists`, each side finds only itself, and gets as many pods as the service should have. */
+  async #partition(unlists: boolean): Promise<void> {
+    const [world, service] = [this.#world, this.#service]
+    const some = this.#victims()
+    const others = service.running.filter((pod) => !some.includes(pod))
+    const runs = ({ replica }: Pod): boolean => replica.isRunning
+    if (others.length === 0) return
+    if (unlists) {
+      service.dns.apart = some
+      world.cutOff(some.map(({ replica }) => replica))
+      for (let count = some.length; count > 0; count -= 1) {
+        const { replica } = await service.add()
+        world.cutOff(
+          some.map((pod) => pod.replica),
+          [replica],
+        )
+      }
+    } else {
+      world.cutOff(some.map(({ replica }) => replica))
+      service.referee.isPartitioned = () => some.some(runs) && others.some(runs)
+      if (world.pick([true, false])) await this.#bringBackBehind(some)
+    }
+    await world.advance(world.pick([5_000, 33_000, 45_000]))
+    service.referee.isPartitioned = () => false
+    service.dns.apart = []
+    world.heal()
+  }
+
+  /** Old directories return where they cannot reach the others. */
+  async #bringBackBehind(cut: readonly Pod[]): Promise<void> {
+    const { stopped, running } = this.#service
+    const replicasOf = (pods: readonly Pod[]): Pod['replica'][] =>
+      pods.map(({ replica }) => replica)
+    this.#world.cutOff(replicasOf(stopped), replicasOf([...running, ...cut]))
+    await this.#bringBack()
+  }
+
+  async #pause(): Promise<void> {
+    const victims = this.#victims()
+    this.#world.note(`paused: ports ${victims.map(({ port }) => port).join(', ')}`)
+    for (const { replica } of victims) replica.pause()
+    await this.#world.advance(this.#world.pick([2_000, 10_000, 40_000]))
+    for (const { replica } of victims) replica.resume()
+  }
+
+  async #crashLoop(): Promise<void> {
+    const [world, service] = [this.#world, this.#service]
+    const victims = this.#victims()
+    for (let count = world.random.integer(1, 3); count > 0; count -= 1) {
+      for (const pod of victims) service.crash(pod)
+      await world.advance(world.pick([1_000, 10_000, 20_000]))
+      for (const pod of victims) if (service.stopped.includes(pod)) await service.start(pod)
+      await world.advance(world.pick([100, 1_000]))
+    }
+  }
+
+  async #failDns(): Promise<void> {
+    this.#service.dns.isFailing = true
+    if (this.#world.pick([true, false])) await this.#loseMachines()
+    await this.#world.advance(this.#world.pick([3_000, 35_000]))
+    this.#service.dns.isFailing = false
+  }
+
+  /** Pods close, and their successors are listed only later. */
+  async #drain(): Promise<void> {
+    const [world, service] = [this.#world, this.#service]
+    const victims = this.#victims()
+    for (const pod of victims) {
+      world.close(pod.replica).then(
+        () => service.lose(pod),
+        () => undefined,
+      )
+    }
+    await world.advance(world.pick([2_000, 12_000]))
+    await service.addMany(victims.length)
+    await world.reaches(() => victims.every(({ replica }) => !replica.isRunning), 30_000)
+  }
+
+  /** A process may end before or after the switch of its stores. A winner may be lost while a loser joins it. */
+  #survivesReopening(pod: Pod, joins: boolean): boolean {
+    const [world, service] = [this.#world, this.#service]
+    const fate = this.#isCalm ? 'lives' : world.pick(['lives', 'lives', 'before', 'after'])
+    if (fate === 'lives') return true
+    if (joins && fate === 'after') {
+      world.note('the winner is lost')
+      for (const other of service.running.filter(({ replica }) => replica.isReady)) {
+        service.lose(other)
+      }
+      return true
+    }
+    if (fate === 'before') pod.disk.order = null
+    if (world.pick([true, false])) return true
+    service.unlist(pod)
+    return false
+  }
+}

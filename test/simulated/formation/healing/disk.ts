@@ -1,0 +1,102 @@
+/** The directory of a replica without volumes, in memory. It replaces its store as the host of a peer does on disk. */
+import {
+  Replica,
+  ReplicaBuilder,
+  type Configuration,
+  type DirectoryId,
+  type Reopening,
+} from '@conclave/core/internal'
+import { MemoryStore, pageCodec, type LogListener, type Store } from '@conclave/storage'
+import { endSessions } from '../../../../packages/storage/src/backup/restored-store.ts'
+
+const noObserver = { onApplying: () => false, onChanged() {}, onApplied() {} }
+const deaf: LogListener = { onSynced() {}, onFailed() {}, onPurged() {} }
+
+export class Disk {
+  /** What the next start does first. To drop it is a crash before the switch of the stores. */
+  order: Reopening | null = null
+  readonly #scheduleSync: (sync: () => void) => void
+  #store: MemoryStore<Replica>
+  #kept: MemoryStore<Replica> | null = null
+
+  constructor(scheduleSync: (sync: () => void) => void) {
+    this.#scheduleSync = scheduleSync
+    this.#store = this.#newStore()
+  }
+
+  get hasSetAside(): boolean {
+    return this.#kept !== null
+  }
+
+  crash(): void {
+    this.#store.crash()
+  }
+
+  async open(listener: LogListener, newId: DirectoryId): Promise<Store<Replica>> {
+    const { order } = this
+    this.order = null
+    if (order?.type === 'recover') {
+      this.#store = await this.#seed(order.ensembleId, order.epoch, newId)
+      this.#kept = null
+    } else if (order?.type === 'set-aside') {
+      this.#kept = this.#store
+      this.#store = this.#newStore()
+      await (await this.#store.open(deaf, newId)).mark('hasSeenData')
+    } else if (order?.type === 'take-back') {
+      this.#store = this.#kept!
+      this.#kept = null
+    }
+    const store = await this.#store.open(listener, newId)
+    return { ...store, identity: { ...store.identity!, hasSetAside: this.hasSetAside } }
+  }
+
+  async #seed(
+    ensembleId: number,
+    epoch: number,
+    directoryId: DirectoryId,
+  ): Promise<MemoryStore<Replica>> {
+    const former = await this.#store.open(deaf)
+    const { replica, history, configuration: last } = former.recovered
+    for (const page of history) replica.apply(page, pageCodec.decode(page), noObserver)
+    const frozen = replica.freeze()
+    const summary = { ...frozen.summary, configuration: null }
+    await former.snapshot.write({ summary, take: (count) => frozen.take(count) })
+    const configuration: Configuration = {
+      ensembleId,
+      version: 1,
+      members: [{ id: 1, role: 'voter', directoryId }],
+      cause: 'recovered',
+      supersedes: [...(last!.supersedes ?? []), last!.ensembleId],
+    }
+    const seed = this.#newStore()
+    let onSynced = (): void => undefined
+    const { log, snapshot } = await seed.open({ ...deaf, onSynced: () => onSynced() }, directoryId)
+    const [reader, installer] = [await former.snapshot.openReader(), await snapshot.beginInstall()]
+    for (let isLast = false; !isLast;) {
+      const chunk = await reader.read()
+      await installer.write(chunk.bytes)
+      isLast = chunk.last
+    }
+    await installer.finish()
+    await new Promise<void>((resolve) => {
+      onSynced = resolve
+      log.append(1, [
+        { type: 'accepted-epoch', epoch, leader: 0 },
+        { type: 'snapshot-installed', at: replica.end },
+        { type: 'configuration', configuration },
+        ...endSessions(replica, epoch, 0).map((page) => ({ type: 'page' as const, page })),
+        { type: 'current-epoch', epoch },
+      ])
+    })
+    return seed
+  }
+
+  #newStore(): MemoryStore<Replica> {
+    return new MemoryStore({
+      sinkFactory: () => new ReplicaBuilder(),
+      emptyReplica: () => Replica.empty(),
+      endOf: (replica) => replica.end,
+      scheduleSync: this.#scheduleSync,
+    })
+  }
+}

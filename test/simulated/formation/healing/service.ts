@@ -1,0 +1,151 @@
+/**
+ * A service with `volumes=false`: its pods, their directories and clocks, and its DNS. It is the host of each peer, and so
+ * reopens it when the core asks. `referee.ts` judges each of these decisions.
+ */
+import type { Reopening } from '@conclave/core/internal'
+import type { Dependencies } from '../../../../packages/conclave/src/peer/start-peer.ts'
+import type { Policy, Replica, World } from '../world.ts'
+import { Disk } from './disk.ts'
+import { Referee } from './referee.ts'
+
+export interface Pod {
+  readonly port: number
+  readonly disk: Disk
+  replica: Replica
+  /** What its clock shows more than it should. */
+  readonly clockErrorMs: number
+  /** When the platform has given it up. DNS lists it until `staleMs` later. */
+  unlistedMs: number
+}
+
+export interface Dns {
+  staleMs: number
+  /** The most records in one answer, which are then a random sample. */
+  maxRecords: number
+  isFailing: boolean
+  /** These find only each other, and the others do not find them. */
+  apart: readonly Pod[]
+}
+
+export class Service {
+  readonly world: World
+  readonly referee: Referee
+  /** All pods so far. */
+  readonly pods: Pod[] = []
+  readonly dns: Dns = { staleMs: 0, maxRecords: Infinity, isFailing: false, apart: [] }
+  /** What the peers have asked of their hosts. */
+  readonly reopenings: (Reopening & { readonly pod: Pod; readonly atMs: number })[] = []
+  /** Is called when a peer has stopped for its new store. Returns false if its process ends there. */
+  onReopening: (pod: Pod, reopening: Reopening) => boolean = () => true
+  /** The time of day when the run began. */
+  originMs = Date.UTC(2027, 0, 1)
+  readonly #policy: Policy
+  #portCount = 0
+
+  constructor(world: World, policy: Policy = {}) {
+    this.world = world
+    this.#policy = { volumes: false, ...policy }
+    this.referee = new Referee(this)
+    world.oracle.also = () => this.referee.look()
+    world.dns = (asker) => {
+      const { isFailing, maxRecords, apart } = this.dns
+      if (isFailing) throw new Error('SERVFAIL')
+      const isApart = apart.some(({ replica }) => replica === asker)
+      const found = this.listed.filter((pod) => apart.includes(pod) === isApart)
+      return world.shuffled(found.map(({ port }) => port)).slice(0, maxRecords)
+    }
+  }
+
+  get listed(): readonly Pod[] {
+    return this.pods.filter(({ unlistedMs }) => this.world.nowMs < unlistedMs + this.dns.staleMs)
+  }
+
+  get running(): readonly Pod[] {
+    return this.pods.filter(({ replica }) => replica.isRunning)
+  }
+
+  /** The pods whose directories exist, and whose peers neither run nor start. */
+  get stopped(): readonly Pod[] {
+    const isStopped = (one: Replica): boolean => !one.isRunning && !one.isStarting
+    return this.pods.filter(
+      ({ replica }) => isStopped(replica) && this.world.replicas.includes(replica),
+    )
+  }
+
+  async add(policy: Policy = {}, clockErrorMs = 0): Promise<Pod> {
+    const { world } = this
+    this.#portCount += 1
+    const disk = new Disk((sync) => void world.sleep(0.5).then(sync, () => undefined))
+    const pod = { port: this.#portCount, disk, clockErrorMs, unlistedMs: Infinity } as Pod
+    pod.replica = await world.add({ ...this.#policy, ...policy }, pod.port, (given) =>
+      this.#hostOf(pod, given),
+    )
+    this.pods.push(pod)
+    return pod
+  }
+
+  async addMany(count: number, policy?: Policy): Promise<Pod[]> {
+    const added: Pod[] = []
+    while (added.length < count) added.push(await this.add(policy))
+    return added
+  }
+
+  /** Ends the process. The pod keeps its directory, and stays listed. */
+  crash({ replica, disk }: Pod): void {
+    if (replica.isRunning) this.world.crash(replica)
+    disk.crash()
+  }
+
+  unlist(pod: Pod): void {
+    this.world.note(`port ${pod.port} is unlisted`)
+    pod.unlistedMs = Math.min(pod.unlistedMs, this.world.nowMs)
+  }
+
+  /** Deletes the pod with its directory. */
+  lose(pod: Pod): void {
+    this.crash(pod)
+    this.world.lose(pod.replica)
+    this.unlist(pod)
+  }
+
+  /** Starts a peer on the directory of a pod, and lists it. */
+  async start(pod: Pod): Promise<void> {
+    pod.unlistedMs = Infinity
+    await this.world.start(pod.replica)
+  }
+
+  /** Returns how long it takes until a write succeeds. Throws if that is longer than `withinMs`. */
+  async timeToWrite(withinMs: number): Promise<number> {
+    const { world } = this
+    const [fromMs, count] = [world.nowMs, world.oracle.writeCount]
+    await world.until('a write', () => world.oracle.writeCount > count, withinMs)
+    return world.nowMs - fromMs
+  }
+
+  #hostOf(pod: Pod, given: Dependencies): Dependencies {
+    const { clock } = given
+    return {
+      ...given,
+      clock: {
+        nowMs: () => clock.nowMs(),
+        wallMs: () => this.originMs + Math.floor(this.world.nowMs) + pod.clockErrorMs,
+        after: (ms, callback) => clock.after(ms, callback),
+        soon: (callback) => clock.soon(callback),
+      },
+      openStore: (_, listener, newId) => pod.disk.open(listener, newId!),
+      // After the step that has asked for it.
+      reopen: (reopening) => queueMicrotask(() => this.#reopen(pod, reopening)),
+    }
+  }
+
+  #reopen(pod: Pod, reopening: Reopening): void {
+    const { world } = this
+    world.note(`${world.nameOf(pod.replica)} reopens: ${JSON.stringify(reopening)}`)
+    this.reopenings.push({ ...reopening, pod, atMs: world.nowMs })
+    this.referee.onReopening(pod, reopening)
+    this.crash(pod)
+    pod.disk.order = reopening
+    if (!this.onReopening(pod, reopening)) return
+    world.start(pod.replica).catch((error: unknown) => this.referee.fail(String(error)))
+  }
+}
