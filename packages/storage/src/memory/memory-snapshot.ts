@@ -173,7 +173,8 @@ export class OpenMemorySnapshot<T> implements Snapshot<T> {
         this.#received = { name, summary, isSealed: false }
       },
       discard: () => {
-        if (this.#received?.isSealed === true) return
+        // The driver also discards a transfer whose snapshot is in use by now.
+        if (this.#received?.isSealed === true || this.#name === name) return
         this.#isReceiving = false
         this.#received = null
         this.#medium.drop(name)
