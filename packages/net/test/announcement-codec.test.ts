@@ -10,6 +10,10 @@ const full: Announcement = {
   sightings: [sighting],
   reached: [2 ** 52],
   isPressed: true,
+  healing: {
+    ...{ view: 2 ** 48, holdMs: 62_000, hasAgreed: true, isDamaged: false, isSuperseded: true },
+    ...{ heardEpoch: 2 ** 21 - 1, clockEpoch: 52_000 },
+  },
 }
 
 test('an announcement is read as it was written', () => {
@@ -22,7 +26,17 @@ test('the announcement of an older version is read without the fields that it la
   expect(decodeAnnouncement(older)).toEqual({
     ...full,
     ...{ name: undefined, sightings: undefined, reached: undefined, isPressed: undefined },
+    healing: undefined,
   })
+})
+
+test('the claims of a peer without volumes follow all that an older version reads', () => {
+  const older = encodeAnnouncement({ ...full, healing: undefined })
+  // The first bytes are the length of the list.
+  const [fields, olderFields] = [encodeAnnouncement(full).subarray(3), older.subarray(3)]
+
+  expect(fields.subarray(0, olderFields.length)).toEqual(olderFields)
+  expect(decodeAnnouncement(older)).toEqual({ ...full, healing: undefined })
 })
 
 test('an announcement with too many sightings is refused', () => {

@@ -1,0 +1,334 @@
+/** Replicas with `volumes=false` start a lost ensemble again, and never one that is only out of reach. */
+import { describe, expect, test } from 'vitest'
+import { viewOf } from '../oracle.ts'
+import { runSeed } from '../random-runs.ts'
+import { ensemblesIn, newWorld, waitsIn } from '../steps.ts'
+import type { Policy } from '../world.ts'
+import { Service, type Pod } from './service.ts'
+
+const dayMs = 86_400_000
+
+async function deployed(count = 3, policy?: Policy): Promise<Service> {
+  const service = new Service(newWorld(), policy)
+  await service.addMany(count)
+  await service.world.settle()
+  return service
+}
+
+const three = ({ running }: Service): [Pod, Pod, Pod] => [...running] as [Pod, Pod, Pod]
+const epochIn = ({ world }: Service): number => viewOf(world.leader!).currentEpoch
+const reopeningsIn = ({ reopenings }: Service): string[] => reopenings.map(({ type }) => type)
+const has = ({ replica }: Pod, path: string): boolean =>
+  replica.inside.started.core.replica.tree.get(path) !== undefined
+const allWaitFor = ({ world }: Service, text: string): void => {
+  for (const waitsFor of waitsIn(world)) expect(waitsFor).toContain(text)
+}
+
+async function create({ replica }: Pod, path: string, sessionTimeoutMs = 3_000): Promise<void> {
+  await (await replica.peer.session({ sessionTimeoutMs })).create(path)
+}
+
+/** Loses all but the first pod, and adds as many new ones. */
+async function loseMajority(service: Service, policy?: Policy): Promise<Pod> {
+  const [survivor, ...others] = service.running
+  for (const pod of others) service.lose(pod)
+  await service.addMany(others.length, policy)
+  return survivor!
+}
+
+/** Cuts two of three off, hides them from the third, and waits until that has recovered with two new ones. */
+async function split(service: Service): Promise<readonly Pod[]> {
+  const { world } = service
+  const [, ...majority] = three(service)
+  service.dns.apart = majority
+  await service.addMany(2)
+  world.cutOff(majority.map(({ replica }) => replica))
+  await world.until('a recovery', () => world.oracle.ensembles.size === 2, 45_000)
+  return majority
+}
+
+function meet(service: Service): void {
+  service.dns.apart = []
+  service.world.heal()
+}
+
+describe('a survivor', () => {
+  test('F14: two of three are lost, and the third continues after 30 s with its data and higher tokens', async () => {
+    const service = await deployed()
+    await create(service.pods[0]!, '/kept')
+    const epoch = epochIn(service)
+
+    const survivor = await loseMajority(service)
+    await service.world.advance(17_000)
+    allWaitFor(service, 'in about 20 s, the ensemble starts again with the data of')
+    expect(viewOf(survivor.replica).formation?.restart?.type).toBe('recover')
+    expect(await service.timeToWrite(21_000)).toBeGreaterThan(15_000)
+
+    await service.world.settle()
+    expect(service.running.every((pod) => has(pod, '/kept'))).toBe(true)
+    expect(epochIn(service)).toBe(epoch + 21)
+  })
+
+  test('F14: the observer of two continues when their voter is replaced', async () => {
+    const service = await deployed(2, { bootstrap: 2 })
+
+    service.lose(service.pods.find(({ replica }) => replica === service.world.leader)!)
+    await service.add({ bootstrap: false })
+
+    await service.timeToWrite(35_000)
+    expect(reopeningsIn(service)).toEqual(['recover'])
+  })
+
+  test('F14: the replicas wait until the longest session has ended', async () => {
+    const service = await deployed()
+    await create(service.pods[1]!, '/held', 40_000)
+    await service.world.advance(500)
+
+    await loseMajority(service)
+
+    expect(await service.timeToWrite(47_000)).toBeGreaterThan(42_000)
+  })
+
+  test('F14: a survivor that is alone waits for more replicas', async () => {
+    const service = await deployed()
+
+    for (const pod of service.running.slice(1)) service.lose(pod)
+    await service.world.advance(36_000)
+
+    allWaitFor(service, '1 of 3 replicas answer')
+  })
+
+  test('F14: one replica without the setting blocks the restart, and is named', async () => {
+    const service = await deployed()
+
+    const { replica } = await loseMajority(service, { volumes: undefined })
+    await service.world.advance(36_000)
+
+    expect(replica.peer.status().waitsFor).toContain('does not have volumes=false')
+    expect(reopeningsIn(service)).toEqual([])
+  })
+
+  test.each([
+    ['silent', 'If its machine is dead, remove that replica'],
+    ['refusing', 'If that replica crashes at every start'],
+  ])(
+    'F14: a listed address that is %s blocks the restart until it is unlisted',
+    async (how, text) => {
+      const service = await deployed()
+      const [, listed] = three(service)
+      if (how === 'silent') service.world.vanish(listed.replica)
+      else service.crash(listed)
+
+      await loseMajority(service)
+      await service.add()
+      await service.world.advance(36_000)
+      allWaitFor(service, text)
+      service.lose(listed)
+
+      expect(await service.timeToWrite(36_000)).toBeGreaterThan(30_000)
+    },
+  )
+
+  test('F14: a majority that is cut off and listed is not replaced, and nobody advises a recovery', async () => {
+    const service = await deployed(5)
+    const { world } = service
+    const majority = world.voters.slice(0, 2)
+
+    world.cutOff(majority)
+    const isAdvised = (): boolean =>
+      waitsIn(world).some((one) => /conclave recover/.test(String(one)))
+
+    expect(await world.reaches(isAdvised, 45_000)).toBe(false)
+    expect(reopeningsIn(service)).toEqual([])
+  })
+
+  test('F15: the newest log continues, also if it is an observer that is not listed', async () => {
+    const service = await deployed(5)
+    const { world } = service
+    const observers = service.running.filter(({ replica }) => !world.voters.includes(replica))
+    const [behind, ahead] = observers as [Pod, Pod]
+    service.crash(behind)
+    await create(ahead, '/newest')
+    await world.advance(100)
+
+    for (const pod of service.running.filter((one) => one !== ahead)) service.lose(pod)
+    service.unlist(ahead)
+    await service.start(behind)
+    await service.addMany(2)
+    await service.timeToWrite(40_000)
+
+    expect(service.reopenings[0]?.pod).toBe(ahead)
+    expect(has(ahead, '/newest')).toBe(true)
+  })
+})
+
+describe('replicas without data', () => {
+  test('F15: they begin again when the survivor is lost too, above its epoch', async () => {
+    const service = await deployed()
+    const epoch = epochIn(service)
+    const survivor = await loseMajority(service)
+    await service.world.advance(4_000)
+
+    service.lose(survivor)
+    await service.add()
+    await service.world.advance(5_000)
+    allWaitFor(service, 'no replica has data any more: in about')
+
+    expect(await service.timeToWrite(30_000)).toBeGreaterThan(24_000)
+    await service.world.settle()
+    expect(epochIn(service)).toBe(epoch + 20)
+  })
+
+  test('F15: bootstrap=false forbids that', async () => {
+    const service = await deployed()
+    const survivor = await loseMajority(service, { bootstrap: false })
+    await service.world.advance(4_000)
+
+    service.lose(survivor)
+    await service.add({ bootstrap: false })
+    await service.world.advance(36_000)
+
+    allWaitFor(service, 'bootstrap is false')
+  })
+
+  test.each([0, 3_000 * dayMs, -200 * dayMs, 30_000 * dayMs])(
+    'F18: a day after a total loss the epoch is 144 higher, if one clock errs by %i ms',
+    async (errorMs) => {
+      const service = await deployed()
+      const epoch = epochIn(service)
+
+      for (const pod of service.running) service.lose(pod)
+      service.originMs += dayMs
+      await service.add({}, errorMs)
+      await service.addMany(2)
+      await service.world.settle()
+
+      expect(epochIn(service)).toBe(epoch + 144)
+    },
+  )
+
+  test('F18: a clock in the next century uses up no epochs', async () => {
+    const service = new Service(newWorld(), { bootstrap: 1 })
+
+    await service.add({}, 30_000 * dayMs)
+    await service.world.settle()
+
+    expect(epochIn(service)).toBe(1)
+  })
+})
+
+describe('the last replicas', () => {
+  test.each([1, 3])('F11: %i wait for a successor that is listed 12 s later', async (count) => {
+    const service = await deployed(count, { bootstrap: count })
+    const { world } = service
+
+    const closing = service.running.map((pod) =>
+      world.close(pod.replica).then(() => service.lose(pod)),
+    )
+    await world.advance(12_000)
+    await service.addMany(count)
+    await Promise.all(closing)
+
+    await world.settle()
+    expect(world.oracle.ensembles.size).toBe(1)
+  })
+})
+
+describe('two ensembles', () => {
+  test('F16: a majority that returns behind a partition does not serve, and joins afterwards', async () => {
+    const service = await deployed()
+    const { world } = service
+    const [, ...majority] = three(service)
+    for (const pod of majority) service.crash(pod)
+    for (const pod of majority) service.unlist(pod)
+    await service.addMany(2)
+    await service.timeToWrite(36_000)
+
+    world.cutOff(majority.map(({ replica }) => replica))
+    for (const pod of majority) await service.start(pod)
+    await world.advance(10_000)
+    expect(majority[0].replica.peer.status().waitsFor).toContain('does not vote until')
+    world.heal()
+
+    await world.settle()
+    expect(reopeningsIn(service)).toEqual(['recover', 'set-aside', 'set-aside'])
+  })
+
+  test('F16: a voter that restarts beside a dead node votes, because a running member answers', async () => {
+    const service = await deployed()
+    const [, restarted, dead] = three(service)
+    service.world.vanish(dead.replica)
+
+    service.crash(restarted)
+    await service.world.advance(2_000)
+    await service.start(restarted)
+
+    await service.timeToWrite(5_000)
+  })
+
+  test('F17: the recovered one wins, and first rises above the epoch of the other', async () => {
+    const service = await deployed()
+    const { world } = service
+    const majority = await split(service)
+    const recoveredId = viewOf(service.pods[0]!.replica).ensembleId
+    for (let count = 0; count < 25; count += 1) {
+      await majority.find(({ replica }) => replica.leadsIn)?.replica.peer.handOver()
+      await world.until('a leader', () => majority.every(({ replica }) => replica.isReady))
+    }
+    const lostEpoch = viewOf(majority[0]!.replica).currentEpoch
+    expect(lostEpoch).toBeGreaterThan(viewOf(service.pods[0]!.replica).currentEpoch)
+
+    meet(service)
+
+    await world.settle()
+    expect(ensemblesIn(world)).toEqual([recoveredId])
+    expect(epochIn(service)).toBeGreaterThan(lostEpoch)
+  })
+
+  test('F17: of two that were recovered from the same one, the later one wins', async () => {
+    const service = await deployed()
+    const { world } = service
+    const [first, second, third] = three(service)
+    service.onReopening = (pod) => pod !== first || service.reopenings.length > 1
+    service.lose(third)
+    service.crash(second)
+    service.unlist(second)
+    await service.addMany(2)
+    await world.until('a recovery', () => !first.replica.isRunning)
+    service.unlist(first)
+    await service.start(second)
+    await service.timeToWrite(36_000)
+    const laterId = viewOf(second.replica).ensembleId
+
+    await service.start(first)
+
+    await world.settle()
+    expect(ensemblesIn(world)).toEqual([laterId])
+    expect(reopeningsIn(service)).toEqual(['recover', 'recover', 'set-aside'])
+  })
+
+  test('F15: files that are set aside continue if the winner is lost before they are replaced', async () => {
+    const service = await deployed()
+    const { world } = service
+    const majority = await split(service)
+    await create(majority[0]!, '/aside')
+    service.onReopening = (_, { type }) => {
+      const winners = service.running.filter((pod) => !majority.includes(pod))
+      if (type === 'set-aside') for (const pod of winners) service.lose(pod)
+      return true
+    }
+    service.lose(majority[1]!)
+
+    meet(service)
+    await world.until('the files are set aside', () => reopeningsIn(service).includes('set-aside'))
+    await service.addMany(2)
+    await service.timeToWrite(45_000)
+
+    expect(reopeningsIn(service)).toEqual(['recover', 'set-aside', 'take-back', 'recover'])
+    expect(has(majority[0]!, '/aside')).toBe(true)
+  })
+})
+
+test.each([1, 2, 3])('the service heals after the disasters of seed %i', async (seed) => {
+  expect((await runSeed(seed, 'healing')).failure).toBeUndefined()
+})
