@@ -87,4 +87,25 @@ export const overruled: readonly Overruled[] = [
     error: 'instead of rejecting',
     why: 'It expects an error from recover() for a running peer without a quorum. That peer is now recovered in place.',
   },
+  {
+    releases: ['75241d0f'],
+    file: 'packages/recipes/test/lost-runs.test.ts',
+    test: 'records the times that come during a long run',
+    error: 'to deeply equal [ 1700000001000, 1700000002000,',
+    why: 'It expects a healthy job to have failures, because its runs outlast its interval. In 0.2.0 it had none.',
+  },
+  {
+    releases: ['75241d0f'],
+    file: 'packages/recipes/test/lost-runs.test.ts',
+    test: 'counts for keepMs exactly',
+    error: 'there is no znode at "/shop/once/a"',
+    why: 'It expects a znode to exist after its TTL has ended, as it did in the first 6 s of a leader.',
+  },
+  {
+    releases: ['75241d0f'],
+    file: 'packages/recipes/test/plans/plans-as-jobs.test.ts',
+    test: 'interrupted after it has set its next date is reported',
+    error: 'expected [] to deeply equal',
+    why: 'It expects the loss of a run that has attempts left. 0.2.0 repeated that run.',
+  },
 ]
