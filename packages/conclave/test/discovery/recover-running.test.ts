@@ -1,9 +1,11 @@
-/** `recover` on a peer that runs: it opens again in place, and its application continues. */
+/** A running peer gets another store, by `recover` or because it has no volumes: it opens again in place, and its application continues. */
 import { mkdtempSync } from 'node:fs'
 import { cp, mkdir, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
-import { share, type Peer } from 'conclave'
+import { systemClock } from '@conclave/runtime'
+import { setStoreAside, StoppedStore } from '@conclave/storage'
+import { share, type EnsembleDiscovery, type Peer } from 'conclave'
 import { readDirectory, recover } from 'conclave/backup'
 import { join } from 'conclave/recipes'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
@@ -30,10 +32,15 @@ let filled: Promise<void> | undefined
 afterAll(() => rm(template, { recursive: true }))
 
 /** Returns a survivor that never had a leader in this process. Its ensemble is formed only once for all tests. */
-async function loneSurvivor(where: 'worker' | 'inline'): Promise<Replica> {
+async function loneSurvivor(
+  where: 'worker' | 'inline',
+  replicas = new Replicas(),
+  settings: Partial<EnsembleDiscovery> = {},
+  index = 0,
+): Promise<Replica> {
   await (filled ??= fillTemplate())
-  const options = await new Replicas({ thread: where }).next()
-  await cp(template, options.dir, { recursive: true })
+  const options = { ...(await replicas.next(settings)), thread: where }
+  await cp(joinPath(template, String(index)), options.dir, { recursive: true })
   return { options, peer: await openReplica(options) }
 }
 
@@ -41,7 +48,9 @@ async function fillTemplate(): Promise<void> {
   const all = await new Replicas().add(3)
   await (await all[0]!.peer.session()).create('/a', 'kept')
   await Promise.all(all.map(({ peer }) => peer.close(atOnce)))
-  await cp(all[0]!.options.dir, template, { recursive: true })
+  for (const [index, { options }] of all.entries()) {
+    await cp(options.dir, joinPath(template, String(index)), { recursive: true })
+  }
 }
 
 function leaderless(peer: Peer): Promise<void> {
@@ -194,4 +203,36 @@ test('a shared peer is recovered once, and everybody who shares it gets new sess
   }
   expect((await readdir(options.dir)).filter((name) => /^recovered-/.test(name))).toHaveLength(1)
   expect(failures).toEqual([])
+})
+
+test('without volumes, a superseded replica sets its files aside, joins, and its app continues', async () => {
+  const replicas = new Replicas()
+  const warnings = warningsOf('CONCLAVE_RESTARTED')
+  const { peer: seed, options } = await loneSurvivor('inline', replicas, { volumes: false })
+  const { ensembleId, formerEnsembleId } = await recover({ dir: options.dir, force: true })
+  await (await seed.session()).set('/a', 'newer')
+
+  const { peer, options: own } = await loneSurvivor('worker', replicas, { volumes: false }, 1)
+  await using app = await join(peer, '/shop')
+
+  expect(await app.counter('orders').add()).toBe(1)
+  expect(await textAt(peer, '/a')).toBe('newer')
+  expect(peer.status().ensembleId).toBe(ensembleId)
+  expect(peer.status().lastRestart?.message).toMatch(`data of ensemble ${formerEnsembleId}`)
+  expect(warnings[1]).toContain(`The former files are in ${own.dir}`)
+})
+
+test('without volumes, a replica takes its files back if their successor is gone before it has synced', async () => {
+  const { peer, options } = await loneSurvivor('inline', new Replicas(), { volumes: false })
+  const { ensembleId, directoryId } = peer.status()
+  await peer.close(atOnce)
+  const stopped = await StoppedStore.open(options.dir)
+  const next = { directoryId: 'b'.repeat(32), restart: { atMs: 1, message: 'given up' } }
+  await setStoreAside(stopped, next, systemClock).finally(() => stopped.close())
+
+  const empty = await openReplica(options)
+
+  expect(empty.status()).toMatchObject({ ensembleId: 0, lastRestart: next.restart })
+  await vi.waitFor(() => expect(empty.status()).toMatchObject({ ensembleId, directoryId }), patience)
+  expect(empty.status().lastRestart).toBeUndefined()
 })

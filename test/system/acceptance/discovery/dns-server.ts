@@ -4,7 +4,7 @@ import { existsSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Address } from '../../../support/processes/ensemble.ts'
 import { ServiceProcess } from '../../../support/processes/service-process.ts'
-import { until } from '../../../support/processes/waiting.ts'
+import { sleep, until } from '../../../support/processes/waiting.ts'
 
 const dnsmasq = '/usr/sbin/dnsmasq'
 const name = 'shop.test'
@@ -14,6 +14,8 @@ const srvName = `_peers._tcp.${name}`
 export type Scheme = 'dns' | 'srv'
 
 export class DnsServer {
+  /** Changes take effect only after this time, as behind a cache. `publish` and `withdraw` then resolve at once. */
+  lagMs = 0
   readonly #hostsFile: string
   readonly #port: number
   readonly #scheme: Scheme
@@ -57,7 +59,9 @@ export class DnsServer {
 
   #update(records: readonly Address[]): Promise<void> {
     this.#records = records
-    return (this.#updated = this.#updated.then(() => this.#load(records)))
+    const due = sleep(this.lagMs)
+    this.#updated = Promise.all([this.#updated, due]).then(() => this.#load(records))
+    return this.lagMs === 0 ? this.#updated : Promise.resolve()
   }
 
   async #load(records: readonly Address[]): Promise<void> {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { fileURLToPath } from 'node:url'
 import { nowMs, sleep } from '../../../support/processes/waiting.ts'
+import type { Release } from '../../../support/releases.ts'
 import { releasedProgram } from '../released-program.ts'
 import { inSeconds, variantsOf, type Program } from './extent.ts'
 import { replicaProgram, statusOf, withReplicas, type Replica, type Replicas } from './replicas.ts'
@@ -146,25 +147,35 @@ async function startTwoFirst(
   await replicas.settled()
 }
 
-/** Replicas of the first release with discovery are replaced by new ones, and these by old ones again. */
-export const formerRelease: Program = async ({ checksTime, hasVariants }, say) => {
-  const released = fileURLToPath(await releasedProgram(replicaProgram, '3cd0727'))
-  const summary = await withReplicas({ checksTime, shares: true }, async (replicas) => {
-    const add = async (count: number, program: string | undefined): Promise<void> => {
-      const added = await replicas.create(count)
-      for (const { state } of added) state.program = program
-      await replicas.start(added)
-      await replicas.ready()
-    }
-    await add(3, released)
-    const { ensembleId } = await statusOf(replicas.up[0]!)
-    for (const program of hasVariants ? [undefined, released] : [undefined]) {
-      for (const old of replicas.up) {
-        await add(1, program)
-        await replicas.remove([old])
+/** The first release with discovery. */
+export const formerRelease = rolloutFrom('3cd0727', '')
+/** The last release without the setting `volumes`. */
+export const volumesRollout = rolloutFrom('75241d0f', '?volumes=false')
+
+/** Replicas of a release are replaced by new ones with these settings, and these by old ones again. */
+function rolloutFrom(release: Release, query: string): Program {
+  return async ({ checksTime, hasVariants }, say) => {
+    const released = fileURLToPath(await releasedProgram(replicaProgram, release))
+    const summary = await withReplicas({ checksTime, shares: true }, async (replicas) => {
+      const add = async (count: number, program: string | undefined): Promise<void> => {
+        const added = await replicas.create(count)
+        for (const { state } of added) {
+          state.program = program
+          if (program === undefined) state.query = query
+        }
+        await replicas.start(added)
+        await replicas.ready()
       }
-    }
-    assert.equal((await statusOf(replicas.up[0]!)).ensembleId, ensembleId)
-  })
-  say(`3cd0727 → this version${hasVariants ? ' → 3cd0727' : ''}: ${summary}`)
+      await add(3, released)
+      const { ensembleId } = await statusOf(replicas.up[0]!)
+      for (const program of hasVariants ? [undefined, released] : [undefined]) {
+        for (const old of replicas.up) {
+          await add(1, program)
+          await replicas.remove([old])
+        }
+      }
+      assert.equal((await statusOf(replicas.up[0]!)).ensembleId, ensembleId)
+    })
+    say(`${release} → this version${query}${hasVariants ? ` → ${release}` : ''}: ${summary}`)
+  }
 }

@@ -3,7 +3,7 @@
  * keeps their records in DNS. A record exists from before the start of a process until after its end.
  */
 import assert from 'node:assert/strict'
-import { rmSync } from 'node:fs'
+import { existsSync, readdirSync, rmSync } from 'node:fs'
 import type { OpenOptions, ReplicaOptions, Status } from 'conclave'
 import { Ensemble, type Address, type Member } from '../../../support/processes/ensemble.ts'
 import { freePorts } from '../../../support/processes/free-ports.ts'
@@ -12,13 +12,14 @@ import type { Launch } from '../../../support/processes/service-process.ts'
 import { sleep, until } from '../../../support/processes/waiting.ts'
 import { DnsServer, type Scheme } from './dns-server.ts'
 import type { Extent } from './extent.ts'
+import type { FencedRequest } from './fenced-process.ts'
 import { jobEveryMs, Ledger } from './ledger.ts'
 import type { Notice, ReplicaRequest } from './replica-process.ts'
 
 export const replicaProgram = 'test/system/acceptance/discovery/replica-process.ts'
 export const secret = 'the secret of the acceptance programs'
 export const voterCount = 3
-const expectedWarnings = ['WAITING', 'BOOTSTRAP', 'NO_HANDOVER']
+const expectedWarnings = ['WAITING', 'BOOTSTRAP', 'NO_HANDOVER', 'RESTARTED']
 
 /** How the next process of a replica starts, and how far the present one is. */
 interface ReplicaState {
@@ -27,10 +28,24 @@ interface ReplicaState {
   options: Partial<OpenOptions>
   /** The bundle of another version. */
   program: string | undefined
+  /** Replaces the `query` of the setup. */
+  query?: string
   isReady: boolean
 }
 
-export type Replica = Member<ReplicaRequest, ReplicaState>
+type Request = ReplicaRequest | FencedRequest
+
+export type Replica = Member<Request, ReplicaState>
+
+/** Another program for the replicas than replica-process.ts, with its own checks. */
+export interface Work {
+  readonly program: string
+  /** Returns further settings for the process of a replica. */
+  settingsOf(id: number): object
+  note(by: number, notice: never): void
+  /** Ends the calls of these replicas, and throws if anything does not hold. Returns a summary. */
+  check(replicas: readonly Replica[]): Promise<string>
+}
 
 export interface Setup extends Pick<Extent, 'checksTime'> {
   /** Default: `dns`. */
@@ -43,6 +58,10 @@ export interface Setup extends Pick<Extent, 'checksTime'> {
   readonly query?: string
   /** Default: that of Conclave. */
   readonly replaceAfterMs?: number | undefined
+  /** Default: replica-process.ts, and the checks of ledger.ts. */
+  readonly work?: Work
+  /** Returns the command that runs the process of a replica. Default: none. */
+  readonly wrapperOf?: (id: number) => readonly string[]
 }
 
 export const statusOf = (replica: Replica): Promise<Status> => replica.ask<Status>('status')
@@ -70,8 +89,10 @@ export class Replicas {
   readonly dns: DnsServer
   /** The option `discover` of the replicas. */
   readonly discover: string
+  /** Replicas that start from now on have a wall clock that is so far ahead. Needs libfaketime. */
+  aheadDays = 0
   readonly #setup: Setup
-  readonly #ensemble: Ensemble<ReplicaRequest, ReplicaState>
+  readonly #ensemble: Ensemble<Request, ReplicaState>
 
   /** Use `withReplicas`. */
   constructor(setup: Setup, dnsPort: number, peerPort: number) {
@@ -171,6 +192,7 @@ export class Replicas {
   /** Ends the calls, and throws if anything does not hold. Returns a summary. */
   async check(): Promise<string> {
     await this.settled()
+    if (this.#setup.work !== undefined) return this.#setup.work.check(this.up)
     await this.nextRun()
     await Promise.all(this.up.map((replica) => replica.ask('finish')))
     const counts = await Promise.all(this.up.map((replica) => replica.ask<number>('count')))
@@ -201,8 +223,9 @@ export class Replicas {
 
   async #launch({ id, dir, state }: Replica): Promise<Launch> {
     const { checksTime, closes = true, shares = false, query = '', replaceAfterMs } = this.#setup
+    const { work, wrapperOf } = this.#setup
     const { host, port } = state.address
-    const ensemble = { discover: this.discover + query, replaceAfterMs }
+    const ensemble = { discover: this.discover + (state.query ?? query), replaceAfterMs }
     const options: ReplicaOptions = { dir, ensemble, secret, listen: { host, port } }
     // A busy machine can delay a run beyond the next scheduled time. With `all`, that one still runs.
     const job = { everyMs: jobEveryMs, missed: checksTime ? 'skip' : 'all' }
@@ -211,9 +234,10 @@ export class Replicas {
       job,
       closes,
       shares,
+      ...work?.settingsOf(id),
     })
     // Without source maps, which each of hundreds of processes would parse.
-    const program = state.program ?? (await bundled(replicaProgram))
+    const program = state.program ?? (await bundled(work?.program ?? replicaProgram))
     // Only the first replica is asked for its memory.
     const flags = [
       ...expectedWarnings.map((code) => `--disable-warning=CONCLAVE_${code}`),
@@ -221,16 +245,27 @@ export class Replicas {
     ]
     state.isReady = false
     return {
-      command: [process.execPath, ...flags, program, settings],
+      command: [...(wrapperOf?.(id) ?? []), process.execPath, ...flags, program, settings],
       // With NODE_EXTRA_CA_CERTS, for example, each start would take a quarter longer.
-      env: {},
+      env: clockAhead(this.aheadDays),
       onNotice: (notice: Notice) => {
         state.isReady ||= notice.type === 'ready'
-        this.ledger.note(id, notice)
+        if (work === undefined) this.ledger.note(id, notice)
+        else work.note(id, notice as never)
       },
       onExit: (how, isKilled) => {
         if (how !== 0 && !isKilled) this.ledger.note(id, { type: 'failed', why: `exit: ${how}` })
       },
     }
   }
+}
+
+/** Returns the environment that moves the wall clock of all threads of a process. */
+function clockAhead(days: number): NodeJS.ProcessEnv {
+  if (days === 0) return {}
+  const library = readdirSync('/usr/lib')
+    .map((folder) => `/usr/lib/${folder}/faketime/libfaketimeMT.so.1`)
+    .find((path) => existsSync(path))
+  assert(library !== undefined, 'libfaketime is missing: `apt-get install libfaketime`')
+  return { LD_PRELOAD: library, FAKETIME: `+${days}d`, FAKETIME_DONT_FAKE_MONOTONIC: '1' }
 }

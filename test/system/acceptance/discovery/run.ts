@@ -1,10 +1,13 @@
 /**
- * `npm run acceptance:discovery -- [--short] [names]`: identical replicas, as real processes under load, find each other
- * through a real DNS server. It needs Linux, which has all of 127.0.0.0/8, and dnsmasq.
+ * `npm run acceptance:discovery -- [--short] [--repeat N] [names]`: identical replicas, as real processes under load, find each other
+ * through a real DNS server. It needs Linux, which has all of 127.0.0.0/8, and dnsmasq. The programs without volumes
+ * also need PostgreSQL and libfaketime, and their cuts need root.
  */
 import { Runner } from '../runner.ts'
+import { cutListed, cutUnlisted } from './cuts.ts'
 import * as deploys from './deploys.ts'
 import { fullExtent, shortExtent } from './extent.ts'
+import * as healing from './healing.ts'
 import { lostQuorum, lostVoter, swappedAddresses } from './losses.ts'
 import * as operations from './operations.ts'
 import { bootstrap, upgrade } from './starts.ts'
@@ -23,6 +26,7 @@ const waiting = {
   growth: operations.growth,
   stops: operations.stops,
   'former-release': operations.formerRelease,
+  'volumes-rollout': operations.volumesRollout,
 }
 /** These limit the time of a write, or keep the cores busy. */
 const busy = {
@@ -34,7 +38,17 @@ const busy = {
   srv: deploys.srv,
   replacements: deploys.replacements,
 }
-const runner = new Runner({ ...waiting, ...busy }, fullExtent, shortExtent)
+/** With `volumes=false`. They wait for half a minute or more, and the long form runs each five times. */
+const withoutVolumes = {
+  'cut-listed': cutListed,
+  'cut-unlisted': cutUnlisted,
+  'two-of-three': healing.twoOfThree,
+  'voter-of-two': healing.voterOfTwo,
+  'all-three': healing.allThree,
+  'drain-of-one': healing.drainOfOne,
+  'cached-dns': healing.cachedDns,
+}
+const runner = new Runner({ ...waiting, ...busy, ...withoutVolumes }, fullExtent, shortExtent)
 /** The short form leaves these out unless they are named. Its other programs take the same steps. */
 const longOnly = [
   'deployment',
@@ -45,14 +59,17 @@ const longOnly = [
   'killed-beside-new',
   'growth',
   'stops',
+  'volumes-rollout',
+  ...Object.keys(withoutVolumes).filter((name) => name !== 'two-of-three'),
 ]
 const isChosen = (name: string): boolean =>
   runner.named.length > 0
     ? runner.named.includes(name)
     : !runner.isShort || !longOnly.includes(name)
 const chosenOf = (programs: object): string[] => Object.keys(programs).filter(isChosen)
-if (runner.isShort) await runner.run(chosenOf({ ...waiting, ...busy }), 2)
+if (runner.isShort) await runner.run(chosenOf({ ...withoutVolumes, ...waiting, ...busy }), 2)
 else {
+  await runner.run(chosenOf(withoutVolumes), 3, 5)
   await runner.run(chosenOf(waiting), 2)
   await runner.run(chosenOf(busy))
 }
