@@ -63,6 +63,7 @@ export {
   type ProbeResult,
   type Sighting,
 } from './step/announcement.ts'
+export { renewalCause } from './formation/bootstrap.ts'
 export { defaultVoterCount } from './formation/policy.ts'
 export { defaultCloseMs, defaultOvertimeMs } from './formation/timing.ts'
 export type { FormationView } from './formation/formation.ts'

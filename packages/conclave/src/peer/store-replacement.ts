@@ -9,6 +9,7 @@ import {
   CoordinationError,
   formatZxid,
   messageOf,
+  renewalCause,
   type MemberAddress,
   type Reopening,
   type Replica,
@@ -105,9 +106,13 @@ export class StoreReplacement {
   onWarning(code: string, message: string): void {
     const { store, warn } = this.#parts
     warn(code, message)
-    if (code !== restartCode) return
-    const { peer, driver } = this.#started
-    peer.lastRestart = noteOf(message)
+    const { peer, driver, core } = this.#started
+    if (code !== 'CONCLAVE_BOOTSTRAP' || core.inspect().configuration?.cause !== renewalCause)
+      return
+    peer.lastRestart = noteOf(
+      'the replicas have begun a new ensemble, because none of them has the former data any more and volumes is false. All of that data is lost',
+    )
+    warn(restartCode, peer.lastRestart.message)
     store.noteRestart(peer.lastRestart).catch((error: unknown) => {
       driver.fail(storageError('conclave.json', error))
     })

@@ -233,6 +233,9 @@ test('without volumes, a replica takes its files back if their successor is gone
   const empty = await openReplica(options)
 
   expect(empty.status()).toMatchObject({ ensembleId: 0, lastRestart: next.restart })
-  await vi.waitFor(() => expect(empty.status()).toMatchObject({ ensembleId, directoryId }), patience)
+  await vi.waitFor(
+    () => expect(empty.status()).toMatchObject({ ensembleId, directoryId }),
+    patience,
+  )
   expect(empty.status().lastRestart).toBeUndefined()
 })
