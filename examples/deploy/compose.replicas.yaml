@@ -13,8 +13,8 @@ services:
     environment:
       NODE_ENV: production
       # The name of a service resolves to all its running containers, healthy or not.
-      # With volumes, the voters need not shrink: any two containers can start again.
-      ENSEMBLE: dns://shop:7000?shrink=false
+      # Each container keeps its volume, so nothing is lost, and any two of them can start again.
+      ENSEMBLE: dns://shop:7000?volumes=true
       SECRET: ${SECRET:?put SECRET into .env}
     # Without a name, so that each container gets its own. All replicas would share a named volume.
     volumes: [/data]

@@ -57,8 +57,8 @@ spec:
             - name: NODE_NAME
               valueFrom:
                 fieldRef: { fieldPath: spec.nodeName }
-            # Add &bootstrap=false after the first deploy: then a loss of all data cannot go unnoticed.
-            - { name: ENSEMBLE, value: 'dns://shop-peers:7000?zone=$(NODE_NAME)' }
+            # Without volumes, a lost quorum starts again by itself, and the last writes can be lost then.
+            - { name: ENSEMBLE, value: 'dns://shop-peers:7000?volumes=false&zone=$(NODE_NAME)' }
             - name: SECRET
               valueFrom:
                 secretKeyRef: { name: shop, key: secret }

@@ -77,7 +77,7 @@ test('deployment.yaml has the schemas of Kubernetes, and gives each pod its node
   expect(discoveryOption(env[at]?.value?.replace('$(NODE_NAME)', 'node-1'))).toMatchObject({
     source: { name: 'shop-peers', port: 7000 },
     zone: 'node-1',
-    shrink: true,
+    volumes: false,
   })
   expect(objects.find(({ metadata }) => metadata.name === 'shop-peers')).toMatchObject({
     spec: { clusterIP: 'None', publishNotReadyAddresses: true },
@@ -87,7 +87,7 @@ test('deployment.yaml has the schemas of Kubernetes, and gives each pod its node
 test('compose.replicas.yaml gives each replica its own volume, and so keeps its voters', () => {
   expect(parse(textOf('compose.replicas.yaml'))).toMatchObject({
     services: {
-      shop: { volumes: ['/data'], environment: { ENSEMBLE: 'dns://shop:7000?shrink=false' } },
+      shop: { volumes: ['/data'], environment: { ENSEMBLE: 'dns://shop:7000?volumes=true' } },
     },
   })
 })

@@ -58,7 +58,7 @@ async function waitsUntil(end: Promise<unknown>, replica: Replica): Promise<stri
   const fromMs = nowMs()
   const over = Promise.allSettled([end]).then(() => true)
   const lines: string[] = []
-  for (let last: string | undefined; !(await Promise.race([over, sleep(500)])); ) {
+  for (let last: string | undefined; !(await Promise.race([over, sleep(500)]));) {
     // It may be closing.
     const waitsFor = (await statusOf(replica).catch(() => undefined))?.waitsFor
     if (waitsFor !== last) lines.push(`    ${inSeconds(nowMs() - fromMs)}: ${waitsFor ?? 'ready'}`)
