@@ -41,7 +41,7 @@ const long = [
   'packages/storage/test/{directory,snapshot,store}/*',
   'test/{compat,compat/released,package,package/examples,support/processes,system}/*',
   'test/simulated/{differential,simulation}/*',
-  'test/simulated/formation/{commands,introductions,scenarios,votes}',
+  'test/simulated/formation/{commands,healing/restarts,introductions,scenarios,votes}',
   'test/simulated/recipes/{contract,seeds}',
 ].map((pattern) => `${pattern}.test.ts`)
 

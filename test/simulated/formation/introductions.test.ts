@@ -139,14 +139,31 @@ describe('the cause of a wait', () => {
     const world = await settled(3)
     const [alone, ...others] = world.running
     world.cutOff([alone!])
-    await world.advance(15_000)
+    const isAdvised = (): boolean => statusOf(alone!).waitsFor?.includes('recover') === true
+    expect(await world.reaches(isAdvised, 15_000)).toBe(false)
     expect(statusOf(alone!).waitsFor).toMatch(/do not answer: memory:\d cannot be reached/)
-    expect(statusOf(alone!).waitsFor).not.toMatch('recover')
 
     for (const replica of others) world.lose(replica)
     await world.advance(2_000)
 
     expect(statusOf(alone!).waitsFor).toMatch('conclave recover')
     expect(ensemblesIn(world)).toHaveLength(1)
+  })
+
+  test('beside another ensemble that has a leader, it is no reason for a recovery', async () => {
+    const world = await settled(3)
+    const [survivor] = world.running
+    for (const replica of world.running.slice(1)) world.lose(replica)
+    world.crash(survivor!)
+    await world.addMany(3)
+    await world.until('a new ensemble', () => world.isSettled())
+
+    await world.start(survivor!)
+    await world.advance(5_000)
+
+    expect(statusOf(survivor!).waitsFor).toMatch(
+      /memory:\d belongs to ensemble \d+, which has a leader/,
+    )
+    expect(statusOf(survivor!).waitsFor).not.toMatch('conclave recover')
   })
 })

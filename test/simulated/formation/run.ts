@@ -31,6 +31,7 @@ for (let seed = first; seed < first + seeds; seed += 1) {
     count(ending, 1)
     count('acknowledged writes', world.oracle.writeCount)
     count('reused numbers', world.oracle.reusedCount)
+    for (const what of world.covered) count(`times ${what}`, 1)
     healedMs = Math.max(healedMs, world.healedMs)
     if (values.trace) console.log(world.trace.join('\n'))
     if (failure === undefined) continue

@@ -43,6 +43,8 @@ export class World {
   readonly warnings = new Map<Replica, readonly string[]>()
   /** How long the service has needed to write again after its last fault, in a run that measures that. */
   healedMs = 0
+  /** One entry for each time that something rare has happened, so that a summary can show what its runs have covered. */
+  readonly covered: string[] = []
   /** The replicas whose disks exist. */
   replicas: readonly Replica[] = []
   /** Returns the ports that discovery returns to a replica. */

@@ -5,6 +5,7 @@ import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
 import { checkerMutants } from './catalogue/checkers.ts'
 import { formationMutants } from './catalogue/formation.ts'
 import { endingMutants } from './catalogue/endings.ts'
+import { healingMutants } from './catalogue/healing.ts'
 import { jobMutants } from './catalogue/jobs.ts'
 import { memberMutants } from './catalogue/members.ts'
 import { moveMutants, returnMutants } from './catalogue/moves.ts'
@@ -39,6 +40,7 @@ export const allMutants: readonly Mutant[] = [
   ...moveMutants,
   ...recipeMutants,
   ...formationMutants,
+  ...healingMutants,
   ...jobMutants,
   ...sharedDataMutants,
   ...endingMutants,

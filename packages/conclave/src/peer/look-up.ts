@@ -48,7 +48,7 @@ export async function lookUp(
   } catch (error) {
     const name = 'name' in source ? `the lookup of ${source.name}` : 'ensemble.discover'
     const reason = isUnknown(error)
-      ? 'the name is not in DNS yet, or is misspelt'
+      ? 'the name is not in DNS yet, or is misspelt, or has records only for ready replicas'
       : messageOf(error)
     throw new Error(`${name}: ${reason}`, { cause: error })
   }

@@ -13,7 +13,7 @@
  *   readiness.ts         why a peer that has chosen its ensemble is not ready
  *   reconciler.ts        the leader proposes what policy.ts plans
  *   departure.ts         when a closing member may go
- *   healing/             what replicas without volumes do besides
+ *   healing.ts           what replicas without volumes do besides
  *   timing.ts            every time that these use
  *
  * A peer's number is that of its directory in the committed configuration. Invariants F1 to F18: docs/internals/PROTOCOL.md.
@@ -39,7 +39,7 @@ import type { Zab } from '../zab/zab.ts'
 import type { Announcement, DirectoryMark, ProbeResult } from '../step/announcement.ts'
 import { bootstrapCause, hasOtherName, renewalCause } from './bootstrap.ts'
 import { Departure, farewellOf } from './departure.ts'
-import { Healing } from './healing/healing.ts'
+import { Healing } from './healing.ts'
 import { Neighbours } from './neighbours.ts'
 import {
   bootstrapWarning,
@@ -466,6 +466,9 @@ export class Formation {
       ensembleId: this.#chosen,
       newest: this.#newest,
       announcements: this.#otherMembers,
+      rival: this.#discovered.introduced.find(
+        ({ ensembleId, leader }) => leader !== 0 && ensembleId !== this.#chosen,
+      ),
     }
     return leaderObstacle(this.#state, this.#neighbours, chosen, this.#synced.sinceMs)
   }

@@ -9,6 +9,7 @@ import type { EnsembleId, PeerId } from '../ids.ts'
 import type { Announcement } from '../step/announcement.ts'
 import type { ZabState } from '../zab/state.ts'
 import type { Neighbours } from './neighbours.ts'
+import { nameOf } from './notices.ts'
 import type { Obstacle } from './obstacle.ts'
 import type { Heard } from './discovered-peers.ts'
 import { leaderlessMs, reachMs } from './timing.ts'
@@ -19,6 +20,8 @@ export interface Chosen {
   readonly ensembleId: EnsembleId
   readonly newest: Configuration | null
   readonly announcements: readonly Heard[]
+  /** An introduced peer of another ensemble that has a leader. */
+  readonly rival: Heard | undefined
 }
 
 /** Returns why the next replica must not be stopped yet, although this peer has been synced since `syncedMs`. */
@@ -42,7 +45,7 @@ export function joiningObstacle(
 export function leaderObstacle(
   state: ZabState,
   neighbours: Neighbours,
-  { own, ensembleId, newest, announcements }: Chosen,
+  { own, ensembleId, newest, announcements, rival }: Chosen,
   sinceMs: number,
 ): Obstacle | null {
   const { id, nowMs } = state
@@ -64,6 +67,9 @@ export function leaderObstacle(
     ensembleId,
     missing,
     hasQuorum: (id === 0 ? quorumOf(members) : state.quorum).includes(present),
-    hindrance: neighbours.hindranceAmong(members.filter((one) => missing.includes(one.id))),
+    hindrance:
+      rival === undefined
+        ? neighbours.hindranceAmong(members.filter((one) => missing.includes(one.id)))
+        : `${nameOf(rival.address)} belongs to ensemble ${String(rival.ensembleId)}, which has a leader`,
   }
 }

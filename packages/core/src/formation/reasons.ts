@@ -89,8 +89,7 @@ function describeGap(gap: Gap): string {
     case 'no-lookup':
       return 'waits for discovery'
     case 'lookup-failed':
-      // A Service without ready pods has no records.
-      return `discovery fails: ${gap.failure}${/ENOTFOUND|ENODATA/.test(gap.failure) ? `. If the name is right, ${unready}` : ''}`
+      return `discovery fails: ${gap.failure}`
     case 'no-answer':
       return `waits for an answer of ${formatAddress(gap.address)}`
     case 'probe-failed':

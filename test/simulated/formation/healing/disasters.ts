@@ -18,6 +18,7 @@ export async function disasters(world: World): Promise<Healed> {
   await run.deploy()
   for (let count = world.random.integer(1, 4); count > 0; count -= 1) {
     await run.disaster()
+    if (count === 1 && world.pick([true, true, false])) break
     // Often until the moment in which the replicas act.
     await world.advance(
       world.pick([0, 3_000, 15_000, world.random.integer(29_000, 36_000), 42_000]),
@@ -40,7 +41,9 @@ class Run {
     service.dns.staleMs = world.pick([0, 0, 2_000, 12_000])
     world.delays.maxLagMs = world.pick([0, 0, 100])
     // Unrelated ensembles behave as with volumes, which other runs check.
-    service.referee.onBootstrap = () => service.stopped.forEach((pod) => service.lose(pod))
+    service.referee.onBootstrap = () => {
+      for (const pod of service.stopped) service.lose(pod)
+    }
     service.onReopening = (pod, { type }) => this.#survivesReopening(pod, type === 'set-aside')
   }
 
@@ -53,10 +56,11 @@ class Run {
   async disaster(): Promise<void> {
     const disasters = [
       () => this.#loseMachines(),
-      () => this.#loseMachines(),
+      () => this.#loseMachines().then(() => this.#loseSurvivors()),
       () => this.#crashAndUnlist(),
-      () => this.#crashAndUnlist(),
-      () => this.#bringBack(),
+      () => this.#crashAndUnlist().then(() => this.#returnLate()),
+      () => this.#crashAndUnlist().then(() => this.#returnLate()),
+      () => this.#partition(true),
       () => this.#partition(false),
       () => this.#partition(true),
       () => this.#pause(),
@@ -93,7 +97,11 @@ class Run {
   /** Returns some of the running pods, mostly enough to end the quorum. */
   #victims(): Pod[] {
     const { running } = this.#service
-    const count = this.#world.pick([1, running.length - 1, running.length - 1, 2, running.length])
+    const count = this.#world.pick([
+      1,
+      2,
+      ...[1, 1, 1, 1, 0].map((spared) => running.length - spared),
+    ])
     return this.#world.shuffled(running).slice(0, Math.max(0, count))
   }
 
@@ -138,6 +146,26 @@ class Run {
     await this.#replace()
   }
 
+  /** The last replicas with data are replaced too, after the new ones have met them. */
+  async #loseSurvivors(): Promise<void> {
+    await this.#world.advance(this.#world.pick([2_000, 20_000]))
+    for (const pod of this.#service.running) {
+      if (pod.replica.inside.started.core.announce().hasData) this.#service.lose(pod)
+    }
+    await this.#replace()
+  }
+
+  /** The old directories return just before a recovery, during it, or after it. */
+  async #returnLate(): Promise<void> {
+    const [world, service] = [this.#world, this.#service]
+    const count = service.reopenings.length
+    const withinMs =
+      service.dns.staleMs + world.pick([world.random.integer(33_000, 35_000), 40_000])
+    await world.reaches(() => service.reopenings.length > count, withinMs)
+    await world.advance(world.pick([0, 300, 3_000]))
+    await (world.pick([true, true, false]) ? this.#bringBack() : this.#partition(false))
+  }
+
   async #bringBack(): Promise<void> {
     for (const pod of this.#service.stopped) {
       if (this.#service.stopped.includes(pod)) await this.#service.start(pod)
@@ -166,7 +194,7 @@ class Run {
       service.referee.isPartitioned = () => some.some(runs) && others.some(runs)
       if (world.pick([true, false])) await this.#bringBackBehind(some)
     }
-    await world.advance(world.pick([5_000, 33_000, 45_000]))
+    await world.advance(world.pick([unlists ? 55_000 : 5_000, 33_000, 45_000]))
     service.referee.isPartitioned = () => false
     service.dns.apart = []
     world.heal()

@@ -107,7 +107,10 @@ export class Referee {
   #onBegun({ ensembleId, configuration }: Announcement): void {
     this.#begun.add(ensembleId)
     if (configuration?.supersedes?.length !== 0) return
-    if (configuration.cause !== 'bootstrap') this.#checkQuiet('a bootstrap')
+    if (configuration.cause !== 'bootstrap') {
+      this.#service.world.covered.push('renewal')
+      this.#checkQuiet('a bootstrap')
+    }
     const holder = this.#witnesses.find((pod) => factsOf(pod).hasData || pod.disk.hasSetAside)
     if (holder !== undefined) this.fail(`F15: a bootstrap beside the data of port ${holder.port}`)
     this.onBootstrap()

@@ -280,6 +280,7 @@ describe('two ensembles', () => {
 
     meet(service)
 
+    await world.until('a loser joins', () => reopeningsIn(service).includes('set-aside'), 8_000)
     await world.settle()
     expect(ensemblesIn(world)).toEqual([recoveredId])
     expect(epochIn(service)).toBeGreaterThan(lostEpoch)

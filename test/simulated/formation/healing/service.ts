@@ -142,6 +142,7 @@ export class Service {
     const { world } = this
     world.note(`${world.nameOf(pod.replica)} reopens: ${JSON.stringify(reopening)}`)
     this.reopenings.push({ ...reopening, pod, atMs: world.nowMs })
+    world.covered.push(reopening.type)
     this.referee.onReopening(pod, reopening)
     this.crash(pod)
     pod.disk.order = reopening

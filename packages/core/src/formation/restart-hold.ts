@@ -4,14 +4,14 @@
  * Invariant F14: the condition holds without a break, for the same starts of the same replicas. One lookup that fails, or
  * one listed address that does not answer, begins the time again.
  */
-import { memberWith, type MemberAddress } from '../../ensemble/configuration.ts'
-import type { Replica } from '../../state/replica.ts'
-import type { Announcement } from '../../step/announcement.ts'
-import type { ZabState } from '../../zab/state.ts'
-import { survey, type Answer } from '../bootstrap.ts'
-import type { DiscoveredPeers } from '../discovered-peers.ts'
-import type { RestartBlock } from '../obstacle.ts'
-import { freshProbeMs, restartHoldMs, sessionMarginMs } from '../timing.ts'
+import { memberWith, type MemberAddress } from '../ensemble/configuration.ts'
+import type { Replica } from '../state/replica.ts'
+import type { Announcement } from '../step/announcement.ts'
+import type { ZabState } from '../zab/state.ts'
+import { survey, type Answer } from './bootstrap.ts'
+import type { DiscoveredPeers } from './discovered-peers.ts'
+import type { RestartBlock } from './obstacle.ts'
+import { freshProbeMs, restartHoldMs, sessionMarginMs } from './timing.ts'
 import { planRestart, type RestartPlan } from './restart-plan.ts'
 
 export interface HoldParts {

@@ -4,10 +4,10 @@
  *
  * Invariant F16: such a peer votes only after a member that votes has answered, or every listed address.
  */
-import type { Announcement } from '../../step/announcement.ts'
-import type { DiscoveredPeers } from '../discovered-peers.ts'
-import type { Doubt } from '../obstacle.ts'
-import { freshProbeMs } from '../timing.ts'
+import type { Announcement } from '../step/announcement.ts'
+import type { DiscoveredPeers } from './discovered-peers.ts'
+import type { Doubt } from './obstacle.ts'
+import { freshProbeMs } from './timing.ts'
 import { beats } from './lineage.ts'
 
 /** Returns `null` if what the peer has heard after `sinceMs` lets it vote. */

@@ -3,8 +3,8 @@
  *
  * Invariant F17: a recovered ensemble beats its ancestors, and the higher id decides where two lines have parted.
  */
-import type { EnsembleId } from '../../ids.ts'
-import type { Announcement } from '../../step/announcement.ts'
+import type { EnsembleId } from '../ids.ts'
+import type { Announcement } from '../step/announcement.ts'
 
 type Descent = Pick<Announcement, 'ensembleId' | 'configuration'>
 

@@ -3,7 +3,7 @@
  *
  * Invariant F18: it is above every epoch that they have heard of, and a bootstrap's is at least that of the time of day.
  */
-import { maxEpoch } from '../../zxid.ts'
+import { maxEpoch } from '../zxid.ts'
 
 /** A majority that is cut off, and still runs, would need this many elections to reach a token of its successor. */
 export const epochsSkippedByRestart = 20

@@ -2,26 +2,26 @@
  * What a peer with `volumes=false` does besides: it starts a lost ensemble again, and gives way to a successor.
  *
  *   restart-plan.ts  whether the replicas may start again, and which of them does it
- *   hold.ts          how long they have agreed on that
+ *   restart-hold.ts  how long they have agreed on that
  *   clearance.ts     when a peer may vote after a start, or after it has agreed
  *   lineage.ts       which of two ensembles continues
  *   epochs.ts        where the epochs of a new ensemble begin
  *
  * Invariants F14 to F18: docs/internals/PROTOCOL.md.
  */
-import type { Configuration, MemberAddress } from '../../ensemble/configuration.ts'
-import type { Random } from '../../random.ts'
-import type { Announcement, HealingClaims } from '../../step/announcement.ts'
-import type { FormationOptions } from '../../step/recovered-state.ts'
-import type { Reopening } from '../../step/reopening.ts'
-import type { Zab } from '../../zab/zab.ts'
-import { foundersAmong, renewalCause } from '../bootstrap.ts'
-import type { Heard } from '../discovered-peers.ts'
-import type { Doubt, Obstacle, RestartBlock } from '../obstacle.ts'
-import { leaderlessMs, takeBackMs } from '../timing.ts'
+import type { Configuration, MemberAddress } from '../ensemble/configuration.ts'
+import type { Random } from '../random.ts'
+import type { Announcement, HealingClaims } from '../step/announcement.ts'
+import type { FormationOptions } from '../step/recovered-state.ts'
+import type { Reopening } from '../step/reopening.ts'
+import type { Zab } from '../zab/zab.ts'
+import { foundersAmong, renewalCause } from './bootstrap.ts'
+import type { Heard } from './discovered-peers.ts'
+import type { Doubt, Obstacle, RestartBlock } from './obstacle.ts'
+import { leaderlessMs, takeBackMs } from './timing.ts'
 import { doubtOf } from './clearance.ts'
 import { bootstrapEpoch, clockEpochOf, epochsSkippedByRestart, recoveredIdOf } from './epochs.ts'
-import { Hold, type HoldParts, type Pending } from './hold.ts'
+import { Hold, type HoldParts, type Pending } from './restart-hold.ts'
 import { beats } from './lineage.ts'
 
 export interface HealingParts extends HoldParts {
@@ -105,7 +105,7 @@ export class Healing {
     const isLost = obstacle?.type === 'leaderless' || obstacle?.type === 'seen-data'
     if (this.#successor?.leader) return { type: 'superseded', by: this.#successor.ensembleId }
     // A first bootstrap does not wait that long.
-    if (pending !== null && obstacle?.type !== 'agreeing') {
+    if (pending !== null && (isLost || pending.type === 'recover')) {
       const { type: how, actor, inMs } = pending
       return { type: 'restarting', how, address: actor.address, inMs }
     }

@@ -1,14 +1,14 @@
 /**
- * Whether the replicas that answer may start their ensemble again, and which of them does it. `hold.ts` keeps the time.
+ * Whether the replicas that answer may start their ensemble again, and which of them does it. `restart-hold.ts` keeps the time.
  *
  * Invariants: F14, they are enough, all have the setting, and among them is neither a leader nor a quorum; F15, the newest
  * log continues, and only replicas of which none has data bootstrap.
  */
-import { isBound, memberWith } from '../../ensemble/configuration.ts'
-import type { Quorum } from '../../ensemble/quorum.ts'
-import type { Announcement } from '../../step/announcement.ts'
-import type { Answer } from '../bootstrap.ts'
-import type { RestartBlock } from '../obstacle.ts'
+import { isBound, memberWith } from '../ensemble/configuration.ts'
+import type { Quorum } from '../ensemble/quorum.ts'
+import type { Announcement } from '../step/announcement.ts'
+import type { Answer } from './bootstrap.ts'
+import type { RestartBlock } from './obstacle.ts'
 import { compareLineages } from './lineage.ts'
 
 export interface RestartPlan {
