@@ -216,8 +216,10 @@ describe('the dashboard', { timeout: 30_000 }, () => {
     expect(await (await fetch(`${address}/admin?znode=/b`)).text()).toContain('hello')
   })
 
-  test('Fastify serves the pages, and closes although somebody looks at them', async () => {
-    const { pages } = await standalone()
+  test('Fastify serves the pages, takes small forms, and closes although somebody looks at them', async () => {
+    const { peer, pages } = await standalone({ writable: true })
+    const app = await join(peer, '/shop')
+    await app.schedules('report', () => undefined).set('acme', '@daily')
     const server = fastify()
     server.all('/admin', (request, reply) => {
       reply.hijack()
@@ -226,6 +228,18 @@ describe('the dashboard', { timeout: 30_000 }, () => {
     const address = await server.listen({ host: '127.0.0.1', port: 0 })
 
     expect(await (await fetch(`${address}/admin?part=main`)).text()).toContain('peer 1 leads')
+    const form = new URLSearchParams({ action: 'create', znode: '/', name: 'b', value: 'hello' })
+    const headers = { ...own, 'conclave-form': String(form) }
+    expect(await (await fetch(`${address}/admin`, { method: 'POST', headers })).text()).toBe(
+      '?znode=%2Fb',
+    )
+    const found = await overview(await app.session())
+    const page = await read(pages, '')
+    expect(
+      [found.partitions.length, page.includes('class="partitions"')],
+      'the buckets of stored schedules',
+    ).toEqual([1, false])
+    await app.close()
     await server.close()
   })
 

@@ -55,7 +55,10 @@ only the fencing token keeps out a holder that continues. All readers of a read/
 })
 
 function textOf(found: Overview): string {
-  const { locks: held, jobs, partitions } = found
+  const { locks: held, jobs, schedules } = found
+  // Stored schedules divide their buckets as partitions. `conclave jobs` shows them.
+  const buckets = new Set(schedules.map(({ path }) => `${path}/buckets`))
+  const partitions = found.partitions.filter(({ path }) => !buckets.has(path))
   const tables = [
     [['LOCK', 'KIND', 'OWNER', 'SINCE', 'TOKEN', 'WAITING'], held.flatMap(rowsOfLock)],
     [['JOB', 'LAST RUN', 'BY', 'BEGAN', 'NEXT'], jobs.map(rowOfJob)],

@@ -251,7 +251,9 @@ class Pages {
     const problem = foreignChange((name) => asked.header(name))
     if (problem !== undefined) return plain(403, `This change is refused: ${problem}.`)
     try {
-      return plain(200, await change(this.#tree, await asked.form()))
+      const small = asked.header('conclave-form')
+      const form = small === undefined ? await asked.form() : new URLSearchParams(small)
+      return plain(200, await change(this.#tree, form))
     } catch (error) {
       return plain(409, changeProblem(error))
     }

@@ -105,8 +105,11 @@ function treeSections(overview: Overview, { status, query, nowMs, readMs }: Over
   const schedules = overview.schedules
     .filter(({ path, name }) => isShown(path, name))
     .toSorted((a, b) => Number(isWell(a)) - Number(isWell(b)))
-  const partitions = overview.partitions.filter(({ path, name, members }) =>
-    isShown(path, name, ...members.map((one) => one.name)),
+  // Stored schedules divide their buckets as partitions, and have a row of their own.
+  const buckets = new Set(overview.schedules.map(({ path }) => `${path}/buckets`))
+  const partitions = overview.partitions.filter(
+    ({ path, name, members }) =>
+      !buckets.has(path) && isShown(path, name, ...members.map((one) => one.name)),
   )
   const stores = overview.stores
     .filter(({ path, name }) => isShown(path, name))

@@ -97,7 +97,12 @@ document.addEventListener('submit', async (event) => {
   try {
     // Other sites cannot send this header: the browser would ask this server first.
     const headers = { 'conclave-dashboard': 'change' }
-    const body = new URLSearchParams(new FormData(form))
+    let body = new URLSearchParams(new FormData(form))
+    // Fastify refuses a form as the body unless it has a parser for that, so a small one goes into a header.
+    if (String(body).length <= 4000) {
+      headers['conclave-form'] = String(body)
+      body = undefined
+    }
     const response = await fetch(location.href, { method: 'POST', headers, body })
     const text = await response.text()
     if (!response.ok) throw new Error(text)
