@@ -13,6 +13,9 @@ export const done = (async () => {
 })()
 `
 
+/** The usual way to give a bundle of ES modules its `require` back. */
+const withRequire = `import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);`
+
 export async function checkBundles(project: Project): Promise<void> {
   project.write('application.mjs', application)
   // Where no package can be found.
@@ -20,14 +23,25 @@ export async function checkBundles(project: Project): Promise<void> {
   const formats: readonly Format[] = ['esm', 'cjs']
   for (const format of formats) {
     const extension = format === 'esm' ? 'mjs' : 'cjs'
-    const bundle = async (folder: string, external: string[]): Promise<string> => {
+    const bundle = async (folder: string, external: string[], js = ''): Promise<string> => {
       const outfile = join(folder, `bundle.${extension}`)
       const entryPoints = [join(project.folder, 'application.mjs')]
-      await build({ entryPoints, outfile, external, format, bundle: true, platform: 'node' })
+      await build({
+        entryPoints,
+        outfile,
+        external,
+        format,
+        banner: { js },
+        bundle: true,
+        platform: 'node',
+      })
       return outfile
     }
     const data = join(elsewhere, format)
     await run('node', [await bundle(project.folder, ['conclave']), data])
     await assert.rejects(run('node', [await bundle(elsewhere, []), data]), /--external:conclave/)
+    if (format === 'cjs') continue
+    const patched = await bundle(elsewhere, [], withRequire)
+    await assert.rejects(run('node', [patched, data]), /--external:conclave/)
   }
 }

@@ -23,7 +23,7 @@ export async function loadLevel(): Promise<typeof level> {
   } catch (cause) {
     // What is thrown within a bundle, or on a platform without a prebuilt part, has several lines.
     const [reason = ''] = String((cause as Partial<Error>).message).split('\n')
-    const advice = /^(No native build|Cannot find|Dynamic require)/.test(reason)
+    const advice = /^(No native build|Cannot find|Dynamic require|__dirname is not)/.test(reason)
       ? '; in a bundled application keep conclave outside the bundle (esbuild: --external:conclave), elsewhere install it again on this machine'
       : ''
     throw new CoordinationError('STORAGE_FAILED', `LevelDB cannot be loaded: ${reason}${advice}`, {
