@@ -1,6 +1,8 @@
 /**
  * Reports why calls wait for a peer or a server, once they have waited for 5 s. The owner of the calls knows the
  * reasons. A handler gets each reason once, however many calls wait, and again only after all of them have settled.
+ *
+ * A start passes through many reasons. So after the first warning of the process, only one that lasts gets another.
  */
 import { emitWarning } from 'node:process'
 import { messageOf } from '@conclave/core/internal'
@@ -28,11 +30,18 @@ export function warnOfWait(message: string): void {
 
 type Reasons = readonly WaitReason[]
 
+/** What a handler has been told, for the calls that wait now. The keys are bounded: members or servers, times kinds of failure. */
+interface Reported {
+  callCount: number
+  readonly keys: Set<string>
+  /** When each reason that is not reported yet was first seen, since it was last absent. */
+  sinceMs: Map<string, number>
+}
+
 export class WaitReports {
   readonly #clock: Clock
   readonly #reasons: () => Reasons | Promise<Reasons>
-  /** The handlers of the waiting calls. The keys are bounded: members or servers, times kinds of failure. */
-  readonly #handlers = new Map<WaitHandler, { callCount: number; readonly keys: Set<string> }>()
+  readonly #handlers = new Map<WaitHandler, Reported>()
 
   constructor(clock: Clock, reasons: () => Reasons | Promise<Reasons>) {
     this.#clock = clock
@@ -42,18 +51,19 @@ export class WaitReports {
   /** Settles like `waiting`, and reports to `onWait` until then. `what` names the call. */
   during<T>(what: string, waiting: Promise<T>, onWait: WaitHandler | null): Promise<T> {
     if (onWait === null) return withCaller(waiting)
-    const reported = this.#handlers.get(onWait) ?? { callCount: 0, keys: new Set<string>() }
+    const reported: Reported = this.#handlers.get(onWait) ?? {
+      callCount: 0,
+      keys: new Set(),
+      sinceMs: new Map(),
+    }
     this.#handlers.set(onWait, reported)
     reported.callCount += 1
     const fromMs = this.#clock.nowMs()
     let isSettled = false
     const report = async (): Promise<void> => {
-      const texts: string[] = []
-      for (const { key, text } of await this.#reasons()) {
-        if (isSettled || reported.keys.has(key)) continue
-        reported.keys.add(key)
-        texts.push(text)
-      }
+      const reasons = await this.#reasons()
+      const holdMs = onWait === warnOfWait && reported.keys.size > 0 ? reportAfterMs : 0
+      const texts = isSettled ? [] : takeNews(reported, reasons, this.#clock.nowMs(), holdMs)
       if (texts.length === 0) return
       const seconds = Math.round((this.#clock.nowMs() - fromMs) / 1_000)
       await callSafely(onWait, `${what} has waited ${String(seconds)} s: ${texts.join('; ')}`)
@@ -73,6 +83,20 @@ export class WaitReports {
     waiting.then(settle, settle)
     return withCaller(waiting)
   }
+}
+
+/** Returns the texts of the reasons that are not reported yet and have lasted `holdMs`, and notes them as reported. */
+function takeNews(reported: Reported, reasons: Reasons, nowMs: number, holdMs: number): string[] {
+  const before = reported.sinceMs
+  reported.sinceMs = new Map()
+  return reasons.flatMap(({ key, text }) => {
+    if (reported.keys.has(key)) return []
+    const sinceMs = before.get(key) ?? nowMs
+    reported.sinceMs.set(key, sinceMs)
+    if (nowMs - sinceMs < holdMs) return []
+    reported.keys.add(key)
+    return [text]
+  })
 }
 
 /** Calls a handler. If it throws or rejects, the message becomes a warning, so that it is not lost. */

@@ -1,6 +1,6 @@
 /** When the reasons of long waits are reported. waits.test.ts has the reasons of real peers and servers. */
 import { expect, test } from 'vitest'
-import { WaitReports, type WaitReason } from '../../src/platform/wait-reports.ts'
+import { WaitReports, warnOfWait, type WaitReason } from '../../src/platform/wait-reports.ts'
 import { ManualClock } from '../manual-clock.ts'
 import { waitWarnings } from '../wait-warnings.ts'
 
@@ -79,4 +79,18 @@ test('the message for a handler that throws becomes a warning', async () => {
   expect(warnings).toEqual([
     'ready() has waited 5 s: round 1 (the function onWait has failed: no logger)',
   ])
+})
+
+test('the process gets a second warning only for a reason that lasts', async () => {
+  const waits = new Waits()
+  const warnings = waitWarnings('step ')
+  waits.reasons = [{ key: 'a', text: 'step a' }]
+  waits.begin(warnOfWait)
+  await waits.advance(5_000)
+  for (const key of 'bbccdddddddd') {
+    waits.reasons = [{ key, text: `step ${key}` }]
+    await waits.advance(1_000)
+  }
+
+  expect(warnings).toEqual(['ready() has waited 5 s: step a', 'ready() has waited 15 s: step d'])
 })

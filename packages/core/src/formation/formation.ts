@@ -489,7 +489,9 @@ export class Formation {
       }
       const farewell = farewellOf(own, newest)
       // Without `shrink` the replicas have volumes, and a full stop is nothing special.
-      if (farewell === 'unconfirmed' || (farewell === 'last' && this.#options.shrink)) {
+      const isUnusual = farewell === 'unconfirmed' || (farewell === 'last' && this.#options.shrink)
+      // A replica that says it has a volume keeps its directory anyway.
+      if (isUnusual && this.#options.volumes !== true) {
         outbox.add(farewellWarning(farewell))
       }
     }
