@@ -1,11 +1,9 @@
-import { share } from 'conclave'
 import { join } from 'conclave/recipes'
 
 const { ENSEMBLE = 'standalone', SECRET } = process.env
-const peer = await share({ dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET })
-const app = await join(peer, '/shop')
+const options = { dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET }
+const app = await join(options, '/shop', { closeOnSignals: true })
 
 app.schedule('report', '*/5 * * * * *', ({ plannedAt }) => {
   console.log(`process ${process.pid} writes the report of ${plannedAt.toLocaleTimeString()}`)
 })
-process.once('SIGTERM', () => void app.close().finally(() => peer.close()))

@@ -1,13 +1,13 @@
 import { conclave } from 'conclave/fastify'
 import { fastify } from 'fastify'
-import { peer } from './peer.ts'
+import { source } from './peer.ts'
 
 const server = fastify()
-await server.register(conclave, { path: '/billing', peer })
+await server.register(conclave, { path: '/billing', source })
 server.conclave.schedule('report', '0 3 * * *', ({ plannedAt }) => {
   console.log('report', plannedAt.toISOString())
 })
 server.get('/members', () => server.conclave.members())
 await server.listen({ port: Number(process.env['PORT'] ?? 3000) })
 
-process.once('SIGTERM', () => void server.close())
+for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => void server.close())

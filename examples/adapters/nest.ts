@@ -2,7 +2,7 @@ import { Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
 import { Cron, ScheduleModule } from '@nestjs/schedule'
 import { ConclaveModule, Once } from 'conclave/nest'
-import { peer } from './peer.ts'
+import { source } from './peer.ts'
 
 class Reports {
   @Cron('0 3 * * *', { name: 'report' })
@@ -13,7 +13,7 @@ class Reports {
 }
 
 @Module({
-  imports: [ScheduleModule.forRoot(), ConclaveModule.forRoot({ path: '/billing', peer })],
+  imports: [ScheduleModule.forRoot(), ConclaveModule.forRoot({ path: '/billing', source })],
   providers: [Reports],
 })
 class Billing {}

@@ -3,4 +3,4 @@ import type { ReplicaOptions } from 'conclave'
 
 const { ENSEMBLE = 'standalone', SECRET } = process.env
 
-export const peer: ReplicaOptions = { dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET }
+export const source: ReplicaOptions = { dir: '.conclave', ensemble: ENSEMBLE, secret: SECRET }

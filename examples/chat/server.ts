@@ -1,7 +1,6 @@
 /** One replica of a chat. All replicas run this file, with the same ENSEMBLE and SECRET. Without them, it runs alone. */
 import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
-import { share } from 'conclave'
 import { join } from 'conclave/recipes'
 import { createAdapter } from 'conclave/socket.io'
 import { Server } from 'socket.io'
@@ -21,8 +20,8 @@ const {
   HOST = '127.0.0.1',
   PORT = '3000',
 } = process.env
-const peer = await share({ dir: DIR, ensemble: ENSEMBLE, secret: SECRET })
-const app = await join(peer, '/chat')
+const options = { dir: DIR, ensemble: ENSEMBLE, secret: SECRET }
+const app = await join(options, '/chat', { closeOnSignals: true })
 const limiter = app.limiter('messages', { limit: 5, perMs: 10_000 })
 
 const page = await readFile(new URL('index.html', import.meta.url))
@@ -87,11 +86,5 @@ function isText(value: unknown, maxLength: number): value is string {
 http.listen(Number(PORT), HOST, () =>
   console.log(`http://${HOST}:${PORT} (process ${process.pid})`),
 )
-process.once('SIGTERM', () => {
-  void io
-    .close()
-    .then(() => app.close())
-    .finally(() => peer.close())
-})
-// A replica that has crashed announces nothing.
+// A replica that has ended announces nothing.
 for await (const { type } of app.memberChanges()) if (type === 'left') showPresence()

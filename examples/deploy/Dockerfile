@@ -1,6 +1,8 @@
 # Runs `conclave serve`, or with the command `node service.mjs` a service that embeds a peer. Build it in a project that
 # has these files, and has installed Conclave from a tarball in its folder. See docs/deploy.md.
 FROM node:24-slim
+# Process 1 ignores a signal that comes before it has a listener. Behind an init, such a signal ends the start.
+RUN apt-get update && apt-get install --yes --no-install-recommends tini && rm -rf /var/lib/apt/lists/*
 WORKDIR /app
 # package-lock.json refers to the tarball, so npm ci needs it.
 COPY package*.json *.tgz ./
@@ -9,4 +11,5 @@ COPY start-peer.sh *.mjs ./
 RUN mkdir /data && chown node:node /data
 USER node
 VOLUME /data
+ENTRYPOINT ["tini", "--"]
 CMD ["sh", "start-peer.sh"]

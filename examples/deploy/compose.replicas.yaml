@@ -6,8 +6,8 @@ services:
     build: .
     command: [node, service.mjs]
     restart: unless-stopped
-    # close() needs at most 10 s while other replicas stay.
-    stop_grace_period: 12s
+    # close() takes at most 28 s.
+    stop_grace_period: 30s
     deploy:
       replicas: 3
     environment:

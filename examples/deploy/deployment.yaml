@@ -50,7 +50,8 @@ spec:
       containers:
         - name: shop
           image: conclave:0.3.0
-          command: [node, service.mjs]
+          # Not `command`, which would replace the image's init.
+          args: [node, service.mjs]
           env:
             - { name: NODE_ENV, value: production }
             # Voters are spread over zones. With the node as the zone, they are spread over nodes.

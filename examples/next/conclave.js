@@ -1,11 +1,11 @@
-import { share } from 'conclave'
 import { dashboard } from 'conclave/dashboard'
 import { join } from 'conclave/recipes'
 
 async function start() {
   const { DATA = '.conclave', ENSEMBLE = 'standalone', SECRET } = process.env
-  const peer = await share({ dir: DATA, ensemble: ENSEMBLE, secret: SECRET })
-  return { app: await join(peer, '/shop'), pages: dashboard(peer) }
+  const options = { dir: DATA, ensemble: ENSEMBLE, secret: SECRET }
+  const app = await join(options, '/shop', { closeOnSignals: true })
+  return { app, pages: dashboard(app.peer) }
 }
 
 /** Next.js loads this module for each route, and in development after each change. A process joins only once. */

@@ -22,7 +22,9 @@ export class Launcher {
 
   start(options: WorkerOptions): void {
     const { id } = options
-    const child = fork(program, [JSON.stringify(options)])
+    // Each run of the demo is meant to begin without data.
+    const execArgv = [...process.execArgv, '--disable-warning=CONCLAVE_BOOTSTRAP']
+    const child = fork(program, [JSON.stringify(options)], { execArgv })
     this.#children.set(id, child)
     child.on('message', (line) => {
       if (typeof line === 'string') this.#say(`worker ${id} ${line}`)

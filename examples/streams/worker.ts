@@ -2,7 +2,6 @@
  * One of three processes that share the streams. It embeds a peer. Its launcher ends it by closing the channel between
  * them, and can make it stall.
  */
-import { open } from 'conclave'
 import { join } from 'conclave/recipes'
 import { addUp, streamCount, type Settings, type Total } from './totals.ts'
 
@@ -29,9 +28,11 @@ const {
   weight,
   settings: initial,
 } = JSON.parse(process.argv[2] ?? '') as WorkerOptions
-const peer = await open({ dir, ensemble })
+const onWait = (line: string): unknown => process.send?.(line)
+// A worker that is killed comes back with its directory.
+const source = { dir, ensemble: { ...ensemble, volumes: true }, onWait }
 // A short timeout, so that the others soon take over from a worker that stalls.
-const app = await join(peer, '/demo', { id: `worker ${id}`, sessionTimeoutMs: 3_000 })
+const app = await join(source, '/demo', { id: `worker ${id}`, sessionTimeoutMs: 3_000 })
 const settings = await app.value('settings', { initial })
 
 app.partitions<number, Total>('streams', { count: streamCount, weight }, (owner) =>
@@ -42,12 +43,7 @@ process.on('message', (stallMs: number) => {
   // An endless loop or a large JSON.parse does the same.
   for (const untilMs = Date.now() + stallMs; Date.now() < untilMs;);
 })
-process.once('disconnect', () => {
-  void app
-    .close()
-    .then(() => peer.close())
-    .finally(() => process.exit())
-})
+process.once('disconnect', () => void app.close().finally(() => process.exit()))
 
 let { commitMs } = settings.current
 for await (const now of settings.changes()) {

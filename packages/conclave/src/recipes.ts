@@ -3,7 +3,7 @@
  *
  * @module conclave/recipes
  */
-export { join, type JoinOptions } from './join/join.ts'
+export { join, type JoinOptions, type JoinSource } from './join/join.ts'
 export {
   App,
   Barrier,

@@ -1,6 +1,6 @@
 /** An owner, or a context of the application, is valid as the options of every call. A likely slip is refused. */
 import type { Call } from 'conclave'
-import type { App } from 'conclave/recipes'
+import { join, type App } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf } from './members-of.ts'
@@ -76,4 +76,39 @@ test('close() of an app and of a session take what a listener gets', async () =>
 
     expect([app.health().state, session.state]).toEqual(['closed', 'closed'])
   }
+})
+
+test.each<[string, (app: App, call: Call) => Promise<unknown>]>([
+  [
+    'value',
+    (app, call) => app.value('a', { signal: call.signal, timeoutMs: call.timeoutMs, initial: 0 }),
+  ],
+  ['cache', (app, call) => app.cache('/a', call)],
+  ['discover', (app, call) => app.discover(call)],
+])('%s takes an owner, a signal and a timeout, and leaves nothing behind', async (_, open) => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
+  await app.lock('a', async (held) => ((await open(app, held)) as { close(): unknown }).close())
+  group.crash(1)
+  await group.advance(10)
+
+  await expect(open(app, { timeoutMs: 100 })).rejects.toMatchObject({ code: 'TIMEOUT' })
+  await expect(open(app, { signal: AbortSignal.abort() })).rejects.toMatchObject({
+    code: 'ABORTED',
+  })
+  expect(app.health().works).toEqual([])
+})
+
+test('schedule takes a Date, and an unknown time zone gives one error', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  const at = new Date(group.clock.now() + 1_500)
+  const began: number[] = []
+  app.schedule('a', at, () => began.push(group.clock.now()))
+  await group.advance(5_000)
+
+  expect(began.map((ms) => ms >= at.getTime())).toEqual([true])
+  const misspelt = (): unknown => app.schedule('b', '@daily', () => 0, { timeZone: 'Europe/Berln' })
+  expect(misspelt).toThrow(/"Europe\/Berln" is invalid: there is no such time zone/)
+  expect(misspelt).not.toThrow(expect.objectContaining({ cause: expect.anything() as unknown }))
 })

@@ -59,6 +59,7 @@ const phrases = [
   'has freed',
   'no quorum',
   'did not run',
+  'conclave rm',
 ]
 
 /** One recipe in one test. */
@@ -151,13 +152,22 @@ const rows: Readonly<Record<string, Row>> = {
     },
   },
   'returns after close() has aborted its signal': {
-    fn: returning,
+    fn:
+      () =>
+      ({ signal }) =>
+        whenAborted(signal).then(() => 'paid'),
     happens: endAfterClose,
     expected: {
       call: 'paid; closed',
+      once: 'paid; closed; told: conclave rm',
       run: 'interrupted; closed; told: not repeated',
       lasting: 'closed',
     },
+  },
+  'returns during close(), and has never read its signal': {
+    fn: returning,
+    happens: endAfterClose,
+    expected: { call: 'paid; closed', run: 'done; closed', lasting: 'closed' },
   },
   'returns after maxRunMs': {
     fn:

@@ -2,6 +2,8 @@
 import { CoordinationError } from '@conclave/core'
 import type { App } from '@conclave/recipes'
 import type { FastifyPluginAsync } from 'fastify'
+import type { Peer } from '../peer/peer.ts'
+import type { SharedPeer } from '../peer/shared-peer.ts'
 import { hostedAppKeys, startApp, type HostedAppOptions } from './hosted-app.ts'
 
 /** Options of the plugin. */
@@ -13,12 +15,12 @@ export interface ConclavePluginOptions extends HostedAppOptions {
 declare module 'fastify' {
   interface FastifyInstance {
     /** This process as a member of its service. The plugin `conclave` sets it. */
-    conclave: App
+    conclave: App<Peer | SharedPeer | undefined>
   }
 }
 
 /**
- * Joins the other processes and decorates Fastify with the `App`: `await fastify.register(conclave, { path, peer })`.
+ * Joins the other processes and decorates Fastify with the `App`: `await fastify.register(conclave, { path, source })`.
  *
  * Closes after all requests, and after the plugins that were registered later.
  */

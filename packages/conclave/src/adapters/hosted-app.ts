@@ -1,11 +1,12 @@
 /** An `App` with its peer, which begin and end with a web framework. */
-import type { App, CloseOptions, SessionSource } from '@conclave/recipes'
 import { CoordinationError } from '@conclave/core'
-import { checkCall, integerOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import { totalCloseMs, type App, type CloseOptions } from '@conclave/recipes'
+import { checkCall, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import type { Peer } from '../peer/peer.ts'
 import type { SharedPeer } from '../peer/shared-peer.ts'
-import { join, type JoinOptions } from '../join/join.ts'
+import { closeLimitsOf, join, type JoinOptions, type JoinSource } from '../join/join.ts'
+import { ownedPeer } from '../join/owned-peer.ts'
 import { open } from '../open.ts'
 
 /** How an application joins the others. Give either `peer` or `source`. */
@@ -18,10 +19,10 @@ export interface HostedAppOptions {
    */
   readonly peer?: OpenOptions | ReplicaOptions | Peer | SharedPeer | undefined
   /**
-   * What opens sessions, as for `join`: a peer, which stays open; the address of servers; or a function.
-   * Default: none; `peer` is then required.
+   * What opens sessions, as for `join`: the options of `share()`, whose peer closes with the application; a peer, which stays
+   * open; the address of servers; or a function. Default: none; `peer` is then required.
    */
-  readonly source?: SessionSource | string | undefined
+  readonly source?: JoinSource | undefined
   /**
    * The options of `join`, including credentials and the ACL. `waitForSession` is false by default: the application then starts without a
    * quorum, which may need other processes that start later. Default: `{ waitForSession: false }`.
@@ -34,7 +35,8 @@ export interface HostedAppOptions {
 /** The options that `startApp` knows. */
 export const hostedAppKeys = ['path', 'peer', 'source', 'join', 'close'] as const
 
-const graceBounds = { min: 0, max: 2 ** 31 - 1, what: 'a time in ms' }
+/** With the option `peer`: the default time of functions, and the least that the peer gets after it. */
+const stepMs = 10_000
 
 /** An `App`, and the peer that closes with it. */
 export class HostedApp {
@@ -49,12 +51,11 @@ export class HostedApp {
   }
 
   /** Ends all work of the app, then closes its peer. The peer also closes if a function does not end in time. */
-  async close(): Promise<void> {
-    try {
-      await this.app.close(this.#closing)
-    } finally {
-      await this.#peer?.close()
-    }
+  close(): Promise<void> {
+    if (this.#peer === undefined) return this.app.close(this.#closing)
+    const { graceMs = 0, timeoutMs: workMs = stepMs } = this.#closing
+    const timeoutMs = Math.max(totalCloseMs({}), graceMs + workMs + stepMs)
+    return this.app.closeWith(ownedPeer(this.#peer, workMs), { graceMs, timeoutMs })
   }
 
   /** NestJS calls this after all requests have ended. */
@@ -73,10 +74,7 @@ export async function startApp(
 ): Promise<HostedApp> {
   refuseUnknownKeys(requireBag(options, 'the options'), hostedAppKeys)
   const { path, peer: given, source, join: joining, close = {} } = options
-  // Now, because at the shutdown it is too late to correct them.
-  refuseUnknownKeys(requireBag(close, 'the option close'), ['graceMs', 'timeoutMs'])
-  integerOption(close.graceMs ?? 0, 'close.graceMs', graceBounds)
-  checkCall(close)
+  const limits = closeLimitsOf(close, 'close')
   if ((given === undefined) === (source === undefined)) {
     throw new CoordinationError('BAD_OPTION', 'pass either the option peer or the option source')
   }
@@ -85,12 +83,12 @@ export async function startApp(
     checkCall(joining)
     const own = joining?.signal
     const signal = own && closing ? AbortSignal.any([own, closing]) : (own ?? closing)
-    const app = await join(peer ?? (source as SessionSource | string), path, {
+    const app = await join(peer ?? (source as JoinSource), path, {
       waitForSession: false,
       ...joining,
       signal,
     })
-    return new HostedApp(app, peer, close)
+    return new HostedApp(app, peer, limits)
   } catch (error) {
     await peer?.close()
     throw error

@@ -1,19 +1,37 @@
 /**
- * `join` as applications call it: also with the address of servers, and with credentials, TLS and an ACL. The recipes
- * know nothing of these. They get a function that opens sessions.
+ * `join` as applications call it: also with the options of a peer or the address of servers, with credentials, TLS and an
+ * ACL, and with signals. The recipes know nothing of these. They get a function that opens sessions.
  */
 import { emitWarning } from 'node:process'
 import type { AclLine, Call, Session } from '@conclave/core'
+import { validatePath } from '@conclave/core/internal'
 import {
   join as joinSource,
   joinKeys,
   openerOf,
   type App,
   type AppOptions,
+  type CloseOptions,
   type OpeningOptions,
+  type OwnedPeer,
   type SessionSource,
 } from '@conclave/recipes'
-import { badSecretOption, checkOptions } from '@conclave/runtime'
+import {
+  badOption,
+  badSecretOption,
+  checkCall,
+  checkOptions,
+  flagOption,
+  integerOption,
+  isBag,
+  onAbort,
+  refuseUnknownKeys,
+  requireBag,
+  systemClock,
+} from '@conclave/runtime'
+import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
+import type { SharedPeer } from '../peer/shared-peer.ts'
+import { refuseAborted } from '../platform/cancellation.ts'
 import { defaultAclOf, withDefaultAcl } from '../session/default-acl.ts'
 import { connect } from '../session/remote/connect.ts'
 import {
@@ -21,6 +39,8 @@ import {
   resolveConnect,
   type ConnectOptions,
 } from '../session/remote/connect-options.ts'
+import { isPeerOptions, sharePeer } from './owned-peer.ts'
+import { onStopSignal } from './stop-signals.ts'
 
 /** Options of `join`. `signal` and `timeoutMs` limit the wait for the first session. */
 export interface JoinOptions extends AppOptions {
@@ -35,39 +55,145 @@ export interface JoinOptions extends AppOptions {
   readonly sasl?: ConnectOptions['sasl']
   /** Connects with TLS, as for `connect`. Only if the source is an address. Default: no TLS. */
   readonly tls?: ConnectOptions['tls']
+  /**
+   * Closes the app on SIGTERM and SIGINT, also while it starts, and then ends the process, unless the application listens for
+   * that signal too. A second signal ends it at once. An object has the options of `close()`. Default: false.
+   */
+  readonly closeOnSignals?: boolean | Pick<CloseOptions, 'graceMs' | 'timeoutMs'> | undefined
 }
+
+/** The options of `share()`, a peer, the address of servers, or a function that opens a session. */
+export type JoinSource = OpenOptions | ReplicaOptions | SessionSource | string
 
 type Opener = (options: OpeningOptions) => Promise<Session>
 type Access = Pick<JoinOptions, 'auth' | 'sasl' | 'tls'>
 
+const graceBounds = { min: 0, max: 2 ** 31 - 1, what: 'a time in ms' }
+/** How long a stop waits for a peer that is being opened, so that it can leave in order. */
+const openingMs = 5_000
+
+/**
+ * Opens a peer as `share()` does, and joins the processes that coordinate at `path`, such as `/billing`. The app owns that
+ * peer: `app.peer` has it, and `app.close()` closes both. If this rejects, nothing stays open.
+ */
+export function join(
+  source: OpenOptions | ReplicaOptions,
+  path: string,
+  options?: JoinOptions,
+): Promise<App<SharedPeer>>
 /**
  * Joins the processes that coordinate at `path`, such as `/billing`. Opens a session, and another one whenever it ends.
  *
  * `source` is a peer, the address of servers as for `connect`, or a function that returns a session. Rejects if the
  * first session cannot be opened.
  */
+export function join(source: JoinSource, path: string, options?: JoinOptions): Promise<App>
 export async function join(
-  source: SessionSource | string,
+  source: JoinSource,
   path: string,
   options: JoinOptions = {},
 ): Promise<App> {
-  checkOptions(options, [...joinKeys, 'acl', 'auth', 'sasl', 'tls'], 'join()')
+  checkOptions(options, [...joinKeys, 'acl', 'auth', 'sasl', 'tls', 'closeOnSignals'], 'join()')
+  const limits = signalLimitsOf(options.closeOnSignals, source)
+  if (limits === undefined) return start(source, path, options)
+  const stopping = new AbortController()
+  const forget = onStopSignal(async () => {
+    stopping.abort()
+    await (await starting.catch(() => undefined))?.close(limits)
+  })
+  const starting = start(source, path, options, stopping.signal)
+  starting.then((app) => app.whenClosed(forget), forget)
+  return starting
+}
+
+/** Returns the options of the close at a signal; `undefined` if there is none. Throws `BAD_OPTION`. */
+function signalLimitsOf(given: unknown, source: JoinSource): CloseOptions | undefined {
+  if (!isBag(given) && !flagOption(given, 'closeOnSignals')) return undefined
+  if (typeof source === 'object' && !isPeerOptions(source)) {
+    const advice =
+      'the process would end with this peer still open; pass join() the options of share() in place of the peer'
+    throw badOption('closeOnSignals', given, advice)
+  }
+  return isBag(given) ? closeLimitsOf(given, 'closeOnSignals') : {}
+}
+
+/** Checks the options for a later `close()`: at the shutdown it is too late to correct them. Throws `BAD_OPTION`. */
+export function closeLimitsOf(given: unknown, key: string): CloseOptions {
+  const bag = requireBag(given, `the option ${key}`)
+  refuseUnknownKeys(bag, ['graceMs', 'timeoutMs'])
+  integerOption(bag['graceMs'] ?? 0, `${key}.graceMs`, graceBounds)
+  checkCall(bag)
+  return bag
+}
+
+/** Opens the peer if the source has its options, and joins. `stopping` ends that in order. */
+async function start(
+  source: JoinSource,
+  path: string,
+  options: JoinOptions,
+  stopping?: AbortSignal,
+): Promise<App> {
+  checkCall(options)
+  const { timeoutMs, onWait } = options
+  const signal = anyOf(options.signal, stopping)
+  if (!isPeerOptions(source)) return joinWith(source, path, options, { signal, timeoutMs })
+  validatePath(path)
+  const begunMs = systemClock.nowMs()
+  const late = new AbortController()
+  let cancel: (() => void) | undefined
+  const forget =
+    stopping && onAbort(stopping, () => (cancel = systemClock.after(openingMs, () => late.abort())))
+  const host = await sharePeer({
+    ...source,
+    onWait: source.onWait ?? onWait,
+    timeoutMs: source.timeoutMs ?? timeoutMs,
+    signal: anyOf(source.signal, options.signal, late.signal),
+  }).finally(() => {
+    forget?.()
+    cancel?.()
+  })
+  try {
+    refuseAborted({ signal }, 'join()')
+    const leftMs = timeoutMs && Math.max(1, Math.round(begunMs + timeoutMs - systemClock.nowMs()))
+    return await joinWith(host.peer, path, options, { signal, timeoutMs: leftMs }, host.owned)
+  } catch (error) {
+    await host.peer.close()
+    throw error
+  }
+}
+
+/** Joins through something that opens sessions. `call` limits the wait for the first one. */
+function joinWith(
+  source: SessionSource | string,
+  path: string,
+  options: JoinOptions,
+  call: Call,
+  owned?: OwnedPeer,
+): Promise<App> {
   const { acl, auth, sasl, tls } = options
   // By name: a rest pattern would drop inherited options, such as the getters of a class.
-  const others: AppOptions = Object.fromEntries(
-    joinKeys.map((key) => [key, options[key as keyof AppOptions]]),
-  )
+  const others: AppOptions = {
+    ...Object.fromEntries(joinKeys.map((key) => [key, options[key as keyof AppOptions]])),
+    ...call,
+  }
   const access = { auth, sasl, tls }
   const open = typeof source === 'string' ? connecting(source, access) : opening(source, access)
-  if (others.clock === undefined && typeof source === 'object' && 'hasVirtualTime' in source) {
+  const peer = typeof source === 'object' ? source : undefined
+  if (others.clock === undefined && peer !== undefined && 'hasVirtualTime' in peer) {
     emitWarning(
       `the app at ${path} has joined a peer of conclave/testing with the real clock, so advance() does not reach its jobs and timeouts; pass { clock: group.clock } to join()`,
       'ConclaveTestWarning',
     )
   }
-  if (acl === undefined) return joinSource(open, path, others)
+  if (acl === undefined) return joinSource(open, path, others, { peer, owned })
   const lines = defaultAclOf(acl)
-  return joinSource(async (given) => withDefaultAcl(await open(given), lines), path, others)
+  const protectedOpen: Opener = async (given) => withDefaultAcl(await open(given), lines)
+  return joinSource(protectedOpen, path, others, { peer, owned })
+}
+
+function anyOf(...signals: readonly (AbortSignal | undefined)[]): AbortSignal | undefined {
+  const given = signals.filter((one) => one !== undefined)
+  return given.length > 1 ? AbortSignal.any(given) : given[0]
 }
 
 function connecting(servers: string, access: Access): Opener {

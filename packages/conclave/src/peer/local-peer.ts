@@ -31,7 +31,7 @@ import { answerQuery, type QueryResults, type InspectedPeer, type Query } from '
 import { closedError, settled } from './driver/failures.ts'
 import { onCancelled } from '../platform/cancellation.ts'
 import type { LocalSession } from '../session/local/local-session.ts'
-import { resolveCall, type PeerOptions } from '../options/options.ts'
+import type { PeerOptions } from '../options/options.ts'
 import { openSession } from '../session/local/session-opening.ts'
 import type { SessionOptions } from '../options/session-options.ts'
 import { ApplicationSession } from '../session/application-session.ts'
@@ -45,7 +45,8 @@ import {
   type ReconfigureOptions,
 } from './reconfiguration.ts'
 import { splitWait, type WaitOptions } from '../options/wait-options.ts'
-import { closeTimeoutMs, overtimeMsOf, PeerCalls } from './peer-calls.ts'
+import { closeBudgetOf, closeTimeoutMs, type CloseBudget } from './close-budget.ts'
+import { PeerCalls } from './peer-calls.ts'
 import { RefusedLinks } from './refused-links.ts'
 import { renewCertificates, type RenewedCertificates } from '../options/tls-options.ts'
 
@@ -244,10 +245,9 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     })
   }
 
-  /** A peer in a worker gets what is left of the default as `timeoutMs`, and so its overtime separately. */
-  async close(call?: Call, overtimeMs?: number): Promise<void> {
-    const checked = resolveCall(call)
-    this.#closing ??= this.#close(checked, overtimeMs ?? overtimeMsOf(checked))
+  async close(call?: Call): Promise<void> {
+    const budget = closeBudgetOf(call, closeTimeoutMs(this.#options), this.#clock)
+    this.#closing ??= this.#close(budget)
     return this.#closing
   }
 
@@ -364,10 +364,10 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     void this.#closing.then(settle, settle)
   }
 
-  async #close(call: Call, overtimeMs: number): Promise<void> {
+  async #close(budget: CloseBudget): Promise<void> {
     if (peerChannel.hasSubscribers) peerChannel.publish({ type: 'closing', id: this.id })
     const { driver } = this.#started()
-    await this.#handOver(call, overtimeMs)
+    await this.#handOver(budget)
     const over = closedError(this.id)
     driver.stop(over)
     this.#end(over)
@@ -381,26 +381,26 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   }
 
   /** Closes the sessions and hands over the leadership. Resolves after that, or when the call is cancelled. */
-  #handOver(call: Call, overtimeMs: number): Promise<void> {
-    if (call.signal?.aborted === true) return Promise.resolve()
+  #handOver(budget: CloseBudget): Promise<void> {
+    const { signal, timeoutMs, overtimeMs } = budget
+    if (signal?.aborted === true) return Promise.resolve()
     const { driver } = this.#started()
-    const timeoutMs = call.timeoutMs ?? closeTimeoutMs(this.#options)
-    // Discovery may list a successor that never comes, so a departure always has an end.
-    const endMs =
-      this.#clock.nowMs() + (timeoutMs === Infinity ? closeTimeoutMs(this.#options) : timeoutMs)
     return new Promise((resolve) => {
-      const { signal } = call
       let release = onCancelled({ signal, timeoutMs }, this.#clock, () => {
         if (signal?.aborted === true || this.#view().formation?.isInOvertime !== true) resolve()
         else release = onCancelled({ signal, timeoutMs: overtimeMs }, this.#clock, () => resolve())
       })
       // Without a leader, sessions cannot be closed. They expire, as after a crash.
       const isSynced = this.#coreStatus?.ready === true
-      const closing = isSynced ? driver.sessions.map((session) => session.close()) : []
+      const closing = (isSynced ? driver.sessions : []).map((session) =>
+        session.life.closeWithPeer(() => session.close(), timeoutMs / 2),
+      )
       const handOver = async (): Promise<void> => {
         const stays = this.#options.discovery !== null && (await this.#isInherited())
         await Promise.allSettled([...closing, isSynced && driver.clients.dismissLocal?.()])
-        await driver.handOver(stays, Math.max(0, endMs - this.#clock.nowMs()), overtimeMs)
+        // Discovery may list a successor that never comes, so a departure always has an end.
+        const withinMs = timeoutMs === Infinity ? closeTimeoutMs(this.#options) : budget.timeoutMs
+        await driver.handOver(stays, withinMs, overtimeMs)
         release?.()
         resolve()
       }

@@ -1,22 +1,11 @@
 /** What the calls of a peer have in common in both thread modes: their checks, and the reports of long waits. */
 import type { Call, CoordinationError } from '@conclave/core'
-import { defaultCloseMs, defaultOvertimeMs } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import { resolveCall, type PeerOptions } from '../options/options.ts'
 import { refuseAborted } from '../platform/cancellation.ts'
 import { WaitReports, type WaitHandler } from '../platform/wait-reports.ts'
 import type { InspectedPeer } from './inspection.ts'
 import { waitReasonsOf } from './wait-reasons.ts'
-
-/** Returns how long `close()` takes at most by default, before the peer stops in any case. */
-export function closeTimeoutMs({ timing, discovery }: PeerOptions): number {
-  return Math.max(2 * timing.silentPeerMs, discovery === null ? 0 : defaultCloseMs)
-}
-
-/** Returns how much longer `close()` may take while the last voters wait for a successor. A limit of the caller is final. */
-export function overtimeMsOf({ timeoutMs = Infinity }: Call): number {
-  return timeoutMs === Infinity ? defaultOvertimeMs : 0
-}
 
 export class PeerCalls {
   readonly #peer: { readonly id: number }

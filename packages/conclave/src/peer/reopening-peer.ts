@@ -13,6 +13,7 @@ import type { WaitOptions } from '../options/wait-options.ts'
 import { cancellationError, cancelledBefore, onCancelled } from '../platform/cancellation.ts'
 import { createEmitter } from '../platform/emitter.ts'
 import { WaitReports, type WaitHandler } from '../platform/wait-reports.ts'
+import { CloseBudget } from './close-budget.ts'
 import { brokenPeer, closedError } from './driver/failures.ts'
 import type { HandOverOptions } from './hand-over.ts'
 import {
@@ -115,7 +116,7 @@ export class ReopeningPeer implements Peer, InspectedPeer {
   }
 
   async close(call?: Call): Promise<void> {
-    const checked = resolveCall(call)
+    const checked = call instanceof CloseBudget ? call : resolveCall(call)
     this.#closeCall ??= checked
     this.#closing ??= this.#closePresent().finally(() => this.closed)
     this.#wake()

@@ -84,6 +84,10 @@ export class ApplicationSession implements Session {
     return this.#backend.life.certain()
   }
 
+  keepOpen(): () => void {
+    return this.#backend.life.keepOpen()
+  }
+
   create(
     path: string,
     data?: Bytes,

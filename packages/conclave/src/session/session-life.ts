@@ -41,6 +41,9 @@ export interface UnseenEvents {
   readonly hasEnded: boolean
 }
 
+/** The time that a closing peer gives to functions after it has aborted their signals. */
+const stoppingMs = 1_000
+
 export class SessionLife {
   readonly events: EventEmitter<SessionEvents> = createEmitter()
   readonly #source: LifeSource
@@ -53,6 +56,10 @@ export class SessionLife {
   #announced: SessionState = 'connected'
   #ending: Ending | undefined
   #closing: Promise<void> | undefined
+  /** The number of running functions that own something in the session. */
+  #ownerCount = 0
+  /** Set once its peer closes: is called when the last of those functions has ended. */
+  #onUnowned: (() => void) | undefined
 
   constructor(source: LifeSource, name: string) {
     this.#source = source
@@ -122,6 +129,33 @@ export class SessionLife {
     return this.#closing
   }
 
+  /** See `Session.keepOpen`. */
+  keepOpen(): () => void {
+    this.#ownerCount += 1
+    return () => {
+      this.#ownerCount -= 1
+      if (this.#ownerCount === 0) this.#onUnowned?.()
+    }
+  }
+
+  /**
+   * Calls `close` for a peer that closes, but never while a function owns something: another process would get that at once.
+   * The session is suspended, which aborts their signals. If they do not end within `withinMs`, this resolves, and the session lasts until they do or it expires.
+   */
+  closeWithPeer(close: () => Promise<void>, withinMs = Infinity): Promise<void> {
+    if (this.#ownerCount === 0 || this.isOver) return close()
+    const { clock } = this.#source
+    return new Promise((resolve) => {
+      const cancel = clock.after(Math.min(withinMs, stoppingMs), resolve)
+      this.#onUnowned = () => {
+        cancel()
+        // After the writes with which the recipe ends the function, such as the record of a run.
+        clock.after(0, () => resolve(close().catch(() => undefined)))
+      }
+      this.#source.afterDelivery(() => this.onTime())
+    })
+  }
+
   /** Checks the deadline, and notifies listeners of a new state. */
   onTime(): void {
     if (this.#ending !== undefined) return
@@ -153,7 +187,8 @@ export class SessionLife {
     if (this.#certain === undefined || this.#ending !== undefined) return
     const why = this.#uncertainty() ?? this.#lapse()
     if (why === undefined || this.#certain.signal.reason !== undefined) return
-    this.#certain.abort(new CoordinationError('SESSION_SUSPENDED', why, { outcome: 'unknown' }))
+    const code = this.#onUnowned === undefined ? 'SESSION_SUSPENDED' : 'SESSION_CLOSED'
+    this.#certain.abort(new CoordinationError(code, why, { outcome: 'unknown' }))
     // The deadline can move before `onTime`. Then nobody would hear that the session is connected again.
     this.#announce('suspended')
     this.#announce(this.state)
@@ -163,6 +198,7 @@ export class SessionLife {
    * Returns why the session may have expired, or `undefined` while it is certain that the ensemble keeps it.
    */
   #uncertainty(): string | undefined {
+    if (this.#onUnowned !== undefined) return `${this.#name} is about to end: its peer closes`
     const lateMs = this.#source.clock.nowMs() - this.#source.deadlineMs()
     if (lateMs < 0) return undefined
     const late = Number.isFinite(lateMs) ? `${String(Math.round(lateMs))} ms ago` : 'before'

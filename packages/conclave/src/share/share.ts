@@ -1,5 +1,5 @@
 /** `share`: one peer for all processes of a machine, for example those that PM2 starts. */
-import { CoordinationError, messageOf } from '@conclave/core/internal'
+import { assert, CoordinationError, defaultCloseMs, messageOf } from '@conclave/core/internal'
 import type { Call, Session } from '@conclave/core'
 import { assertOwner } from '@conclave/storage'
 import { checkCall, onAbort, systemClock } from '@conclave/runtime'
@@ -22,12 +22,13 @@ import {
   type ReconfigureOptions,
 } from '../peer/reconfiguration.ts'
 import type { SharedPeer, SharedSessionOptions, SharedStatus } from '../peer/shared-peer.ts'
-import { closeTimeoutMs } from '../peer/peer-calls.ts'
+import { closeBudgetOf, closeTimeoutMs, type CloseBudget } from '../peer/close-budget.ts'
 import { noteSession } from '../peer/sharer-sessions.ts'
 import { waitReasonsOf } from '../peer/wait-reasons.ts'
 import { cancelledBefore, cancellationError, onCancelled } from '../platform/cancellation.ts'
 import { WaitReports, type WaitHandler, type WaitReason } from '../platform/wait-reports.ts'
 import { warn } from '../platform/warning.ts'
+import { ApplicationSession } from '../session/application-session.ts'
 import { attempt } from '../session/attempt.ts'
 import { connect } from '../session/remote/connect.ts'
 import { HostRequests } from '../admin/http/host-requests.ts'
@@ -95,7 +96,7 @@ class KeptPeer implements SharedPeer, InspectedPeer {
   /** Aborts when `close()` is called, with the error of later calls. Calls that wait then reject. */
   readonly #closed = new AbortController()
   /** Its open sessions. The application decides how many it opens. */
-  readonly #sessions = new Set<Session>()
+  readonly #sessions = new Set<ApplicationSession>()
   #closing: Promise<void> | undefined
   #settleClosed: () => void = () => undefined
 
@@ -198,6 +199,7 @@ class KeptPeer implements SharedPeer, InspectedPeer {
     this.#closed.signal.throwIfAborted()
     const onWait = onWaitOption(options?.onWait)
     const session = await this.#reported(name, this.#connect(options), onWait)
+    assert(session instanceof ApplicationSession, 'connect() returns a session of this package')
     // With discovery, a peer serves sessions before it is ready.
     if (this.#options.discovery === null) this.#inspection.wasReady = true
     const noted = noteSession(this.#options.dir, session.id)
@@ -251,31 +253,33 @@ class KeptPeer implements SharedPeer, InspectedPeer {
   }
 
   /** Returns the options of `close()`. Throws if the peer would refuse them, while nothing is closed yet. */
-  #checkedClose(given: Call | undefined): Call {
+  #checkedClose(given: Call | undefined): CloseBudget {
+    const defaultMs = Math.max(closeTimeoutMs(this.#options), defaultCloseMs)
     try {
-      return resolveCall(given)
+      return closeBudgetOf(given, defaultMs, systemClock)
     } catch (error) {
       // Released programs pass such options in a process without the peer, and a time that is used up with discovery.
       const isUsedUp = (given?.timeoutMs ?? 1) <= 0
       const isAccepted = isUsedUp && this.#options.discovery !== null
       if (this.#keeper.peer !== undefined && !isAccepted) throw error
       warn('CONCLAVE_BAD_OPTION', `${this.#named('close()')} closes anyway: ${messageOf(error)}`)
-      return isUsedUp ? { timeoutMs: 1 } : {}
+      return closeBudgetOf(isUsedUp ? { timeoutMs: 1 } : {}, defaultMs, systemClock)
     }
   }
 
-  async #close(call: Call): Promise<void> {
+  async #close(budget: CloseBudget): Promise<void> {
+    const { signal } = budget
+    // Each step leaves at least as much time to the next ones as it takes.
+    const halfMs = (): number => Math.ceil(Math.min(budget.timeoutMs, 2 * defaultCloseMs) / 2)
     // While the peer is still there. If it is not, they expire.
-    await Promise.allSettled([...this.#sessions].map((session) => session.close(call)))
-    if (this.#options.discovery === null) return this.#keeper.close(call)
-    const limitMs = call.timeoutMs ?? closeTimeoutMs(this.#options)
-    const begunMs = systemClock.nowMs()
-    await this.#keeper.inherit(
-      (limitMs === Infinity ? closeTimeoutMs(this.#options) : limitMs) / 2,
-      call.signal,
+    const closing = Array.from(this.#sessions, (session) =>
+      session.backend.life.closeWithPeer(
+        () => session.close({ signal, timeoutMs: halfMs() }),
+        halfMs() / 2,
+      ),
     )
-    const timeoutMs = Math.max(1, Math.round(limitMs - (systemClock.nowMs() - begunMs)))
-    // Without a limit, the last voters may stay longer for a successor.
-    await this.#keeper.close(call.timeoutMs === undefined ? call : { ...call, timeoutMs })
+    await Promise.allSettled(closing)
+    if (this.#options.discovery !== null) await this.#keeper.inherit(halfMs(), signal)
+    await this.#keeper.close(budget)
   }
 }

@@ -34,6 +34,17 @@ describe('the plugin for Fastify', { timeout: 30_000 }, () => {
     expect(server.conclave.health().state).toBe('closed')
   })
 
+  test('exposes the peer that it opens for the options of share(), and closes it', async () => {
+    const server = fastify()
+    const source = { dir: await temporaryFolder(), ensemble: 'standalone', thread } as const
+    await server.register(conclave, { path: '/billing', source })
+    const { peer } = server.conclave
+    expect(peer?.status()).toMatchObject({ place: 'here' })
+    await server.close()
+
+    await expect(peer?.session()).rejects.toMatchObject({ code: 'PEER_CLOSED' })
+  })
+
   test('another name lets an application join twice, and the same name is refused', async () => {
     await using group = await ensemble({ peers: 1 })
     const server = fastify()

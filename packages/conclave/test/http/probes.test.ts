@@ -2,7 +2,7 @@
 import type { Peer } from 'conclave'
 import { httpHandler } from 'conclave/http'
 import { expect, test, vi } from 'vitest'
-import { ensembleOptions, openPeer } from '../workspace.ts'
+import { ensembleOptions, openPeer, temporaryFolder } from '../workspace.ts'
 import { serve } from './http-client.ts'
 
 async function statuses(ask: Awaited<ReturnType<typeof serve>>): Promise<readonly number[]> {
@@ -30,4 +30,17 @@ test('a peer is live at once, and ready once it has found a leader', async () =>
   expect(await statuses(ask), 'while closing').toEqual([200, 503])
   await closed
   expect(await statuses(ask), 'when closed').toEqual([200, 503])
+})
+
+test('with the option routes, the handler has no others', async () => {
+  const peer = await openPeer({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
+  await peer.ready()
+  const ask = await serve(httpHandler(peer, { routes: ['/livez', '/readyz'] }))
+
+  expect(await statuses(ask)).toEqual([200, 200])
+  for (const path of ['/v1/sessions', '/commands/ruok'])
+    expect((await ask('GET', path)).status).toBe(404)
+  expect(() => httpHandler(peer, { routes: ['/healthz'] })).toThrow(
+    /expected a list with some of \/livez/,
+  )
 })

@@ -282,6 +282,11 @@ export interface Session extends AsyncDisposable {
    */
   peek(path: string): ReadResult | undefined
   /**
+   * @internal Notes that a function owns something in this session, until the returned function is called. The `close()` of
+   * its peer aborts `certain()` meanwhile, but does not end the session.
+   */
+  keepOpen?(): () => void
+  /**
    * Ends the session, which deletes its ephemeral znodes. Earlier writes are still carried out; later calls
    * reject with `SESSION_CLOSED`. Calling it again has no effect.
    *

@@ -203,7 +203,7 @@ export class AppLocks {
         return this.#take(this.named(name), deadline, mode, lost)
       })
       if (locks === undefined) return undefined
-      const signal = signalOfAll(locks, call.ownerSignal)
+      const signal = signalOfAll(locks)
       const ending = await this.#attempt(what, 'call', signal, call, () =>
         this.#callWith(locks, signal, fn, isReentrant),
       )
@@ -328,10 +328,13 @@ export class AppLocks {
     limits: CheckedHoldCall,
     fn: () => T | PromiseLike<T>,
   ): Promise<Ending<T>> {
-    const { calls, closing } = this.#reconnecting
+    const { calls, closing, present } = this.#reconnecting
     const { ownerSignal } = limits
     const either = ownerSignal && follow(closing, ownerSignal)
-    const ended = attempt(calls, { name, kind, signal, stopping: either ?? closing, limits }, fn)
+    // A close frees a handle that is never released.
+    const session = kind === 'handle' ? undefined : present
+    const task = { name, kind, session, signal, stopping: either ?? closing, limits }
+    const ended = attempt(calls, task, fn)
     return either === undefined ? ended : ended.finally(() => either.release())
   }
 

@@ -6,7 +6,7 @@ import type { Call, ReadOptions, Session } from '@conclave/core'
 import { assert, childPath } from '@conclave/core/internal'
 import { callKeys, checkCallOptions, checkOptions, isBag } from '@conclave/runtime'
 import { Barrier } from '../barrier/barrier.ts'
-import { Cache, type CacheOptions } from '../cache/cache.ts'
+import { Cache, cacheKeys, type CacheOptions } from '../cache/cache.ts'
 import { Election } from '../election/election.ts'
 import type { Leader } from '../election/leader-changes.ts'
 import type { Leadership } from '../election/leadership.ts'
@@ -17,6 +17,7 @@ import type { OnceCall } from '../jobs/once/once-call.ts'
 import type { OnceRecord } from '../jobs/once/once.ts'
 import type { JobFunction } from '../jobs/runs/perform-run.ts'
 import type { JobOptions } from '../jobs/schedule/schedule.ts'
+import { withoutDate } from '../jobs/times/date-text.ts'
 import type { When } from '../jobs/times/scheduled-times.ts'
 import { Limiter, type LimiterOptions } from '../limiter/limiter.ts'
 import { checkHoldCall, type HoldCall } from '../lock/contend.ts'
@@ -31,7 +32,7 @@ import { attempt } from '../support/attempt.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { encodeName } from '../support/names.ts'
-import { checkFunction } from '../support/option-checks.ts'
+import { checkFunction, splitCall } from '../support/option-checks.ts'
 import type { Owner } from '../support/owner.ts'
 import { certainty } from '../support/ownership.ts'
 import type { Problem } from '../support/problem.ts'
@@ -40,15 +41,11 @@ import { Topic, type TopicOptions } from '../topic/topic.ts'
 import { Topics } from '../topic/topics.ts'
 import { Tables } from '../table/table.ts'
 import { Counter } from '../value/counter.ts'
-import { Value, type ValueOptions } from '../value/value.ts'
+import { Value, valueKeys, type ValueOptions } from '../value/value.ts'
 import { AppLocks, type LockCall, type Ran } from './app-locks.ts'
 import { beginJob, readOnce, runOnce, type Job, type JobMember } from './jobs.ts'
 import { Leading } from './leading.ts'
-import {
-  defaultCloseMs,
-  type CloseOptions,
-  type ReconnectingSession,
-} from './reconnecting-session.ts'
+import type { ReconnectingSession } from './reconnecting-session.ts'
 import {
   beginSchedules,
   type PlanFunction,
@@ -56,6 +53,13 @@ import {
   type SchedulesOptions,
 } from './schedules.ts'
 import type { HeldLocks } from './several-locks.ts'
+import {
+  defaultWorkMs,
+  shutDown,
+  totalCloseMs,
+  type CloseOptions,
+  type OwnedPeer,
+} from './shutdown.ts'
 import type {
   JobStats,
   RepeatedWork,
@@ -84,19 +88,42 @@ export interface AppHealth {
   readonly works: readonly WorkHealth[]
 }
 
-/** A member of a group of processes. Create it with `join`. It outlives its sessions. */
-export class App implements AsyncDisposable {
+/** The peer of an app. */
+export interface AppPeer<Peer> {
+  readonly peer: Peer
+  /** Set if `join` has opened it. */
+  readonly owned?: OwnedPeer | undefined
+}
+
+/**
+ * A member of a group of processes. Create it with `join`. It outlives its sessions.
+ *
+ * `Peer` is the type of `peer`, as in `App<SharedPeer>`.
+ */
+// With `unknown`, an `App` could not be passed where one with a certain peer is expected.
+// oxlint-disable-next-line typescript/no-explicit-any
+export class App<Peer = any> implements AsyncDisposable {
   /** The path that all members have joined. */
   readonly path: string
   /** The name of this process. */
   readonly id: string
+  readonly #host: AppPeer<Peer>
   readonly #reconnecting: ReconnectingSession
   readonly #locks: AppLocks
   readonly #tables: Tables
   #topics: Topics | undefined
+  #closedWithPeer: Promise<void> | undefined
+  #onClosed: (() => void) | undefined
 
   /** @internal Call `join`. */
-  constructor(path: string, id: string, reconnecting: ReconnectingSession, details: MemberDetails) {
+  constructor(
+    path: string,
+    id: string,
+    reconnecting: ReconnectingSession,
+    details: MemberDetails,
+    host: AppPeer<Peer>,
+  ) {
+    this.#host = host
     this.path = path
     this.id = id
     this.#reconnecting = reconnecting
@@ -113,6 +140,11 @@ export class App implements AsyncDisposable {
         await membership.leave()
       }
     })
+  }
+
+  /** The peer that `join` has opened or was given, for probes, metrics and the dashboard; `undefined` if there is none. */
+  get peer(): Peer {
+    return this.#host.peer
   }
 
   /**
@@ -329,31 +361,36 @@ export class App implements AsyncDisposable {
   }
 
   /** Follows the members that have an address, to send requests to them: `(await app.discover()).pick()`. */
-  discover(options?: DiscoveryOptions): Promise<Discovery> {
+  discover(options?: DiscoveryOptions & Call): Promise<Discovery> {
     return this.#group.discover(options)
   }
 
   /**
    * Returns a setting that all members share, such as `value('rate', { initial: 10, parse: Number })`. Resolves when
-   * `current` is up to date.
+   * `current` is up to date; `signal` and `timeoutMs` limit that wait.
    */
-  async value<T>(name: string, options: ValueOptions<T>): Promise<Value<T>> {
+  async value<T>(name: string, options: ValueOptions<T> & Call): Promise<Value<T>> {
+    const { call, own } = splitCall(options, valueKeys)
     const value = new Value(this.#reconnecting, this.#pathOf('values', name), {
       onInvalid: (error) => this.#reconnecting.onError(error, `value ${name}`),
       ...this.#around,
-      ...options,
+      ...own,
     })
-    await value.ready()
+    await value.ready(call).catch(async (error: unknown) => {
+      await value.close()
+      throw error
+    })
     return value
   }
 
   /**
    * Returns a copy of the znodes at and below `path`, a whole path such as `/routes`. It follows their changes, in each
-   * new session, until it is closed. Resolves when it has read them.
+   * new session, until it is closed. Resolves when it has read them; `signal` and `timeoutMs` limit that wait.
    */
-  async cache(path: string, options?: CacheOptions): Promise<Cache> {
-    const cache = new Cache(this.#reconnecting, path, { ...this.#around, ...options })
-    await cache.ready().catch(async (error: unknown) => {
+  async cache(path: string, options: CacheOptions & Call = {}): Promise<Cache> {
+    const { call, own } = splitCall(options, cacheKeys)
+    const cache = new Cache(this.#reconnecting, path, { ...this.#around, ...own })
+    await cache.ready(call).catch(async (error: unknown) => {
       await cache.close()
       throw error
     })
@@ -427,15 +464,15 @@ export class App implements AsyncDisposable {
 
   /**
    * Runs `fn` at scheduled times, each of them in one member: `app.schedule('report', '0 3 * * *',
-   * fn)`. `when` is a cron expression, in UTC unless `options` has a time zone, or an interval. All
+   * fn)`. `when` is a cron expression, in UTC unless `options` has a time zone, an interval or a date. All
    * members need the same plan.
    *
    * Without `retry`, a scheduled time never runs twice, also if its process dies. Errors of `fn` go to
    * `onError` of `join` and to `health().works`, and so does a time that is overdue or skipped. A
    * member runs nothing if its clock is wrong by more than 30 minutes, and reports that there, too.
    */
-  schedule(name: string, when: When, fn: JobFunction, options?: JobOptions): Job {
-    return beginJob(this.#member, name, when, fn, options)
+  schedule(name: string, when: When | Date, fn: JobFunction, options?: JobOptions): Job {
+    return beginJob(this.#member, name, withoutDate(when), fn, options)
   }
 
   /** Returns the figures of each job of `schedule` and each function of `schedules`, for metrics. Asks nothing of the ensemble. */
@@ -508,17 +545,34 @@ export class App implements AsyncDisposable {
    *
    * Rejects with `TIMEOUT` if a function still runs after `timeoutMs`. Default: 10,000. Such a function keeps what it
    * owns; the session is closed when it ends. A handle that is not released by then is freed, and reported.
+   *
+   * If `join` has opened the peer, this closes it too, and `timeoutMs` limits all of it. Default: 28,000.
    */
   async close(call: CloseOptions = {}): Promise<void> {
     // A listener of a signal or an event passes something else.
     const given = isBag(call) ? call : {}
     const checked: CloseOptions = checkCallOptions(given, [...callKeys, 'graceMs'])
-    const {
-      signal,
-      graceMs,
-      timeoutMs = 'timeoutMs' in given ? undefined : defaultCloseMs,
-    } = checked
-    await this.#reconnecting.close({ signal, graceMs, timeoutMs })
+    const { signal, graceMs, timeoutMs } = checked
+    const { owned } = this.#host
+    if (owned !== undefined) return this.closeWith(owned, { signal, graceMs, timeoutMs })
+    const workMs = timeoutMs ?? ('timeoutMs' in given ? undefined : defaultWorkMs)
+    totalCloseMs(checked)
+    return shutDown(this.#reconnecting, { signal, graceMs, timeoutMs: workMs }).finally(
+      this.#onClosed,
+    )
+  }
+
+  /** @internal Closes the app and this peer under one deadline. Only the options of the first call count. */
+  closeWith(peer: OwnedPeer, options: CloseOptions): Promise<void> {
+    totalCloseMs(options)
+    return (this.#closedWithPeer ??= shutDown(this.#reconnecting, options, peer).finally(
+      this.#onClosed,
+    ))
+  }
+
+  /** @internal Calls back when a `close()` has ended. */
+  whenClosed(callback: () => void): void {
+    this.#onClosed = callback
   }
 
   /** The same as `close()`. */

@@ -8,7 +8,7 @@ import { encodeMember, type MemberDetails } from '../group/member.ts'
 import { warnOfError } from '../support/application-callbacks.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
-import { App } from './app.ts'
+import { App, type AppPeer } from './app.ts'
 import { ReconnectingSession } from './reconnecting-session.ts'
 import { reportingOpener } from './reporting-opener.ts'
 import { openerOf, type SessionSource } from './session-source.ts'
@@ -69,6 +69,7 @@ export async function join(
   source: SessionSource,
   path: string,
   options: AppOptions = {},
+  host: AppPeer<unknown> = { peer: undefined },
 ): Promise<App> {
   const opener = openerOf(source)
   validatePath(path)
@@ -94,7 +95,7 @@ export async function join(
     entropy,
     onError,
   })
-  return new App(path, id, reconnecting, member)
+  return new App(path, id, reconnecting, member, host)
 }
 
 /** Returns a name that people recognize, and that no other process has. */

@@ -40,6 +40,7 @@ export class Leading {
       const task = {
         name: this.#name,
         kind: 'lasting',
+        session: leadership.session,
         signal: leadership.ending,
         stopping: signal,
       } as const

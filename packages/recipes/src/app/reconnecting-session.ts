@@ -1,10 +1,10 @@
 /**
  * Keeps a session: opens another one when it ends, and runs long-lasting work again in each of them. `App` builds all
- * its recipes on the two functions here, `eachSession` and `inSession`.
+ * its recipes on `eachSession`, `during` and `owning`. shutdown.ts has the order in which all that ends.
  */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf, TransientMap } from '@conclave/core/internal'
-import { checkCallOptions, integerOption, onAbort, readKeys, withCaller } from '@conclave/runtime'
+import { checkCallOptions, onAbort, readKeys, withCaller } from '@conclave/runtime'
 import {
   follow,
   orAborted,
@@ -18,12 +18,13 @@ import type { Clock } from '../support/clock.ts'
 import { Cuts } from '../support/cuts.ts'
 import { Deadline } from '../support/deadline.ts'
 import type { Entropy } from '../support/entropy.ts'
-import { codeOf, isEnding } from '../support/error-codes.ts'
+import { isEnding } from '../support/error-codes.ts'
 import { Grace } from '../support/grace.ts'
 import { LongWaits } from '../support/long-waits.ts'
 import { Supervisor } from '../support/supervisor.ts'
 import { noQuorum, silenceError, type Wait, type WaitTimeout } from '../support/wait-timeout.ts'
 import type { OpeningOptions } from './session-source.ts'
+import { defaultWorkMs, type ClosingApp } from './shutdown.ts'
 import {
   RepeatedWork,
   type JobStats,
@@ -34,13 +35,8 @@ import {
 
 /** A source can fail at once, for example while its peer restarts. */
 const openingBackoff = { fromMs: 100, upToMs: 10_000 }
-/** The time that `close` gives to functions and handles, in ms. */
-export const defaultCloseMs = 10_000
-/** The time that `close` gives to the release of handles that it has freed. */
-const freeingMs = 1_000
 /** So many works of one name are probably begun for each request. */
 const leakCount = 100
-const graceBounds = { min: 0, max: 2 ** 31 - 1, what: 'a time in ms' }
 
 /** What a `ReconnectingSession` needs. */
 export interface KeepingOptions {
@@ -52,16 +48,7 @@ export interface KeepingOptions {
   readonly onError: (error: unknown, work: string) => void
 }
 
-/** Options of `close`. */
-export interface CloseOptions extends Call {
-  /**
-   * The time that locks, `once` and runs of jobs get to finish before their signals abort, in ms. No run of a job begins
-   * here meanwhile, and everything else continues. It ends early if calls only wait for other processes. `timeoutMs` counts from its end. Default: 0.
-   */
-  readonly graceMs?: number | undefined
-}
-
-export class ReconnectingSession {
+export class ReconnectingSession implements ClosingApp {
   readonly grace: Grace
   /** Supervises the functions of calls: locks and `once`. Each work has its own. */
   readonly calls: Supervisor
@@ -70,7 +57,7 @@ export class ReconnectingSession {
   readonly closing = follow()
   readonly cuts = new Cuts(this.closing)
   /** How long `close` waits for handles, from then on. */
-  handleMs = defaultCloseMs
+  handleMs = defaultWorkMs
   readonly #options: KeepingOptions
   /** Aborts after that, when all work has ended. Until then, functions can use the session to finish. */
   readonly #drained = follow()
@@ -120,6 +107,15 @@ export class ReconnectingSession {
 
   get isClosing(): boolean {
     return this.closing.aborted
+  }
+
+  get tasks(): Task[] {
+    const supervisors = [this.calls, ...this.#allWorks().map((work) => work.supervisor)]
+    return supervisors.flatMap(({ tasks }) => tasks)
+  }
+
+  get pending(): Iterable<string> {
+    return this.#running.values()
   }
 
   /** The state of all work that continues, and of the calls that are stuck. */
@@ -233,64 +229,16 @@ export class ReconnectingSession {
     throw new CoordinationError('SESSION_CLOSED', `${name} failed: the app is closed; join again`)
   }
 
-  /**
-   * Aborts all work and waits for it, then closes the session. Rejects with `TIMEOUT` if a function still runs at the end
-   * of `call`. What it owns stays its own then, and the session is closed as soon as it ends.
-   */
-  async close({ graceMs = 0, ...call }: CloseOptions): Promise<void> {
-    if (integerOption(graceMs, 'graceMs', graceBounds) > 0 && !this.isClosing) {
-      // Without a quorum, only a function that still runs has a use for the time.
-      const over = this.grace.give(
-        graceMs,
-        () =>
-          this.#present?.state !== 'connected' &&
-          this.#tasks().every(({ kind }) => kind === 'lasting'),
-      )
-      // A caller that cancels the wait still closes the app.
-      await (call.signal === undefined ? over : orAborted(over, call.signal)).catch(() => undefined)
-    }
-    const { timeoutMs = Infinity } = call
-    if (!this.isClosing && timeoutMs !== Infinity) this.handleMs = timeoutMs
+  abort(handleMs: number): Promise<void> {
+    if (!this.isClosing) this.handleMs = handleMs
     this.closing.abort(new CoordinationError('SESSION_CLOSED', 'the app is closing'))
-    const closed = (this.#closed ??= this.#close())
-    const hasHandles = this.calls.tasks.some(({ kind }) => kind === 'handle')
-    await new Deadline(call, this.clock, 'close').during(async (signal) => {
-      try {
-        await orAborted(closed, signal)
-      } catch (error) {
-        if (!signal.aborted) throw error
-        await this.#giveUp(error, hasHandles ? closed : undefined)
-      }
-    })
+    return (this.#closed ??= this.#close())
   }
 
-  /** Decides how a `close` ends whose wait is over. `freeing` is its end if it has just freed handles. */
-  async #giveUp(cause: unknown, freeing: Promise<void> | undefined): Promise<void> {
-    const notClosed = (reason: string): CoordinationError =>
-      new CoordinationError('TIMEOUT', `the app is not closed yet: ${reason}`, {
-        outcome: 'unknown',
-        cause,
-      })
-    const listOf = (names: Iterable<string>): string => [...new Set(names)].slice(0, 20).join(', ')
-    const functions = this.#tasks().filter(({ kind }) => kind !== 'handle')
-    if (functions.length > 0) {
-      throw notClosed(
-        `${listOf(functions.map(({ name }) => name))} still runs although its signal aborted; let the function end when that happens, and do not await close() in it`,
-      )
-    }
-    if (codeOf(cause) !== 'TIMEOUT') throw cause
-    const deadline = new Deadline({ timeoutMs: freeingMs }, this.clock, 'close')
-    if (freeing !== undefined && (await deadline.awaitAtMost(freeing.then(() => true)))) return
-    const awaited = listOf(this.#running.values()) || 'the end of its session'
-    if (this.#present?.state === 'connected') {
-      throw notClosed(
-        `it waits for ${awaited}; ${noQuorum}, or a function that was passed to it has not ended`,
-      )
-    }
-    // No function runs, and the ensemble frees the rest when the session expires.
+  leaveUnanswered(awaited: string, why = this.#whySilent()): void {
     this.#drained.abort(this.closing.reason)
     this.#present?.close().catch(() => undefined)
-    const message = `the app has closed without an answer for ${awaited}: ${this.#whySilent()}; others take over when its session expires`
+    const message = `the app has closed without an answer for ${awaited}: ${why}; others take over when its session expires`
     this.onError(new CoordinationError('TIMEOUT', message, { outcome: 'unknown' }), 'close()')
   }
 
@@ -307,12 +255,6 @@ export class ReconnectingSession {
     const error = this.#openingError
     if (error !== undefined) return `no session can be opened (${messageOf(error)})`
     return `${this.#present === undefined ? 'there is no session' : 'the session is suspended'}, because ${noQuorum}`
-  }
-
-  /** Returns the functions and handles that last. */
-  #tasks(): Task[] {
-    const supervisors = [this.calls, ...this.#allWorks().map((work) => work.supervisor)]
-    return supervisors.flatMap(({ tasks }) => tasks)
   }
 
   #allWorks(): RepeatedWork[] {

@@ -1,12 +1,11 @@
 /**
- * Lets a function that has a lock enter it again. `AsyncLocalStorage` tells which calls come from that function. Before
- * Node 24 it slows every promise of the process, so it is only on while a reentrant function runs.
+ * Lets a function that has a lock enter it again.
  *
  * Invariant: of the calls that one function makes, one at a time is inside. Each of them is the outer function of its own calls.
  */
-import { AsyncLocalStorage } from 'node:async_hooks'
 import type { HeldLock, Holding } from '../lock/held-lock.ts'
 import { follow, orAborted, type Abortable } from '../support/abort-signals.ts'
+import { CallerValue } from '../support/caller.ts'
 
 /** A lock as one function has it. */
 export type Held = HeldLock & Pick<Holding, 'ending'>
@@ -62,24 +61,21 @@ export class Entry {
 }
 
 export class Reentry {
-  readonly #entries = new AsyncLocalStorage<readonly Entry[]>()
-  #runningCount = 0
+  readonly #entries = new CallerValue<readonly Entry[]>()
 
   /** Returns the lock `name` of the calling function; `undefined` if it does not have it. */
   find(name: string): Entry | undefined {
-    return this.#entries.getStore()?.findLast((one) => one.name === name && !one.isOver)
+    return this.#entries.get()?.findLast((one) => one.name === name && !one.isOver)
   }
 
   /** Calls a function that has these locks. Settles as it does, after all functions that have entered again. */
   async run<T>(entries: readonly Entry[], fn: () => T | PromiseLike<T>): Promise<T> {
-    const outer = this.#entries.getStore()?.filter(({ isOver }) => !isOver) ?? []
-    this.#runningCount += 1
+    const outer = this.#entries.get()?.filter(({ isOver }) => !isOver) ?? []
     try {
-      return await this.#entries.run([...outer, ...entries], fn)
+      return await this.#entries.begin([...outer, ...entries], fn)
     } finally {
       await Promise.all(entries.map((one) => one.end()))
-      this.#runningCount -= 1
-      if (this.#runningCount === 0) this.#entries.disable()
+      this.#entries.end()
     }
   }
 }

@@ -4,7 +4,6 @@
  */
 import { CoordinationError } from '@conclave/core'
 import { follow, type Abortable, type FollowingSignal } from '../support/abort-signals.ts'
-import { codeOf } from '../support/error-codes.ts'
 import type { Owner } from '../support/owner.ts'
 import type { Held } from './reentry.ts'
 
@@ -57,17 +56,13 @@ export async function releaseAll(locks: ReadonlyMap<string, Held>): Promise<void
   await Promise.all(Array.from(locks.values(), (held) => held.release()))
 }
 
-/** Returns a signal that aborts with that of any lock. A time limit, the end of the app and that of `owner` abort all of them. */
-export function signalOfAll(
-  locks: ReadonlyMap<string, Held>,
-  owner: AbortSignal | undefined,
-): FollowingSignal {
+/** Returns a signal that aborts with that of any lock. A time limit and the end of the call's app or owner abort all of them. */
+export function signalOfAll(locks: ReadonlyMap<string, Held>): FollowingSignal {
   const endings = Array.from(locks.values(), ({ ending }) => ending)
   const all = follow(...endings)
   all.onAbort(() => {
-    const isForAll =
-      owner?.aborted === true || ['TIMEOUT', 'SESSION_CLOSED'].includes(codeOf(all.reason) ?? '')
-    if (isForAll) for (const ending of endings) ending.abort(all.reason)
+    const isForAll = all.why === 'timeout' || all.why === 'stopped'
+    if (isForAll) for (const ending of endings) ending.abort(all.reason, all.why)
   })
   return all
 }

@@ -20,6 +20,9 @@ export interface CacheOptions {
   readonly entropy?: Entropy | undefined
 }
 
+/** The options that `CacheOptions` has. */
+export const cacheKeys = ['depth', 'clock', 'entropy']
+
 /** The znodes at and below a path, to read without a request. */
 export class Cache implements AsyncDisposable {
   readonly #path: string
@@ -41,7 +44,7 @@ export class Cache implements AsyncDisposable {
   constructor(session: Session | Sessions, path: string, options?: CacheOptions)
   constructor(session: Session | Sessions, path: string, options: CacheOptions = {}) {
     validatePath(path)
-    checkOptions(options, ['depth', 'clock', 'entropy'], 'a cache')
+    checkOptions(options, cacheKeys, 'a cache')
     const { depth = 'subtree', clock = systemClock, entropy = systemEntropy } = options
     this.#path = path
     this.#depth = wordOption(depth, 'depth', ['node', 'children', 'subtree'])

@@ -34,6 +34,10 @@ export class HeldLeadership implements Leadership {
     return { path: this.#holding.proof.path, version: this.#version }
   }
 
+  get session(): Session {
+    return this.#session
+  }
+
   /** See `Holding.ending`. */
   get ending(): FollowingSignal {
     return this.#holding.ending

@@ -13,6 +13,9 @@ export interface DiscoveryOptions {
   readonly restMs?: number | undefined
 }
 
+/** The options that `DiscoveryOptions` has. */
+export const discoveryKeys = ['order', 'restMs']
+
 /** A member that has an address. */
 export interface ReachableMember extends Member {
   /** Where to reach it. */
@@ -43,7 +46,7 @@ export class Discovery implements Disposable {
 
   /** @internal Call `Group.discover`. */
   constructor(members: () => readonly Member[], options: DiscoveryOptions, around: Dependencies) {
-    checkOptions(options, ['order', 'restMs'], 'discover()')
+    checkOptions(options, discoveryKeys, 'discover()')
     const { order = 'round-robin', restMs = 10_000 } = options
     this.#members = members
     this.#order = wordOption(order, 'order', ['round-robin', 'random'])

@@ -1,12 +1,15 @@
 /** Who is there: each member announces itself, and sees the others come and go. */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
+import { orAborted } from '../support/abort-signals.ts'
+import { Deadline } from '../support/deadline.ts'
+import { splitCall } from '../support/option-checks.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { Feed } from '../support/feed.ts'
 import { inSession, sessionsOf, type Sessions } from '../support/sessions.ts'
 import { ZnodeView } from '../support/znode-view.ts'
-import { Discovery, type DiscoveryOptions } from './discovery.ts'
+import { Discovery, discoveryKeys, type DiscoveryOptions } from './discovery.ts'
 import { membersIn, type Member, type MemberDetails } from './member.ts'
 import { Membership } from './membership.ts'
 
@@ -94,13 +97,20 @@ export class Group {
   }
 
   /** Finds members to send requests to. Resolves once the members are known. */
-  async discover(options: DiscoveryOptions = {}): Promise<Discovery> {
+  async discover(options: DiscoveryOptions & Call = {}): Promise<Discovery> {
+    const { call, own } = splitCall(options, discoveryKeys)
     const members = this.#followed()
-    const discovery = new Discovery(() => members.present, options, {
+    const discovery = new Discovery(() => members.present, own, {
       clock: this.#clock,
       entropy: this.#entropy,
     })
-    await discovery.begin(members.follow)
+    const begun = discovery.begin(members.follow)
+    await new Deadline(call, this.#clock, 'discover()')
+      .during((signal) => orAborted(begun, signal))
+      .catch((error: unknown) => {
+        discovery.close()
+        throw error
+      })
     return discovery
   }
 

@@ -188,6 +188,7 @@ export class LockSide {
     const task = {
       name,
       kind: 'call',
+      session: queue.session,
       signal: held.ending,
       stopping: limits.ownerSignal,
       limits,

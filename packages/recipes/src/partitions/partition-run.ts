@@ -1,5 +1,5 @@
 /** The function of one partition, while this member has it. */
-import { CoordinationError, type Session, type Stat } from '@conclave/core'
+import type { Session, Stat } from '@conclave/core'
 import { attempt } from '../support/attempt.ts'
 import { caughtUp } from '../support/copies.ts'
 import type { Owner } from '../support/owner.ts'
@@ -71,7 +71,7 @@ export class PartitionRun {
 
   /** Aborts the signal of the function. */
   stop(reason: string): void {
-    this.#ownership.end(new CoordinationError('ABORTED', reason))
+    this.#ownership.finish(reason)
   }
 
   async #run(
@@ -81,7 +81,7 @@ export class PartitionRun {
     const { signal, token, proof, ending } = this.#ownership
     await caughtUp(session, ending)
     if (ending.aborted) return { isEarly: false, failure: undefined }
-    const task = { name, kind: 'lasting', signal: ending } as const
+    const task = { name, kind: 'lasting', session, signal: ending } as const
     const ended = await attempt(supervisor, task, () => work({ signal, token, proof }))
     this.stop('the function of this partition has ended')
     return {

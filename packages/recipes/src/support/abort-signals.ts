@@ -11,6 +11,12 @@ type Callback = () => void
 export type Abortable = AbortSignal | FollowingSignal
 
 /**
+ * Why the signal of a function has aborted. `asked`: by the function itself, with `release()`, `stop()` or `delete()`.
+ * `stopped`: its work is stopped, or its app closes. `lost`: the ownership has ended, or is no longer certain.
+ */
+export type Abort = 'asked' | 'stopped' | 'timeout' | 'lost'
+
+/**
  * Aborts with others, or when `abort` is called. Its `AbortSignal` is only made for those who ask: making and aborting
  * one costs more than all else that a lock does in this thread.
  */
@@ -22,12 +28,12 @@ export class FollowingSignal {
   /** Set once it has aborted. */
   #reasonOf: (() => unknown) | undefined
   #reason: unknown
+  #why: Abort = 'lost'
 
   constructor(leaders: readonly Abortable[]) {
     this.#leaders = leaders
     if (this.aborted) return
-    for (const leader of leaders)
-      this.#releases.push(listen(leader, () => this.abort(leader.reason)))
+    for (const leader of leaders) this.#releases.push(listen(leader, () => this.#abortWith(leader)))
   }
 
   /** Also asks the signals that it follows. */
@@ -38,6 +44,11 @@ export class FollowingSignal {
 
   get reason(): unknown {
     return (this.#reason ??= this.#reasonOf?.())
+  }
+
+  /** What was given with the abort. Read it only after that. */
+  get why(): Abort {
+    return this.#why
   }
 
   /** The same as an `AbortSignal`, for sessions and for the application. */
@@ -60,13 +71,14 @@ export class FollowingSignal {
   }
 
   /** Aborts, unless it is aborted. */
-  abort(reason: unknown): void {
-    this.abortLazily(() => reason)
+  abort(reason: unknown, why?: Abort): void {
+    this.abortLazily(() => reason, why)
   }
 
   /** Like `abort`, but makes the reason only if somebody reads it. */
-  abortLazily(reasonOf: () => unknown): void {
+  abortLazily(reasonOf: () => unknown, why: Abort = 'lost'): void {
     if (this.#reasonOf !== undefined) return
+    this.#why = why
     this.#reasonOf = reasonOf
     this.release()
     this.#controller?.abort(this.reason)
@@ -97,7 +109,11 @@ export class FollowingSignal {
   }
 
   #ask(): void {
-    for (const leader of this.#leaders) if (leader.aborted) this.abort(leader.reason)
+    for (const leader of this.#leaders) if (leader.aborted) this.#abortWith(leader)
+  }
+
+  #abortWith(leader: Abortable): void {
+    this.abort(leader.reason, leader instanceof FollowingSignal ? leader.why : 'lost')
   }
 }
 

@@ -2,10 +2,17 @@
  * One call of an application's function, in any recipe: its time limits, how it has ended, and who is told. This is the
  * contract of docs/recipes/README.md, "How work ends". The recipe takes the ownership before, and gives it up afterwards.
  */
-import { CoordinationError } from '@conclave/core'
+import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { integerOption } from '@conclave/runtime'
-import { after, follow, listen, type Abortable, type FollowingSignal } from './abort-signals.ts'
+import {
+  after,
+  follow,
+  listen,
+  type Abort,
+  type Abortable,
+  type FollowingSignal,
+} from './abort-signals.ts'
 import { codeOf, isCausedBy, isEnding } from './error-codes.ts'
 import type { Supervisor } from './supervisor.ts'
 
@@ -44,6 +51,8 @@ export interface Task {
    * its release. `run`: of a job, for which nobody waits. `lasting`: meant to continue until its signal aborts.
    */
   readonly kind: 'call' | 'handle' | 'run' | 'lasting'
+  /** The session in which the function owns something. A peer that closes leaves it open while the function runs. */
+  readonly session?: Session | undefined
   /** The signal of the function. */
   readonly signal: FollowingSignal
   /** Aborts that signal, because the work is stopped, the app closes, or the owner that has called it ends. */
@@ -56,9 +65,6 @@ export interface Task {
   /** Receives the reports. Never throws. Default: `onError` of the supervisor. */
   readonly onError?: (error: unknown) => void
 }
-
-/** Why a signal has aborted. `asked`: by the function itself, with `release()`, `stop()` or `delete()`. */
-export type Abort = 'asked' | 'stopped' | 'timeout' | 'lost'
 
 /** How a function has ended. */
 export type Ending<T> = { readonly abort: Abort | undefined } & (
@@ -82,6 +88,7 @@ export async function attempt<T>(
   fn: () => T | PromiseLike<T>,
 ): Promise<Ending<T>> {
   const current = new Attempt(supervisor, task)
+  const letGo = task.session?.keepOpen?.()
   try {
     const running = supervisor.begin(current, fn)
     const { abandoned } = current
@@ -91,6 +98,7 @@ export async function attempt<T>(
   } finally {
     supervisor.end(current)
     current.over.abort(undefined)
+    letGo?.()
   }
 }
 
@@ -191,9 +199,8 @@ export class Attempt {
   #onStopping(cause: unknown): void {
     const { kind, signal, reasonOf } = this.task
     if (signal.aborted) return
-    this.#abort ??= 'stopped'
     if (kind === 'call' || kind === 'handle') this.#supervisor.cuts?.onAborted(signal)
-    signal.abort(reasonOf === undefined ? cause : reasonOf(cause))
+    signal.abort(reasonOf === undefined ? cause : reasonOf(cause), 'stopped')
   }
 
   #onTimeout(maxRunMs: number): void {
@@ -201,13 +208,13 @@ export class Attempt {
     if (signal.aborted) return
     const message = `${name} has lasted ${String(maxRunMs)} ms (maxRunMs), so its signal aborted; make it faster, or raise that${this.#keptNote}`
     const timeout = new CoordinationError('TIMEOUT', message)
-    signal.abort(timeout)
+    signal.abort(timeout, 'timeout')
     this.#report(timeout)
   }
 
   #onAborted(): void {
     const { name, signal, limits } = this.task
-    this.#abort ??= this.#causeOfAbort()
+    this.#abort ??= signal.why
     // After its own `release()`, a function keeps nobody waiting.
     if (this.#abort === 'asked' && this.task.kind !== 'run' && this.task.kind !== 'lasting') return
     this.#supervisor.onAborted(this)
@@ -218,15 +225,6 @@ export class Attempt {
       this.#abandonment = new CoordinationError('TIMEOUT', message, { outcome: 'unknown' })
       this.#abandon?.(this.#abandonment)
     })
-  }
-
-  #causeOfAbort(): Abort {
-    const { signal, stopping } = this.task
-    const code = codeOf(signal.reason)
-    if (code === 'ABORTED') return 'asked'
-    if (code === 'TIMEOUT') return 'timeout'
-    // A lock that was entered again gets the reason of the outer one.
-    return code === 'SESSION_CLOSED' && stopping?.aborted === true ? 'stopped' : 'lost'
   }
 
   #report(error: unknown): void {

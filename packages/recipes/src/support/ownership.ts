@@ -88,7 +88,7 @@ export class Ownership implements Owner {
 
   /** Ends it in the usual way: with `ABORTED` and this message. */
   finish(message: string): void {
-    this.#following.abortLazily(() => new CoordinationError('ABORTED', message))
+    this.#following.abortLazily(() => new CoordinationError('ABORTED', message), 'asked')
   }
 }
 

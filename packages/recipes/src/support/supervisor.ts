@@ -2,18 +2,18 @@
  * The functions that run for one work, or for the calls of an app. It knows which of them are stuck, and whether one of
  * them is the caller of `stop()`. attempt.ts has the life of each.
  */
-import { AsyncLocalStorage } from 'node:async_hooks'
 import { CoordinationError } from '@conclave/core'
 import { TransientSet } from '@conclave/core/internal'
 import { after, whenAborted } from './abort-signals.ts'
 import type { Attempt, Task } from './attempt.ts'
 import { isOnStack, nameFrame } from './call-stack.ts'
+import { CallerValue } from './caller.ts'
 import type { Clock } from './clock.ts'
 import type { Cuts } from './cuts.ts'
 import { stuckMs, type Problem } from './problem.ts'
 
-/** The attempt that the running code belongs to. Before Node 24 it slows every promise, so it is only on while needed. */
-const caller = new AsyncLocalStorage<Attempt>()
+/** The attempt that the running code belongs to. */
+const caller = new CallerValue<Attempt>()
 const traced = new Set<Attempt>()
 
 export class Supervisor {
@@ -53,7 +53,7 @@ export class Supervisor {
 
   /** Returns the attempt whose function, or something that it has started, calls this. */
   callingAttempt(): Attempt | undefined {
-    const one = caller.getStore()
+    const one = caller.get()
     return one !== undefined && this.#running.has(one) ? one : undefined
   }
 
@@ -73,7 +73,7 @@ export class Supervisor {
     this.#running.add(one)
     if (this.#frameName === undefined) return fn()
     traced.add(one)
-    return caller.run(one, this.#frame, fn) as Promise<T>
+    return caller.begin(one, () => this.#frame(fn)) as Promise<T>
   }
 
   end(one: Attempt): void {
@@ -104,5 +104,5 @@ export class Supervisor {
 }
 
 function untrace(one: Attempt): void {
-  if (traced.delete(one) && traced.size === 0) caller.disable()
+  if (traced.delete(one)) caller.end()
 }

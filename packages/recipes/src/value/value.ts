@@ -46,7 +46,8 @@ export interface ValueOptions<T> extends ValueFormat<T> {
   readonly entropy?: Entropy | undefined
 }
 
-const optionKeys = [
+/** The options that `ValueOptions` has. */
+export const valueKeys = [
   'initial',
   'parse',
   'format',
@@ -86,7 +87,7 @@ export class Value<T> implements AsyncDisposable {
   // oxlint-disable-next-line typescript/unified-signatures
   constructor(session: Session | Sessions, path: string, options: ValueOptions<T>)
   constructor(session: Session | Sessions, path: string, options: ValueOptions<T>) {
-    checkOptions(options, optionKeys, 'a value')
+    checkOptions(options, valueKeys, 'a value')
     const { clock = systemClock, entropy = systemEntropy, onInvalid = warn } = options
     checkFunction(onInvalid, 'the option onInvalid')
     this.#path = path

@@ -112,7 +112,7 @@ export const jobMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/support/attempt.ts`,
-        from: '    signal.abort(timeout)\n',
+        from: "    signal.abort(timeout, 'timeout')\n",
         to: '',
       },
     ],

@@ -2,7 +2,7 @@
  * A peer over HTTP: a `(req, res)` handler for any framework. It finds the route; routes.ts answers.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { flagOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import { badOption, flagOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { inspected, readingsOf } from '../../peer/inspection.ts'
 import type { Peer } from '../../peer/peer.ts'
 import type { SharedPeer } from '../../peer/shared-peer.ts'
@@ -47,6 +47,11 @@ export interface HttpHandlerOptions {
    * they answer 403. Default: false.
    */
   readonly writable?: boolean | undefined
+  /**
+   * The only routes that it answers, such as `['/livez', '/readyz', '/metrics']` for a port that others can reach. `/commands`
+   * includes each command. Default: all.
+   */
+  readonly routes?: readonly string[] | undefined
 }
 
 /** Handles a request. Frameworks like Express pass `next`, which is called if the path is none of our routes. */
@@ -97,13 +102,14 @@ export function httpHandler(
   options: HttpHandlerOptions = {},
 ): HttpHandler {
   const bag = requireBag(options, 'the second argument of httpHandler()')
-  refuseUnknownKeys(bag, ['basePath', 'writable'])
+  refuseUnknownKeys(bag, ['basePath', 'writable', 'routes'])
   const basePath = basePathOption(bag['basePath'])
   const isWritable = flagOption(bag['writable'], 'writable')
+  const served = routesOption(bag['routes'])
   const known = inspected(peer)
   return (request, response, next) => {
     const path = pathOf(request.url)
-    const route = routeAt(routePath(path, basePath))
+    const route = routeAt(routePath(path, basePath), served)
     if (route === undefined) {
       if (next !== undefined) return next()
       return send(request, response, text(404, 'there is no such route'))
@@ -118,8 +124,17 @@ export function httpHandler(
   }
 }
 
-function routeAt(path: string): Route | undefined {
+function routesOption(given: unknown): readonly string[] {
+  const all = [...routes.keys()]
+  if (given === undefined) return all
+  if (Array.isArray(given) && given.every((one: string) => routes.has(one)))
+    return [...(given as string[])]
+  throw badOption('routes', given, `expected a list with some of ${all.join(', ')}`)
+}
+
+function routeAt(path: string, served: readonly string[]): Route | undefined {
   const [, command] = /^\/commands\/([^/]+)$/.exec(path) ?? []
+  if (!served.includes(command === undefined ? path : '/commands')) return undefined
   if (command === undefined) return routes.get(path)
   return { method: 'GET', answer: (asked) => runCommand(asked, command) }
 }

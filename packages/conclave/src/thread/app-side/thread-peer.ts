@@ -8,7 +8,7 @@ import { peerChannel } from '../../platform/diagnostics.ts'
 import { adviceOnFullHeap } from '../../platform/heap-capacity.ts'
 import type { Entropy } from '../../platform/entropy.ts'
 import { onCancelled, refuseAborted } from '../../platform/cancellation.ts'
-import { resolveCall, type PeerOptions } from '../../options/options.ts'
+import type { PeerOptions } from '../../options/options.ts'
 import {
   healthOfEnded,
   type QueryResults,
@@ -27,7 +27,8 @@ import { openSession } from '../../session/local/session-opening.ts'
 import type { SessionOptions } from '../../options/session-options.ts'
 import type { RenewedCertificates } from '../../options/tls-options.ts'
 import { splitWait, type WaitOptions } from '../../options/wait-options.ts'
-import { closeTimeoutMs, overtimeMsOf, PeerCalls } from '../../peer/peer-calls.ts'
+import { closeBudgetOf, closeTimeoutMs, type CloseBudget } from '../../peer/close-budget.ts'
+import { PeerCalls } from '../../peer/peer-calls.ts'
 import { ApplicationSession } from '../../session/application-session.ts'
 import { publishRelayed, wantedChannels } from '../messages/diagnostics-relay.ts'
 import { isPackedError, unpackError, unpackOwnError } from '../messages/packed-errors.ts'
@@ -160,8 +161,8 @@ export class ThreadPeer implements Peer, InspectedPeer {
   }
 
   async close(call?: Call): Promise<void> {
-    const checked = resolveCall(call)
-    this.#closing ??= this.#close(checked)
+    const budget = closeBudgetOf(call, closeTimeoutMs(this.#options), this.#clock)
+    this.#closing ??= this.#close(budget)
     return this.#closing
   }
 
@@ -213,28 +214,27 @@ export class ThreadPeer implements Peer, InspectedPeer {
     this.#events.emit('failed', error, [])
   }
 
-  async #close(call: Call): Promise<void> {
-    const timeoutMs = call.timeoutMs ?? closeTimeoutMs(this.#options)
-    const endMs = this.#clock.nowMs() + timeoutMs
-    await this.#closeSessions({ signal: call.signal, timeoutMs })
-    const leftMs = Math.max(1, endMs - this.#clock.nowMs())
+  async #close(budget: CloseBudget): Promise<void> {
+    await this.#closeSessions(budget)
+    const { signal, timeoutMs: withinMs, overtimeMs } = budget
     try {
-      if (this.#over === undefined) {
-        const overtimeMs = overtimeMsOf(call)
-        await this.#thread.ask({ type: 'close', timeoutMs: leftMs, overtimeMs }, call.signal)
-      }
+      if (this.#over === undefined)
+        await this.#thread.ask({ type: 'close', withinMs, overtimeMs }, signal)
     } finally {
       await this.closed
     }
   }
 
   /** Closes the sessions. Resolves when they are closed, or when the call is cancelled. */
-  #closeSessions(call: Call): Promise<void> {
+  #closeSessions(call: CloseBudget): Promise<void> {
     // Without a leader, sessions cannot be closed. They expire, as after a crash.
     if (call.signal?.aborted === true || this.role === 'looking') return Promise.resolve()
     return new Promise((resolve) => {
       const release = onCancelled(call, this.#clock, () => resolve())
-      void Promise.allSettled(this.#host.sessions.map((session) => session.close())).then(() => {
+      const closing = this.#host.sessions.map((session) =>
+        session.life.closeWithPeer(() => session.close(), call.timeoutMs / 2),
+      )
+      void Promise.allSettled(closing).then(() => {
         release?.()
         resolve()
       })

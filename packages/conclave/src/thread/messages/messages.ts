@@ -32,7 +32,7 @@ export type WorkerRequest =
       readonly timeoutMs: number | undefined
     }
   | { readonly type: 'reconfigure'; readonly options: unknown }
-  | { readonly type: 'close'; readonly timeoutMs: number | undefined; readonly overtimeMs: number }
+  | { readonly type: 'close'; readonly withinMs: number; readonly overtimeMs: number }
   | { readonly type: 'inspect'; readonly query: Query }
   /** Asks for the next bytes of a backup, and begins it with the first request. */
   | { readonly type: 'backup'; readonly backup: number; readonly timeoutMs: number | undefined }

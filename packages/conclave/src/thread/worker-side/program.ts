@@ -4,6 +4,8 @@ import { isError, type MemberAddress } from '@conclave/core/internal'
 import { alignClock } from '@conclave/runtime'
 import { prepareLogThread, serveReader } from '@conclave/storage'
 import type { ThreadJob } from '../../platform/program-thread.ts'
+import { systemClock } from '@conclave/runtime'
+import { CloseBudget } from '../../peer/close-budget.ts'
 import { BackupTable } from '../../peer/backup-table.ts'
 import { adminHandler } from '../../admin/http/routing.ts'
 import { openHere } from '../../peer/open-here.ts'
@@ -140,7 +142,7 @@ class PeerService {
       case 'reconfigure':
         return peer.reconfigure({ ...(request.options as object), signal })
       case 'close':
-        return peer.close({ signal, timeoutMs: request.timeoutMs }, request.overtimeMs)
+        return peer.close(new CloseBudget({ ...request, signal }, systemClock))
       case 'inspect':
         return peer.inspect(request.query)
       case 'backup':

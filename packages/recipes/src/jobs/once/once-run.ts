@@ -258,6 +258,7 @@ export class OnceRun<T> {
     const task = {
       name,
       kind: 'call',
+      session,
       signal: ownership.ending,
       stopping: this.#cancelled,
       rerun: `delete its record with \`conclave rm ${path} --recursive\` to run it again`,

@@ -1,9 +1,8 @@
 /** The scheduled times of stored schedules. */
-import { CoordinationError } from '@conclave/core'
 import { badOption } from '@conclave/runtime'
 import { retryMsOf } from '../runs/run-record.ts'
 import type { Progress } from '../schedule/next-step.ts'
-import { checkTexts, isDateText } from '../times/date-text.ts'
+import { checkTexts, isDate, isDateText, timeOf } from '../times/date-text.ts'
 import { scheduledTimes, type ScheduledTimes, type When } from '../times/scheduled-times.ts'
 import type { PlanReading, PlanRecord, PlanTiming } from './plan-znodes.ts'
 
@@ -18,8 +17,7 @@ export function checkTiming(when: When | Date, timeZone: unknown, nowMs: number)
     return { when: typeof when === 'string' ? when : { everyMs: when.everyMs }, timeZone }
   }
   if (timeZone !== undefined) throw badOption('timeZone', timeZone, 'leave it out with a Date')
-  if (!Number.isNaN(when.getTime())) return { when: { atMs: when.getTime() } }
-  throw new CoordinationError('BAD_ARGUMENT', 'the plan is an Invalid Date: pass a valid one')
+  return { when: { atMs: timeOf(when) } }
 }
 
 /** Returns the times of a plan. Throws if this process cannot follow it, for example in a time zone that it lacks. */
@@ -36,11 +34,6 @@ export function timesOf({ plan: { when, timeZone }, sinceMs }: PlanReading): Sch
 function coveredMs({ plan: { when }, sinceMs }: PlanReading, record: PlanRecord): number {
   const isSingle = typeof when === 'string' ? isDateText(when) : 'atMs' in when
   return Math.max(record.plannedMs ?? -Infinity, isSingle ? -Infinity : sinceMs)
-}
-
-/** Also recognizes the dates of another realm, such as Jest's. */
-function isDate(when: unknown): when is Date {
-  return Object.prototype.toString.call(when) === '[object Date]'
 }
 
 /**

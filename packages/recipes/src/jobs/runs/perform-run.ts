@@ -91,7 +91,16 @@ export async function performRun(
     isManual: requestedMs !== undefined,
   }
   const rerun = 'call runNow() to run it again'
-  const task = { name, kind: 'run', signal: ownership.ending, stopping, reasonOf, rerun } as const
+  const { session } = znode
+  const task = {
+    name,
+    kind: 'run',
+    session,
+    signal: ownership.ending,
+    stopping,
+    reasonOf,
+    rerun,
+  } as const
   const ending = await attempt(supervisor, { ...task, limits: rules, onError: onFailure }, () =>
     fn(given),
   )

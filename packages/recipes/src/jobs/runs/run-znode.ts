@@ -62,11 +62,11 @@ export interface NewZnode {
 
 export class RunZnode {
   readonly path: string
-  readonly #session: Session
+  readonly session: Session
   readonly #runner: Runner
 
   constructor(session: Session, path: string, runner: Runner) {
-    this.#session = session
+    this.session = session
     this.path = path
     this.#runner = runner
   }
@@ -74,7 +74,7 @@ export class RunZnode {
   /** Creates the znode, unless it exists. With `keepMs`, the ensemble deletes it that long after the last run. */
   async create(stored: StoredRun, keepMs?: number): Promise<void> {
     try {
-      await this.#session.create(this.path, textOf(stored), { mode: modeOf(keepMs), parents: true })
+      await this.session.create(this.path, textOf(stored), { mode: modeOf(keepMs), parents: true })
     } catch (error) {
       // The caller reads the znode next, and finds out whether it exists.
       if (!['NODE_EXISTS', 'RESULT_LOST'].includes(codeOf(error) ?? '')) throw error
@@ -84,7 +84,7 @@ export class RunZnode {
   /** Replaces the record between two runs. Returns false if it has changed since `version`, or may not be replaced. */
   async replace(stored: StoredRun, version: number): Promise<boolean> {
     try {
-      await this.#session.set(this.path, textOf(stored), { version })
+      await this.session.set(this.path, textOf(stored), { version })
       return true
     } catch (error) {
       if (!mayRepeat(error)) throw error
@@ -94,22 +94,22 @@ export class RunZnode {
 
   /** Returns false if somebody has deleted the znode. */
   async exists(): Promise<boolean> {
-    return (await this.#session.exists(this.path)) !== undefined
+    return (await this.session.exists(this.path)) !== undefined
   }
 
   /** Reads the znode. Returns `undefined` if it does not exist. `running` means that the run really lasts. */
   async read(options?: ReadOptions): Promise<RunReading | undefined> {
     for (;;) {
-      const znode = await this.#session.find(this.path, options)
+      const znode = await this.session.find(this.path, options)
       if (znode === undefined) return undefined
       const { version, mzxid, ctime: createdMs, mtime: writtenMs } = znode.stat
       const stored = parseRun(znode.data, this.path)
       const reading = { stored, version, createdMs, writtenMs }
       if (stored.state !== 'running') return reading
-      const child = await this.#session.exists(this.#childPath(stored.run ?? ''), options)
+      const child = await this.session.exists(this.#childPath(stored.run ?? ''), options)
       if (child !== undefined) return reading
       // The end of a run changes the data and deletes the child together. So this run has not ended by itself.
-      const again = await this.#session.exists(this.path, options)
+      const again = await this.session.exists(this.path, options)
       if (again?.mzxid === mzxid) return { ...reading, stored: { ...stored, state: 'interrupted' } }
     }
   }
@@ -136,8 +136,8 @@ export class RunZnode {
     const child = await this.#createChild(name, stored, version, also)
     if (child === undefined) return undefined
     const ownership = new Ownership(certain, this.#childPath(name), child.stat)
-    void ownership.endWhenDeleted(this.#session, this.path)
-    await caughtUp(this.#session, ownership.ending)
+    void ownership.endWhenDeleted(this.session, this.path)
+    await caughtUp(this.session, ownership.ending)
     return { ownership, name, stored, leaderMs: child.stat.ctime, version: child.version }
   }
 
@@ -168,28 +168,28 @@ export class RunZnode {
     // Nearly always the znode and the child are as the run has left them. The transaction fails otherwise.
     for (let { version } = run, hasChild = true; ; version = undefined) {
       if (version === undefined) {
-        const now = await this.#session.find(this.path, linearizable)
+        const now = await this.session.find(this.path, linearizable)
         // Somebody has deleted the record: nothing is left to be ended.
         if (now === undefined) return true
         const current = parseRun(now.data, this.path)
         if (current.run !== run.name) return false
         if (current.state !== 'running') return true
-        hasChild = (await this.#session.exists(child, linearizable)) !== undefined
+        hasChild = (await this.session.exists(child, linearizable)) !== undefined
         version = now.stat.version
       }
-      const txn = this.#session.txn().set(this.path, textOf(stored), version)
+      const txn = this.session.txn().set(this.path, textOf(stored), version)
       try {
         await (hasChild ? txn.delete(child) : txn).commit()
         return true
       } catch (error) {
         if (!mayRepeat(error)) throw error
-        if (!isOvertaken(error)) await backoff.wait(this.#session.alive)
+        if (!isOvertaken(error)) await backoff.wait(this.session.alive)
       }
     }
   }
 
   async #deleteChild(run: Run): Promise<void> {
-    const session = this.#session
+    const session = this.session
     try {
       await repeatWrite({ ...this.#runner, session }, () =>
         session.delete(this.#childPath(run.name)),
@@ -212,7 +212,7 @@ export class RunZnode {
     let wasLost = false
     for (;;) {
       try {
-        const txn = this.#session.txn()
+        const txn = this.session.txn()
         if (isNew) txn.create(this.path, textOf(stored), { mode: modeOf(version.keepMs) })
         else txn.set(this.path, textOf(stored), version)
         txn.create(path, stored.by, { mode: 'ephemeral' })
@@ -225,13 +225,13 @@ export class RunZnode {
       } catch (error) {
         // An earlier transaction may have been applied: then the next one was refused because of it.
         if (isOvertaken(error)) {
-          const stat = wasLost ? await this.#session.exists(path, linearizable) : undefined
+          const stat = wasLost ? await this.session.exists(path, linearizable) : undefined
           return stat && { stat, version: undefined }
         }
         // Aborting after a lost result could leave a run behind that nobody performs.
         if (!isPassing(error)) throw error
         wasLost ||= codeOf(error) !== 'BUSY'
-        await backoff.wait(this.#session.alive)
+        await backoff.wait(this.session.alive)
       }
     }
   }

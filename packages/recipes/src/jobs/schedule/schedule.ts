@@ -12,7 +12,7 @@ import type { JobRecord } from '../runs/history.ts'
 import type { JobFunction } from '../runs/perform-run.ts'
 import type { Operation } from '../runs/requests.ts'
 import { checkRules, runKeys, type RunOptions } from '../runs/run-rules.ts'
-import { checkTexts } from '../times/date-text.ts'
+import { checkTexts, withoutDate } from '../times/date-text.ts'
 import type { Missed, Plan } from '../times/next-run.ts'
 import { scheduledTimes, type When } from '../times/scheduled-times.ts'
 import { JobControl } from './job-control.ts'
@@ -60,7 +60,7 @@ export class Schedule {
   readonly #job: JobDefinition
 
   /** Creates no znode yet. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
-  constructor(session: Session, path: string, when: When, options: ScheduleOptions = {}) {
+  constructor(session: Session, path: string, when: When | Date, options: ScheduleOptions = {}) {
     validatePath(path)
     checkOptions(options, [...jobKeys, 'id', 'clock', 'entropy', 'onError'], 'Schedule')
     const { id = session.id, clock = systemClock, entropy = systemEntropy } = options
@@ -69,7 +69,7 @@ export class Schedule {
     this.#job = {
       name: `the job at ${path}`,
       path,
-      plan: checkPlan(when, options, clock),
+      plan: checkPlan(withoutDate(when), options, clock),
       rules: checkRules(options),
       runner: { id, clock, entropy },
       onError: safely('onError', options.onError ?? (() => undefined)),

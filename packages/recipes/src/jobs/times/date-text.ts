@@ -21,6 +21,23 @@ export function isDateText(when: string): boolean {
   return when.includes(':')
 }
 
+/** Also recognizes the dates of another realm, such as Jest's. */
+export function isDate(when: unknown): when is Date {
+  return Object.prototype.toString.call(when) === '[object Date]'
+}
+
+/** Returns a `Date` as text, rounded up to a whole second, and any other plan as it is. Throws `BAD_ARGUMENT`. */
+export function withoutDate<When>(when: When | Date): When | string {
+  if (!isDate(when)) return when
+  return new Date(Math.ceil(timeOf(when) / 1_000) * 1_000).toISOString()
+}
+
+/** Returns the time of a `Date`. Throws `BAD_ARGUMENT` if it is invalid. */
+export function timeOf(date: Date): number {
+  if (!Number.isNaN(date.getTime())) return date.getTime()
+  throw new CoordinationError('BAD_ARGUMENT', 'the plan is an Invalid Date: pass a valid one')
+}
+
 /** Throws `BAD_ARGUMENT` for a date that would be misread. Warns of other dates that are not ISO 8601, and of an empty zone. */
 export function checkTexts(when: unknown, timeZone: unknown): void {
   if (typeof when !== 'string') return

@@ -112,11 +112,24 @@ function cronTimes(expression: string, timezone: string, nowMs: number): Schedul
     if (dateMs !== undefined) return oneTime(dateMs)
     if (times.after(nowMs) !== undefined) return withSkippedEvenings(times, short, timezone)
   } catch (error) {
-    const message = `the plan ${show(expression)} in the time zone ${show(timezone)} is invalid: ${messageOf(error)}`
-    throw new CoordinationError('BAD_ARGUMENT', message, { cause: error })
+    // The parser wraps the error about a zone twice, and its message names none that would do.
+    const isKnown = isTimeZone(timezone)
+    const reason = isKnown
+      ? messageOf(error)
+      : "there is no such time zone; use a name of the IANA database, such as 'Europe/Berlin'"
+    const message = `the plan ${show(expression)} in the time zone ${show(timezone)} is invalid: ${reason}`
+    throw new CoordinationError('BAD_ARGUMENT', message, isKnown ? { cause: error } : {})
   }
   const message = `the plan ${show(expression)} has no time in the future: change its day or month`
   throw new CoordinationError('BAD_ARGUMENT', message)
+}
+
+function isTimeZone(timeZone: string): boolean {
+  try {
+    return Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone !== ''
+  } catch {
+    return false
+  }
 }
 
 function oneTime(dateMs: number): ScheduledTimes {

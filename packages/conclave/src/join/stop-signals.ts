@@ -1,0 +1,83 @@
+/**
+ * The option `closeOnSignals`: closes apps on SIGTERM and SIGINT, and then ends the process. One pair of listeners serves all
+ * apps of the process, and exists only while one of them is open.
+ */
+import { constants } from 'node:os'
+import process from 'node:process'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { inspect } from 'node:util'
+import { CoordinationError, messageOf } from '@conclave/core/internal'
+import { systemClock } from '@conclave/runtime'
+import { warn } from '../platform/warning.ts'
+
+const signals = ['SIGTERM', 'SIGINT'] as const
+
+/** A terminal sends Ctrl-C to all processes of a command, and npm passes it on as well. That is one signal. */
+const echoMs = 100
+/** What the calls of an app reject with because it closes. */
+const codesOfClose: readonly string[] = ['SESSION_CLOSED', 'ABORTED', 'PEER_CLOSED']
+
+const closers = new Set<() => Promise<void>>()
+let signalledMs: number | undefined
+let hasFailed = false
+
+/** Calls `close` at the first signal, unless the returned function is called before. */
+export function onStopSignal(close: () => Promise<void>): () => void {
+  // First, because a listener that was added with `once` is gone after its call.
+  if (closers.size === 0) for (const signal of signals) process.prependListener(signal, onSignal)
+  closers.add(close)
+  return () => {
+    if (!closers.delete(close) || closers.size > 0 || signalledMs !== undefined) return
+    for (const signal of signals) process.off(signal, onSignal)
+  }
+}
+
+function onSignal(signal: NodeJS.Signals): void {
+  if (signalledMs === undefined) {
+    signalledMs = systemClock.nowMs()
+    void closeAll(!hasOwnListener(signal))
+  } else if (systemClock.nowMs() - signalledMs > echoMs) {
+    exit(128 + constants.signals[signal])
+  }
+}
+
+async function closeAll(endsProcess: boolean): Promise<void> {
+  // The close rejects calls, such as one that the main module awaits. That must not end the process before its vote is gone.
+  const holdsErrors = process.listenerCount('uncaughtException') === 0
+  if (holdsErrors) process.on('uncaughtException', onUncaught)
+  for (const result of await Promise.allSettled(Array.from(closers, (close) => close()))) {
+    if (result.status === 'fulfilled') continue
+    warn('CONCLAVE_CLOSE_FAILED', messageOf(result.reason))
+    process.exitCode ??= 1
+  }
+  // Warnings are printed, and rejections noticed, after this turn.
+  await nextTurn()
+  process.off('uncaughtException', onUncaught)
+  if (hasFailed) exit(1)
+  if (endsProcess) exit(process.exitCode)
+}
+
+function exit(code: typeof process.exitCode): never {
+  // The application has asked for this with `closeOnSignals`.
+  // oxlint-disable-next-line no-restricted-properties
+  process.exit(code)
+}
+
+function onUncaught(error: unknown): void {
+  if (error instanceof CoordinationError && codesOfClose.includes(error.code)) return
+  hasFailed = true
+  warn('CONCLAVE_CLOSE_FAILED', `nothing has caught this error during the close: ${inspect(error)}`)
+}
+
+/** The package `signal-exit`, which many libraries load, does not count: it only acts if nobody else listens. */
+function hasOwnListener(signal: NodeJS.Signals): boolean {
+  const emitters: unknown[] = [
+    Reflect.get(globalThis, Symbol.for('signal-exit emitter')),
+    Reflect.get(process, '__signal_exit_emitter__'),
+  ]
+  const passiveCount = emitters.reduce<number>(
+    (sum, one) => sum + ((one as { readonly count?: number } | undefined)?.count ?? 0),
+    0,
+  )
+  return process.listenerCount(signal) > 1 + passiveCount
+}

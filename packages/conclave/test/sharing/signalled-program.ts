@@ -1,0 +1,29 @@
+/** A service with `closeOnSignals`, for owned-peer.test.ts. Its arguments are a directory, an ensemble and what it does. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { join } from 'conclave/recipes'
+
+const [dir = '', ensemble = '', kind] = process.argv.slice(2)
+const say = (line: string): boolean => process.stdout.write(`${line}\n`)
+// As an HTTP server would.
+const server = setInterval(() => undefined, 1_000)
+if (kind === 'own listener') {
+  process.once('SIGTERM', () => {
+    void app.close().then(async () => {
+      await sleep(200)
+      say('drained')
+      clearInterval(server)
+    })
+  })
+}
+const options = { dir, ensemble, secret: 'only for this test, and long enough' }
+const joining = join(options, '/shop', {
+  closeOnSignals: kind === 'brief' ? { timeoutMs: 600 } : true,
+})
+say('joining')
+const app = await joining
+await app.lock('a', async ({ signal }) => {
+  say('locked')
+  if (kind === 'deaf' || kind === 'brief') await sleep(600_000)
+  // The error of the abort reaches the main module.
+  await sleep(600_000, undefined, { signal }).catch(() => signal.throwIfAborted())
+})

@@ -1,0 +1,127 @@
+/**
+ * `npm run acceptance:stopping`: stops the README's program, with the built package, as platforms do. It takes about ten
+ * minutes, and needs the right to use `unshare`.
+ *
+ * - As process 1 of a PID namespace it gets SIGTERM or SIGINT at fifty moments: from its first line, over the wait for a quorum,
+ *   to a running job. It must end in time with 0, and the other replicas must continue.
+ * - With a function of 9 s and a stale address in discovery, it must end within 30 s. With nothing running, within 2 s.
+ */
+import assert from 'node:assert/strict'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { freePorts } from '../../support/processes/free-ports.ts'
+import { ServiceProcess } from '../../support/processes/service-process.ts'
+import { nowMs, sleep, until } from '../../support/processes/waiting.ts'
+import { readCode, root } from '../../support/source-files.ts'
+
+const deadlineMs = 28_000
+const asProcessOne = ['unshare', '--pid', '--fork', '--kill-child']
+const folder = mkdtempSync(join(tmpdir(), 'conclave-stopping-'))
+const readme = (readCode('README.md', 'ts')[0] ?? '').replace('*/5', '*')
+const slowFunction = `
+await app.lock(String(process.pid), async (held) => {
+  console.log('paying')
+  await new Promise((resolve) => held.signal.addEventListener('abort', () => setTimeout(resolve, 9_000)))
+  console.log('paid')
+})`
+
+function start(program: string, ensemble: string, prefix: readonly string[] = []): ServiceProcess {
+  const cwd = mkdtempSync(join(folder, 'replica-'))
+  writeFileSync(join(cwd, 'job.mjs'), `console.log('first line')\n${program}`)
+  const env = { ...process.env, ENSEMBLE: ensemble, SECRET: 'only for this test, and long enough' }
+  const command = [...prefix, process.execPath, 'job.mjs']
+  return new ServiceProcess({ command, channel: 'text', cwd, env })
+}
+
+async function newEnsemble(count: number): Promise<string> {
+  return `${(await freePorts(count)).map((port) => `127.0.0.1:${port}`).join()}?volumes=false`
+}
+
+/** Sends the signal, and returns the time until the process has ended with 0. */
+async function stop(
+  service: ServiceProcess,
+  signal: NodeJS.Signals,
+  pid = service.pid,
+): Promise<number> {
+  const beganMs = nowMs()
+  process.kill(pid, signal)
+  const late = setTimeout(() => void service.kill(), 2 * deadlineMs)
+  assert.equal(await service.ended, 0, service.text)
+  clearTimeout(late)
+  return Math.round(nowMs() - beganMs)
+}
+
+/** Waits until one of the replicas has run the job again. */
+async function untilReport(replicas: readonly ServiceProcess[]): Promise<void> {
+  const count = (): number => replicas.flatMap(({ text }) => text.split('the report')).length
+  const before = count()
+  await until('the job runs', () => count() > before)
+}
+
+/** Stops a new replica that is process 1, `afterMs` after its first line. */
+async function stopAt(ensemble: string, afterMs: number, signal: NodeJS.Signals): Promise<number> {
+  const service = start(readme, ensemble, asProcessOne)
+  while (!service.text.includes('first line') && service.isUp) await sleep(1)
+  await sleep(afterMs)
+  const children = `/proc/${service.pid}/task/${service.pid}/children`
+  const tookMs = await stop(service, signal, Number(readFileSync(children, 'utf8')))
+  assert.ok(tookMs < deadlineMs, `${signal} after ${afterMs} ms took ${tookMs} ms`)
+  return tookMs
+}
+
+async function stopAtManyMoments(): Promise<void> {
+  const signalOf = (at: number): NodeJS.Signals => (at % 2 === 0 ? 'SIGTERM' : 'SIGINT')
+  const times: number[] = []
+  for (let at = 0; at < 10; at += 1)
+    times.push(await stopAt(await newEnsemble(3), 60 * at ** 2, signalOf(at)))
+  console.log(`without a quorum, 10 stops took at most ${Math.max(...times.splice(0))} ms`)
+  const ensemble = await newEnsemble(3)
+  const [third, ...staying] = [1, 2, 3].map(() => start(readme, ensemble))
+  await untilReport(staying)
+  await untilReport([third!])
+  const idleMs = await stop(third!, 'SIGTERM')
+  console.log(`with nothing running and others staying, the stop took ${idleMs} ms`)
+  assert.ok(idleMs < 2_000)
+  for (let at = 0; at < 40; at += 1) {
+    times.push(await stopAt(ensemble, 3 * at ** 2, signalOf(at)))
+    await untilReport(staying)
+  }
+  console.log(
+    `beside two replicas, 40 stops took at most ${Math.max(...times)} ms; the job continued after each`,
+  )
+  console.log(
+    `those two have printed: ${staying.flatMap(({ text }) => text.match(/\[CONCLAVE_\w+\]/g) ?? []).join(' ')}`,
+  )
+  await Promise.all(staying.map((one) => one.kill()))
+}
+
+async function stopWithSlowFunction(): Promise<void> {
+  const ports = await freePorts(4)
+  const addresses = ports.map((port) => `127.0.0.1:${port}`)
+  // After the start, discovery also lists an address at which nothing listens.
+  const replicas = ports.slice(1).map((port) => {
+    const peer = `ensemble: { discover: () => listed, volumes: false }, listen: { host: '127.0.0.1', port: ${port} }`
+    const program = [
+      `let listed = ${JSON.stringify(addresses.slice(1))}`,
+      readme.replace('ensemble: ENSEMBLE', peer),
+      `listed = ${JSON.stringify(addresses)}`,
+      slowFunction,
+    ]
+    return start(program.join('\n'), '')
+  })
+  await until('all pay', () => replicas.every(({ text }) => text.includes('paying')))
+  await sleep(6_000)
+  const times = await Promise.all(replicas.map((one) => stop(one, 'SIGTERM')))
+  console.log(`with a function of 9 s and a stale address, three stops took ${times.join(', ')} ms`)
+  assert.ok(Math.max(...times) < 30_000 && replicas.every(({ text }) => text.includes('paid')))
+}
+
+mkdirSync(join(folder, 'node_modules'))
+symlinkSync(root, join(folder, 'node_modules/conclave'))
+try {
+  await stopWithSlowFunction()
+  await stopAtManyMoments()
+} finally {
+  rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
+}
