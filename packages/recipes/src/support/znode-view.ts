@@ -78,10 +78,18 @@ export class ZnodeView implements Copy {
     throw new CoordinationError('SESSION_CLOSED', message, { path: this.#path })
   }
 
-  /** The same as `follow`, for a copy that the application reads: new owners in the session wait until it is current. */
-  async followAsCopy(signal: AbortSignal, onChange: (path?: string) => void): Promise<void> {
+  /**
+   * Runs `prepare` and then `follow`, for a copy that the application reads. From the start, new owners in the session wait
+   * until it is current.
+   */
+  async followAsCopy(
+    signal: AbortSignal,
+    onChange: (path?: string) => void,
+    prepare?: () => Promise<void>,
+  ): Promise<void> {
     const forget = keepCurrent(this.#session, this)
     try {
+      if (prepare !== undefined) await prepare()
       await this.follow(signal, onChange)
     } finally {
       forget()

@@ -5,8 +5,8 @@ import type { RecentBatches } from './recent-batches.ts'
 import { batchCountOf, isSealed, readRoot } from './topic-znodes.ts'
 
 /**
- * Why messages may be missing. `expired`: retention has deleted them. `unknown-offset`: the offset is of another topic, or
- * of one that was deleted and made again. `unreadable`: a message cannot be decoded.
+ * Why messages may be missing. `expired`: retention has deleted them. `unknown-offset`: the offset is of another topic,
+ * of one that was deleted and made again, or of messages that the ensemble has lost. `unreadable`: a message cannot be decoded.
  */
 export type GapReason = 'expired' | 'unknown-offset' | 'unreadable'
 

@@ -1,4 +1,4 @@
-/** The batches that a process has got last, for all its subscribers. A batch never changes, so a copy is never stale. */
+/** The batches that a process has got last, for all its subscribers. A batch never changes, unless the ensemble loses it. */
 import { maxRecentBytes, znodeBytes } from './limits.ts'
 
 export class RecentBatches {
@@ -8,6 +8,15 @@ export class RecentBatches {
 
   get(path: string): Uint8Array | undefined {
     return this.#batches.get(path)
+  }
+
+  /** Drops the batches of a topic, because others may have taken their places. */
+  forget(topic: string): void {
+    for (const [path, { length }] of this.#batches) {
+      if (!path.startsWith(`${topic}/`)) continue
+      this.#batches.delete(path)
+      this.#bytes -= length + znodeBytes
+    }
   }
 
   add(path: string, data: Uint8Array): void {

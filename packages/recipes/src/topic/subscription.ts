@@ -77,6 +77,8 @@ export class Subscriber<T> implements Subscription<T> {
   #batch: { reader: BatchReader; offsetAfter: ReturnType<typeof offsetsIn> } | undefined
   #gap: TopicEvent<T> | undefined
   #aheadCount = 1
+  /** The `lossCount` of the tail at which `#at` is valid. */
+  #lossCount: number
   #filling: Promise<void> | undefined
   #hasChanged = false
   #wake: (() => void) | undefined
@@ -85,6 +87,7 @@ export class Subscriber<T> implements Subscription<T> {
   constructor(tail: Tail, from: Cursor, over: FollowingSignal, shared: SubscriberDependencies) {
     this.#tail = tail
     this.#at = from
+    this.#lossCount = tail.lossCount
     this.#skipCount = from.index
     this.offset = offsetsIn(from)(from.index, false)
     this.#over = over
@@ -157,7 +160,11 @@ export class Subscriber<T> implements Subscription<T> {
   }
 
   async #nextStep(): Promise<Step> {
-    const { path, session, end } = this.#tail
+    const { path, session, end, lossCount } = this.#tail
+    if (lossCount !== this.#lossCount && end !== undefined) {
+      this.#lossCount = lossCount
+      return { type: 'move', to: end, gap: 'unknown-offset' }
+    }
     const at = this.#at
     const data = this.#shared.recent.get(batchPath(path, at))
     if (data !== undefined) return { type: 'batch', data }

@@ -10,9 +10,16 @@ import { isEnding } from '../support/error-codes.ts'
 import { repeatWrite } from '../support/repeated-write.ts'
 import type { Sessions } from '../support/sessions.ts'
 import { unusedMs } from './limits.ts'
-import { isBefore, positionOf, withBatch, type Position } from './position.ts'
+import {
+  batchPath,
+  isBefore,
+  positionOf,
+  segmentPath,
+  withBatch,
+  type Position,
+} from './position.ts'
 import type { RecentBatches } from './recent-batches.ts'
-import { openTopic, type Opening } from './topic-znodes.ts'
+import { batchCountOf, openTopic, type Header, type Opening } from './topic-znodes.ts'
 
 /** What the tails of a process share. */
 export interface TailDependencies {
@@ -30,6 +37,10 @@ export class Tail {
   session: Session | undefined
   /** The place of the next batch. The watch will report that one. */
   end: Position | undefined
+  /** How often the ensemble has lost the end of the topic, by a recovery or a restore. Earlier places then mean nothing. */
+  lossCount = 0
+  /** The zxid that has created the znode before `end`; `undefined` if retention had deleted that. */
+  #endCzxid: number | undefined
   readonly #shared: TailDependencies
   readonly #retention: Opening['retention']
   readonly #work: { stop(): Promise<void> }
@@ -55,6 +66,8 @@ export class Tail {
   }
 
   stop(): Promise<void> {
+    // Without a tail, nobody notices a loss.
+    this.#shared.recent.forget(this.path)
     return this.#work.stop()
   }
 
@@ -78,7 +91,7 @@ export class Tail {
     if (at.incarnation !== end.incarnation) return false
     if (at.isBatch) this.#shared.recent.add(change.path, change.data)
     const next = withBatch(at, at.isBatch ? at.batch + 1 : 0)
-    if (isBefore(end, next)) this.#moveTo(next)
+    if (isBefore(end, next)) this.#moveTo(next, change.stat.czxid)
     return true
   }
 
@@ -87,9 +100,40 @@ export class Tail {
     // The peer of a new session can be behind that of the last one.
     await repeatWrite(dependencies, () => session.sync({ signal }))
     const opening = openTopic(dependencies, this.path, { initial: this.#retention })
-    const { end } = await orAborted(opening, signal)
+    const { header, end } = await orAborted(opening, signal)
+    const [isLost, czxid] = await Promise.all([
+      this.#isEndLost(session, header, signal),
+      this.#czxidBefore(end, session, signal),
+    ])
+    if (isLost) {
+      this.lossCount += 1
+      this.#shared.recent.forget(this.path)
+    }
     this.session = session
-    this.#moveTo(end)
+    this.#moveTo(end, czxid)
+  }
+
+  /** Returns true if the znode before the known end is gone or is another one, although retention has not reached it. */
+  async #isEndLost(session: Session, header: Header, signal: AbortSignal): Promise<boolean> {
+    const { end } = this
+    if (end?.incarnation !== header.incarnation || this.#endCzxid === undefined) return false
+    if (end.segment < header.first) return false
+    const czxid = await this.#czxidBefore(end, session, signal)
+    if (czxid !== undefined) return czxid !== this.#endCzxid
+    // Retention deletes the batches of a sealed segment before the segment.
+    const segment = await session.exists(segmentPath(this.path, end), { signal })
+    return segment === undefined || batchCountOf(segment) < end.batch
+  }
+
+  async #czxidBefore(
+    at: Position,
+    session: Session,
+    signal: AbortSignal,
+  ): Promise<number | undefined> {
+    const { path } = this
+    const before =
+      at.batch === 0 ? segmentPath(path, at) : batchPath(path, withBatch(at, at.batch - 1))
+    return (await session.exists(before, { signal }))?.czxid
   }
 
   /** Keeps the topic from being deleted as unused. */
@@ -101,8 +145,9 @@ export class Tail {
     }
   }
 
-  #moveTo(end: Position): void {
+  #moveTo(end: Position, czxid: number | undefined): void {
     this.end = end
+    this.#endCzxid = czxid
     for (const listener of this.listeners) listener()
   }
 }

@@ -6,8 +6,11 @@ import type { ReadResult } from '@conclave/core'
 import type { Sessions } from '../support/sessions.ts'
 import { ZnodeView } from '../support/znode-view.ts'
 
-/** Receives each state of the znode; `undefined` if it does not exist. */
-export type Listener = (znode: ReadResult | undefined) => void
+/**
+ * Receives each state of the znode; `undefined` if it does not exist. `synced` says that a new session has caught up: the next
+ * state is the present one, even if it is older than the last, because the ensemble may have lost writes.
+ */
+export type Listener = (znode: ReadResult | undefined | 'synced') => void
 
 /** Ends with `stop()`. */
 export interface Following {
@@ -44,11 +47,16 @@ class Follower {
 
   constructor(sessions: Sessions, path: string, onStopped: () => void) {
     this.#onStopped = onStopped
+    let isFirst = true
     this.#work = sessions.eachSession(`value ${path}`, (session, signal) => {
       const view = new ZnodeView(session, path, 'node')
-      return view.followAsCopy(signal, () => {
-        for (const listener of this.#alive()) listener(view.znodes.get(path))
-      })
+      const tell: Listener = (state) => {
+        for (const listener of this.#alive()) listener(state)
+      }
+      const sync = (): Promise<void> => session.sync({ signal }).then(() => tell('synced'))
+      const prepare = isFirst ? undefined : sync
+      isFirst = false
+      return view.followAsCopy(signal, () => tell(view.znodes.get(path)), prepare)
     })
   }
 

@@ -74,6 +74,8 @@ export class Value<T> implements AsyncDisposable {
   #current: T
   /** The zxid that set the text of `#current`. */
   #currentAt = 0
+  /** True from the sync of a new session until its first reading. */
+  #mayGoBack = false
   /** The number of times that `#current` was replaced. */
   #changeCount = 0
   #following: Following | undefined
@@ -224,12 +226,13 @@ export class Value<T> implements AsyncDisposable {
       reader === undefined
         ? followValue(this.#owner, this.#sessions, this.#path, this.#takeZnode)
         : this.#sessions.eachSession(this.#name, (session, signal) =>
-            reader.follow(this.#znodeIn(session, signal)),
+            reader.follow(this.#znodeIn(session, signal), () => this.#takeZnode('synced')),
           )
   }
 
   /** A field, because the follower keeps it only for as long as this object does. */
-  readonly #takeZnode = (znode: ReadResult | undefined): void => {
+  readonly #takeZnode = (znode: ReadResult | undefined | 'synced'): void => {
+    if (znode === 'synced') return void (this.#mayGoBack = true)
     const stored = new TextDecoder().decode(znode?.data)
     this.#take(znode && { stat: znode.stat, stored, content: plainContentOf(stored) })
   }
@@ -237,6 +240,8 @@ export class Value<T> implements AsyncDisposable {
   /** Takes over what a session has read, unless this process knows something newer. */
   #take(reading: Reading | undefined): void {
     let value = this.#initial
+    if (this.#mayGoBack && reading?.stat.mzxid !== this.#currentAt) this.#currentAt = 0
+    this.#mayGoBack = false
     if (reading !== undefined) {
       if (reading.stat.mzxid <= this.#currentAt) return
       this.#currentAt = reading.stat.mzxid

@@ -40,6 +40,8 @@ export class LargeReader {
   readonly #onReading: (reading: Reading | undefined) => void
   readonly #onBehind: (error: CoordinationError) => void
   #overtakenCount = 0
+  /** True from the sync of a new session until its first reading: the ensemble may have lost writes. */
+  #mayGoBack = false
   #last: Pick<Reading, 'stat' | 'stored'> | undefined
   /** Readings take turns, so that no text is downloaded twice. */
   #turn: Promise<unknown> = Promise.resolve()
@@ -72,9 +74,11 @@ export class LargeReader {
   }
 
   /** Reads after each change, until the signal aborts. Rejects if the session ends or a read fails. */
-  async follow(value: ValueZnode): Promise<void> {
+  async follow(value: ValueZnode, onSynced: () => void): Promise<void> {
     // A new session can be on a server that lags, and does not have the znode yet.
     await value.session.sync({ signal: value.signal })
+    this.#mayGoBack = true
+    onSynced()
     const view = new ZnodeView(value.session, value.path, 'children')
     const wakeup = new Wakeup(value.clock)
     const ending = follow(value.signal)
@@ -138,6 +142,8 @@ export class LargeReader {
   }
 
   #isKnown(stat: Stat, stored: string): boolean {
+    if (this.#mayGoBack && stat.mzxid < (this.#last?.stat.mzxid ?? 0)) this.#last = undefined
+    this.#mayGoBack = false
     const last = this.#last
     if (last === undefined) return false
     if (stat.mzxid <= last.stat.mzxid) return true
