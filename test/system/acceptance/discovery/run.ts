@@ -69,7 +69,7 @@ const isChosen = (name: string): boolean =>
 const chosenOf = (programs: object): string[] => Object.keys(programs).filter(isChosen)
 if (runner.isShort) await runner.run(chosenOf({ ...withoutVolumes, ...waiting, ...busy }), 2)
 else {
-  await runner.run(chosenOf(withoutVolumes), 3, 5)
+  await runner.run(chosenOf(withoutVolumes), 2, 5)
   await runner.run(chosenOf(waiting), 2)
   await runner.run(chosenOf(busy))
 }
