@@ -1,4 +1,4 @@
-/** The command line and the output of acceptance programs: `[--short] [--repeat N] [names]`. */
+/** The command line and the output of acceptance programs: `[--short] [--repeat N] [--lanes N] [names]`. */
 import { parseArgs } from 'node:util'
 
 /** Ends if everything holds, and throws otherwise. */
@@ -8,8 +8,9 @@ export class Runner<Extent> {
   readonly isShort: boolean
   /** The programs that the command line names; empty if it names none. */
   readonly named: readonly string[]
-  /** How often each program runs, if the command line says it. */
+  /** How often each program runs, and how many run at a time, if the command line says it. */
   readonly #repeatCount: number | undefined
+  readonly #laneCount: number | undefined
   readonly #all: Readonly<Record<string, ProgramOf<Extent>>>
   readonly #extent: Extent
   #passedCount = 0
@@ -19,24 +20,27 @@ export class Runner<Extent> {
   constructor(all: Readonly<Record<string, ProgramOf<Extent>>>, full: Extent, short: Extent) {
     const { values, positionals } = parseArgs({
       allowPositionals: true,
-      options: { short: { type: 'boolean', default: false }, repeat: { type: 'string' } },
+      options: {
+        short: { type: 'boolean', default: false },
+        repeat: { type: 'string' },
+        lanes: { type: 'string' },
+      },
     })
     const unknown = positionals.find((name) => !Object.hasOwn(all, name))
     if (unknown !== undefined) {
       throw new Error(`no program ${unknown}; there are ${Object.keys(all).join(', ')}`)
     }
-    if (values.repeat !== undefined && !/^[1-9]\d*$/.test(values.repeat)) {
-      throw new Error(`--repeat is ${values.repeat}: expected a number from 1`)
-    }
-    this.#repeatCount = values.repeat === undefined ? undefined : Number(values.repeat)
+    this.#repeatCount = countFlag('repeat', values.repeat)
+    this.#laneCount = countFlag('lanes', values.lanes)
     this.isShort = values.short
     this.named = positionals
     this.#all = all
     this.#extent = values.short ? short : full
   }
 
-  /** Runs the programs in this order, `laneCount` at a time. With several lanes, each prints its lines when it ends. */
-  async run(names: readonly string[], laneCount = 1, repeatCount = 1): Promise<void> {
+  /** Runs the programs in this order, several at a time. With several lanes, each prints its lines when it ends. */
+  async run(names: readonly string[], usualLaneCount = 1, repeatCount = 1): Promise<void> {
+    const laneCount = this.#laneCount ?? usualLaneCount
     const waiting = Array.from({ length: this.#repeatCount ?? repeatCount }, () => names).flat()
     const lane = async (): Promise<void> => {
       for (let name = waiting.shift(); name !== undefined; name = waiting.shift()) {
@@ -66,4 +70,10 @@ export class Runner<Extent> {
       print(`  FAILED: ${error instanceof Error ? (error.stack ?? '') : String(error)}`)
     }
   }
+}
+
+function countFlag(name: string, text: string | undefined): number | undefined {
+  if (text === undefined) return undefined
+  if (/^[1-9]\d*$/.test(text)) return Number(text)
+  throw new Error(`--${name} is ${text}: expected a number from 1`)
 }

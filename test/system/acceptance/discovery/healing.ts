@@ -35,12 +35,11 @@ function healing({ count = 3, outcome, inflict }: Loss): Program {
       const { ensembleId } = await statusOf(old[0]!)
 
       const { fresh, closed } = await inflict(replicas)
-      const writing = work.written(fresh)
+      const writing = work.written(closed === undefined ? replicas.up : fresh)
       const [tookMs, waits] = await Promise.all([writing, waitsUntil(writing, replicas.up[0]!)])
       await closed
 
       say(`writes are back ${inSeconds(tookMs)} after the last replacement has answered`)
-      assert(!checksTime || tookMs <= maxHealingMs, `more than ${maxHealingMs} ms:\n${waits}`)
       assert.equal(await fresh[0]!.ask('isMarked'), outcome !== 'lost', 'the data is kept')
       const isSame = (await statusOf(fresh[0]!)).ensembleId === ensembleId
       assert.equal(isSame, outcome === 'handed-over', 'the ensemble is the same')
@@ -48,6 +47,7 @@ function healing({ count = 3, outcome, inflict }: Loss): Program {
       await replicas.add(3 - replicas.up.length)
       await work.everythingWorks(replicas.up)
       assert.deepEqual(work.refused, [], 'the fence has refused the tokens of these replicas')
+      assert(!checksTime || tookMs <= maxHealingMs, `more than ${maxHealingMs} ms:\n${waits}`)
     })
     say(summary)
   }
