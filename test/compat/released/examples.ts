@@ -54,7 +54,8 @@ export async function checkExamples(project: Project, release: Release): Promise
     await run('node', ['--import', 'tsx', '--test', file], { cwd: folder })
   }
   if (release === '00a49da') await checkNumberedJob(project, read('examples/report-job.ts'))
-  if (release === '3cd0727') await checkReportJob(project, ['node'], read('examples/report-job.ts'))
+  else if (release !== '58022bf')
+    await checkReportJob(project, ['node'], read('examples/report-job.ts'))
   if (existsSync(join(folder, 'examples/adapters'))) await checkHosts(project, '', read)
   // tests.ts runs those of later releases.
   if (!existsSync(join(folder, 'test/examples'))) return 'they compile and run'
