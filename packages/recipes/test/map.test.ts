@@ -251,3 +251,27 @@ test('close() lets earlier writes end, and gives up on them without a quorum', a
     lonely.close(),
   ])
 })
+
+test('calls fail fast during a known outage, and wait again after it', async () => {
+  await using group = await ensemble()
+  const app = await join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
+  const [map, limiter] = [app.map('a'), app.limiter('a', { limit: 100, perMs: 1_000 })]
+  const failsAfterMs = async (call: Promise<unknown>): Promise<number> => {
+    const beganMs = group.clock.now()
+    await expect(call).rejects.toMatchObject({ code: 'TIMEOUT', waitedFor: 'quorum' })
+    return Math.round(group.clock.now() - beganMs)
+  }
+  for (let outage = 0; outage < 2; outage += 1) {
+    await map.get('key', { timeoutMs: 30_000 })
+    group.partition([1])
+    await group.advance(12_000)
+
+    expect(await failsAfterMs(map.get('key'))).toBeGreaterThanOrEqual(4_000)
+    expect(await failsAfterMs(map.set('key', 1))).toBe(50)
+    expect(await failsAfterMs(limiter.take('key'))).toBe(50)
+    expect(await failsAfterMs(limiter.wait('key'))).toBeGreaterThanOrEqual(4_000)
+    expect(await failsAfterMs(map.get('key', { timeoutMs: 700 }))).toBe(700)
+    group.heal()
+    await app.ready()
+  }
+})

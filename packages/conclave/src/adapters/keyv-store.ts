@@ -17,6 +17,7 @@ export class KeyvConclave {
   readonly #app: App
   readonly #name: string
   readonly #options: MapOptions | undefined
+  readonly #listeners = new Set<(error: unknown) => void>()
   #current: { readonly namespace: string | undefined; readonly map: SharedMap }
 
   /** The maps are named `name`, or `name/namespace`. `options` are those of `app.map`. */
@@ -33,7 +34,18 @@ export class KeyvConclave {
 
   /** Returns what Keyv has stored, unless it has expired. */
   async get(key: string): Promise<unknown> {
-    return this.#map.get(key)
+    try {
+      return await this.#map.get(key)
+    } catch (error) {
+      for (const listener of this.#listeners) listener(error)
+      throw error
+    }
+  }
+
+  /** Tells a listener of the errors of `get`, which Keyv 5 would drop. Keyv passes them on as its own `error` event. */
+  on(event: string, listener: (error: unknown) => void): this {
+    if (event === 'error') this.#listeners.add(listener)
+    return this
   }
 
   /** Returns one value for each key. */

@@ -133,7 +133,11 @@ export class Limiter {
     timeoutMs: number | undefined,
   ): Promise<Take> {
     // The signal has the caller's limit.
-    const call = { signal, timeoutMs: timeoutMs === undefined ? undefined : Infinity }
+    const call = {
+      signal,
+      timeoutMs: timeoutMs === undefined ? undefined : Infinity,
+      isPatient: true,
+    }
     for (;;) {
       const taken = await this.#take(key, cost, call).catch((error: unknown) => {
         if (!signal.aborted) throw error

@@ -12,6 +12,8 @@ import { noQuorum } from './wait-timeout.ts'
 /** The limit of a call without `timeoutMs`, as for `tryLock`. */
 const patienceMs = 4_000
 const tickMs = 250
+/** The limit of such a call during a known outage. It is not 0, so that a loop that retries lets the event loop turn. */
+const failFastMs = 50
 
 type WaitingCall = Pick<PendingCall<unknown>, 'sinceTick' | 'giveUp'>
 
@@ -89,6 +91,18 @@ export class PendingCall<T> {
   }
 }
 
+/** The options of a call. With `isPatient`, it gets the whole limit also during a known outage. */
+export interface PatientCall extends Call {
+  readonly isPatient?: boolean
+}
+
+export interface PatienceOptions {
+  /** The limit of a call without `timeoutMs`. */
+  readonly limitMs?: number
+  /** With this, calls fail fast after one has timed out, for as long as the session is not certain to live. */
+  readonly isCertain?: () => boolean
+}
+
 export class Patience {
   readonly #clock: Clock
   readonly #closing: Abortable
@@ -97,10 +111,18 @@ export class Patience {
   /** Counts timers, not time: a blocked event loop is not the fault of the ensemble. */
   #tick = 0
   #answeredTick = 0
+  readonly #isCertain: (() => boolean) | undefined
+  /** True from a timeout until the session is seen to be certain. */
+  #hasTimedOut = false
   #timer: FollowingSignal | undefined
 
   /** After `closing` has aborted, no timer outlasts the last call. */
-  constructor(clock: Clock, closing: Abortable, limitMs = patienceMs) {
+  constructor(
+    clock: Clock,
+    closing: Abortable,
+    { limitMs = patienceMs, isCertain }: PatienceOptions,
+  ) {
+    this.#isCertain = isCertain
     this.#limitMs = limitMs
     this.#clock = clock
     this.#closing = closing
@@ -108,7 +130,7 @@ export class Patience {
   }
 
   /** Begins a call, whose options are checked. If its signal has aborted, it is settled already. */
-  begin<T>(what: string, options: Call | undefined): PendingCall<T> {
+  begin<T>(what: string, options: PatientCall | undefined): PendingCall<T> {
     const { signal, timeoutMs } = options ?? noOptions
     const sinceTick = timeoutMs === undefined ? this.#tick : Infinity
     const call = new PendingCall<T>(what, sinceTick, this.#onSettled)
@@ -116,6 +138,11 @@ export class Patience {
     if (this.#timer === undefined) this.#startTimer()
     if (timeoutMs !== undefined && timeoutMs !== Infinity) {
       after(this.#clock, timeoutMs, call.over, () => call.giveUp(timeoutMs, this.#clock))
+    }
+    if (this.#isKnownOutage() && timeoutMs === undefined && options?.isPatient !== true) {
+      after(this.#clock, failFastMs, call.over, () => {
+        if (this.#isKnownOutage()) call.giveUp(failFastMs, this.#clock)
+      })
     }
     if (signal?.aborted === true) call.cancel(signal.reason)
     else if (signal) call.over.onRelease(listen(signal, () => call.cancel(signal.reason)))
@@ -125,11 +152,16 @@ export class Patience {
   /** Notes that a quorum has answered. */
   onAnswer(): void {
     this.#answeredTick = this.#tick
+    this.#hasTimedOut = false
   }
 
   readonly #onSettled = (call: WaitingCall): void => {
     this.#calls.delete(call)
     this.#maybeStop()
+  }
+
+  #isKnownOutage(): boolean {
+    return (this.#hasTimedOut &&= this.#isCertain?.() === false)
   }
 
   #maybeStop(): void {
@@ -144,7 +176,9 @@ export class Patience {
       this.#tick += 1
       const lastTick = this.#tick - 1 - this.#limitMs / tickMs
       for (const call of this.#answeredTick <= lastTick ? this.#calls : []) {
-        if (call.sinceTick <= lastTick) call.giveUp(this.#limitMs, this.#clock)
+        if (call.sinceTick > lastTick) continue
+        this.#hasTimedOut = true
+        call.giveUp(this.#limitMs, this.#clock)
       }
       this.#timer = undefined
       if (this.#calls.size > 0) this.#startTimer()

@@ -39,7 +39,9 @@ export class Host {
     this.sessions = sessions
     this.clock = sessions.clock
     this.entropy = sessions.entropy
-    this.patience = new Patience(sessions.clock, sessions.closing)
+    this.patience = new Patience(sessions.clock, sessions.closing, {
+      isCertain: () => sessions.present?.state === 'connected',
+    })
     listen(sessions.closing, () => {
       if (this.#writerCount === 0) return
       const { reason } = sessions.closing

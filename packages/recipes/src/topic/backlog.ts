@@ -19,7 +19,7 @@ export class Backlog {
   constructor(shared: Omit<PublisherDependencies, 'onLeft' | 'patience'>, closing: Abortable) {
     this.#shared = {
       ...shared,
-      patience: new Patience(shared.clock, closing, defaultTimeoutMs),
+      patience: new Patience(shared.clock, closing, { limitMs: defaultTimeoutMs }),
       onLeft: ({ bytes }) => (this.#bytes -= bytes.length + callBytes),
     }
   }
