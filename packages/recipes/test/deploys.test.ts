@@ -34,6 +34,11 @@ describe('a run that returns during close()', () => {
       (app, _, work) => work().then(() => app.lock('a', ignore).catch(ignore)),
     ],
     ['has a call aborted', 'interrupted', (app) => app.barrier('a', 2).catch(ignore)],
+    [
+      'has a task ended',
+      'interrupted',
+      (app) => new Promise((resolve) => void app.lead('a', (own) => serve(own).then(resolve))),
+    ],
     ['has a subscription ended', 'interrupted', (app) => app.topic('a').subscribe().then(loop)],
   ])('and %s is %s', async (_, state, body) => {
     await using group = await ensemble({ peers: 1 })

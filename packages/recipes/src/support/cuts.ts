@@ -1,6 +1,6 @@
 /**
  * What the close of an app has cut short. A function that never reads its signal can still learn of the close from a call
- * that rejects, or from a subscription that ends. If nothing of that kind has happened, a function that returns has done all its work.
+ * that rejects, or from something that it has started and that ends. If nothing of that kind has happened, a function that returns has done all its work.
  *
  * It does not know which function has made a call, so each call counts for all of them.
  */
@@ -11,7 +11,7 @@ export class Cuts {
   /** The signals of locks and `once` that the close has aborted. */
   readonly #signals: FollowingSignal[] = []
   #hasCutCall = false
-  #subscriptionCount = 0
+  #lastingCount = 0
 
   constructor(closing: Abortable) {
     this.#closing = closing
@@ -27,18 +27,18 @@ export class Cuts {
     if (this.#closing.aborted) this.#signals.push(signal)
   }
 
-  /** Notes a new subscription of a topic, which a close ends without an error. */
-  onSubscribed(): void {
-    this.#subscriptionCount += 1
+  /** Notes the start of something that a close ends without an error: a subscription, or a task such as that of `lead`. */
+  onLasting(): void {
+    this.#lastingCount += 1
   }
 
   /** Call it when a function begins. The result tells later whether the close may have reached that function. */
   watch(): () => boolean {
-    const subscriptionCount = this.#subscriptionCount
+    const lastingCount = this.#lastingCount
     return () =>
       this.#closing.aborted &&
       (this.#hasCutCall ||
-        this.#subscriptionCount > subscriptionCount ||
+        this.#lastingCount > lastingCount ||
         this.#signals.some(({ isExposed }) => isExposed))
   }
 }

@@ -80,7 +80,7 @@ export class Topics {
     if (!this.#hasBegun) this.#begin()
     const { header, end } = await this.#open(path, retention, call)
     this.#sweeper.onOpened(header.maxAgeMs)
-    this.#shared.sessions.cuts?.onSubscribed()
+    this.#shared.sessions.cuts?.onLasting()
     const from = since === 'oldest' ? startOf(header, header.first) : (since ?? end)
     const over =
       call.signal === undefined ? follow(this.#closing) : follow(this.#closing, call.signal)
