@@ -8,6 +8,8 @@ import { Service, type Pod } from './service.ts'
 /** The 30 s of agreement, after a probe has timed out and files were taken back, and before an election. */
 export const healedWithinMs = 45_000
 
+/** Each partition adds pods, and the leaders of a run have only this many numbers to give out. */
+const maxPods = 20
 const dayMs = 86_400_000
 const clockErrorsMs = [-20_000 * dayMs, -200 * dayMs, 3_000 * dayMs, 30_000 * dayMs]
 
@@ -75,7 +77,7 @@ class Run {
     const [world, service] = [this.#world, this.#service]
     this.#isCalm = true
     if (world.pick([true, false])) await this.#bringBack()
-    for (const pod of service.stopped) service.lose(pod)
+    for (const pod of [...service.stopped, ...service.running.slice(maxPods)]) service.lose(pod)
     await this.#replace()
     await world.until('DNS is right', () =>
       service.listed.every(({ replica }) => replica.isRunning),
