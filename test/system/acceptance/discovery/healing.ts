@@ -35,7 +35,7 @@ function healing({ count = 3, outcome, inflict }: Loss): Program {
       const { ensembleId } = await statusOf(old[0]!)
 
       const { fresh, closed } = await inflict(replicas)
-      const writing = work.written(closed === undefined ? replicas.up : fresh)
+      const writing = work.written(fresh)
       const [tookMs, waits] = await Promise.all([writing, waitsUntil(writing, replicas.up[0]!)])
       await closed
 
