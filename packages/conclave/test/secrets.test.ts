@@ -69,7 +69,8 @@ test.each<[string, () => Promise<unknown>]>([
     opening({ zookeeper: { port: 0, sasl: { users: { pin } } } }),
   ],
   ['a super user with its password', opening({ zookeeper: { port: 0, superUsers: [proof] } })],
-  ['options in the place of a peer', () => join({ ...options, secret } as never, '/shop')],
+  ['an object in the place of a peer', () => join({ secret } as never, '/shop')],
+  ['the options of a peer for join', () => join({ ...options, secert: secret } as never, '/shop')],
 ])('the error of %s does not show it', async (_, call) => {
   const error = await call().catch((thrown: unknown) => thrown)
 

@@ -6,7 +6,7 @@ import { constants } from 'node:os'
 import process from 'node:process'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { inspect } from 'node:util'
-import { CoordinationError, messageOf } from '@conclave/core/internal'
+import { CoordinationError, isError, messageOf } from '@conclave/core/internal'
 import { systemClock } from '@conclave/runtime'
 import { warn } from '../platform/warning.ts'
 
@@ -37,6 +37,7 @@ function onSignal(signal: NodeJS.Signals): void {
     signalledMs = systemClock.nowMs()
     void closeAll(!hasOwnListener(signal))
   } else if (systemClock.nowMs() - signalledMs > echoMs) {
+    process.off('exit', onEarlyExit)
     exit(128 + constants.signals[signal])
   }
 }
@@ -45,6 +46,7 @@ async function closeAll(endsProcess: boolean): Promise<void> {
   // The close rejects calls, such as one that the main module awaits. That must not end the process before its vote is gone.
   const holdsErrors = process.listenerCount('uncaughtException') === 0
   if (holdsErrors) process.on('uncaughtException', onUncaught)
+  if (!endsProcess) process.once('exit', onEarlyExit)
   for (const result of await Promise.allSettled(Array.from(closers, (close) => close()))) {
     if (result.status === 'fulfilled') continue
     warn('CONCLAVE_CLOSE_FAILED', messageOf(result.reason))
@@ -63,8 +65,22 @@ function exit(code: typeof process.exitCode): never {
   process.exit(code)
 }
 
+/** `emitWarning` would need another tick. */
+function onEarlyExit(): void {
+  if (closers.size === 0) return
+  const message =
+    'the process exits before its app has closed, so others take over only when its session expires; await app.close() before process.exit()'
+  const warning = Object.assign(new Error(message), {
+    name: 'ConclaveWarning',
+    code: 'CONCLAVE_CLOSE_FAILED',
+  })
+  process.emit('warning', warning)
+}
+
 function onUncaught(error: unknown): void {
-  if (error instanceof CoordinationError && codesOfClose.includes(error.code)) return
+  // Node's own calls reject with an `AbortError`, which has the reason of the signal as its cause.
+  const reason = isError(error) && error.name === 'AbortError' ? error.cause : error
+  if (reason instanceof CoordinationError && codesOfClose.includes(reason.code)) return
   hasFailed = true
   warn('CONCLAVE_CLOSE_FAILED', `nothing has caught this error during the close: ${inspect(error)}`)
 }

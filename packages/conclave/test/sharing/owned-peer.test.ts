@@ -183,6 +183,14 @@ describe('with closeOnSignals, a process', () => {
     expect([await service.ended, service.text]).toEqual([0, 'joining\nlocked\ndrained\n'])
   })
 
+  test('warns if a listener of its own exits before the close has ended', async () => {
+    const service = await started('hasty listener', 'locked')
+    service.signal('SIGTERM')
+
+    expect(await service.ended).toBe(0)
+    expect(service.text).toMatch(/CONCLAVE_CLOSE_FAILED.*await app.close\(\)/)
+  })
+
   test('names a function that outlasts the deadline, and ends with 1', async () => {
     const service = await started('brief', 'locked')
     service.signal('SIGTERM')

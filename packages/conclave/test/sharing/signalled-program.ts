@@ -1,6 +1,7 @@
 /** A service with `closeOnSignals`, for owned-peer.test.ts. Its arguments are a directory, an ensemble and what it does. */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { once } from 'node:events'
 import { join } from 'conclave/recipes'
+import { sleep } from '../../../../test/support/processes/waiting.ts'
 
 const [dir = '', ensemble = '', kind] = process.argv.slice(2)
 const say = (line: string): boolean => process.stdout.write(`${line}\n`)
@@ -15,6 +16,7 @@ if (kind === 'own listener') {
     })
   })
 }
+if (kind === 'hasty listener') process.once('SIGTERM', () => process.exit())
 const options = { dir, ensemble, secret: 'only for this test, and long enough' }
 const joining = join(options, '/shop', {
   closeOnSignals: kind === 'brief' ? { timeoutMs: 600 } : true,
@@ -25,5 +27,5 @@ await app.lock('a', async ({ signal }) => {
   say('locked')
   if (kind === 'deaf' || kind === 'brief') await sleep(600_000)
   // The error of the abort reaches the main module.
-  await sleep(600_000, undefined, { signal }).catch(() => signal.throwIfAborted())
+  await once(process, 'never', { signal })
 })

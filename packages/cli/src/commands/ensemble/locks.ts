@@ -66,7 +66,8 @@ function textOf(found: Overview): string {
   ] as const
   const shown = tables.filter(([, rows]) => rows.length > 0)
   if (shown.length === 0) {
-    return `nobody has a lock, and there are no jobs and partitions${asFarAsRead(found)}\n`
+    const rest = schedules.length > 0 ? '; `conclave jobs` shows the stored schedules' : ''
+    return `nobody has a lock, and there are no jobs and partitions${asFarAsRead(found)}${rest}\n`
   }
   return shown.map(([heading, rows]) => tableOf(rows, heading)).join('\n')
 }
