@@ -37,7 +37,7 @@ test('no time of a job runs twice, and the older app reads the skipped ones', as
   await using group = await ensemble({ peers: 1 })
   const apps = await appsOf(group)
   const runs: [string, number][] = []
-  const [old] = apps.map((app) =>
+  const [old, current] = apps.map((app) =>
     app.schedule(
       'a',
       { everyMs: 1_000 },
@@ -48,6 +48,11 @@ test('no time of a job runs twice, and the older app reads the skipped ones', as
     ),
   )
   await group.advance(60_000)
+  // Times without a process are skipped. Those that a long run displaces are not.
+  await Promise.all([old!.stop(), current!.stop()])
+  await group.advance(5_000)
+  apps[1].schedule('a', { everyMs: 1_000 }, () => undefined, { historySize: 100 })
+  await group.advance(500)
 
   expect(new Set(runs.map(([, ms]) => ms)).size).toBe(runs.length)
   expect(new Set(runs.map(([id]) => id)).size).toBe(2)
