@@ -27,23 +27,10 @@ const ofPeers = [
   'weighted-ensemble',
   'zookeeper/zookeeper-ensemble',
   'zookeeper/zookeeper-follower',
-].map((name) => `packages/conclave/test/${name}.test.ts`)
+].map((name) => `packages/conclave/test/${name}{,.long}.test.ts`)
 
 /** Tests that take seconds each: many peers or processes, many seeds, or real timeouts. `npm run test:long` runs them. */
-const long = [
-  'packages/cli/test/{serve,serve-discovery,serve-life,serve-tls,http-port,program,program-processes,timeouts}',
-  'packages/cli/test/{backup-commands,directory-commands,doctor-command,jobs-command,protected-port}',
-  'packages/conclave/test/{aborted-signals,busy-directory,ensemble,standalone,tls-ensemble,weighted-ensemble}',
-  'packages/conclave/test/{backup,dashboard,discovery,http,metrics,peer,recipes,sharing,thread,zookeeper}/*',
-  'packages/conclave/test/conformance/connected',
-  'packages/sim/test/{runner,scenarios}/*',
-  'packages/storage/test/suite',
-  'packages/storage/test/{directory,snapshot,store}/*',
-  'test/{compat,compat/released,package,package/examples,support/processes,system}/*',
-  'test/simulated/{differential,simulation}/*',
-  'test/simulated/formation/{commands,healing/restarts,introductions,scenarios,votes}',
-  'test/simulated/recipes/{contract,seeds}',
-].map((pattern) => `${pattern}.test.ts`)
+const long = ['{packages/*/test,test}/**/*.long.test.ts']
 
 const all =
   server === undefined
@@ -53,14 +40,22 @@ const all =
 /** Whether every peer of this run is inline. */
 const isInline = process.env['CONCLAVE_TEST_THREAD'] === 'inline'
 
+/**
+ * The only time limit of tests and hooks. It ends a hang and measures nothing: a test that computes for some seconds takes
+ * ten times as long on a busy machine.
+ */
+const hangMs = 240_000
+
 export default defineConfig({
   resolve: { conditions },
   ssr: { resolve: { conditions, externalConditions: conditions } },
   test: {
     pool: 'forks',
     maxWorkers: 2,
-    // Only ends a test that hangs: one that computes for some seconds takes ten times as long on a busy machine.
-    testTimeout: 90_000,
+    testTimeout: hangMs,
+    hookTimeout: hangMs,
+    // Keeps the transformed sources in node_modules, by their content: a run starts 10 to 30 s sooner.
+    experimental: { fsModuleCache: true },
     // Loading the sources again for each test file took a third of the time. So a test file must
     // not leave a listener, a timer or a changed global.
     isolate: false,

@@ -110,52 +110,48 @@ test('sessions fails if no server answers, and names the remedy for missing word
   expect(none.notes).toContain('does not answer')
 })
 
-test(
-  'status and members know all peers whose addresses for clients are configured',
-  { timeout: 60_000 },
-  async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'conclave-'))
-    onTestFinished(() => rm(folder, { recursive: true, force: true, maxRetries: 3 }))
-    const ports = await freePorts(6)
-    const host = '127.0.0.1'
-    const ensemble = [1, 2, 3].map((id) => {
-      const [port = 0, clientPort = 0] = ports.slice(2 * id - 2)
-      return { id, host, port, clientAddress: { host, port: clientPort } }
-    })
-    const peers = await Promise.all(
-      ensemble.map(async ({ id, clientAddress }) => {
-        const options = {
-          id,
-          dir: join(folder, String(id)),
-          ensemble,
-          secret: 'the secret of this test',
-        }
-        const peer = await open({
-          ...options,
-          thread: 'inline',
-          zookeeper: { port: clientAddress.port },
-        })
-        onTestFinished(() => peer.close({ timeoutMs: 1 }))
-        return peer
-      }),
-    )
-    await Promise.all(peers.map((peer) => peer.ready()))
-    const to = `${host}:${String(ports[1])}/some/path`
-    const table = await run(['members', '--to', to])
-    const list = await run(['members', '--json', '--to', to])
-    const ofDirectory = await run(['members', '--json', '--dir', join(folder, '1')])
-    expect(list.out, 'the same facts have the same values').toBe(ofDirectory.out)
-    const status = jsonOf(await run(['status', '--json', '--to', to]))
-    const leader = `${host}:${String(ports[2 * (peers[0]?.status().leader ?? 0) - 1])}`
+test('status and members know all peers whose addresses for clients are configured', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'conclave-'))
+  onTestFinished(() => rm(folder, { recursive: true, force: true, maxRetries: 3 }))
+  const ports = await freePorts(6)
+  const host = '127.0.0.1'
+  const ensemble = [1, 2, 3].map((id) => {
+    const [port = 0, clientPort = 0] = ports.slice(2 * id - 2)
+    return { id, host, port, clientAddress: { host, port: clientPort } }
+  })
+  const peers = await Promise.all(
+    ensemble.map(async ({ id, clientAddress }) => {
+      const options = {
+        id,
+        dir: join(folder, String(id)),
+        ensemble,
+        secret: 'the secret of this test',
+      }
+      const peer = await open({
+        ...options,
+        thread: 'inline',
+        zookeeper: { port: clientAddress.port },
+      })
+      onTestFinished(() => peer.close({ timeoutMs: 1 }))
+      return peer
+    }),
+  )
+  await Promise.all(peers.map((peer) => peer.ready()))
+  const to = `${host}:${String(ports[1])}/some/path`
+  const table = await run(['members', '--to', to])
+  const list = await run(['members', '--json', '--to', to])
+  const ofDirectory = await run(['members', '--json', '--dir', join(folder, '1')])
+  expect(list.out, 'the same facts have the same values').toBe(ofDirectory.out)
+  const status = jsonOf(await run(['status', '--json', '--to', to]))
+  const leader = `${host}:${String(ports[2 * (peers[0]?.status().leader ?? 0) - 1])}`
 
-    expect(table.out).toContain(
-      `\n 3  voter  ${host}:${String(ports[4])}  ${host}:${String(ports[5])}\n`,
-    )
-    expect(status).toMatchObject({
-      ok: true,
-      leader,
-      reason: `${leader} leads; 3 of 3 peers asked serve, in an ensemble of 3 voters.`,
-      peers: [{ id: 1 }, { id: 2 }, { id: 3 }],
-    })
-  },
-)
+  expect(table.out).toContain(
+    `\n 3  voter  ${host}:${String(ports[4])}  ${host}:${String(ports[5])}\n`,
+  )
+  expect(status).toMatchObject({
+    ok: true,
+    leader,
+    reason: `${leader} leads; 3 of 3 peers asked serve, in an ensemble of 3 voters.`,
+    peers: [{ id: 1 }, { id: 2 }, { id: 3 }],
+  })
+})

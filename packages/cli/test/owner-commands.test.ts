@@ -13,7 +13,7 @@ const ask = (...args: readonly string[]): Promise<Output> => run(['--to', shared
 const patience = { timeout: 60_000, interval: 50 }
 
 describe('lock', () => {
-  test('gives the program the token, and returns its exit code', { timeout: 60_000 }, async () => {
+  test('gives the program the token, and returns its exit code', async () => {
     const program = ['sh', '-c', 'cat; echo "token $CONCLAVE_TOKEN"; exit 7']
     const args = ['--to', shared().to, 'lock', '/l/one', '--', ...program]
     const { code, out, notes } = await startCommand(args, { input: 'input\n' }).ended
@@ -23,29 +23,25 @@ describe('lock', () => {
     expect(await new Lock(shared().session, '/l/one').holder()).toBe(undefined)
   })
 
-  test(
-    'passes each signal on once, and frees the lock after the program',
-    { timeout: 60_000 },
-    async () => {
-      const script = `n=0; trap 'n=$((n+1)); echo "signal $n"; [ $n = 2 ] && exit 5' TERM; echo ready; while :; do sleep 0.05; done`
-      let sent = 0
-      const args = ['--to', shared().to, 'lock', '/l/two', '--id', 'me', '--', 'sh', '-c', script]
-      const { child, ended } = startCommand(args, {
-        onOutput: (out) => {
-          // A third signal could interrupt the shell before its exit.
-          if (sent === 2 || out.split('\n').length - 1 <= sent) return
-          sent += 1
-          child.kill('SIGTERM')
-        },
-      })
-      const { code, out } = await ended
+  test('passes each signal on once, and frees the lock after the program', async () => {
+    const script = `n=0; trap 'n=$((n+1)); echo "signal $n"; [ $n = 2 ] && exit 5' TERM; echo ready; while :; do sleep 0.05; done`
+    let sent = 0
+    const args = ['--to', shared().to, 'lock', '/l/two', '--id', 'me', '--', 'sh', '-c', script]
+    const { child, ended } = startCommand(args, {
+      onOutput: (out) => {
+        // A third signal could interrupt the shell before its exit.
+        if (sent === 2 || out.split('\n').length - 1 <= sent) return
+        sent += 1
+        child.kill('SIGTERM')
+      },
+    })
+    const { code, out } = await ended
 
-      expect([code, out]).toEqual([5, 'ready\nsignal 1\nsignal 2\n'])
-      expect(await new Lock(shared().session, '/l/two').holder()).toBe(undefined)
-    },
-  )
+    expect([code, out]).toEqual([5, 'ready\nsignal 1\nsignal 2\n'])
+    expect(await new Lock(shared().session, '/l/two').holder()).toBe(undefined)
+  })
 
-  test('ends the program if the lock is lost', { timeout: 60_000 }, async () => {
+  test('ends the program if the lock is lost', async () => {
     const { session, to } = shared()
     const args = ['--to', to, 'lock', '/l/lost', '--', 'sh', '-c', 'echo ready; exec sleep 1000']
     const lose = async (): Promise<void> => {

@@ -36,7 +36,7 @@ export function sharedPeer(): () => SharedPeer {
       return peer
     }
     shared = { to, peer: givenPeer, session: await connect(to.includes('://') ? to : `zk://${to}`) }
-  }, 60_000)
+  })
   afterAll(async () => {
     await shared?.session.close()
     await server?.close()

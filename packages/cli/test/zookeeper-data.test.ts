@@ -23,7 +23,7 @@ test('a new peer is refused, and one with data gets a warning', async () => {
   expect(await checkWith({ ...old, 'data/conclave/conclave.json': '' })).toContain('move it away')
 })
 
-test('--ignore-zookeeper-data lifts the refusal', { timeout: 60_000 }, async () => {
+test('--ignore-zookeeper-data lifts the refusal', async () => {
   const folder = await folderWith({ ...zooCfg, 'data/version-2/log.1': '' })
   const args = ['serve', '--check', '--config', join(folder, 'zoo.cfg')]
   const runs = [args, [...args, '--ignore-zookeeper-data']].map((one) => startCommand(one).ended)

@@ -14,7 +14,7 @@ async function twoSessions(group: TestEnsemble) {
   return { owner, other }
 }
 
-describe('an ACL', { timeout: 30_000 }, () => {
+describe('an ACL', () => {
   test('a session can do nothing with a znode whose ACL does not name it', async () => {
     await using group = await ensemble()
     const { owner, other } = await twoSessions(group)
@@ -160,7 +160,7 @@ describe('an ACL', { timeout: 30_000 }, () => {
   })
 })
 
-describe('authenticate', { timeout: 30_000 }, () => {
+describe('authenticate', () => {
   test('authenticate refuses invalid proofs, and accepts the same proof twice', async () => {
     await using group = await ensemble({ peers: 1 })
     const session = await group.peer(1).session()

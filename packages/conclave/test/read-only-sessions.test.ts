@@ -8,7 +8,7 @@ function text({ data }: ReadResult): string {
   return Buffer.from(data).toString()
 }
 
-describe('a read-only session', { timeout: 30_000 }, () => {
+describe('a read-only session', () => {
   test('a read-only session opens without a quorum, and reads the applied state', async () => {
     await using group = await ensemble()
     const writer = await group.peer(1).session()

@@ -209,7 +209,7 @@ describe('a port that requires authentication', () => {
     await logIn(reader.client)
     expect((await get(stranger.client, '/b')).error).toBe(turnedAway)
     expect((await get(reader.client, '/a')).error).toBe(0)
-  }, 60_000)
+  })
 })
 
 test('without requireAuth, SASL adds an identity for ACLs, and a failure ends the connection', async () => {

@@ -18,7 +18,7 @@ function describeChange(change: Change | undefined): string {
   return `${change.type} ${change.path}${data}`
 }
 
-describe('a watch with `since`', { timeout: 30_000 }, () => {
+describe('a watch with `since`', () => {
   test('W6: a resumed watch misses and repeats nothing, even if its first peer has crashed', async () => {
     await using group = await ensemble()
     const [first, second] = group.peers.filter((peer) => peer !== group.leader).map(({ id }) => id)

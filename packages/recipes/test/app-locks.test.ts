@@ -9,7 +9,7 @@ async function isFree(app: App, name: string): Promise<boolean> {
   return (await app.tryLock(name, () => true)) !== undefined
 }
 
-describe('a lock of several names', { timeout: 30_000 }, () => {
+describe('a lock of several names', () => {
   test('does not deadlock with the opposite order', async () => {
     await using group = await ensemble({ peers: 1 })
     const [a, b] = [await memberOf(group), await memberOf(group)]
@@ -61,7 +61,7 @@ describe('a lock of several names', { timeout: 30_000 }, () => {
   })
 })
 
-describe('a reentrant lock', { timeout: 30_000 }, () => {
+describe('a reentrant lock', () => {
   test('lets in its own function, and no other of the process', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app, errors } = await memberOf(group)
@@ -119,7 +119,7 @@ describe('a reentrant lock', { timeout: 30_000 }, () => {
   })
 })
 
-describe('a function that waits for its own lock', { timeout: 30_000 }, () => {
+describe('a function that waits for its own lock', () => {
   const call = { timeoutMs: 1_000 }
   const one = (): number => 1
   const cases: Record<string, (app: App) => Promise<unknown>> = {

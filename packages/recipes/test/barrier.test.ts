@@ -5,7 +5,7 @@ import { memberOf } from './members-of.ts'
 
 const path = '/shop/barriers/start'
 
-describe('a barrier', { timeout: 30_000 }, () => {
+describe('a barrier', () => {
   test('lets whole groups pass in the order of arrival, and leaves nothing', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await memberOf(group)

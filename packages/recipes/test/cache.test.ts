@@ -10,7 +10,7 @@ function contentOf({ znodes }: Cache): string[] {
   return [...znodes].map(([path, { data }]) => `${path}=${textOf(data)}`).sort()
 }
 
-describe('a cache', { timeout: 30_000 }, () => {
+describe('a cache', () => {
   test('follows a transaction that changes a znode several times', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await memberOf(group)

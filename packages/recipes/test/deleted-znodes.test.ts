@@ -26,7 +26,7 @@ function untilAborted({ signal }: Owner): Promise<never> {
   })
 }
 
-describe('if somebody deletes the znode of a run', { timeout: 30_000 }, () => {
+describe('if somebody deletes the znode of a run', () => {
   test.each(deletions)('once: $what, its signal aborts before the next run', async ({ remove }) => {
     await using group = await ensemble()
     const [a, admin, b] = await sessionsOf(group)

@@ -16,7 +16,7 @@ async function noteLeaders(group: TestEnsemble, session: Session): Promise<(stri
   return seen
 }
 
-describe('Election', { timeout: 30_000 }, () => {
+describe('Election', () => {
   test('the next candidate leads after the leader resigns, and everybody sees the changes', async () => {
     await using group = await ensemble()
     const [a, b, c] = await sessionsOf(group)
@@ -86,7 +86,7 @@ async function suspend(group: TestEnsemble, session: Session): Promise<void> {
   await group.until(() => session.state !== 'suspended')
 }
 
-describe('errors that other elections had', { timeout: 30_000 }, () => {
+describe('errors that other elections had', () => {
   test('a leader whose session expired does not trust its old znode after the reconnection (LeaderLatch)', async () => {
     await using group = await ensemble()
     const [a, b] = await sessionsOf(group)

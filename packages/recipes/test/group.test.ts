@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 
 const path = '/billing/members'
 
-describe('Group', { timeout: 30_000 }, () => {
+describe('Group', () => {
   test('lists its members with their details, the oldest first', async () => {
     await using group = await ensemble()
     const [first, second] = [await group.peer(1).session(), await group.peer(2).session()]
@@ -79,7 +79,7 @@ describe('Group', { timeout: 30_000 }, () => {
   })
 })
 
-describe('Discovery', { timeout: 30_000 }, () => {
+describe('Discovery', () => {
   test('picks by weight in turn, and leaves out a failed member for a while', async () => {
     await using group = await ensemble()
     const members = new Group(await group.peer(1).session(), path, { clock: group.clock })

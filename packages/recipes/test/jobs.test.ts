@@ -26,7 +26,7 @@ async function joinOn(group: TestEnsemble, id: number): Promise<Member> {
   return { app, sessions, errors }
 }
 
-describe('once of an app', { timeout: 30_000 }, () => {
+describe('once of an app', () => {
   test('stores a result in the next session if the session ends with the function', async () => {
     await using group = await ensemble()
     const { app, sessions } = await joinOn(group, 1)
@@ -107,7 +107,7 @@ describe('once of an app', { timeout: 30_000 }, () => {
   })
 })
 
-describe('schedule of an app', { timeout: 60_000 }, () => {
+describe('schedule of an app', () => {
   test('a job goes on in the next session, and its errors are reported', async () => {
     await using group = await ensemble()
     const { app, sessions, errors } = await joinOn(group, 1)

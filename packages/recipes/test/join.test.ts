@@ -28,7 +28,7 @@ async function lose(group: TestEnsemble, session: Session | undefined): Promise<
   if (session !== undefined) await group.expireSession(session)
 }
 
-describe('eachSession', { timeout: 30_000 }, () => {
+describe('eachSession', () => {
   test('runs the work again in the next session after an expiry', async () => {
     await using group = await ensemble()
     const { app, sessions } = await joinOn(group.peer(1))
@@ -72,7 +72,7 @@ describe('eachSession', { timeout: 30_000 }, () => {
   })
 })
 
-describe('lock', { timeout: 30_000 }, () => {
+describe('lock', () => {
   test('goes on waiting in the next session after an expiry', async () => {
     await using group = await ensemble()
     const { app, sessions } = await joinOn(group.peer(1))
@@ -115,7 +115,7 @@ describe('lock', { timeout: 30_000 }, () => {
   })
 })
 
-describe('lead', { timeout: 30_000 }, () => {
+describe('lead', () => {
   test('another member leads when the function fails, and the error is reported', async () => {
     await using group = await ensemble()
     const { clock } = group
@@ -168,7 +168,7 @@ describe('lead', { timeout: 30_000 }, () => {
   })
 })
 
-describe('close', { timeout: 30_000 }, () => {
+describe('close', () => {
   test('aborts the functions, waits for them, then frees what they owned, then ends the session', async () => {
     await using group = await ensemble()
     const { app, sessions } = await joinOn(group.peer(1))

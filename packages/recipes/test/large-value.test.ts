@@ -44,7 +44,7 @@ async function plant(session: Session, chunk: Uint8Array, bytes: number): Promis
     .commit()
 }
 
-describe('a large value', { timeout: 30_000 }, () => {
+describe('a large value', () => {
   test('reaches the others, and leaves only its latest chunks', async () => {
     await using group = await ensemble({ peers: 1 })
     const [a, b] = [await valueOf(group), await valueOf(group)]

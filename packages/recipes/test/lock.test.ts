@@ -4,7 +4,7 @@ import { ensemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { sessionsOf } from './sessions-of.ts'
 
-describe('Lock', { timeout: 30_000 }, () => {
+describe('Lock', () => {
   test('has one owner at a time, in the order of the calls, with rising tokens', async () => {
     await using group = await ensemble()
     const sessions = await sessionsOf(group)

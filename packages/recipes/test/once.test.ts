@@ -34,7 +34,7 @@ function held(): {
   return { fn, end, owners }
 }
 
-describe('Once', { timeout: 30_000 }, () => {
+describe('Once', () => {
   test('the function runs in one member, and all members get its result', async () => {
     await using group = await ensemble()
     const [one, two] = await pairOn(group)

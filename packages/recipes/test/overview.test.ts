@@ -14,7 +14,7 @@ async function joinAll(group: TestEnsemble): Promise<App[]> {
   return Promise.all(joined)
 }
 
-describe('overview', { timeout: 30_000 }, () => {
+describe('overview', () => {
   test('a lock has its owner and those who wait, by the names of their processes', async () => {
     await using group = await ensemble()
     const [first, second, third] = (await joinAll(group)) as [App, App, App]

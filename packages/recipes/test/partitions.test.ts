@@ -61,7 +61,7 @@ class Members {
   }
 }
 
-describe('Partitioner', { timeout: 60_000 }, () => {
+describe('Partitioner', () => {
   test('assigns all partitions by weight, and moves only what must move', async () => {
     await using group = await ensemble()
     const members = new Members(group)
@@ -193,7 +193,7 @@ describe('Partitioner', { timeout: 60_000 }, () => {
   })
 })
 
-describe('App.partitions', { timeout: 30_000 }, () => {
+describe('App.partitions', () => {
   test('takes up the work again in the next session', async () => {
     await using group = await ensemble()
     const sessions: Session[] = []

@@ -40,7 +40,7 @@ test.each<readonly [string, (app: App) => unknown]>([
   await expect((async () => call(app))()).rejects.toThrow(/option timeout is .* no such option/)
 })
 
-describe('tryLock', { timeout: 30_000 }, () => {
+describe('tryLock', () => {
   test('without a quorum fails after 4 s with the reason, and leaves the lock free', async () => {
     await using group = await ensemble()
     const { app } = await memberOf(group)

@@ -3,7 +3,7 @@ import { ensemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { sessionsOf } from './sessions-of.ts'
 
-describe('ReadWriteLock', { timeout: 30_000 }, () => {
+describe('ReadWriteLock', () => {
   test('readers share it, a writer has it alone, and no reader overtakes a writer', async () => {
     await using group = await ensemble()
     const [a, b, c] = (await sessionsOf(group)).map((one) => new ReadWriteLock(one, '/rw'))

@@ -27,7 +27,7 @@ function noting(): { fn: JobFunction; times: string[] } {
   return { fn: ({ plannedAt }) => times.push(plannedAt.toISOString().slice(11, 19)), times }
 }
 
-describe('Schedule', { timeout: 60_000 }, () => {
+describe('Schedule', () => {
   test('each scheduled time runs in one member, also if all begin at the same moment', async () => {
     await using group = await ensemble()
     const { fn, times } = noting()

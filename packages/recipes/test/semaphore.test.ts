@@ -3,7 +3,7 @@ import { ensemble } from 'conclave/testing'
 import { describe, expect, test, vi } from 'vitest'
 import { sessionsOf } from './sessions-of.ts'
 
-describe('Semaphore', { timeout: 30_000 }, () => {
+describe('Semaphore', () => {
   test('has at most `size` owners, and lets the others in one by one, in their order', async () => {
     await using group = await ensemble()
     const sessions = await sessionsOf(group)

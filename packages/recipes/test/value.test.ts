@@ -5,7 +5,7 @@ import { describe, expect, test, vi } from 'vitest'
 
 const path = '/billing/values/rate'
 
-describe('Value', { timeout: 30_000 }, () => {
+describe('Value', () => {
   test('is initial until somebody sets it, and then the same for all', async () => {
     await using group = await ensemble()
     const options = { initial: 10, parse: Number, clock: group.clock }
@@ -114,7 +114,7 @@ describe('Value', { timeout: 30_000 }, () => {
   })
 })
 
-describe('Counter', { timeout: 30_000 }, () => {
+describe('Counter', () => {
   test('counts each call once, for all members', async () => {
     await using group = await ensemble()
     const counters = await Promise.all(

@@ -8,7 +8,7 @@ function problemsOf(app: App): unknown[] {
   return app.health().works.map(({ problem }) => problem)
 }
 
-describe('a job', { timeout: 30_000 }, () => {
+describe('a job', () => {
   test('whose run hangs is reported once by each member, until it runs again', async () => {
     await using group = await ensemble({ peers: 1 })
     const members = [await memberOf(group, { id: 'a' }), await memberOf(group, { id: 'a' })]
@@ -102,7 +102,7 @@ test('functions that ignore their signal are reported as stuck, until they end',
   expect(problemsOf(app)).toEqual(['stuck', 'stuck', undefined])
 })
 
-describe('partitions', { timeout: 30_000 }, () => {
+describe('partitions', () => {
   /** Starts two members. Returns them, and who serves each partition. */
   async function start(
     group: Parameters<typeof memberOf>[0],

@@ -8,6 +8,9 @@ import { entriesOf } from './released-sources.ts'
 /** Matches the import of an internal package, or of a source file by its path. */
 const internal = /^@conclave\/|^\..*\/(src|build)\//
 
+/** Matches the time limit of a test in bundled code: `{ timeout: 30_000 }` before its function, or `60_000` after it. */
+const timeLimit = /,\{timeout:\d+e4\}(?=,)|(?<=\}),\d+e4(?=\))/g
+
 /** Bundles a test with what it uses of its helpers. Of all other imports, only those remain that this code uses. */
 function usedCode(checkout: string): Plugin {
   const entries = new Map([...entriesOf(checkout)].map(([name, source]) => [source, name]))
@@ -32,8 +35,8 @@ function usedCode(checkout: string): Plugin {
 }
 
 /**
- * Returns the path of each such test file, and a hash of the code that it runs. Types, comments, and the places of its
- * helpers do not change the hash.
+ * Returns the path of each such test file, and a hash of the code that it runs. Types, comments, time limits, and the
+ * places of its helpers do not change the hash.
  */
 export async function publicTests(checkout: string): Promise<Map<string, string>> {
   const folders = readdirSync(join(checkout, 'packages')).map((name) => `packages/${name}/test`)
@@ -63,7 +66,7 @@ export async function publicTests(checkout: string): Promise<Map<string, string>
     const names = imports.map((one) => one.path)
     if (names.some((name) => internal.test(name))) continue
     if (!names.some((name) => /^conclave(\/|$)/.test(name))) continue
-    found.set(entryPoint!, createHash('sha256').update(text).digest('hex'))
+    found.set(entryPoint!, createHash('sha256').update(text.replace(timeLimit, '')).digest('hex'))
   }
   return found
 }

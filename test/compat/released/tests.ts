@@ -14,7 +14,7 @@ import { allEntriesOf, entriesOf } from './released-sources.ts'
 /** Newest first. */
 const tested: readonly Release[] = ['75241d0f', '3cd0727']
 /** These check the documents or the sources of their repository. examples.ts runs the last folder. */
-const leftOut = /(readme|-doc|log-thread)\.test\.ts$|^test\/examples\//
+const leftOut = /(readme|-doc|log-thread)(\.long)?\.test\.ts$|^test\/examples\//
 
 interface Failure {
   readonly file: string

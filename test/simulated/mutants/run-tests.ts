@@ -15,8 +15,17 @@ process.env['CONCLAVE_TEST_THREAD'] = 'inline'
 let changed: ReadonlyMap<string, string> = new Map()
 const vitest = await createVitest(
   'test',
-  // Isolated, so that nothing of the previous mutant remains.
-  { root, watch: false, reporters: [{}], maxWorkers: 1, isolate: true, testTimeout: 20_000 },
+  {
+    root,
+    watch: false,
+    reporters: [{}],
+    maxWorkers: 1,
+    // Nothing of the previous mutant may remain in a process.
+    isolate: true,
+    // That cache knows a file by its text on disk, which a mutant does not change.
+    experimental: { fsModuleCache: false },
+    testTimeout: 60_000,
+  },
   {
     plugins: [
       {

@@ -18,7 +18,7 @@ export interface TestedMutant {
 }
 
 const program = fileURLToPath(new URL('run-tests.ts', import.meta.url))
-const maxTestMs = 180_000
+const maxTestMs = 600_000
 
 export class TestRunner {
   #child: ChildProcess | null = null

@@ -43,7 +43,7 @@ function part(title: string, lines: readonly string[]): readonly string[] {
 }
 
 /**
- * Returns a separate test for this tape. tapes.test.ts runs every tape of the folder in the same
+ * Returns a separate test for this tape. tapes.long.test.ts runs every tape of the folder in the same
  * way.
  */
 function testText(name: string, story: string): string {

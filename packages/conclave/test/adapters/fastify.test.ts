@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest'
 import { signal } from './signal.ts'
 import { freePorts, openPeer, temporaryFolder, thread, timing } from '../workspace.ts'
 
-describe('the plugin for Fastify', { timeout: 30_000 }, () => {
+describe('the plugin for Fastify', () => {
   test('routes use the app, and its peer closes after the last request', async () => {
     const dir = await temporaryFolder()
     const server = fastify()
@@ -87,7 +87,7 @@ describe('the plugin for Fastify', { timeout: 30_000 }, () => {
   })
 })
 
-test('a start that Fastify has given up ends with its close()', { timeout: 30_000 }, async () => {
+test('a start that Fastify has given up ends with its close()', async () => {
   const members = (await freePorts(3)).map((port, at) => ({ id: at + 1, host: '127.0.0.1', port }))
   const peer = { id: 1, dir: await temporaryFolder(), ensemble: members, thread, timing } as const
   const server = fastify({ pluginTimeout: 100 })

@@ -33,7 +33,7 @@ async function startNest({ options, providers = [] }: Start): Promise<INestAppli
   return nest
 }
 
-describe('ConclaveModule', { timeout: 30_000 }, () => {
+describe('ConclaveModule', () => {
   test('provides the app, and closes it and its peer at the shutdown', async () => {
     await using group = await ensemble({ peers: 1 })
     const peer = group.peer(1)
@@ -76,7 +76,7 @@ describe('ConclaveModule', { timeout: 30_000 }, () => {
   })
 })
 
-describe('@Once()', { timeout: 30_000 }, () => {
+describe('@Once()', () => {
   test('one of two processes runs each scheduled time', async () => {
     // Not a test ensemble, whose time runs ahead of that of the jobs.
     const peer = await openPeer({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })

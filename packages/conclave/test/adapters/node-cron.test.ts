@@ -40,7 +40,7 @@ function replacing(session: Session, { create }: Pick<Session, 'create'>): Sessi
   })
 }
 
-describe('runCoordinator', { timeout: 30_000 }, () => {
+describe('runCoordinator', () => {
   test('one process runs a fire, and a later request does not change that', async () => {
     await using group = await ensemble()
     const apps = await Promise.all(group.peers.map((peer) => join(peer, '/billing')))

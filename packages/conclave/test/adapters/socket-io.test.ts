@@ -76,7 +76,7 @@ async function three(options?: Partial<ServerOptions>): Promise<[Replica, Replic
   return all
 }
 
-describe('the adapter for Socket.IO', { timeout: 120_000 }, () => {
+describe('the adapter for Socket.IO', () => {
   test('keeps the order of a sender over broadcasts, rooms and acknowledgements, on every server', async () => {
     const [a, b, c] = await three()
     const [near, far, outside] = [await a.client(), await b.client(), await c.client()]

@@ -12,7 +12,7 @@ import { watchSuite } from './watch-suite.ts'
 import { writeSuite } from './write-suite.ts'
 
 export function sessionSuite(name: string, backend: () => Backend, isOlder = false): void {
-  describe(`a session ${name}`, { timeout: 30_000 }, () => {
+  describe(`a session ${name}`, () => {
     writeSuite(backend)
     readSuite(backend)
     if (!isOlder) recentReadSuite(backend)

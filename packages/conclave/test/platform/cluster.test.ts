@@ -7,15 +7,11 @@ import { freePorts, temporaryFolder } from '../workspace.ts'
 
 const program = await bundled('packages/conclave/test/platform/cluster-program.ts')
 
-test(
-  'workers of node:cluster cannot open peers at the same port',
-  { timeout: 60_000 },
-  async () => {
-    const ports = (await freePorts(2)).map(String)
+test('workers of node:cluster cannot open peers at the same port', async () => {
+  const ports = (await freePorts(2)).map(String)
 
-    const run = promisify(execFile)
-    const { stdout } = await run(process.execPath, [program, await temporaryFolder(), ...ports])
+  const run = promisify(execFile)
+  const { stdout } = await run(process.execPath, [program, await temporaryFolder(), ...ports])
 
-    expect(stdout.trim().split('\n')).toEqual(['open open', 'LISTEN_FAILED LISTEN_FAILED'])
-  },
-)
+  expect(stdout.trim().split('\n')).toEqual(['open open', 'LISTEN_FAILED LISTEN_FAILED'])
+})

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 
 /** Runs the suite on the servers that `servers` returns, as `join` takes them. */
 export function wireSuite(name: string, servers: () => string | Promise<string>): void {
-  describe(`recipes ${name}`, { timeout: 30_000 }, () => {
+  describe(`recipes ${name}`, () => {
     test('members share partitions, a value and a counter', async () => {
       const address = await servers()
       const apps = await Promise.all([join(address, '/billing'), join(address, '/billing')])
@@ -59,31 +59,27 @@ export function wireSuite(name: string, servers: () => string | Promise<string>)
       await Promise.all(apps.map((app) => app.close()))
     })
 
-    test(
-      'topic: the largest message passes, segments roll and are deleted, and the order stays',
-      { timeout: 90_000 },
-      async () => {
-        const address = await servers()
-        const apps = await Promise.all([join(address, '/billing'), join(address, '/billing')])
-        const open = (at: 0 | 1) => apps[at].topic<string>('orders', { maxBytes: 16_384 })
-        const subscription = await open(1).subscribe()
-        const since = subscription.offset
-        const texts = ['x'.repeat(999_995), ...Array.from({ length: 60 }, (_, at) => String(at))]
-        for (const [at, message] of texts.entries()) {
-          const offset = await open(at % 2 === 0 ? 0 : 1).publish(message)
-          expect((await subscription.next()).value).toEqual({ type: 'message', message, offset })
-        }
+    test('topic: the largest message passes, segments roll and are deleted, and the order stays', async () => {
+      const address = await servers()
+      const apps = await Promise.all([join(address, '/billing'), join(address, '/billing')])
+      const open = (at: 0 | 1) => apps[at].topic<string>('orders', { maxBytes: 16_384 })
+      const subscription = await open(1).subscribe()
+      const since = subscription.offset
+      const texts = ['x'.repeat(999_995), ...Array.from({ length: 60 }, (_, at) => String(at))]
+      for (const [at, message] of texts.entries()) {
+        const offset = await open(at % 2 === 0 ? 0 : 1).publish(message)
+        expect((await subscription.next()).value).toEqual({ type: 'message', message, offset })
+      }
 
-        // A process that has no copy of the batches.
-        const late = await join(address, '/billing')
-        const firstType = async (): Promise<unknown> => {
-          await using events = await late.topic('orders').subscribe({ since })
-          return (await events.next()).value?.type
-        }
-        await expect.poll(firstType, { timeout: 20_000 }).toBe('gap')
-        await Promise.all([...apps, late].map((app) => app.close()))
-      },
-    )
+      // A process that has no copy of the batches.
+      const late = await join(address, '/billing')
+      const firstType = async (): Promise<unknown> => {
+        await using events = await late.topic('orders').subscribe({ since })
+        return (await events.next()).value?.type
+      }
+      await expect.poll(firstType, { timeout: 20_000 }).toBe('gap')
+      await Promise.all([...apps, late].map((app) => app.close()))
+    })
 
     test('once: one member runs the function, another one if it is interrupted, all get the result', async () => {
       const address = await servers()

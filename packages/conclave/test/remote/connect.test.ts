@@ -20,7 +20,7 @@ async function messageOf(servers: unknown, options?: unknown): Promise<string> {
   return `${error.code}: ${error.message}`
 }
 
-describe('connect', { timeout: 30_000 }, () => {
+describe('connect', () => {
   test.each([
     [undefined, undefined, /^BAD_OPTION: option servers/],
     ['127.0.0.1:2181', undefined, /expected 'zk:\/\/host:2181/],

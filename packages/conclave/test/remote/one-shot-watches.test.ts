@@ -41,7 +41,7 @@ const backend = {
   },
 }
 
-describe('on a server without persistent watches', { timeout: 30_000 }, () => {
+describe('on a server without persistent watches', () => {
   watchSuite(() => backend)
   readSuite(() => backend)
 })
@@ -110,7 +110,7 @@ async function writeMuch(root: string, seed: number): Promise<void> {
   await session.close()
 }
 
-describe('one-shot watches', { timeout: 30_000 }, () => {
+describe('one-shot watches', () => {
   test('one-shot watches lose no change without a gap under many concurrent writes', async () => {
     const { root, session } = await placeOn(backend)
     const follower = await session()

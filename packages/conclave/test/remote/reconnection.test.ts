@@ -35,7 +35,7 @@ beforeAll(async () => {
     ),
   )
   await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 30_000 })))
-}, 60_000)
+})
 
 afterAll(async () => {
   await Promise.all(peers.map((peer) => peer.close({ timeoutMs: 1_000 })))
@@ -67,7 +67,7 @@ async function afterGaps(watch: Watch): Promise<string> {
   }
 }
 
-describe('a session that loses its connection', { timeout: 60_000 }, () => {
+describe('a session that loses its connection', () => {
   test('a session continues on another peer with its ephemerals, proofs and watches', async () => {
     const { session, proxy } = await joined()
     await session.authenticate('digest', 'user:secret')

@@ -6,7 +6,7 @@ import { rejectionOf } from '../local/scripted-host.ts'
 
 const text = (data: Uint8Array): string => new TextDecoder().decode(data)
 
-describe('a quota', { timeout: 30_000 }, () => {
+describe('a quota', () => {
   test('a quota is stored in the znodes of zkCli and shows its usage', async () => {
     await using group = await ensemble()
     const session = await group.peer(1).session()

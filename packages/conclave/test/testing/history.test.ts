@@ -28,7 +28,7 @@ async function turmoil(seed: number): Promise<{ group: TestEnsemble; history: st
   return { group, history: JSON.stringify(group.history) }
 }
 
-describe('history', { timeout: 30_000 }, () => {
+describe('history', () => {
   test('has the calls of all sessions with their results, in the order of the calls', async () => {
     await using group = await ensemble()
     const session = await group.peer(1).session()

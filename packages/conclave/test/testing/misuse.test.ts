@@ -15,7 +15,7 @@ async function messageOf(code: string, call: () => unknown): Promise<string> {
   throw new Error('it was accepted')
 }
 
-describe('invalid options', { timeout: 30_000 }, () => {
+describe('invalid options', () => {
   test.each([
     [{ peers: 0 }, 'peers'],
     [{ peers: 10 }, 'peers'],
@@ -29,7 +29,7 @@ describe('invalid options', { timeout: 30_000 }, () => {
   })
 })
 
-describe('invalid calls', { timeout: 30_000 }, () => {
+describe('invalid calls', () => {
   test('an unknown peer: the error lists the ids', async () => {
     await using group = await ensemble()
     for (const call of [
@@ -95,7 +95,7 @@ describe('invalid calls', { timeout: 30_000 }, () => {
   })
 })
 
-describe('a closed ensemble', { timeout: 30_000 }, () => {
+describe('a closed ensemble', () => {
   test('refuses all calls', async () => {
     const group = await ensemble()
     const session = await group.peer(1).session()

@@ -20,7 +20,7 @@ async function acquire(session: Session, path: string): Promise<Zxid> {
   }
 }
 
-describe('services over an ensemble under test', { timeout: 30_000 }, () => {
+describe('services over an ensemble under test', () => {
   test('S8: a lock holder without a quorum stops before another session gets the lock', async () => {
     await using group = await ensemble({ seed: 3 })
     const former = group.leader!

@@ -9,7 +9,7 @@ function followersOf(group: TestEnsemble): number[] {
   return group.peers.filter((peer) => peer !== group.leader).map((peer) => peer.id)
 }
 
-describe('a test ensemble', { timeout: 30_000 }, () => {
+describe('a test ensemble', () => {
   test('starts with one leader, and all peers read the same data', async () => {
     await using group = await ensemble()
 
@@ -72,7 +72,7 @@ describe('a test ensemble', { timeout: 30_000 }, () => {
   })
 })
 
-describe('crash and restart', { timeout: 30_000 }, () => {
+describe('crash and restart', () => {
   test('after a crash of the leader another peer leads, and sessions on other peers survive', async () => {
     await using group = await ensemble()
     const former = group.leader!
@@ -216,7 +216,7 @@ describe('crash and restart', { timeout: 30_000 }, () => {
   })
 })
 
-describe('partition and heal', { timeout: 30_000 }, () => {
+describe('partition and heal', () => {
   test('sessions without a quorum are suspended, and their writes are answered after heal()', async () => {
     await using group = await ensemble()
     const former = group.leader!
@@ -265,7 +265,7 @@ describe('partition and heal', { timeout: 30_000 }, () => {
   })
 })
 
-describe('pause and resume', { timeout: 30_000 }, () => {
+describe('pause and resume', () => {
   test('a paused leader is replaced, and becomes a follower when it resumes', async () => {
     await using group = await ensemble()
     const former = group.leader!
@@ -302,7 +302,7 @@ describe('pause and resume', { timeout: 30_000 }, () => {
   })
 })
 
-describe('expireSession', { timeout: 30_000 }, () => {
+describe('expireSession', () => {
   test.each(['leader', 'follower'] as const)(
     'expires one session on the %s, and no other',
     async (on) => {
@@ -338,7 +338,7 @@ describe('expireSession', { timeout: 30_000 }, () => {
   })
 })
 
-describe('znodes that the leader deletes', { timeout: 30_000 }, () => {
+describe('znodes that the leader deletes', () => {
   test('a znode is deleted after its TTL, which starts again with a set', async () => {
     await using group = await ensemble({ limits: { reapMs: 1_000 } })
     const session = await group.peer(1).session()

@@ -22,7 +22,7 @@ async function nextTestWarning(): Promise<Error> {
   }
 }
 
-describe('virtual time', { timeout: 30_000 }, () => {
+describe('virtual time', () => {
   test('advances only while a call is awaited', async () => {
     await using group = await ensemble()
     const session = await group.peer(1).session()
@@ -128,7 +128,7 @@ describe('virtual time', { timeout: 30_000 }, () => {
   })
 })
 
-describe('with the fake timers of a test runner', { timeout: 30_000 }, () => {
+describe('with the fake timers of a test runner', () => {
   test('calls are answered, and the fake time does not change', async () => {
     vi.useFakeTimers()
     const faked = Date.now()
@@ -151,7 +151,7 @@ describe('with the fake timers of a test runner', { timeout: 30_000 }, () => {
   })
 })
 
-describe('the clock of an ensemble', { timeout: 30_000 }, () => {
+describe('the clock of an ensemble', () => {
   test('sleep() lets exactly this time pass, and now() shows it', async () => {
     await using group = await ensemble()
     const { clock } = group

@@ -334,7 +334,7 @@ describe('the codec refuses', () => {
 })
 
 // This takes seconds on a busy machine.
-describe('hostile frames', { timeout: 60_000 }, () => {
+describe('hostile frames', () => {
   /** Returns random numbers of its own, so that the seed reproduces a failure. */
   function* randoms(seed: number): Generator<number, never> {
     let state = seed

@@ -6,7 +6,7 @@ import { memberOf, serve } from '../members-of.ts'
 const root = '/shop/schedules/r'
 const everySecond = { everyMs: 1_000 }
 
-describe('stored schedules', { timeout: 30_000 }, () => {
+describe('stored schedules', () => {
   test('are spread over the members, and each runs once within the limit', async () => {
     await using group = await ensemble({ peers: 1 })
     const runs: string[][] = [[], []]

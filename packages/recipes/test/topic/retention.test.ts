@@ -4,7 +4,7 @@ import { topicAt } from '../../src/topic/inspection.ts'
 import { memberOf } from '../members-of.ts'
 import { messagesOf, numbers, take } from './events-of.ts'
 
-describe('the retention of a topic', { timeout: 60_000 }, () => {
+describe('the retention of a topic', () => {
   test('bounds its bytes, and a subscriber that is behind gets one gap and then the rest', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app, errors } = await memberOf(group)

@@ -5,7 +5,7 @@ import { describe, expect, test, vi } from 'vitest'
 import { memberOf } from '../members-of.ts'
 import { messagesOf, numbers, take } from './events-of.ts'
 
-describe('a topic', { timeout: 60_000 }, () => {
+describe('a topic', () => {
   test('gives all subscribers one order, with the offsets that the publishers got', async () => {
     await using group = await ensemble()
     const apps = await Promise.all(

@@ -1,10 +1,8 @@
 import fc from 'fast-check'
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { checkReplay } from '../../src/histories/replay.ts'
 import { logAsTold } from '../../src/histories/told-log.ts'
 import { drawHistory, everyKind } from './generated.ts'
-
-vi.setConfig({ testTimeout: 60_000 })
 
 describe('histories of a correct service', () => {
   const shape = {

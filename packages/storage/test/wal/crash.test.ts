@@ -206,5 +206,4 @@ test.each([true, false])(
       { numRuns: 200 },
     )
   },
-  20_000,
 )

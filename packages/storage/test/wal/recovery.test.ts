@@ -187,7 +187,6 @@ describe('corruption', () => {
         }
       }
     },
-    20_000,
   )
 
   test('zeros over any append except the last are corruption', async () => {

@@ -3,7 +3,7 @@ import { join, type App } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
 
-test('lead polls in one process, and others find it', { timeout: 30_000 }, async () => {
+test('lead polls in one process, and others find it', async () => {
   await using group = await ensemble()
   let polling = 0
   let most = 0

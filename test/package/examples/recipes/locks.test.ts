@@ -15,7 +15,7 @@ class Ledger {
   }
 }
 
-test('lock, tryLock and semaphore run functions in turn', { timeout: 30_000 }, async () => {
+test('lock, tryLock and semaphore run functions in turn', async () => {
   await using group = await ensemble()
   const events: string[] = []
   const log = (line: string): void => void events.push(line)
@@ -50,7 +50,7 @@ test('lock, tryLock and semaphore run functions in turn', { timeout: 30_000 }, a
   expect(events.filter((one) => one === 'export ends')).toHaveLength(2)
 })
 
-test('a token and guard refuse the writes of a former owner', { timeout: 30_000 }, async () => {
+test('a token and guard refuse the writes of a former owner', async () => {
   await using group = await ensemble()
   const ledger = new Ledger()
   const peer = group.peer(1)

@@ -7,7 +7,7 @@ function joinAll(group: TestEnsemble): Promise<App[]> {
   return Promise.all(group.peers.map((peer) => join(peer, '/shop', { clock: group.clock })))
 }
 
-describe('once', { timeout: 30_000 }, () => {
+describe('once', () => {
   test('runs a migration in one process, and all get its result', async () => {
     await using group = await ensemble()
     let count = 0
@@ -24,7 +24,7 @@ describe('once', { timeout: 30_000 }, () => {
   })
 })
 
-describe('schedule', { timeout: 30_000 }, () => {
+describe('schedule', () => {
   test('runs each scheduled time in one process, with a time zone and a record', async () => {
     await using group = await ensemble()
     const sent: string[] = []

@@ -3,7 +3,7 @@ import { join, type App, type PartitionOwner } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { expect, test } from 'vitest'
 
-test('partitions distribute streams, and no entry is read twice', { timeout: 30_000 }, async () => {
+test('partitions distribute streams, and no entry is read twice', async () => {
   await using group = await ensemble()
   const streams = Array.from({ length: 12 }, (): number[] => [])
   const read = async (stream: number, from: number): Promise<number> => {

@@ -27,7 +27,7 @@ const recipes: Readonly<
   partitions: (app, own) => void app.partitions('a', { count: 1 }, ({ signal }) => own(signal)),
 }
 
-describe.each(Object.entries(recipes))('%s', { timeout: 60_000 }, (_, begin) => {
+describe.each(Object.entries(recipes))('%s', (_, begin) => {
   test.each([
     ['after a clean close', 0, 300],
     ['when the session expires after a crash', 8_000, 12_500],

@@ -8,7 +8,7 @@ const storage = 'packages/storage'
 const zab = 'packages/core/src/zab'
 const wireWatches = 'packages/core/src/session/wire-watches.ts'
 const differential = failing(
-  'test/simulated/differential/differential.test.ts',
+  'test/simulated/differential/differential.long.test.ts',
   'random programs have the same results in the core and in the model',
 )
 
@@ -82,7 +82,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
       },
     ],
     found: failing(
-      `${storage}/test/snapshot/level-snapshot.test.ts`,
+      `${storage}/test/snapshot/level-snapshot.long.test.ts`,
       'no write is accepted after a rejected one',
     ),
   },
@@ -133,7 +133,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
     ],
     mask: 'counts and digest of a snapshot are compared with its summary',
     found: failing(
-      `${storage}/test/snapshot/received-snapshot.test.ts`,
+      `${storage}/test/snapshot/received-snapshot.long.test.ts`,
       'is rejected if a chunk is corrupt or missing',
     ),
   },
@@ -155,7 +155,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
       },
     ],
     mask: 'an empty database has no entry that marks it as a snapshot',
-    found: failing(`${storage}/test/store/store.test.ts`, 'ZOOKEEPER-2325'),
+    found: failing(`${storage}/test/store/store.long.test.ts`, 'ZOOKEEPER-2325'),
   },
   {
     id: 'M22b',
@@ -169,7 +169,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: failing(`${storage}/test/store/store.test.ts`, 'a missing log is not a new one'),
+    found: failing(`${storage}/test/store/store.long.test.ts`, 'a missing log is not a new one'),
   },
   {
     id: 'M45',
@@ -227,7 +227,7 @@ export const mutantsBeyondSimulation: readonly Mutant[] = [
       },
     ],
     found: failing(
-      `${storage}/test/snapshot/keyspace.test.ts`,
+      `${storage}/test/snapshot/keyspace.long.test.ts`,
       'a flipped bit in key or value is detected',
     ),
   },

@@ -2,10 +2,13 @@
 import { failing, type Edit, type InTests, type Mutant } from '../mutant.ts'
 
 const sources = 'packages/recipes/src'
-const simulated = failing('test/simulated/recipes/seeds.test.ts', 'endings keeps its invariant')
+const simulated = failing(
+  'test/simulated/recipes/seeds.long.test.ts',
+  'endings keeps its invariant',
+)
 
 function row(name: string): InTests {
-  return failing('test/simulated/recipes/contract.test.ts', name)
+  return failing('test/simulated/recipes/contract.long.test.ts', name)
 }
 
 function unit(file: string, name: string): InTests {

@@ -2,11 +2,11 @@
 import { failing, type Mutant } from '../mutant.ts'
 
 const core = 'packages/core/src'
-const scenarios = 'test/simulated/formation/scenarios.test.ts'
+const scenarios = 'test/simulated/formation/scenarios.long.test.ts'
 const numbers = 'test/simulated/formation/numbers.test.ts'
-const votes = 'test/simulated/formation/votes.test.ts'
-const introductions = 'test/simulated/formation/introductions.test.ts'
-const recover = 'packages/conclave/test/discovery/recover.test.ts'
+const votes = 'test/simulated/formation/votes.long.test.ts'
+const introductions = 'test/simulated/formation/introductions.long.test.ts'
+const recover = 'packages/conclave/test/discovery/recover.long.test.ts'
 const policy = 'packages/core/test/formation/policy.test.ts'
 
 export const formationMutants: readonly Mutant[] = [

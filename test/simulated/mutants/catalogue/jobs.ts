@@ -3,7 +3,10 @@ import { failing, type Mutant } from '../mutant.ts'
 
 const sources = 'packages/recipes/src'
 const runs = 'packages/recipes/test/job-runs.test.ts'
-const simulated = failing('test/simulated/recipes/seeds.test.ts', 'job-runs keeps its invariant')
+const simulated = failing(
+  'test/simulated/recipes/seeds.long.test.ts',
+  'job-runs keeps its invariant',
+)
 
 export const jobMutants: readonly Mutant[] = [
   {

@@ -210,7 +210,7 @@ export const memberMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/conclave/test/weighted-ensemble.test.ts',
+      'packages/conclave/test/weighted-ensemble.long.test.ts',
       'Z18: a reconfiguration is refused if its quorum would need an absent peer',
     ),
   },
@@ -268,7 +268,7 @@ export const memberMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'test/simulated/formation/scenarios.test.ts',
+      'test/simulated/formation/scenarios.long.test.ts',
       'connections that lag stop nobody',
     ),
   },

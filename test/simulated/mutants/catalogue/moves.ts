@@ -4,7 +4,7 @@ import { failing, scenario, type Mutant } from '../mutant.ts'
 const core = 'packages/core/src'
 const endpoint = 'packages/zookeeper/src/endpoint/endpoint.ts'
 const moves = 'packages/core/test/host/session-moves.test.ts'
-const port = 'packages/conclave/test/zookeeper/zookeeper-port.test.ts'
+const port = 'packages/conclave/test/zookeeper/zookeeper-port.long.test.ts'
 
 /** Mutants of the original list. */
 export const returnMutants: readonly Mutant[] = [
@@ -216,7 +216,7 @@ export const moveMutants: readonly Mutant[] = [
     expects: ['S5'],
     edits: [{ file: endpoint, from: '    session.heard()\n', to: '' }],
     found: failing(
-      'packages/conclave/test/zookeeper/zookeeper-moves.test.ts',
+      'packages/conclave/test/zookeeper/zookeeper-moves.long.test.ts',
       'S5: the session of a client that left during the handshake',
     ),
   },

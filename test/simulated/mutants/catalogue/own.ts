@@ -211,7 +211,7 @@ export const ownMutants: readonly Mutant[] = [
         to: '    this.#upstream = { leader, epoch }\n    this.#sendRequests(this.#hosting.sessions.forward())\n    this.#sendAgain()\n',
       },
     ],
-    found: failing('test/simulated/differential/resending.test.ts', 'R2, R4, C1, C5'),
+    found: failing('test/simulated/differential/resending.long.test.ts', 'R2, R4, C1, C5'),
   },
   {
     id: 'X14',

@@ -3,10 +3,10 @@ import { failing, type InTests, type Mutant } from '../mutant.ts'
 
 const sources = 'packages/recipes/src'
 const checkpoints = failing(
-  'test/simulated/recipes/seeds.test.ts',
+  'test/simulated/recipes/seeds.long.test.ts',
   'checkpoints keeps its invariant',
 )
-const plans = failing('test/simulated/recipes/seeds.test.ts', 'plans keeps its invariant')
+const plans = failing('test/simulated/recipes/seeds.long.test.ts', 'plans keeps its invariant')
 
 function unit(test: string): InTests {
   return failing('packages/recipes/test/plans/schedules.test.ts', test)

@@ -151,7 +151,7 @@ export const recipeMutants: readonly Mutant[] = [
       },
     ],
     found: failing(
-      'packages/storage/test/directory/directory.test.ts',
+      'packages/storage/test/directory/directory.long.test.ts',
       'followsCrash is true only if the earlier process has certainly ended',
     ),
   },

@@ -6,7 +6,7 @@ const tests = 'packages/recipes/test'
 
 /** The first seeds of a workload in test/simulated/recipes/workloads. */
 function workload(name: string): InTests {
-  return failing('test/simulated/recipes/seeds.test.ts', `${name} keeps its invariant`)
+  return failing('test/simulated/recipes/seeds.long.test.ts', `${name} keeps its invariant`)
 }
 
 function mutant(id: string, bug: string, { file, from, to }: Edit, found: InTests): Mutant {

@@ -62,7 +62,7 @@ export const shortcutMutants: readonly Mutant[] = [
       from: ' || this.#following.isAwaited === false',
       to: '',
     },
-    failing('test/simulated/recipes/seeds.test.ts', 'visibility keeps its invariant'),
+    failing('test/simulated/recipes/seeds.long.test.ts', 'visibility keeps its invariant'),
   ),
   mutant(
     'X355',
@@ -99,7 +99,7 @@ export const shortcutMutants: readonly Mutant[] = [
       to: 'if ((this.size === 0 || opcode === 106) && !isPeerRequest(what)) {',
     },
     failing(
-      'packages/conclave/test/zookeeper/zookeeper-order.test.ts',
+      'packages/conclave/test/zookeeper/zookeeper-order.long.test.ts',
       'a watch between writes sees exactly',
     ),
   ),

@@ -1,7 +1,7 @@
 /** Mutants of maps and limiters: a value after its time, two winners, a change that counts twice, more than the limit. */
 import { failing, type InTests, type Mutant } from '../mutant.ts'
 
-const seeds = 'test/simulated/recipes/seeds.test.ts'
+const seeds = 'test/simulated/recipes/seeds.long.test.ts'
 const inMaps = failing(seeds, 'map keeps its invariant')
 const inLimiters = failing(seeds, 'limiter keeps its invariant')
 const mapTest = (name: string): InTests => failing('packages/recipes/test/map.test.ts', name)

@@ -1,7 +1,7 @@
 /** Mutants of topics: a message twice, a message that overtakes, a loss in silence, a subscriber that waits for ever. */
 import { failing, type Edit, type InTests, type Mutant } from '../mutant.ts'
 
-const workload = failing('test/simulated/recipes/seeds.test.ts', 'topic keeps its invariant')
+const workload = failing('test/simulated/recipes/seeds.long.test.ts', 'topic keeps its invariant')
 const tests = 'packages/recipes/test/topic'
 
 function mutant(id: string, bug: string, { file, from, to }: Edit, found: InTests): Mutant {

@@ -1,0 +1,75 @@
+/** A snapshot that is large enough for a reader thread, which the peer starts from its own program. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { open } from 'conclave'
+import { expect, onTestFinished, test } from 'vitest'
+import { temporaryFolder } from '../workspace.ts'
+
+const megabyte = Buffer.alloc(1_000_000, 'a')
+const valueCount = 20
+
+async function bytesOf(backup: AsyncIterable<Uint8Array>): Promise<number> {
+  let bytes = 0
+  for await (const piece of backup) bytes += piece.length
+  return bytes
+}
+
+test.each(['worker', 'inline'] as const)(
+  'with thread: %s, a large snapshot is loaded and backed up by a thread of its own',
+  async (thread) => {
+    const problems: unknown[] = []
+    const note = (message: unknown): void => {
+      const { type } = message as { readonly type: string }
+      if (type === 'reader-thread-missing') problems.push(message)
+    }
+    subscribe('conclave:store', note)
+    onTestFinished(() => void unsubscribe('conclave:store', note))
+    let started = 0
+    const count = (): void => void (started += 1)
+    process.on('worker', count)
+    onTestFinished(() => void process.off('worker', count))
+    const options = { id: 1, dir: await temporaryFolder(), ensemble: 'standalone', thread } as const
+
+    const first = await open(options)
+    const session = await first.session()
+    for (let index = 0; index < valueCount; index += 1) await session.create(`/${index}`, megabyte)
+    await bytesOf(first.backup())
+    await first.close()
+    const before = started
+    const second = await open(options)
+    const again = await second.session()
+    const bytes = await bytesOf(second.backup())
+
+    // The log's and the reader's twice; or only the peer's own thread, which starts the others.
+    expect(started - before).toBe(thread === 'inline' ? 3 : 1)
+    expect(problems).toEqual([])
+    expect(bytes).toBeGreaterThan(valueCount * megabyte.length)
+    expect(megabyte.equals((await again.get(`/${valueCount - 1}`)).data)).toBe(true)
+    await second.close()
+  },
+)
+
+test('a large snapshot with a corrupt table is quarantined', async () => {
+  const options = { id: 1, dir: await temporaryFolder(), ensemble: 'standalone' } as const
+  const first = await open(options)
+  const session = await first.session()
+  for (let index = 0; index < valueCount; index += 1) await session.create(`/${index}`, megabyte)
+  await bytesOf(first.backup())
+  await first.close()
+  // Now LevelDB moves the changes from its log into tables.
+  await (await open(options)).close()
+  const folder = join(options.dir, 'snapshot', '1')
+  const table = readdirSync(folder).findLast((file) => file.endsWith('.ldb')) ?? ''
+  const bytes = readFileSync(join(folder, table))
+  bytes[1_000] = 0
+  writeFileSync(join(folder, table), bytes)
+
+  await (await open(options)).close()
+
+  const kept = readdirSync(options.dir, { recursive: true, encoding: 'utf8' }).filter((path) =>
+    path.endsWith(table),
+  )
+  expect(kept).toEqual([expect.not.stringMatching(/^snapshot/)])
+  expect(bytes.equals(readFileSync(join(options.dir, kept[0]!)))).toBe(true)
+})
