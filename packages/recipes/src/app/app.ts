@@ -84,7 +84,7 @@ export interface AppHealth {
   readonly state: 'connected' | 'suspended' | 'opening' | 'closed'
   /** Why the last attempt to open a session failed; `undefined` if it did not. */
   readonly error: unknown
-  /** The work that goes on, such as that of `lead`. Also locks that are stuck, and `member` if the others cannot see this process. */
+  /** The work that goes on, such as that of `lead`. Also locks that are stuck, maps and limiters that are full, and `member` if the others cannot see this process. */
   readonly works: readonly WorkHealth[]
 }
 
@@ -533,6 +533,8 @@ export class App<Peer = any> implements AsyncDisposable {
     const works = this.#reconnecting.works.filter(
       (one) => one.name !== announcing || one.state === 'failed',
     )
+    for (const full of this.#tables.full)
+      works.push({ ...full, state: 'running', problem: 'failing' })
     const opened = present?.state === 'connected' || present?.state === 'suspended'
     const state = isClosing ? 'closed' : opened ? present.state : 'opening'
     const ok = state === 'connected' && works.every((work) => work.state !== 'failed')

@@ -120,7 +120,8 @@ export class Limiter {
     const { taker } = localOf(table)
     const change: Change<Take> = {
       apply: (entry, time) => taker.take(key, cost, this.#rate, entry, time),
-      adds: { key, room: this.#room, bytes: key.length },
+      // Nothing lists the keys of a limiter, so an entry need not have its key: the hash in its name is enough.
+      adds: { key: '', room: this.#room, bytes: key.length, isSmall: true },
       isStrict: false,
     }
     return table.change(`take of ${this.#name}`, table.store.layout.pathOf(key), change, call)

@@ -88,6 +88,7 @@ export class Batch {
       }
       const plan = new Plan(name, this.jobs, reading, { provenMs, earliestMs, hasPassed })
       if (plan.full !== undefined && (await this.#maybeMakeRoom(session))) continue
+      this.#store.fullness.onPlan(plan, reading.size)
       if (doubted.length > 0 && !isProven) {
         await clock.probe(session)
         isProven = true

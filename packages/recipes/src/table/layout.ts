@@ -49,11 +49,15 @@ export class Layout {
 
   /** Returns the path of the entry of a key. */
   pathOf(key: string): string {
-    const name = plainKey.test(key)
-      ? key
-      : `#${createHash('sha256').update(key, 'utf16le').digest('base64url')}`
+    const name = nameOf(key)
     return `${this.keys}/${bucketOf(name)}/${name}`
   }
+}
+
+/** Returns the name of a key, which has at most 96 characters of ASCII. */
+export function nameOf(key: string): string {
+  if (plainKey.test(key)) return key
+  return `#${createHash('sha256').update(key, 'utf16le').digest('base64url')}`
 }
 
 /** Throws unless the key is a string that is short enough. Keys can be secrets, so no error shows one. */

@@ -31,7 +31,15 @@ export interface Change<T> {
   /** True if a result without a write must still have seen all writes before the call. */
   readonly isStrict: boolean
   /** `undefined` if it only removes. */
-  readonly adds?: { readonly key: string; readonly room: Room; readonly bytes: number } | undefined
+  readonly adds?: Addition | undefined
+}
+
+export interface Addition {
+  readonly key: string
+  readonly room: Room
+  readonly bytes: number
+  /** True if an entry stays small by itself. Then a known key may grow beyond `maxBytes`. */
+  readonly isSmall?: boolean
 }
 
 export interface Step<T> {
@@ -167,7 +175,8 @@ export class Plan {
       if (step.keyCount > 0 && size.keyCount + growth.keyCount > maxKeys) {
         throw this.#refusal(`${maxKeys} keys (maxKeys)`)
       }
-      if (step.bytes > 0 && size.bytes + growth.bytes > maxBytes) {
+      const needsBytes = adds.isSmall === true ? step.keyCount > 0 : step.bytes > 0
+      if (needsBytes && size.bytes + growth.bytes > maxBytes) {
         throw this.#refusal(`${maxBytes} bytes (maxBytes)`)
       }
       const keyCount = (buckets.get(bucket)?.numChildren ?? 0) + createdCount

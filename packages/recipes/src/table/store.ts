@@ -3,6 +3,7 @@ import type { Session, Stat } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import { ensureZnode, type Dependencies } from '../support/repeated-write.ts'
 import { Cursor } from './cursor.ts'
+import { Fullness } from './fullness.ts'
 import type { Host } from './host.ts'
 import { Layout } from './layout.ts'
 import { LeaderClock } from './leader-clock.ts'
@@ -28,6 +29,7 @@ export class Store {
   readonly host: Host
   readonly layout: Layout
   readonly clock: LeaderClock
+  readonly fullness = new Fullness()
   /** The name of its tickets. */
   readonly writerId: string
   #receiptPath: string | undefined

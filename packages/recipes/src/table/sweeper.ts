@@ -54,7 +54,8 @@ export class Sweeper {
         await inSession(sessions, signal, (session) => this.#look(session, signal)).catch(
           (error: unknown) => this.#onFailed(error, signal),
         )
-        const isUsed = this.#isUsed || this.#writer.isBusy
+        const isUsed =
+          this.#isUsed || this.#writer.isBusy || this.#store.fullness.refusal !== undefined
         if (!isUsed && this.#size.expiringCount <= 0) return
         this.#isUsed = false
         idleMs = isUsed ? 0 : Math.min(2 * idleMs + pause.minMs, pause.maxIdleMs)
@@ -70,6 +71,7 @@ export class Sweeper {
     const { layout, clock, host, name } = this.#store
     const ledger = await readLedger(session, layout)
     const { expiringCount } = (this.#size = ledger.size)
+    this.#store.fullness.onSize(ledger.size)
     if (expiringCount <= 0 && ledger.receipts.length <= receiptCounts.tolerated) return
     if (!clock.isKnown(session)) await clock.learn(session)
     if (!(await this.#beginPass(session, ledger)) || expiringCount <= 0) return

@@ -145,6 +145,13 @@ export class Tables {
     this.host = new Host(sessions)
   }
 
+  /** The tables that are full, with the error that they refuse with. */
+  get full(): { readonly name: string; readonly error: CoordinationError }[] {
+    return [...this.#open.values()].flatMap(({ store: { name, fullness } }) =>
+      fullness.refusal === undefined ? [] : [{ name, error: fullness.refusal }],
+    )
+  }
+
   /** Returns the table at `path`, for one call. `name` is for errors, such as `map codes`. */
   use(name: string, path: string): Table {
     const table = this.#open.get(path) ?? this.#begin(name, path)
