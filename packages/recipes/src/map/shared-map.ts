@@ -4,6 +4,7 @@ import {
   callKeys,
   checkCallOptions,
   checkOptions,
+  flagOption,
   integerOption,
   readKeys,
   wordOption,
@@ -22,6 +23,11 @@ const writeKeys = ['ttlMs', ...callKeys]
 export interface MapOptions extends SizeLimits {
   /** Time until a key expires if its write has no `ttlMs`, in ms. Default: it never does. */
   readonly ttlMs?: number | undefined
+  /**
+   * If true, a full map drops keys instead of refusing a write: of a sample, those that expire soonest, or else were written
+   * longest ago. For caches. Default: false.
+   */
+  readonly evict?: boolean | undefined
 }
 
 /** Options of `set`, `add` and `update`. Without `timeoutMs`, a call gives up after 4 s without an answer of the ensemble. */
@@ -49,10 +55,10 @@ export class SharedMap<T = unknown> {
   /** @internal Call `app.map`. */
   constructor(tables: Tables, name: string, path: string, options: MapOptions = {}) {
     this.#name = `map ${name}`
-    checkOptions(options, ['ttlMs', 'maxKeys', 'maxBytes'], this.#name)
+    checkOptions(options, ['ttlMs', 'maxKeys', 'maxBytes', 'evict'], this.#name)
     this.#tables = tables
     this.#path = path
-    this.#room = roomOf(options)
+    this.#room = { ...roomOf(options), evicts: flagOption(options.evict, 'evict') }
     this.#ttlMs = ttlOf(options)
   }
 

@@ -8,8 +8,18 @@ import { orAborted } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
 import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
 import { Turn } from '../value/turns.ts'
-import { answer, Plan, removeExpired, type Job, type KeyPlan, type Room } from './plan.ts'
+import { maxVictims } from './evictor.ts'
+import {
+  answer,
+  Plan,
+  removeExpired,
+  type Job,
+  type KeyPlan,
+  type Lack,
+  type Room,
+} from './plan.ts'
 import { sign, wasApplied, type Receipt } from './receipt.ts'
+import { noSize } from './size.ts'
 import type { BatchReading, Store } from './store.ts'
 
 const afterConflict = { fromMs: 1, upToMs: 100 }
@@ -28,6 +38,8 @@ export class Batch {
   readonly #store: Store
   /** The last write, if it is unknown whether it took effect. */
   #open: { readonly receipt: Receipt; readonly keys: readonly KeyPlan[] } | undefined
+  /** The entries that the present plan drops to make room. Their own changes wait for the next batch. */
+  #victims: Jobs = new Map()
   #isSynced = false
   #hasSearched = false
 
@@ -78,15 +90,23 @@ export class Batch {
   /** Reads and plans, and again after it has got what the plan lacks. */
   async #plan(session: Session): Promise<{ plan: Plan; reading: BatchReading }> {
     const { name, clock } = this.#store
+    this.#victims = new Map()
     for (let isProven = false; ;) {
-      const reading = await this.#store.read(session, [...this.jobs.keys()], roomOf(this.jobs))
+      const jobs = this.#withVictims()
+      const reading = await this.#store.read(session, [...jobs.keys()], roomOf(this.jobs))
       const { provenMs, earliestMs, latestMs } = clock
       const doubted: number[] = []
       const hasPassed = (ms: number): boolean => {
         if (ms > provenMs && ms <= latestMs) doubted.push(ms)
         return ms <= provenMs
       }
-      const plan = new Plan(name, this.jobs, reading, { provenMs, earliestMs, hasPassed })
+      const time = { provenMs, earliestMs, hasPassed }
+      let plan = new Plan(name, jobs, reading, time)
+      if (plan.lack !== undefined && (await this.#maybeEvict(session, plan.lack))) continue
+      // The table has no other entry, whatever size was read.
+      if (plan.lack?.spared.length === 1) {
+        plan = new Plan(name, jobs, { ...reading, size: noSize }, time)
+      }
       if (plan.full !== undefined && (await this.#maybeMakeRoom(session))) continue
       this.#store.fullness.onPlan(plan, reading.size)
       if (doubted.length > 0 && !isProven) {
@@ -97,6 +117,22 @@ export class Batch {
       this.#isSynced = true
       this.#onAnswer()
     }
+  }
+
+  #withVictims(): Jobs {
+    const victims = this.#victims
+    if (victims.size === 0) return this.jobs
+    return new Map([...victims, ...[...this.jobs].filter(([path]) => !victims.has(path))])
+  }
+
+  /** Adds victims. Returns false if there are no more, or no more fit into one write. */
+  async #maybeEvict(session: Session, lack: Lack): Promise<boolean> {
+    const maxCount = maxVictims - this.#victims.size
+    const chosen = maxCount > 0 ? await this.#store.evictor.choose(session, lack, maxCount) : []
+    for (const { path, change } of chosen) {
+      this.#victims.set(path, new Set([{ change, call: undefined }]))
+    }
+    return chosen.length > 0
   }
 
   /** Puts the removal of expired keys before the changes. Returns false if there are none. */
@@ -147,7 +183,8 @@ export class Batch {
 
   #answer(keys: readonly KeyPlan[]): void {
     for (const key of keys) {
-      this.jobs.delete(key.path)
+      if (!this.#victims.has(key.path)) this.jobs.delete(key.path)
+      this.#store.evictor.forget(key.path)
       answer(key)
     }
   }

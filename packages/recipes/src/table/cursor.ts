@@ -14,15 +14,17 @@ export interface Found {
 export class Cursor {
   readonly #layout: Layout
   readonly #start: number
+  readonly #order: (paths: string[]) => string[]
   /** The buckets that are not listed yet. */
   #buckets: string[] | undefined
   /** The entries that are listed, and not read yet. */
   #paths: string[] = []
 
-  /** `start` says at which bucket it begins, from 0 to below 1. */
-  constructor(layout: Layout, start = 0) {
+  /** `start` says at which bucket it begins, from 0 to below 1. `order` arranges the entries of a bucket. */
+  constructor(layout: Layout, start = 0, order = (paths: string[]) => paths) {
     this.#layout = layout
     this.#start = start
+    this.#order = order
   }
 
   get isDone(): boolean {
@@ -40,7 +42,7 @@ export class Cursor {
       this.#buckets = [...all.splice(Math.floor(this.#start * all.length)), ...all]
     }
     while (this.#paths.length < chunkSize && this.#buckets[0] !== undefined) {
-      this.#paths = this.#paths.concat(await list(this.#buckets[0]))
+      this.#paths = this.#paths.concat(this.#order(await list(this.#buckets[0])))
       this.#buckets.shift()
     }
     const paths = this.#paths.slice(0, chunkSize)

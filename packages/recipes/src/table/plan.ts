@@ -22,6 +22,16 @@ export interface Time {
 export interface Room {
   readonly maxKeys: number
   readonly maxBytes: number
+  /** True if other entries are dropped for a change that does not fit. */
+  readonly evicts?: boolean
+}
+
+/** The room that the evicting changes of a batch lack. */
+export interface Lack {
+  readonly keyCount: number
+  readonly bytes: number
+  /** The paths that must not be dropped for it: those that are planned, and the first that does not fit. */
+  readonly spared: readonly string[]
 }
 
 /** A change of one key. */
@@ -91,6 +101,10 @@ export class Plan {
   needsSync = false
   /** The refusal of all changes that the table has no room for. */
   full: CoordinationError | undefined
+  /** The first key that lacks room, and all keys after it, are neither in `written` nor in `unwritten`. */
+  lack: Lack | undefined
+  /** The growth with these keys too. */
+  #fullGrowth = noSize
   readonly #name: string
   readonly #reading: Reading
   readonly #time: Time
@@ -152,9 +166,12 @@ export class Plan {
       }
     }
     const isWritten = data !== before?.data
+    const bytes = isWritten ? 2 * path.length + (data?.length ?? 0) : 0
+    if (this.lack !== undefined) return bytes
     ;(isWritten ? this.written : this.unwritten).push({ path, before, data, answers })
+    this.growth = this.#fullGrowth
     this.needsSync ||= isStrict && !isWritten
-    return isWritten ? 2 * path.length + (data?.length ?? 0) : 0
+    return bytes
   }
 
   /** Returns the data of the next entry, and counts it. Throws if there is no room for it. */
@@ -166,27 +183,42 @@ export class Plan {
   ): Uint8Array | undefined {
     const data = entry && adds && encodeEntry(adds.key, entry)
     const step = sumOf([sizeOf(path, data, 1), sizeOf(path, old, -1)])
-    const growth = sumOf([this.growth, step])
+    const growth = sumOf([this.#fullGrowth, step])
     const bucket = parentOf(path)
     const createdCount = (this.#createdCounts.get(bucket) ?? 0) + step.keyCount
     if (adds !== undefined) {
       const { size, buckets } = this.#reading
-      const { maxKeys, maxBytes } = adds.room
-      if (step.keyCount > 0 && size.keyCount + growth.keyCount > maxKeys) {
-        throw this.#refusal(`${maxKeys} keys (maxKeys)`)
-      }
+      const { maxKeys, maxBytes, evicts = false } = adds.room
+      const excessKeys = step.keyCount > 0 ? size.keyCount + growth.keyCount - maxKeys : 0
       const needsBytes = adds.isSmall === true ? step.keyCount > 0 : step.bytes > 0
-      if (needsBytes && size.bytes + growth.bytes > maxBytes) {
-        throw this.#refusal(`${maxBytes} bytes (maxBytes)`)
-      }
+      const excessBytes = needsBytes ? size.bytes + growth.bytes - maxBytes : 0
+      if (evicts) this.#checkFitsAlone(sizeOf(path, data, 1).bytes, maxBytes)
+      else if (excessKeys > 0) throw this.#refusal(`${maxKeys} keys (maxKeys)`)
+      else if (excessBytes > 0) throw this.#refusal(`${maxBytes} bytes (maxBytes)`)
       const keyCount = (buckets.get(bucket)?.numChildren ?? 0) + createdCount
       if (step.keyCount > 0 && keyCount > maxBucketKeys) {
         throw this.#refusal(`${maxBucketKeys} keys with the same hash`)
       }
+      if (excessKeys > 0 || excessBytes > 0) this.#onLack(path, excessKeys, excessBytes)
     }
-    this.growth = growth
+    this.#fullGrowth = growth
     this.#createdCounts.set(bucket, createdCount)
     return data
+  }
+
+  #checkFitsAlone(bytes: number, maxBytes: number): void {
+    if (bytes <= maxBytes) return
+    const message = `an entry of ${this.#name} has ${bytes} bytes, and the whole map may have ${maxBytes} (maxBytes): raise the limit`
+    throw new CoordinationError('LIMIT_EXCEEDED', message)
+  }
+
+  #onLack(path: string, keyCount: number, bytes: number): void {
+    const { lack, written, unwritten } = this
+    this.lack = {
+      keyCount: Math.max(keyCount, lack?.keyCount ?? 0),
+      bytes: Math.max(bytes, lack?.bytes ?? 0),
+      spared: lack?.spared ?? [...written, ...unwritten, { path }].map((key) => key.path),
+    }
   }
 
   #refusal(limit: string): CoordinationError {
@@ -203,7 +235,8 @@ export function answer({ answers }: KeyPlan): void {
   }
 }
 
-function sizeOf(path: string, data: Uint8Array | undefined, sign: 1 | -1): Size {
+/** Returns what the data of an entry adds to the size of its table, or takes from it. */
+export function sizeOf(path: string, data: Uint8Array | undefined, sign: 1 | -1): Size {
   if (data === undefined) return noSize
   const bytes = path.length - path.lastIndexOf('/') - 1 + data.length
   return { keyCount: sign, bytes: sign * bytes, expiringCount: isExpiring(data) ? sign : 0 }

@@ -3,6 +3,7 @@ import type { Session, Stat } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import { ensureZnode, type Dependencies } from '../support/repeated-write.ts'
 import { Cursor } from './cursor.ts'
+import { Evictor } from './evictor.ts'
 import { Fullness } from './fullness.ts'
 import type { Host } from './host.ts'
 import { Layout } from './layout.ts'
@@ -29,6 +30,7 @@ export class Store {
   readonly host: Host
   readonly layout: Layout
   readonly clock: LeaderClock
+  readonly evictor: Evictor
   readonly fullness = new Fullness()
   /** The name of its tickets. */
   readonly writerId: string
@@ -43,6 +45,7 @@ export class Store {
     this.host = host
     this.layout = new Layout(root)
     this.clock = new LeaderClock(this.layout.clock, { clock: host.clock, entropy: host.entropy })
+    this.evictor = new Evictor(this.layout, host.entropy)
     this.writerId = host.entropy.id().slice(0, 16)
   }
 
