@@ -1,12 +1,10 @@
-/** `conclave/keyv` under Keyv's own test suite, and with what stores of Keyv have got wrong before. */
-import keyvTestSuite, { keyvIteratorTests } from '@keyv/test-suite'
+/** `conclave/keyv` with what stores of Keyv have got wrong before. install/keyv-suite.ts runs Keyv's own test suite. */
 import { KeyvConclave } from 'conclave/keyv'
 import { join, type App } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { Keyv } from 'keyv'
-import * as vitest from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 
-const { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } = vitest
 let group: TestEnsemble
 let app: App
 const store = (): KeyvConclave => new KeyvConclave(app, 'cache')
@@ -19,17 +17,6 @@ afterAll(async () => {
   await app.close()
   await group.close()
 })
-
-describe('the suite of Keyv', () => {
-  // It expects a key to be there a moment after `set`. On a busy machine, Keyv's own check of the time would disagree.
-  beforeEach(({ task }) => {
-    if (!/expired|when expires/.test(task.name)) vi.spyOn(Date, 'now').mockReturnValue(Date.now())
-  })
-  afterEach(() => void vi.restoreAllMocks())
-  keyvTestSuite(vitest, Keyv, store)
-})
-
-describe('the suite of Keyv for iterators', () => keyvIteratorTests(vitest, Keyv, store))
 
 test('clear() of a namespace leaves those whose names begin with it, also without a prefix in the keys', async () => {
   const [one, ...others] = ['a', 'a:b', 'ab'].map(

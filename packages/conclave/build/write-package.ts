@@ -1,7 +1,7 @@
 /**
  * `npm run build`: puts into `dist` what the package `conclave` is to those who install it: the
  * sources of all packages in a few files, as CommonJS, which both `import` and `require` load, with
- * their types and source maps (ADR 0019).
+ * their types and source maps (ADR 0019). It does nothing if `dist` is current.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -27,6 +27,7 @@ import {
   type RollupOutput,
 } from 'rollup'
 import { dts } from 'rollup-plugin-dts'
+import { builtFile, hashOfInputs, isBuildCurrent, stampBuild } from './build-stamp.ts'
 import { workerScriptModule, workerScriptOf } from './bundle-worker.ts'
 
 const root = fileURLToPath(new URL('../../../', import.meta.url))
@@ -236,10 +237,8 @@ function writeDist(outputs: readonly RollupOutput[]): void {
     write(join(dist, copy), readFileSync(join(root, copy.replace('sources', 'packages')), 'utf8'))
   }
   const names = new Set([...files.map((file) => file.fileName), ...copies].map(normalize))
-  // The executable of `npm run build:binary` and the API reference, which may be there too, stay.
-  const isOurs = /^[^\\/]+\.([cm]js(\.map)?|d\.[cm]ts)$|^sources.+\.ts$/
   for (const name of readdirSync(dist, { recursive: true, encoding: 'utf8' })) {
-    if (isOurs.test(name) && !names.has(name)) rmSync(join(dist, name))
+    if (builtFile.test(name) && !names.has(name)) rmSync(join(dist, name))
   }
 }
 
@@ -254,10 +253,16 @@ function writeForwards(): void {
   write(join(root, 'packages/cli/dist/main.js'), main)
 }
 
-const scratch = mkdtempSync(join(tmpdir(), 'conclave-types-'))
-try {
-  writeDist((await Promise.all([bundleTypes(scratch), bundleProgram()])).flat())
-} finally {
-  rmSync(scratch, { recursive: true })
+async function build(): Promise<void> {
+  const inputs = hashOfInputs()
+  const scratch = mkdtempSync(join(tmpdir(), 'conclave-types-'))
+  try {
+    writeDist((await Promise.all([bundleTypes(scratch), bundleProgram()])).flat())
+  } finally {
+    rmSync(scratch, { recursive: true })
+  }
+  writeForwards()
+  stampBuild(inputs)
 }
-writeForwards()
+
+if (!isBuildCurrent()) await build()

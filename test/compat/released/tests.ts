@@ -13,8 +13,12 @@ import { allEntriesOf, entriesOf } from './released-sources.ts'
 
 /** Newest first. */
 const tested: readonly Release[] = ['75241d0f', '3cd0727']
-/** These check the documents or the sources of their repository. examples.ts runs the last folder. */
-const leftOut = /(readme|-doc|log-thread)(\.long)?\.test\.ts$|^test\/examples\//
+/**
+ * These check the documents or the sources of their repository. `npm run test:install` runs Keyv's suite, and examples.ts
+ * runs the last folder.
+ */
+const leftOut =
+  /(readme|-doc|log-thread)(\.long)?\.test\.ts$|^test\/package\/keyv\.test|^test\/examples\//
 
 interface Failure {
   readonly file: string

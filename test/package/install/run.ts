@@ -14,6 +14,7 @@ import { checkTestRunners } from './test-runners.ts'
 import { checkEntries } from './entries.ts'
 import { checkHosts, checkOlderHosts, newestHosts, oldestHosts } from './hosts.ts'
 import { checkTypes, typeScripts } from './declarations.ts'
+import { checkKeyvSuite } from './keyv-suite.ts'
 import { asCommonJs, Project, run } from './project.ts'
 import { checkReportJob } from './report-job.ts'
 import { checkStacks } from './stacks.ts'
@@ -37,6 +38,7 @@ interface Packed {
 
 /** Packs the repository, and checks what is in the tarball. Returns its path. */
 async function pack(): Promise<string> {
+  const manifest = readText('package.json')
   const told = await run('npm', ['pack', '--json', '--pack-destination', scratch], { cwd: root })
   // The scripts that npm runs may print before it.
   const [packed] = Object.values(JSON.parse(told.slice(told.search(/^[[{]$/m))) as Packed[])
@@ -56,6 +58,8 @@ async function pack(): Promise<string> {
   ]) {
     assert.ok(paths.includes(path), `${path} is missing`)
   }
+  const shipped = await run('tar', ['-xOf', join(scratch, packed.filename), 'package/package.json'])
+  assert.equal(shipped, manifest, 'npm pack edits package.json')
   const mapped = paths
     .filter((path) => path.endsWith('.map'))
     .flatMap((path) => (JSON.parse(readText(path)) as { readonly sources: string[] }).sources)
@@ -105,9 +109,6 @@ async function checkTarball(tarball: string, nodes: readonly string[]): Promise<
   const project = new Project(join(scratch, 'tarball'))
   // The adapters are not made for these versions, which must not keep the package out.
   await project.install([tarball, 'node-cron@3.0.3', 'prom-client@13.2.0', 'fastify@3.29.5'])
-  const installed = readFileSync(join(project.folder, 'node_modules/conclave/package.json'), 'utf8')
-  assert.doesNotMatch(installed, /"prepare":/, 'npm would warn of an install script')
-  assert.match(readText('package.json'), /"prepare":/, 'npm pack has not restored package.json')
   await checkOlderHosts(project)
   const tree = await run('npm', ['ls', '--all'], { cwd: project.folder })
   for (const name of ['level', 'msgpackr', 'croner']) assert.ok(tree.includes(` ${name}@`), tree)
@@ -139,6 +140,11 @@ async function checkWithTools(tarball: string, nodes: readonly string[]): Promis
   say('tarball: works beside a bundle, and says so within one')
 }
 
+async function checkKeyv(tarball: string): Promise<void> {
+  const count = await checkKeyvSuite(new Project(join(scratch, 'keyv')), tarball)
+  say(`tarball: passes the ${count} tests of Keyv's suite`)
+}
+
 async function checkInstalled(name: string, what: string, nodes: readonly string[]): Promise<void> {
   const project = new Project(join(scratch, name))
   await project.install([what])
@@ -151,7 +157,9 @@ try {
   mkdirSync(scratch, { recursive: true })
   const [tarball, nodes] = await Promise.all([pack(), getNodes()])
   const checks = await Promise.allSettled([
-    checkTarball(tarball, nodes).then(checkBuiltPackages),
+    checkTarball(tarball, nodes)
+      .then(checkBuiltPackages)
+      .then(() => checkKeyv(tarball)),
     checkWithTools(tarball, nodes),
     // One after the other: the git URL needs as much of the machine as all else.
     isShort
