@@ -1,4 +1,4 @@
-/** All mutants in the order of docs/internals/mutants.md. */
+/** All mutants of the catalogue. */
 import { accessMutants } from './catalogue/access.ts'
 import { agreementMutants } from './catalogue/agreement.ts'
 import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'

@@ -1,9 +1,7 @@
-/** The comparison of medians with docs/internals/mutants.md. */
-import { readFileSync } from 'node:fs'
+/** The comparison of medians with medians.json. */
 import { describe, expect, test } from 'vitest'
 import { findMutant } from './all-mutants.ts'
-import { medianOf, mediansIn, risen } from './medians.ts'
-import { root } from './plant.ts'
+import { medianOf, mediansOf, readMedians, risen } from './medians.ts'
 import type { Sweep, Trial } from './trial.ts'
 
 function sweep(seeds: number, ...seedsToKill: readonly number[]): Sweep {
@@ -11,7 +9,7 @@ function sweep(seeds: number, ...seedsToKill: readonly number[]): Sweep {
 }
 
 function trial(fresh: Sweep | null): Trial {
-  return { mutant: findMutant('M02'), fixed: sweep(1, 1), fresh, ms: 1 }
+  return { mutant: findMutant('M02'), search: sweep(1, 1), fresh, ms: 1 }
 }
 
 describe('seeds to a kill', () => {
@@ -21,20 +19,16 @@ describe('seeds to a kill', () => {
     expect(medianOf([])).toBeUndefined()
   })
 
-  test('mediansIn reads docs/internals/mutants.md, without the mutants that tests find', () => {
-    const recorded = mediansIn(readFileSync(`${root}docs/internals/mutants.md`, 'utf8'))
+  test('medians.json has only mutants that the simulator finds', () => {
+    const kinds = [...readMedians().keys()].map((id) => findMutant(id).found.type)
 
-    expect(recorded.size).toBeGreaterThan(30)
-    expect(recorded.get('M02')).toBeGreaterThan(0)
-    expect(recorded.has('M04a')).toBe(false)
+    expect(kinds.length).toBeGreaterThan(30)
+    expect(new Set(kinds)).toEqual(new Set(['simulation']))
   })
 
-  test('mediansIn ignores medians of fewer than three kills', () => {
-    const row = (kills: number): string =>
-      `| M02 | a bug | somewhere | Z12 | simulator | 4 (swarm) | ${kills} |`
-
-    expect(mediansIn(row(3))).toEqual(new Map([['M02', 4]]))
-    expect(mediansIn(row(2))).toEqual(new Map())
+  test('a median of fewer than three kills is not recorded', () => {
+    expect(mediansOf([trial(sweep(9, 4, 5))])).toEqual(new Map([['M02', 4]]))
+    expect(mediansOf([trial(sweep(4, 4))])).toEqual(new Map())
   })
 
   test.each<[string, Sweep | null, boolean]>([

@@ -1,9 +1,12 @@
 /**
- * Compares the median number of seeds until a mutant is found with the one in docs/internals/mutants.md. If
+ * Compares the median number of seeds until a mutant is found with the one in medians.json. If
  * it has risen more than fivefold, the checks or the workload have become worse, even if every
  * mutant is still found.
  */
+import { readFileSync, writeFileSync } from 'node:fs'
 import type { Trial } from './trial.ts'
+
+const file = new URL('medians.json', import.meta.url)
 
 /**
  * A median may rise up to this factor. Recorded medians below 2 count as 2, because they vary by
@@ -19,17 +22,25 @@ export function medianOf(counts: readonly number[]): number | undefined {
   return [...counts].sort((a, b) => a - b)[Math.floor((counts.length - 1) / 2)]
 }
 
-/** Returns the recorded medians by mutant, without those that have too few kills. */
-export function mediansIn(document: string): ReadonlyMap<string, number> {
-  const rows = document.split('\n').map((line) => line.split(' | '))
-  return new Map(
-    rows.flatMap(([id = '', ...cells]) => {
-      const seeds = /^\d+/.exec(cells.at(-2) ?? '')?.[0]
-      const kills = Number.parseInt(cells.at(-1) ?? '')
-      if (seeds === undefined || !(kills >= provingKills)) return []
-      return [[id.replace('| ', ''), Number(seeds)] as const]
-    }),
-  )
+/** Returns how many seeds each kill took. */
+export function gapsOf({ search, fresh }: Trial): readonly number[] {
+  return [...search.seedsToKill, ...(fresh?.seedsToKill ?? [])]
+}
+
+/** Returns the medians of these trials by mutant, without those that have too few kills. */
+export function mediansOf(trials: readonly Trial[]): ReadonlyMap<string, number> {
+  const proven = trials.filter((trial) => gapsOf(trial).length >= provingKills)
+  return new Map(proven.map((trial) => [trial.mutant.id, medianOf(gapsOf(trial)) ?? 0]))
+}
+
+export function readMedians(): ReadonlyMap<string, number> {
+  return new Map(Object.entries(JSON.parse(readFileSync(file, 'utf8')) as Record<string, number>))
+}
+
+/** Records the medians of these trials. Those of other mutants stay. */
+export function writeMedians(trials: readonly Trial[]): void {
+  const all = Object.fromEntries([...readMedians(), ...mediansOf(trials)])
+  writeFileSync(file, `${JSON.stringify(all, null, 2)}\n`)
 }
 
 /** Returns a message for each mutant whose median has risen too much. */
@@ -37,10 +48,11 @@ export function risen(
   trials: readonly Trial[],
   recorded: ReadonlyMap<string, number>,
 ): readonly string[] {
-  return trials.flatMap(({ mutant, fixed, fresh }) => {
+  return trials.flatMap((trial) => {
+    const { mutant, fresh } = trial
     const before = recorded.get(mutant.id)
     if (fresh === null || before === undefined) return []
-    const gaps = [...fixed.seedsToKill, ...fresh.seedsToKill]
+    const gaps = gapsOf(trial)
     // If there were too few kills, the number of all seeds is a lower limit.
     const now = (gaps.length < provingKills ? undefined : medianOf(gaps)) ?? fresh.seeds
     if (now <= mostRise * Math.max(before, leastRecorded)) return []

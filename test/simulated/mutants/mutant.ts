@@ -11,16 +11,13 @@ export interface Edit {
   readonly to: string
 }
 
-/** The simulator must find the mutant, with one of the seeds `first`, `first + 1`… */
+/** The simulator must find the mutant. It tries one seed after the other, within the time that trial.ts allows. */
 export interface InSimulation {
   readonly type: 'simulation'
   /** `swarm`, or one of packages/sim/src/scenarios/named-scenarios.ts. */
   readonly scenario: string
   /** The virtual time with faults. */
   readonly seconds: number
-  readonly first: number
-  /** The maximum number of seeds in a run with fixed seeds. */
-  readonly seeds: number
 }
 
 /** A test of the repository must find the mutant. */
@@ -33,8 +30,8 @@ export interface InTests {
 
 export interface Mutant {
   /**
-   * The row in docs/internals/mutants.md: M for the original list, CM for checks, X for our own rules.
-   * Mutants of one row also have a letter.
+   * M: a classic bug of consensus or coordination. CM: a bug in the checks themselves. X: a rule that only Conclave has.
+   * Variants of one bug also have a letter.
    */
   readonly id: string
   /** The planted bug. */
@@ -52,14 +49,14 @@ export interface Mutant {
   readonly mask?: string
 }
 
-/** Random runs of the simulator, with this many seeds from `first` on. */
-export function swarm(seeds: number, seconds = 15, first = 1): InSimulation {
-  return { type: 'simulation', scenario: 'swarm', seconds, first, seeds }
+/** Random runs of the simulator, each with so many virtual seconds of faults. */
+export function swarm(seconds = 15): InSimulation {
+  return { type: 'simulation', scenario: 'swarm', seconds }
 }
 
-/** Runs of a named scenario, with this many seeds from `first` on. */
-export function scenario(name: string, seeds: number, seconds = 30, first = 1): InSimulation {
-  return { type: 'simulation', scenario: name, seconds, first, seeds }
+/** Runs of a named scenario. */
+export function scenario(name: string, seconds = 30): InSimulation {
+  return { type: 'simulation', scenario: name, seconds }
 }
 
 /** A test, by its file and a part of its name. */

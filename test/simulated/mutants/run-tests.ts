@@ -11,6 +11,8 @@ import type { TestedMutant } from './test-runner.ts'
 
 // Mutants are planted in this process, but not in the threads of peers.
 process.env['CONCLAVE_TEST_THREAD'] = 'inline'
+// The workloads of recipes then try further seeds, until one fails or ten minutes are over.
+process.env['CONCLAVE_SEARCH_MS'] = '600000'
 
 let changed: ReadonlyMap<string, string> = new Map()
 const vitest = await createVitest(
@@ -24,7 +26,7 @@ const vitest = await createVitest(
     isolate: true,
     // That cache knows a file by its text on disk, which a mutant does not change.
     experimental: { fsModuleCache: false },
-    testTimeout: 60_000,
+    testTimeout: 120_000,
   },
   {
     plugins: [

@@ -1,23 +1,25 @@
 /**
  * `npm run mutants`: plants every bug of the catalogue, one at a time, and shows what finds it.
  *
- *   npm run mutants                   fixed seeds, then fresh ones: the median number until a kill
- *   npm run mutants -- --fixed        only fixed seeds and tests, as in CI
+ *   npm run mutants                   finds each, then measures with fresh seeds the median number until a kill
+ *   npm run mutants -- --fixed        only finds each, as in CI
  *   npm run mutants -- M01 M07        only these
- *   npm run mutants -- --part 2/3     the second third of them
- *   npm run mutants -- --write        also writes docs/internals/mutants.md
+ *   npm run mutants -- --part 2/3     about a third of them
+ *   npm run mutants -- --write        also records the medians in medians.json
  *
  * Exits with 1 if a mutant is not found as one of its expected invariants, if it needs more than five
- * times as many seeds as in docs/internals/mutants.md, if an edit does not fit the sources, or if the original
+ * times as many seeds as in medians.json, if an edit does not fit the sources, or if the original
  * sources break an invariant in the same scenarios.
  */
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createHash } from 'node:crypto'
+import { mkdirSync, rmSync } from 'node:fs'
 import { parseArgs } from 'node:util'
+import { partOf } from '../../support/part.ts'
 import { allMutants } from './all-mutants.ts'
-import { mediansIn } from './medians.ts'
+import { readMedians, writeMedians } from './medians.ts'
 import type { Mutant } from './mutant.ts'
 import { root } from './plant.ts'
-import { documentOf, lineOf, summaryOf } from './table.ts'
+import { lineOf, summaryOf } from './table.ts'
 import { TestRunner } from './test-runner.ts'
 import { tryMutant, type Trial, type TrialOptions } from './trial.ts'
 
@@ -48,8 +50,13 @@ function controls(): Mutant[] {
     origin: '',
     expects: [],
     edits: [],
-    found: { type: 'simulation', scenario, seconds: 15, first: 1, seeds: 3 },
+    found: { type: 'simulation', scenario, seconds: 15 },
   }))
+}
+
+/** Depends only on the id, so that a new mutant moves no other to another part. */
+function numberOf({ id }: Mutant): number {
+  return createHash('sha256').update(id).digest().readUInt32BE()
 }
 
 /** Tries the mutants of the queue until it is empty. */
@@ -83,23 +90,19 @@ const wanted =
   positionals.length === 0
     ? [...allMutants, ...controls()]
     : allMutants.filter(({ id }) => positionals.includes(id))
-const [part, parts] = values.part.split('/').map(Number) as [number, number]
-if (!(part >= 1 && part <= parts))
-  throw new Error(`--part is "${values.part}": use 1/4 to 4/4, for example`)
+const part = partOf(values.part)
 const trials: Trial[] = []
 const faults: string[] = []
 mkdirSync(directory, { recursive: true })
 try {
-  const queue = wanted.filter((_, index) => index % parts === part - 1)
+  const queue = wanted.filter((mutant) => part.has(numberOf(mutant)))
   const workers = Array.from({ length: Number(values.workers) }, () => work(queue, trials, faults))
   await Promise.all(workers)
 } finally {
   rmSync(directory, { recursive: true, force: true })
 }
 trials.sort((a, b) => wanted.indexOf(a.mutant) - wanted.indexOf(b.mutant))
-const document = `${root}docs/internals/mutants.md`
-const recorded = mediansIn(readFileSync(document, 'utf8'))
-const summary = summaryOf(trials, faults, recorded)
+const summary = summaryOf(trials, faults, readMedians())
 console.log(`\n${summary.text}`)
-if (values.write) writeFileSync(document, documentOf(trials, options))
+if (values.write) writeMedians(trials)
 process.exitCode = summary.passed ? 0 : 1

@@ -1,7 +1,6 @@
 /** Runs the tests of one mutant after the other in a separate process (run-tests.ts). */
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { constants, setPriority } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { root } from './plant.ts'
 
@@ -18,7 +17,7 @@ export interface TestedMutant {
 }
 
 const program = fileURLToPath(new URL('run-tests.ts', import.meta.url))
-const maxTestMs = 600_000
+const maxTestMs = 900_000
 
 export class TestRunner {
   #child: ChildProcess | null = null
@@ -55,7 +54,5 @@ export class TestRunner {
 }
 
 function start(): ChildProcess {
-  const child = fork(program, { cwd: root, stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
-  if (child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW)
-  return child
+  return fork(program, { cwd: root, stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
 }

@@ -4,7 +4,6 @@
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { constants, setPriority } from 'node:os'
 import { createInterface } from 'node:readline'
 import type { InSimulation, InTests, Mutant } from './mutant.ts'
 import { buildProgram, root } from './plant.ts'
@@ -34,8 +33,8 @@ export interface Sweep {
 /** The results of a mutant. */
 export interface Trial {
   readonly mutant: Mutant
-  /** The results of the fixed seeds, or of the test. */
-  readonly fixed: Sweep
+  /** The results of the search for the first kill, or of the test. */
+  readonly search: Sweep
   /** The results of fresh seeds; `null` if none were tried. */
   readonly fresh: Sweep | null
   readonly ms: number
@@ -60,7 +59,15 @@ export interface TrialOptions {
 }
 
 /** The time limit for one seed, because a bug can cause an endless run. */
-const maxSeedMs = 120_000
+const maxSeedMs = 300_000
+
+/**
+ * The search for a mutant. No seed is special, because each change of the simulated code gives all seeds other runs. Most
+ * mutants are found by the first few. One that often needs a hundred deserves a scenario or a test of its own.
+ */
+const untilKilled = { first: 1, seeds: 100_000, kills: 1, ms: 600_000 }
+/** The runs without a mutant. */
+const control = { first: 1, seeds: 3, kills: 1, ms: Infinity }
 
 /** Errors that prove no bug: the machine was slow, or the edit makes no sense. */
 const excuses = /^(SyntaxError|ReferenceError):|^Error: (Test|Hook) timed out/
@@ -74,16 +81,16 @@ export async function tryMutant(
   const begun = performance.now()
   const { found, id } = mutant
   if (found.type === 'tests') {
-    const fixed = await runTest(mutant, found, tests)
-    return { mutant, fixed, fresh: null, ms: performance.now() - begun }
+    const search = await runTest(mutant, found, tests)
+    return { mutant, search, fresh: null, ms: performance.now() - begun }
   }
   const build = `${options.directory}/${id}.mjs`
   await buildProgram(mutant.edits, build)
-  const { first, seeds } = found
-  const fixed = await sweep(mutant, found, build, { first, seeds, kills: 1, ms: Infinity })
+  const isControl = mutant.edits.length === 0
+  const search = await sweep(mutant, found, build, isControl ? control : untilKilled)
   const { fresh } = options
   const wide = fresh === null ? null : await sweep(mutant, found, build, fresh)
-  return { mutant, fixed, fresh: wide, ms: performance.now() - begun }
+  return { mutant, search, fresh: wide, ms: performance.now() - begun }
 }
 
 async function sweep(
@@ -135,7 +142,6 @@ async function runTest({ id }: Mutant, { file, test }: InTests, tests: TestRunne
 async function* linesOf(args: readonly string[], maxLineMs: number): AsyncGenerator<string> {
   const child = spawn(process.execPath, args, { cwd: root, stdio: ['ignore', 'pipe', 'inherit'] })
   const exited = once(child, 'exit')
-  if (child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW)
   const cancel = (): void => {
     child.kill('SIGKILL')
   }

@@ -3,14 +3,24 @@ import { loadRecipe, recipeNames } from './all-recipes.ts'
 import type { Recipe } from './recipe.ts'
 import { runSeed, sessionKinds } from './run-seed.ts'
 
+/** `npm run mutants` sets this. A planted bug must not depend on the first seeds, so a workload tries more for this long. */
+const searchMs = Number(process.env['CONCLAVE_SEARCH_MS'] ?? 0)
+const limit = searchMs > 0 ? { timeout: 2 * searchMs } : {}
+
 describe('recipes under random faults', () => {
-  test.each(recipeNames())('%s keeps its invariant with every kind of session', async (name) => {
-    const recipe = await loadRecipe(name)
-    for (const [index, kind] of sessionKinds.entries()) {
-      const { failure } = await runSeed(recipe, index + 1, kind)
-      expect(failure, `${kind}, seed ${index + 1}`).toBeUndefined()
-    }
-  })
+  test.each(recipeNames())(
+    '%s keeps its invariant with every kind of session',
+    limit,
+    async (name) => {
+      const recipe = await loadRecipe(name)
+      const endMs = performance.now() + searchMs
+      for (let seed = 1; seed <= sessionKinds.length || performance.now() < endMs; seed += 1) {
+        const kind = sessionKinds[(seed - 1) % sessionKinds.length]
+        const { failure } = await runSeed(recipe, seed, kind)
+        expect(failure, `${kind}, seed ${seed}`).toBeUndefined()
+      }
+    },
+  )
 
   test('two runs of one seed are equal', async () => {
     const recipe = await loadRecipe('ephemeral-owner')

@@ -39,7 +39,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: 'this.size = Math.floor(this.voters.size / 2)',
       },
     ],
-    found: swarm(10),
+    found: swarm(),
   },
   {
     id: 'M02',
@@ -58,7 +58,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: 'const durable = this.#state.history.end.last\n    if (this.#newLeaderAcked)',
       },
     ],
-    found: swarm(10),
+    found: swarm(),
   },
   {
     id: 'M03',
@@ -72,7 +72,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: 'this.#outstanding.push(page.last); this.#positions.set(this.#state.id, page.last)',
       },
     ],
-    found: swarm(20),
+    found: swarm(),
   },
   {
     id: 'M06a',
@@ -86,7 +86,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: "const seq = this.outbox.append(...records.filter((one) => one.type !== 'accepted-epoch'))",
       },
     ],
-    found: swarm(5),
+    found: swarm(),
   },
   {
     id: 'M06b',
@@ -100,7 +100,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: '{ state.append(...records); this.#ackEpoch() }',
       },
     ],
-    found: swarm(10),
+    found: swarm(),
   },
   {
     id: 'M07',
@@ -114,7 +114,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: "this.#state.append({ type: 'current-epoch', epoch: this.#epoch }); return this.#incoming.onPlan(plan)",
       },
     ],
-    found: scenario('crashes-in-synchronization', 10, 20, 7),
+    found: scenario('crashes-in-synchronization', 20),
   },
   {
     id: 'M08',
@@ -128,7 +128,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: ';((_: number, then: () => void) => then())(seq, () => {\n      const upTo = this.#state.history.end.last',
       },
     ],
-    found: swarm(10),
+    found: swarm(),
   },
   {
     id: 'M09',
@@ -147,7 +147,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: "this.#state.append({ type: 'current-epoch', epoch: this.#epoch })\n    if (this.#state.damaged !== null) this.#state.append({ type: 'damage-healed' })",
       },
     ],
-    found: swarm(10),
+    found: swarm(),
   },
   {
     id: 'M10a',
@@ -166,7 +166,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: '      this.#enrolled = true',
       },
     ],
-    found: swarm(10),
+    found: swarm(),
   },
   {
     id: 'M10b',
@@ -185,7 +185,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: "    if (!early) this.#send({ type: 'new-leader', epoch: this.#epoch, end: history.end.last })\n    this.#enrolled = true",
       },
     ],
-    found: scenario('crashes-in-synchronization', 60, 20),
+    found: scenario('crashes-in-synchronization', 20),
   },
   {
     id: 'M11',
@@ -199,7 +199,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: "for (const { peer, stage } of this.#learners.values()) {\n        if (stage === 'acked' || stage === 'synced')",
       },
     ],
-    found: swarm(20),
+    found: swarm(),
   },
   {
     id: 'M12',
@@ -213,7 +213,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: "{ type: 'up-to-date', committed: Math.min(lastCommitted, learner.ackedUpTo) as Zxid }",
       },
     ],
-    found: scenario('crashes-in-synchronization', 40, 20),
+    found: scenario('crashes-in-synchronization', 20),
   },
   {
     id: 'M13',
@@ -221,7 +221,7 @@ export const agreementMutants: readonly Mutant[] = [
     origin: 'ZOOKEEPER-1082, 335',
     expects: ['Z8', 'Z11', 'V1'],
     edits: voteIgnoresEpoch,
-    found: swarm(200, 15, 60),
+    found: swarm(),
   },
   {
     id: 'M13+M14',
@@ -230,7 +230,7 @@ export const agreementMutants: readonly Mutant[] = [
     expects: ['Z8', 'Z11', 'Z10', 'D1'],
     edits: [...voteIgnoresEpoch, leaderSkipsRecency],
     mask: 'a leader steps down if a follower has a more recent history (M14)',
-    found: swarm(300),
+    found: swarm(),
   },
   {
     id: 'M15',
@@ -244,7 +244,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: "const seq = this.outbox.append(...records.filter((one) => one.type !== 'truncate'))",
       },
     ],
-    found: swarm(50),
+    found: swarm(),
   },
   {
     id: 'M16a',
@@ -252,7 +252,7 @@ export const agreementMutants: readonly Mutant[] = [
     origin: 'ZOOKEEPER-1156',
     expects: ['Z10', 'D1'],
     edits: [truncatesTooMuch],
-    found: swarm(10),
+    found: swarm(),
   },
   {
     id: 'M16b',
@@ -273,7 +273,7 @@ export const agreementMutants: readonly Mutant[] = [
       },
     ],
     mask: 'a learner refuses to cut pages that it has applied',
-    found: swarm(10),
+    found: swarm(),
   },
   {
     id: 'M17',
@@ -287,7 +287,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: 'const pages = history.pagesAfter(this.#sentUpTo)?.filter((_, index, all) => index !== 1 || all.length < 3)',
       },
     ],
-    found: swarm(20),
+    found: swarm(),
   },
   {
     id: 'M18',
@@ -301,7 +301,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: 'this.lastCommitted = this.history.end.last\n    const settled',
       },
     ],
-    found: swarm(10),
+    found: swarm(),
   },
   {
     id: 'M44',
@@ -320,7 +320,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: 'this.#limits.maxPageTxns',
       },
     ],
-    found: scenario('short-epochs', 5, 10),
+    found: scenario('short-epochs', 10),
   },
   {
     id: 'M47',
@@ -334,7 +334,7 @@ export const agreementMutants: readonly Mutant[] = [
         to: 'return true',
       },
     ],
-    found: swarm(30),
+    found: swarm(),
   },
   {
     id: 'M48',

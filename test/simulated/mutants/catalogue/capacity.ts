@@ -47,7 +47,7 @@ export const capacityMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: scenario('narrow-quotas', 10, 15),
+    found: scenario('narrow-quotas', 15),
   },
   {
     id: 'X74',
@@ -75,7 +75,7 @@ export const capacityMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: scenario('narrow-quotas', 10, 15),
+    found: scenario('narrow-quotas', 15),
   },
   {
     id: 'X76',

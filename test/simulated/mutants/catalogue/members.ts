@@ -18,7 +18,7 @@ export const memberMutants: readonly Mutant[] = [
         to: 'after',
       },
     ],
-    found: scenario('changing-members', 20, 15),
+    found: scenario('changing-members', 15),
   },
   {
     id: 'X41',
@@ -32,7 +32,7 @@ export const memberMutants: readonly Mutant[] = [
         to: 'before === null ? after : quorumOf(before.members)',
       },
     ],
-    found: scenario('changing-members', 20, 15),
+    found: scenario('changing-members', 15),
   },
   {
     id: 'X42',
@@ -46,7 +46,7 @@ export const memberMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: scenario('changing-members', 40, 15),
+    found: scenario('changing-members', 15),
   },
   {
     id: 'X43',
@@ -60,7 +60,7 @@ export const memberMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: scenario('changing-members', 40, 15),
+    found: scenario('changing-members', 15),
   },
   {
     id: 'X44',
@@ -74,7 +74,7 @@ export const memberMutants: readonly Mutant[] = [
         to: 'if (machine.counterExhausted) this.handOver()',
       },
     ],
-    found: scenario('changing-members', 20, 15),
+    found: scenario('changing-members', 15),
   },
   {
     id: 'X45',
@@ -176,7 +176,7 @@ export const memberMutants: readonly Mutant[] = [
       },
     ],
     mask: 'a leader does not count a learner that has promised nothing since it was restored',
-    found: scenario('restored-again', 20),
+    found: scenario('restored-again'),
   },
   {
     id: 'X133',
@@ -195,7 +195,7 @@ export const memberMutants: readonly Mutant[] = [
         to: 'if (voters.length > 0) return quorum.includes(reached)',
       },
     ],
-    found: scenario('restored-again', 60),
+    found: scenario('restored-again'),
   },
   {
     id: 'X95',
@@ -220,7 +220,7 @@ export const memberMutants: readonly Mutant[] = [
     origin: '',
     expects: ['Z9', 'Z1', 'Z3', 'Z11', 'D1'],
     edits: [{ file: quorum, from: 'if (weightThere > half)', to: 'if (weightThere >= half)' }],
-    found: scenario('changing-weights', 20, 15),
+    found: scenario('changing-weights', 15),
   },
   {
     id: 'X93',
@@ -239,7 +239,7 @@ export const memberMutants: readonly Mutant[] = [
         to: 'this.#after = new MajorityQuorum(after.voters)',
       },
     ],
-    found: scenario('changing-weights', 20, 15),
+    found: scenario('changing-weights', 15),
   },
   {
     id: 'X94',
@@ -253,7 +253,7 @@ export const memberMutants: readonly Mutant[] = [
         to: 'groups.set(0, [...(groups.get(0) ?? []), { id, weight }])',
       },
     ],
-    found: swarm(100),
+    found: swarm(),
   },
   {
     id: 'X97',

@@ -45,7 +45,7 @@ export const moveMutants: readonly Mutant[] = [
         to: 'if (session?.isClosing !== false || replaces < 0) return null',
       },
     ],
-    found: scenario('moving-sessions', 10, 12),
+    found: scenario('moving-sessions', 12),
   },
   {
     id: 'X111',
@@ -59,7 +59,7 @@ export const moveMutants: readonly Mutant[] = [
         to: 'if (session.isClosing) return null',
       },
     ],
-    found: scenario('moving-sessions', 10, 12),
+    found: scenario('moving-sessions', 12),
   },
   {
     id: 'X112',
@@ -78,7 +78,7 @@ export const moveMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: scenario('moving-sessions', 10, 12),
+    found: scenario('moving-sessions', 12),
   },
   {
     id: 'X113',
@@ -120,7 +120,7 @@ export const moveMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: scenario('moving-sessions', 10, 12),
+    found: scenario('moving-sessions', 12),
   },
   {
     id: 'X116',

@@ -17,7 +17,7 @@ export const ownMutants: readonly Mutant[] = [
         to: 'const counts = true',
       },
     ],
-    found: scenario('lost-leaders', 60),
+    found: scenario('lost-leaders'),
   },
   {
     id: 'X02',
@@ -31,7 +31,7 @@ export const ownMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: scenario('lost-leaders', 60),
+    found: scenario('lost-leaders'),
   },
   {
     id: 'X03',
@@ -51,7 +51,7 @@ export const ownMutants: readonly Mutant[] = [
         to: 'if (acceptedEpoch === this.#epoch) return null',
       },
     ],
-    found: scenario('power-at-promises', 60),
+    found: scenario('power-at-promises'),
   },
   {
     id: 'X04',
@@ -65,7 +65,7 @@ export const ownMutants: readonly Mutant[] = [
         to: 'if (!state.applyOnlyDurable) return',
       },
     ],
-    found: swarm(30),
+    found: swarm(),
   },
   {
     id: 'X05',
@@ -79,7 +79,7 @@ export const ownMutants: readonly Mutant[] = [
         to: 'return common.last <= learnerEnd.last\n    ? {',
       },
     ],
-    found: swarm(60),
+    found: swarm(),
   },
   {
     id: 'X06',
@@ -93,7 +93,7 @@ export const ownMutants: readonly Mutant[] = [
         to: 'if (session?.isClosing !== false) return null',
       },
     ],
-    found: scenario('returning-sessions', 40, 40),
+    found: scenario('returning-sessions', 40),
   },
   {
     id: 'X07',
@@ -107,7 +107,7 @@ export const ownMutants: readonly Mutant[] = [
         to: '&& txns.length > 0) {',
       },
     ],
-    found: scenario('returning-sessions', 40, 40),
+    found: scenario('returning-sessions', 40),
   },
   {
     id: 'X08',
@@ -155,7 +155,7 @@ export const ownMutants: readonly Mutant[] = [
         to: 'const trustedPart = 1',
       },
     ],
-    found: scenario('returning-sessions', 40, 20, 40),
+    found: scenario('returning-sessions', 20),
   },
   {
     id: 'X11',
@@ -197,7 +197,7 @@ export const ownMutants: readonly Mutant[] = [
         to: 'if (forwarded !== session.forwarded.first?.forwarded || session.forwarded.size < 2) requests.push(forwarded)',
       },
     ],
-    found: swarm(30),
+    found: swarm(),
   },
   {
     id: 'X13',
@@ -225,7 +225,7 @@ export const ownMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: swarm(30),
+    found: swarm(),
   },
   {
     id: 'X15',
@@ -239,7 +239,7 @@ export const ownMutants: readonly Mutant[] = [
         to: 'changes.keep()',
       },
     ],
-    found: swarm(20),
+    found: swarm(),
   },
   {
     id: 'X16',
@@ -253,7 +253,7 @@ export const ownMutants: readonly Mutant[] = [
         to: "this.#failFirst(session, 'RESULT_LOST', 'not-applied', detail)",
       },
     ],
-    found: swarm(40, 15, 25),
+    found: swarm(),
   },
   {
     id: 'X17',
@@ -315,7 +315,7 @@ export const ownMutants: readonly Mutant[] = [
         to: '    return nextVersion(znode.version)',
       },
     ],
-    found: swarm(20),
+    found: swarm(),
   },
   {
     id: 'X21',
@@ -329,7 +329,7 @@ export const ownMutants: readonly Mutant[] = [
         to: 'if (known !== undefined && this.#before !== null) return known.exists ? known : undefined',
       },
     ],
-    found: swarm(20),
+    found: swarm(),
   },
   {
     id: 'X22',

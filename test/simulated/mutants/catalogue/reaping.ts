@@ -34,7 +34,7 @@ export const reapingMutants: readonly Mutant[] = [
         to: 'return znode.ctime + znode.reap',
       },
     ],
-    found: swarm(10, 15, 58),
+    found: swarm(),
   },
   {
     id: 'X62',
@@ -48,7 +48,7 @@ export const reapingMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: swarm(40),
+    found: swarm(),
   },
   {
     id: 'X63',

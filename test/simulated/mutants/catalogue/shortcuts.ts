@@ -22,7 +22,7 @@ export const shortcutMutants: readonly Mutant[] = [
       from: 'const upTo = (this.#positions.get(id) ?? 0) as Zxid',
       to: 'const upTo = this.#state.history.end.last',
     },
-    swarm(20),
+    swarm(),
     ['Z9'],
   ),
   mutant(
@@ -33,14 +33,14 @@ export const shortcutMutants: readonly Mutant[] = [
       from: 'Math.min(this.#leaderAckedUpTo, this.#state.history.durable.last) as Zxid',
       to: 'this.#leaderAckedUpTo as Zxid',
     },
-    swarm(20),
+    swarm(),
     ['Z9'],
   ),
   mutant(
     'X352',
     'a follower commits early although it is no quorum together with the leader',
     { file: broadcast, from: '      if (!quorum.includes([id, peer])) continue\n', to: '' },
-    swarm(20),
+    swarm(),
     ['Z9'],
   ),
   mutant(
@@ -51,7 +51,7 @@ export const shortcutMutants: readonly Mutant[] = [
       from: 'Math.max(this.#state.lastCommitted, this.#leaderAckedUpTo) as Zxid',
       to: 'this.#state.lastCommitted',
     },
-    swarm(200),
+    swarm(),
     ['C7', 'C8'],
   ),
   mutant(

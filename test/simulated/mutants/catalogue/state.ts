@@ -17,7 +17,7 @@ export const stateMutants: readonly Mutant[] = [
         to: 'Math.min(this.#state.machine.end.last, pinned ?? Infinity)',
       },
     ],
-    found: swarm(20),
+    found: swarm(),
   },
   {
     id: 'M24',
@@ -45,7 +45,7 @@ export const stateMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: swarm(10, 15, 7),
+    found: swarm(),
   },
   {
     id: 'M26',
@@ -59,7 +59,7 @@ export const stateMutants: readonly Mutant[] = [
         to: "if (isFrozen && place >= this.#takenCount && 'path' in item)",
       },
     ],
-    found: swarm(10, 15, 7),
+    found: swarm(),
   },
   {
     id: 'M27',
@@ -73,7 +73,7 @@ export const stateMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: swarm(30),
+    found: swarm(),
   },
   {
     id: 'M28',
@@ -87,7 +87,7 @@ export const stateMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: scenario('short-sessions', 20, 10),
+    found: scenario('short-sessions', 10),
   },
   {
     id: 'M29',
@@ -106,7 +106,7 @@ export const stateMutants: readonly Mutant[] = [
         to: 'nowMs - this.#lastTickMs',
       },
     ],
-    found: swarm(10),
+    found: swarm(),
   },
   {
     id: 'M30',
@@ -120,7 +120,7 @@ export const stateMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: swarm(10),
+    found: swarm(),
   },
   {
     id: 'M33',
@@ -134,7 +134,7 @@ export const stateMutants: readonly Mutant[] = [
         to: 'else items.unshift(item)\n  }\n\n  /** Adds an effect',
       },
     ],
-    found: swarm(10),
+    found: swarm(),
   },
   {
     id: 'M34',
@@ -148,7 +148,7 @@ export const stateMutants: readonly Mutant[] = [
         to: 'if (upstream instanceof RequestProcessor) this.onSyncReply(sync, upstream.readIndex)',
       },
     ],
-    found: scenario('deposed-leaders', 20, 20),
+    found: scenario('deposed-leaders', 20),
   },
   {
     id: 'M35a',
@@ -198,7 +198,7 @@ export const stateMutants: readonly Mutant[] = [
         to: '  onApplied(applied: Zxid): void {\n    for (const one of this.late ?? []) this.watches.add(one.session, one.watch, one.path, one.depth)\n    this.late = []\n',
       },
     ],
-    found: swarm(20),
+    found: swarm(),
   },
   {
     id: 'M37',
@@ -217,7 +217,7 @@ export const stateMutants: readonly Mutant[] = [
         to: "if (txn.requestId !== 0) this.#answer(txn, zxid, result)\n    for (const [session, watch, event] of this.late ?? []) this.#hosting.outbox.deliver(session, { type: 'watch-event', watch, event })\n    this.late = []",
       },
     ],
-    found: swarm(20),
+    found: swarm(),
   },
   {
     id: 'M39a',
@@ -231,7 +231,7 @@ export const stateMutants: readonly Mutant[] = [
         to: '    this.#hosting.quorumReads.requeueAll()\n    for (const { id } of this.#hosting.sessions.sessions()) this.#hosting.watches.removeSession(id)\n',
       },
     ],
-    found: swarm(20),
+    found: swarm(),
   },
   {
     id: 'M39b',
@@ -241,7 +241,7 @@ export const stateMutants: readonly Mutant[] = [
     edits: [
       { file: `${core}/host/hosting.ts`, from: '    this.watches.removeSession(id)\n', to: '' },
     ],
-    found: swarm(20),
+    found: swarm(),
   },
   {
     id: 'M40',
@@ -255,7 +255,7 @@ export const stateMutants: readonly Mutant[] = [
         to: "this.outbox.deliver(session.id, { type: 'watch-event', watch, event: { type: 'changed', path: '/', zxid: replica.end.last, data: null, stat: null } })",
       },
     ],
-    found: swarm(40),
+    found: swarm(),
   },
   {
     id: 'M41',
@@ -269,7 +269,7 @@ export const stateMutants: readonly Mutant[] = [
         to: '? sequentialName(operation.path, parent.childCount)',
       },
     ],
-    found: swarm(20),
+    found: swarm(),
   },
   {
     id: 'M42',
@@ -289,7 +289,7 @@ export const stateMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: swarm(20),
+    found: swarm(),
   },
   {
     id: 'M43',
@@ -303,7 +303,7 @@ export const stateMutants: readonly Mutant[] = [
         to: "this.#fail(session, call, 'ABORTED', 'not-applied', detail)",
       },
     ],
-    found: swarm(30),
+    found: swarm(),
   },
   {
     id: 'M50',
@@ -317,6 +317,6 @@ export const stateMutants: readonly Mutant[] = [
         to: 'processor === null ? this.#options.codec.decode(page).map((txn) => ({ ...txn, timeMs: this.#wallMs })) :',
       },
     ],
-    found: swarm(10),
+    found: swarm(),
   },
 ]

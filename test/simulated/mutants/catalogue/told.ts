@@ -16,7 +16,7 @@ export const toldMutants: readonly Mutant[] = [
         to: "const refusal = { code: code === 'NODE_EXISTS' ? 'NO_NODE' : code, path, operation, limit } as const",
       },
     ],
-    found: swarm(5),
+    found: swarm(),
   },
   {
     id: 'X26',
@@ -30,7 +30,7 @@ export const toldMutants: readonly Mutant[] = [
         to: "if (wanted) results.push(step.type === 'create' ? { type: 'create', path: znode.path, stat: { ...statOf(znode), pzxid: 0 as never } } : resultOf(step, znode))",
       },
     ],
-    found: swarm(10),
+    found: swarm(),
   },
   {
     id: 'X101',
@@ -44,7 +44,7 @@ export const toldMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: swarm(40),
+    found: swarm(),
   },
   {
     id: 'X102',
@@ -58,7 +58,7 @@ export const toldMutants: readonly Mutant[] = [
         to: 'if (this.#count > 0 && this.#number((this.#first + this.#count - 1) % this.#capacity, fields.zxid) === zxid) return\n    if (bytes > this.#maxBytes) {',
       },
     ],
-    found: swarm(10),
+    found: swarm(),
   },
   {
     id: 'X103',
@@ -72,6 +72,6 @@ export const toldMutants: readonly Mutant[] = [
         to: "return { type: 'create', path: znode.path.replace(/\\d{10}$/, ''), stat: statOf(znode) }",
       },
     ],
-    found: swarm(5),
+    found: swarm(),
   },
 ]
