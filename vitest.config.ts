@@ -31,6 +31,8 @@ const ofPeers = [
 
 /** Tests that take seconds each: many peers or processes, many seeds, or real timeouts. `npm run test:long` runs them. */
 const long = ['{packages/*/test,test}/**/*.long.test.ts']
+/** Those of them that use no real clock. CI runs them beside its other steps. */
+const simulated = ['{packages/sim/test,test/simulated}/**/*.long.test.ts']
 
 const all =
   server === undefined
@@ -64,7 +66,8 @@ export default defineConfig({
       : {
           projects: [
             { extends: true, test: { name: 'quick', include: all, exclude: long } },
-            { extends: true, test: { name: 'long', include: long } },
+            { extends: true, test: { name: 'long', include: long, exclude: simulated } },
+            { extends: true, test: { name: 'simulated', include: simulated } },
             {
               extends: true,
               test: { name: 'inline', include: ofPeers, env: { CONCLAVE_TEST_THREAD: 'inline' } },

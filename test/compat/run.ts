@@ -81,10 +81,24 @@ async function passes(name: string, run: Promise<string> | undefined): Promise<b
   }
 }
 
+async function runPrograms(isChosen: (name: string) => boolean): Promise<void> {
+  for (const [name, program] of asked(programs)) {
+    if (isChosen(name)) passed.push(await passes(name, told(name, program)))
+  }
+}
+
+async function runAuthenticating(): Promise<void> {
+  const own = { ...authenticating, ...(positionals.length === 0 ? {} : namedOnly) }
+  for (const [name, program] of asked(own)) passed.push(await passes(name, program(values.apache)))
+}
+
 const passed: boolean[] = []
-for (const [name, program] of asked(programs)) passed.push(await passes(name, told(name, program)))
-const own = { ...authenticating, ...(positionals.length === 0 ? {} : namedOnly) }
-for (const [name, program] of asked(own)) passed.push(await passes(name, program(values.apache)))
+const withJava = /^(java|curator|zkcli|examples|session)/
+// Clients mostly wait, or are being installed, so two run at a time. Two runs of Maven must not fill its cache together.
+await Promise.all([
+  runPrograms((name) => values.apache || withJava.test(name)).then(runAuthenticating),
+  runPrograms((name) => !values.apache && !withJava.test(name)),
+])
 const surviving = asked(survivors)
 if (surviving.length > 0) passed.push(...(await survive(surviving)))
 // A failed client may still have open connections.

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import ts from 'typescript'
 import type { Project } from '../../package/install/project.ts'
 import { releaseFolder, type Release } from '../../support/releases.ts'
+import { programOf } from './compiler.ts'
 import { applicationOptions, sourceOptions } from './released-sources.ts'
 import { typedUses, type Use } from './typed-uses.ts'
 
@@ -45,7 +46,7 @@ export function checkDeclarations(project: Project, release: Release): number {
 
 /** Returns the errors of each line of each file. */
 function errorsOf(files: Files, options: ts.CompilerOptions): Map<string, Map<Use, string[]>> {
-  const program = ts.createProgram([...files.keys()], options)
+  const program = programOf([...files.keys()], options)
   const found = new Map<string, Map<Use, string[]>>()
   for (const [file, uses] of files) {
     const source = program.getSourceFile(file)!

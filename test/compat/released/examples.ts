@@ -12,6 +12,7 @@ import { until } from '../../support/processes/waiting.ts'
 import { releaseFolder, type Release } from '../../support/releases.ts'
 import { root } from '../../support/source-files.ts'
 import { releasedProgram } from '../../system/acceptance/released-program.ts'
+import { programOf } from './compiler.ts'
 import { applicationOptions } from './released-sources.ts'
 
 /** The examples, and the tests that contain the code of the guides. */
@@ -69,7 +70,7 @@ function mendRace(file: string): void {
 }
 
 function compile(files: readonly string[]): void {
-  const program = ts.createProgram(files, applicationOptions)
+  const program = programOf(files, applicationOptions)
   const errors = ts.formatDiagnostics(ts.getPreEmitDiagnostics(program), ts.createCompilerHost({}))
   assert.ok(errors === '', errors)
 }

@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path'
 import ts from 'typescript'
+import { programOf } from './compiler.ts'
 import { entriesOf, sourceOptions } from './released-sources.ts'
 
 /** One line of code, and the public name that it uses. */
@@ -20,7 +21,7 @@ const { InTypeAlias, NoTruncation, UseAliasDefinedOutsideCurrentScope } = ts.Typ
 /** Returns the lines of one file for each entry. */
 export function typedUses(folder: string): Use[][] {
   const entries = entriesOf(folder)
-  const program = ts.createProgram([...entries.values()], sourceOptions(folder))
+  const program = programOf([...entries.values()], sourceOptions(folder))
   const checker = program.getTypeChecker()
   const exported = [...entries].flatMap(([entry, source]) =>
     checker

@@ -15,6 +15,8 @@ interface Manifest {
   readonly exports: Readonly<Record<string, { readonly '@conclave/source'?: string }>>
 }
 
+const bundles = new Map<string, Promise<URL>>()
+
 /** Resolves imports of our packages to the release instead of this checkout. */
 const releasedPackages = (directory: string): Plugin => ({
   name: 'released-packages',
@@ -59,10 +61,18 @@ const releasedWorker = (directory: string): Plugin =>
     return `{ file: ${JSON.stringify(file)} }`
   })
 
-export async function releasedProgram(
+/** Each process bundles a program once: a second build would rewrite the file while another test starts it. */
+export function releasedProgram(
   program = 'test/system/acceptance/service.ts',
   release: Release = '58022bf',
 ): Promise<URL> {
+  const key = `${release} ${program}`
+  const file = bundles.get(key) ?? bundle(program, release)
+  bundles.set(key, file)
+  return file
+}
+
+async function bundle(program: string, release: Release): Promise<URL> {
   const directory = releaseFolder(release)
   const outfile = join(directory, basename(program).replace('.ts', '.mjs'))
   await buildProgram([], outfile, program, [

@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance -- [--short] [names]`: the faults that an ensemble of real processes must
+ * `npm run acceptance -- [--short] [--part N/M] [names]`: the faults that an ensemble of real processes must
  * survive.
  */
 import { blockedOwner } from './blocked-owner.ts'
@@ -62,7 +62,8 @@ const longOnly = [
   'topic-flood',
 ]
 const usual = Object.keys(all).filter((name) => !runner.isShort || !longOnly.includes(name))
-await runner.run(runner.named.length > 0 ? runner.named : usual)
+// The short form has no limits for times, so its programs can share the machine.
+await runner.run(runner.named.length > 0 ? runner.named : usual, runner.isShort ? 2 : 1)
 runner.finish()
 // Sessions of a ZooKeeper that was killed would look for it until their timeout of an hour.
 process.exit()

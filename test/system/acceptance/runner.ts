@@ -1,5 +1,6 @@
-/** The command line and the output of acceptance programs: `[--short] [--repeat N] [--lanes N] [names]`. */
+/** The command line and the output of acceptance programs: `[--short] [--repeat N] [--lanes N] [--part N/M] [names]`. */
 import { parseArgs } from 'node:util'
+import { partOf, type Part } from '../../support/part.ts'
 
 /** Ends if everything holds, and throws otherwise. */
 export type ProgramOf<Extent> = (extent: Extent, say: (line: string) => void) => Promise<void>
@@ -13,6 +14,7 @@ export class Runner<Extent> {
   readonly #laneCount: number | undefined
   readonly #all: Readonly<Record<string, ProgramOf<Extent>>>
   readonly #extent: Extent
+  readonly #part: Part
   #passedCount = 0
   #failedCount = 0
 
@@ -24,6 +26,7 @@ export class Runner<Extent> {
         short: { type: 'boolean', default: false },
         repeat: { type: 'string' },
         lanes: { type: 'string' },
+        part: { type: 'string', default: '1/1' },
       },
     })
     const unknown = positionals.find((name) => !Object.hasOwn(all, name))
@@ -32,6 +35,7 @@ export class Runner<Extent> {
     }
     this.#repeatCount = countFlag('repeat', values.repeat)
     this.#laneCount = countFlag('lanes', values.lanes)
+    this.#part = partOf(values.part)
     this.isShort = values.short
     this.named = positionals
     this.#all = all
@@ -41,7 +45,9 @@ export class Runner<Extent> {
   /** Runs the programs in this order, several at a time. With several lanes, each prints its lines when it ends. */
   async run(names: readonly string[], usualLaneCount = 1, repeatCount = 1): Promise<void> {
     const laneCount = this.#laneCount ?? usualLaneCount
-    const waiting = Array.from({ length: this.#repeatCount ?? repeatCount }, () => names).flat()
+    const all = Object.keys(this.#all)
+    const own = names.filter((name) => this.#part.has(all.indexOf(name)))
+    const waiting = Array.from({ length: this.#repeatCount ?? repeatCount }, () => own).flat()
     const lane = async (): Promise<void> => {
       for (let name = waiting.shift(); name !== undefined; name = waiting.shift()) {
         const lines: string[] = []

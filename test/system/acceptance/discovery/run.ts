@@ -1,5 +1,5 @@
 /**
- * `npm run acceptance:discovery -- [--short] [--repeat N] [--lanes N] [names]`: identical replicas, as real processes under load, find each other
+ * `npm run acceptance:discovery -- [--short] [--repeat N] [--lanes N] [--part N/M] [names]`: identical replicas, as real processes under load, find each other
  * through a real DNS server. It needs Linux, which has all of 127.0.0.0/8, and dnsmasq. The programs without volumes
  * also need PostgreSQL and libfaketime, and their cuts need root.
  */
@@ -67,7 +67,7 @@ const isChosen = (name: string): boolean =>
     ? runner.named.includes(name)
     : !runner.isShort || !longOnly.includes(name)
 const chosenOf = (programs: object): string[] => Object.keys(programs).filter(isChosen)
-if (runner.isShort) await runner.run(chosenOf({ ...withoutVolumes, ...waiting, ...busy }), 2)
+if (runner.isShort) await runner.run(chosenOf({ ...withoutVolumes, ...waiting, ...busy }), 3)
 else {
   await runner.run(chosenOf(withoutVolumes), 2, 5)
   await runner.run(chosenOf(waiting), 2)

@@ -1,0 +1,130 @@
+# How .ci/run runs steps, counts them, and remembers the groups that have passed. Steps count for the group in `$group`.
+
+scratch=$(mktemp -d)
+trap 'kill $(jobs -p) 2>/dev/null || true; rm -rf "$scratch"' EXIT
+
+# count PASSED FAILED NAME. The counts are in a file, because some steps run in other processes.
+count() {
+  printf '%s %d %d %s\n' "$group" "$1" "$2" "$3" >>"$scratch/counts"
+}
+
+# sum FIELD [GROUP]: adds up the passes (field 2) or the failures (field 3).
+sum() {
+  awk -v field="$1" -v group="${2-}" 'group == "" || $1 == group { sum += $field } END { print sum + 0 }' "$scratch/counts"
+}
+
+has_failed() { (($(sum 3 "$group") > 0)); }
+
+# step NAME SECONDS COMMAND...: runs a command and counts it as one. The time limit only ends a command that hangs.
+step() {
+  local name=$1 seconds=$2 started=$SECONDS
+  shift 2
+  printf '\n== %s: %s\n' "$name" "$*"
+  if timeout --kill-after=10 "$seconds" "$@" </dev/null; then
+    count 1 0 "$name"
+    printf '== %s: passed, %d s\n' "$name" $((SECONDS - started))
+  else
+    count 0 1 "$name"
+    printf '== %s: FAILED, %d s\n' "$name" $((SECONDS - started))
+  fi
+}
+
+# begin NAME SECONDS COMMAND...: the same in the background, beside what follows until `finish_begun`.
+begin() {
+  step "$@" >"$scratch/begun-$group" 2>&1 &
+  begun=$!
+}
+
+finish_begun() {
+  wait "$begun" || count 0 1 "$group"
+  cat "$scratch/begun-$group"
+}
+
+# tests NAME SECONDS COMMAND...: runs a command that starts vitest, and counts each test.
+tests() {
+  local name=$1 seconds=$2 started=$SECONDS status=0 counts passed failed
+  shift 2
+  local report="$scratch/tests-$name.json"
+  printf '\n== %s: %s, node %s\n' "$name" "$*" "$(node --version)"
+  timeout --kill-after=10 "$seconds" "$@" --reporter=default --reporter=json --outputFile="$report" </dev/null || status=$?
+  counts=$(node -p "const r = require('$report'); r.numPassedTests + ' ' + r.numFailedTests") || counts='0 0'
+  read -r passed failed <<<"$counts"
+  if ((status != 0)); then
+    # No single test fails if a file cannot be loaded, a worker dies or the run hangs.
+    ((failed > 0)) || failed=1
+    node .ci/failed-tests.mjs "$report" >>"$scratch/failed-tests" || true
+  fi
+  count "$passed" "$failed" "$name"
+  printf '== %s: %s passed, %s failed, %d s\n' "$name" "$passed" "$failed" $((SECONDS - started))
+}
+
+# needs PACKAGE:PROBE...: installs the Debian packages whose probes, a command or a path, are missing. Without root it only
+# lists them.
+needs() {
+  local one missing=()
+  for one in "$@"; do
+    command -v "${one#*:}" >/dev/null || compgen -G "${one#*:}" >/dev/null || missing+=("${one%%:*}")
+  done
+  ((${#missing[@]} > 0)) || return 0
+  printf 'missing: %s\n' "${missing[*]}"
+  if ((EUID != 0)) || ! command -v apt-get >/dev/null; then return 0; fi
+  apt-get update -qq
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}"
+}
+export -f needs
+
+tools() {
+  step 'install tools' 600 bash -euc 'needs "$@"' needs "$@"
+}
+
+# Several steps build programs from the released commits, which a shallow clone lacks.
+fetch_history() {
+  [[ $(git rev-parse --is-shallow-repository) == true ]] || return 0
+  # Without a remote, this succeeds and fetches nothing.
+  GIT_TERMINAL_PROMPT=0 git fetch --quiet --unshallow || true
+  [[ $(git rev-parse --is-shallow-repository) == true ]] || return 0
+  echo 'This clone is shallow, and the checks need the released commits: run git fetch --unshallow'
+  return 1
+}
+export -f fetch_history
+
+# Prints the commit that is checked out, or nothing if a file differs from it.
+clean_commit() {
+  [[ -n $(git status --porcelain) ]] || git rev-parse HEAD
+}
+
+commit=$(clean_commit) || commit=''
+# A file for each group that has passed on this commit, with its count and the time.
+passes="$(git rev-parse --git-dir)/ci-passed/$commit"
+
+# Remembers the group, unless it has failed or the checkout has changed meanwhile. A failure erases an earlier pass.
+record_pass() {
+  [[ -n $commit && $commit == "$(clean_commit)" ]] || return 0
+  mkdir -p "$passes" 2>/dev/null || return 0
+  if has_failed; then
+    rm -f "$passes/$group"
+  else
+    printf '%d %s\n' "$(sum 2 "$group")" "$(date -u +%FT%TZ)" >"$passes/$group"
+  fi
+}
+
+# Counts the earlier pass of the group. Fails if there is none.
+count_earlier_pass() {
+  local passed time
+  [[ -n $commit && -f $passes/$group ]] || return 1
+  read -r passed time <"$passes/$group"
+  count "$passed" 0 "$group"
+  printf '\n== %s: passed on this commit at %s\n' "$group" "$time"
+}
+
+finish() {
+  local failed
+  failed=$(sum 3)
+  printf '\n'
+  if [[ -s $scratch/failed-tests ]]; then cat "$scratch/failed-tests"; fi
+  if ((failed > 0)); then
+    printf 'failed: %s\n' "$(awk '$3 > 0' "$scratch/counts" | cut -d ' ' -f 4- | paste -s -d ,)"
+  fi
+  printf '%d passed, %d failed\n' "$(sum 2)" "$failed"
+  exit $((failed > 0))
+}
