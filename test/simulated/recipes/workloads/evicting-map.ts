@@ -55,7 +55,10 @@ class History {
     app: App,
     unseenCount = (this.memberIds.size - 1) * writesPerRound,
   ): Promise<void> {
-    const { keyCount: count, bytes } = (await app.stores(patient))[0] ?? { keyCount: 0, bytes: 0 }
+    const { keyCount: count = 0, bytes } = (await app.stores(patient))[0] ?? {
+      keyCount: 0,
+      bytes: 0,
+    }
     const fits =
       count <= limits.maxKeys + unseenCount &&
       bytes <= limits.maxBytes + unseenCount * maxEntryBytes
