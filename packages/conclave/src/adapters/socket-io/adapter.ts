@@ -1,4 +1,5 @@
 /** `createAdapter`: the adapter of one namespace of Socket.IO. link.ts carries its messages. */
+import type { EventEmitter } from 'node:events'
 import { CoordinationError } from '@conclave/core'
 import { show } from '@conclave/core/internal'
 import type { App } from '@conclave/recipes'
@@ -27,9 +28,13 @@ export interface SocketIoOptions {
 }
 
 /** What is used of a namespace of Socket.IO, which is no dependency. */
-interface Namespace {
+interface Namespace extends EventEmitter {
   readonly name: string
-  readonly server: { readonly _opts?: { readonly connectionStateRecovery?: unknown } }
+  readonly server: {
+    /** `undefined` without an HTTP server. */
+    readonly engine?: unknown
+    readonly _opts?: { readonly connectionStateRecovery?: unknown; readonly parser?: unknown }
+  }
   readonly sockets: ReadonlyMap<string, { readonly conn: { close(): void } }>
   use(middleware: (socket: unknown, next: () => void) => void): void
 }
@@ -55,17 +60,20 @@ export function createAdapter(
   const { name = 'socket.io', maxAgeMs = 60_000, maxBytes } = options
   const topic = app.topic<Part>(name, { maxAgeMs, maxBytes })
   const hubs = new WeakMap<object, ServerHub>()
+  const hubOf = (server: Namespace['server']): ServerHub => {
+    let hub = hubs.get(server)
+    if (hub === undefined || hub.isClosed) {
+      const hasParser = server._opts?.parser !== undefined
+      if (hub === undefined && server._opts?.connectionStateRecovery) warnOfRecovery()
+      hub = new ServerHub((listener) => new Link(app, name, topic, hasParser, listener))
+      hubs.set(server, hub)
+    }
+    return hub
+  }
   // Socket.IO calls it with `new`.
   return function adapterOf(given) {
     const namespace = given as Namespace
-    const { server } = namespace
-    let hub = hubs.get(server)
-    if (hub === undefined || hub.receivers.size === 0) {
-      hub = new ServerHub((listener) => new Link(app, name, topic, listener))
-      hubs.set(server, hub)
-      if (server._opts?.connectionStateRecovery) warnOfRecovery()
-    }
-    return new TopicAdapter(namespace, hub)
+    return new TopicAdapter(namespace, () => hubOf(namespace.server))
   }
 }
 
@@ -75,22 +83,31 @@ export function createAdapter(
  */
 class TopicAdapter extends ClusterAdapter implements Receiver {
   readonly #namespace: Namespace
-  readonly #hub: ServerHub
+  readonly #openHub: () => ServerHub
+  #hub: ServerHub
 
-  constructor(namespace: Namespace, hub: ServerHub) {
+  constructor(namespace: Namespace, openHub: () => ServerHub) {
     super(namespace)
     this.#namespace = namespace
-    this.#hub = hub
-    hub.receivers.set(namespace.name, this)
+    this.#openHub = openHub
+    this.#hub = openHub()
+    const { receivers, link } = this.#hub
+    receivers.set(namespace.name, this)
     // A client that is connected must not miss a broadcast because its server does not listen yet.
-    namespace.use((_, next) => void hub.link.started.then(() => next()))
+    namespace.use((_, next) => void Promise.all([link.started, link.serve()]).then(() => next()))
+    // The constructor of a server makes its adapter before its engine.
+    queueMicrotask(() => {
+      if (namespace.server.engine !== undefined || namespace.eventNames().length > 0)
+        void link.serve()
+      else onListening(namespace, () => void link.serve())
+    })
   }
 
   override async close(): Promise<void> {
-    const { receivers, link } = this.#hub
+    const { receivers } = this.#hub
     if (receivers.get(this.#namespace.name) !== this) return
     receivers.delete(this.#namespace.name)
-    if (receivers.size === 0) await link.close()
+    await this.#hub.close()
   }
 
   override serverCount(): Promise<number> {
@@ -101,6 +118,32 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     return this.#everywhere(MessageType.BROADCAST, { packet }, opts, (here) =>
       super.broadcast(packet, here),
     )
+  }
+
+  /**
+   * Socket.IO calls `serverCount` next, and waits for as many counts of clients. That number is wrong before this server knows
+   * the others, and for a local broadcast. So it gets its counts when the true ones are complete.
+   */
+  override broadcastWithAck(
+    packet: unknown,
+    opts: BroadcastOptions,
+    onCount: (clientCount: number) => void,
+    acknowledge: (...answer: unknown[]) => void,
+  ): void {
+    const isLocal = opts.flags?.local === true
+    const release = isLocal ? undefined : this.#hold()
+    const otherCount = this.#hub.link.others.size
+    const counts: number[] = []
+    const collect = (clientCount: number): void => {
+      if (counts.push(clientCount) < (isLocal ? 1 : 2)) return
+      onCount(counts.reduce((a, b) => a + b))
+      for (let count = 0; count < otherCount; count += 1) onCount(0)
+    }
+    try {
+      super.broadcastWithAck(packet, opts, collect, acknowledge)
+    } finally {
+      release?.()
+    }
   }
 
   override addSockets(opts: BroadcastOptions, rooms: string[]): Promise<void> {
@@ -122,11 +165,20 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
   }
 
   override async fetchSockets(opts: BroadcastOptions): Promise<unknown[]> {
-    const { link } = this.#hub
-    if (opts.flags?.local !== true) await link.started
-    // Long enough to learn that a server has crashed.
-    const timeout = opts.flags?.timeout ?? link.sessionTimeoutMs + defaultRequestMs
-    return super.fetchSockets({ ...opts, flags: { ...opts.flags, timeout } }) as Promise<unknown[]>
+    if (opts.flags?.local === true) return super.fetchSockets(opts) as Promise<unknown[]>
+    return this.#ask(({ sessionTimeoutMs }) => {
+      // Long enough to learn that a server has crashed.
+      const timeout = opts.flags?.timeout ?? sessionTimeoutMs + defaultRequestMs
+      return super.fetchSockets({ ...opts, flags: { ...opts.flags, timeout } }) as Promise<
+        unknown[]
+      >
+    })
+  }
+
+  /** For `allSockets`. */
+  override async sockets(rooms: Set<string>): Promise<Set<string>> {
+    const sockets = (await this.fetchSockets({ rooms, except: new Set() })) as { id: string }[]
+    return new Set(sockets.map(({ id }) => id))
   }
 
   override async serverSideEmit(packet: unknown[]): Promise<void> {
@@ -137,8 +189,15 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
         error,
         answers.filter((answer) => answer !== noAnswer),
       )
-    await this.#hub.link.started
-    await super.serverSideEmit([...packet.slice(0, -1), acknowledge])
+    await this.#ask(() => super.serverSideEmit([...packet.slice(0, -1), acknowledge]))
+  }
+
+  /** A server without clients only takes part in the events between servers that it listens to. */
+  handles(message: ClusterMessage): boolean {
+    const namespace = this.#namespace
+    if (message.type !== MessageType.SERVER_SIDE_EMIT) return true
+    const [event] = message.data.packet as [string]
+    return namespace.server.engine !== undefined || namespace.listenerCount(event) > 0
   }
 
   receive(message: ClusterMessage | ClusterResponse): void {
@@ -158,12 +217,33 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
   }
 
   async doPublish(message: ClusterMessage): Promise<string> {
-    await this.#hub.send(message)
+    await this.#hub.send(message, this)
     return ''
   }
 
-  async doPublishResponse(server: string, response: ClusterResponse): Promise<void> {
-    await this.#hub.link.send(response, server)
+  async doPublishResponse(uid: string, response: ClusterResponse): Promise<void> {
+    await this.#hub.answer(uid, response)
+  }
+
+  /** Keeps the link open. A handler of `disconnect` can ask after the close, and then gets a link for that request. */
+  #hold(): () => void {
+    if (!this.#hub.isClosed) return this.#hub.hold()
+    this.#hub = this.#openHub()
+    const release = this.#hub.hold()
+    this.#report(this.#hub.close())
+    return release
+  }
+
+  /** Makes a request once the other servers are known. */
+  async #ask<T>(request: (link: Link) => Promise<T>): Promise<T> {
+    const release = this.#hold()
+    try {
+      const { link } = this.#hub
+      await link.started
+      return await request(link)
+    } finally {
+      release()
+    }
   }
 
   /** Tells the other servers, and acts on this one. Never rejects, because Socket.IO does not wait for it. */
@@ -185,6 +265,17 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
 
   #report(acting: Promise<void>): void {
     acting.catch((error: unknown) => this.#hub.link.report(error))
+  }
+}
+
+/** Calls `tell` when a listener is added. A namespace cannot emit `newListener`: its `emit` is a broadcast. */
+function onListening(namespace: EventEmitter, tell: () => void): void {
+  for (const method of ['on', 'addListener', 'prependListener'] as const) {
+    const add = namespace[method].bind(namespace)
+    namespace[method] = (event, listener) => {
+      tell()
+      return add(event, listener)
+    }
   }
 }
 

@@ -11,10 +11,12 @@ import {
   Group,
   systemClock,
   type App,
+  type Member,
   type Subscription,
   type Topic,
   type Work,
 } from '@conclave/recipes'
+import { Seal, type Sealed } from './seal.ts'
 import { decode, encode } from './wire.ts'
 
 /** A part of a message. `to` is null for all servers. */
@@ -29,7 +31,13 @@ export type Part = readonly [
 /** Below the limit of a topic's message. */
 const partBytes = 512 * 1024
 /** The longest wait for the ensemble when a server starts or closes. */
-const patienceMs = 3_000
+export const patienceMs = 3_000
+
+/** Where an answer goes. A server of 0.3.0 has no key, and can only read plain answers. */
+export interface Address {
+  readonly server: string
+  readonly key?: string | undefined
+}
 
 /** What a link tells its server. */
 export interface LinkListener {
@@ -43,54 +51,86 @@ export interface LinkListener {
 export class Link {
   /** The other servers that listen. */
   others: ReadonlySet<string> = new Set()
+  /** Those of them without clients and listeners, which have nothing to answer. Their weight in the group is 0. */
+  emitters: ReadonlySet<string> = new Set()
+  /** False until `others` was read for the first time. */
+  isKnown = false
   /** After this time, the ensemble has noticed that a server with a session like ours has crashed. */
   sessionTimeoutMs = 0
   /** Resolves when this server listens and knows the others, or has waited long enough. */
   readonly started: Promise<unknown>
+  readonly seal = new Seal()
   readonly #id = randomBytes(8).toString('hex')
   readonly #app: App
   readonly #name: string
   readonly #topic: Topic<Part>
+  readonly #hasParser: boolean
   readonly #listener: LinkListener
   readonly #work: Pick<Work, 'stop'>
   /** For each server, the parts of its present message that have arrived. */
   readonly #parts = new Map<string, Uint8Array[]>()
+  /** What waits for `started`, for `patienceMs` at most; `undefined` afterwards. */
+  #held: (() => void)[] | undefined = []
+  /** Resolves when the others can know that this server is no mere emitter; `undefined` while it is one. */
+  #serving: Promise<unknown> | undefined
+  /** Tells them, if it has joined as an emitter. */
+  #announce: (() => Promise<void>) | undefined
   #events: Subscription<Part> | undefined
   #lastSent: Promise<unknown> = Promise.resolve()
   #leaving: Promise<void> | undefined
   #lastFailure: string | undefined
 
-  constructor(app: App, name: string, topic: Topic<Part>, listener: LinkListener) {
+  constructor(
+    app: App,
+    name: string,
+    topic: Topic<Part>,
+    hasParser: boolean,
+    listener: LinkListener,
+  ) {
     this.#app = app
     this.#name = name
     this.#topic = topic
+    this.#hasParser = hasParser
     this.#listener = listener
     let onStarted = (): void => undefined
     const started = new Promise<void>((resolve) => (onStarted = resolve))
     this.#work = app.eachSessionOfAdapter(`adapter ${name}`, (session, signal) =>
       this.#run(session, signal, onStarted),
     )
-    this.started = briefly(started)
+    this.started = briefly(started).then(() => {
+      const held = this.#held ?? []
+      this.#held = undefined
+      for (const act of held) act()
+    })
+  }
+
+  /** Makes the other servers wait for the answers of this one from now on. */
+  serve(): Promise<unknown> {
+    // If the session has ended, the next one joins with the right weight.
+    return (this.#serving ??= briefly(Promise.resolve(this.#announce?.().catch(() => undefined))))
+  }
+
+  /** Calls `act` once this server has started. Later messages wait behind it, and so keep their order. */
+  whenStarted(act: () => void): void {
+    if (this.#held === undefined) act()
+    else this.#held.push(act)
   }
 
   /** Resolves when the message is committed, or its failure is reported. */
-  send(message: object, to: string | null = null): Promise<unknown> {
+  send(message: object, to?: Address): Promise<unknown> {
     let bytes: Buffer
     try {
-      bytes = encode(message)
+      bytes = encode(message, this.#hasParser)
+      if (to?.key !== undefined) bytes = encode(this.seal.close(bytes, to.key), false)
     } catch (cause) {
       const text = `a message of Socket.IO cannot be sent to the other servers: ${messageOf(cause)}; emit, and keep in socket.data, only what JSON can hold, and binary data`
       this.report(new CoordinationError('BAD_ARGUMENT', text, { cause }))
       return Promise.resolve()
     }
-    const count = Math.ceil(bytes.length / partBytes)
-    for (let index = 0; index < count; index += 1) {
-      const part = bytes.subarray(index * partBytes, (index + 1) * partBytes)
-      this.#lastSent = this.#topic
-        .publish([this.#id, to, index, count, part])
-        .then(this.#onSent, this.#onFailed)
-    }
-    return this.#lastSent
+    const publish = (): Promise<unknown> => this.#publish(bytes, to?.server ?? null)
+    return (this.#lastSent = this.#held?.length
+      ? new Promise((resolve) => this.whenStarted(() => resolve(publish())))
+      : publish())
   }
 
   report(error: unknown): void {
@@ -101,6 +141,19 @@ export class Link {
     const stopped = this.#lastSent.then(() => this.#work.stop())
     await briefly(stopped.then(() => this.#leaving?.catch(() => undefined)))
     void this.#work.stop()
+    this.#onServers([])
+  }
+
+  #publish(bytes: Buffer, to: string | null): Promise<unknown> {
+    const count = Math.ceil(bytes.length / partBytes)
+    let sent: Promise<unknown> = Promise.resolve()
+    for (let index = 0; index < count; index += 1) {
+      const part = bytes.subarray(index * partBytes, (index + 1) * partBytes)
+      sent = this.#topic
+        .publish([this.#id, to, index, count, part])
+        .then(this.#onSent, this.#onFailed)
+    }
+    return sent
   }
 
   async #run(session: Session, signal: AbortSignal, onStarted: () => void): Promise<void> {
@@ -123,12 +176,15 @@ export class Link {
     const group = new Group(session, childPath(folder, encodeName(this.#name, 'an adapter')))
     // Without a quorum these writes last, and `app.close()` would take this work for a function that hangs.
     const untilAborted = new Deadline({ signal }, systemClock, 'the adapter')
-    const joining = group.join({ name: this.#app.id, data: this.#id })
+    const details = { name: this.#app.id, data: this.#id }
+    const joining = group.join({ ...details, weight: this.#serving === undefined ? 0 : 1 })
+    this.#announce = async () => (await joining).update(details)
     try {
       await untilAborted.awaitAtMost(joining)
       const changes = group.changes({ signal })
       while ((await changes.next()).done !== true) {
-        this.#onServers((await group.members({ signal })).map(({ data }) => String(data)))
+        this.#onServers(await group.members({ signal }))
+        this.isKnown = true
         onKnown()
       }
     } finally {
@@ -137,9 +193,12 @@ export class Link {
     }
   }
 
-  #onServers(servers: readonly string[]): void {
+  #onServers(members: readonly Member[]): void {
+    const idOf = ({ data }: Member): string => String(data)
+    const servers = members.map(idOf)
     const left = [...this.others].filter((server) => !servers.includes(server))
     this.others = new Set(servers.filter((server) => server !== this.#id))
+    this.emitters = new Set(members.filter(({ weight }) => weight === 0).map(idOf))
     for (const server of left) this.#parts.delete(server)
     this.#listener.onLeft(left)
   }
@@ -163,7 +222,13 @@ export class Link {
     // Its sender has reported that an earlier part has failed.
     if (parts.length !== index) return
     if (parts.push(bytes) < count) this.#parts.set(from, parts)
-    else this.#listener.onMessage(decode(Buffer.concat(parts)), from)
+    else this.#listener.onMessage(this.#decode(Buffer.concat(parts)), from)
+  }
+
+  #decode(bytes: Buffer): unknown {
+    const message = decode(bytes, this.#hasParser) as Sealed | { readonly type: unknown }
+    if (message.type !== 'sealed') return message
+    return decode(this.seal.open(message as Sealed), this.#hasParser)
   }
 
   #onGap(reason: string): void {

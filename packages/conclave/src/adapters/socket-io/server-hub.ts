@@ -1,10 +1,11 @@
 /**
  * Passes the messages of one Socket.IO server to its namespaces, and keeps track of who owes an answer. A server that
- * leaves, or does not have the namespace, counts as one without clients: so no request waits for it until it times out.
+ * leaves, only emits, or does not have the namespace, counts as one without clients: so no request waits for it until it times out.
  */
 import { clearTimeout, setTimeout } from 'node:timers'
+import { Deadline, systemClock } from '@conclave/recipes'
 import { MessageType, type ClusterMessage, type ClusterResponse } from 'socket.io-adapter'
-import type { Link, LinkListener } from './link.ts'
+import { patienceMs, type Link, type LinkListener } from './link.ts'
 
 /** The answer of a server that has none to `serverSideEmit`. */
 export const noAnswer = Symbol('no answer')
@@ -13,6 +14,8 @@ export const defaultRequestMs = 5_000
 
 /** The adapter of one namespace. */
 export interface Receiver {
+  /** Returns false for a message that it would never answer. */
+  handles(message: ClusterMessage): boolean
   receive(message: ClusterMessage | ClusterResponse): void
   onGap(): void
 }
@@ -24,14 +27,21 @@ interface Absence {
 }
 
 interface Request {
+  readonly id: string
   readonly message: ClusterMessage
+  readonly receiver: Receiver
   readonly asked: ReadonlySet<string>
   readonly missing: Set<string>
-  readonly timer: NodeJS.Timeout
+  /** For a broadcast: the clients of other servers that it has reached, and their acknowledgements. */
+  clientCount: number
+  ackCount: number
+  readonly end: () => void
 }
 
 /** What a message has if it is a request or an answer. */
 interface Asking {
+  /** The public key for the answers. */
+  readonly key?: string
   readonly data?: {
     readonly requestId?: string
     readonly opts?: { readonly flags?: { readonly timeout?: number } }
@@ -50,78 +60,136 @@ export class ServerHub implements LinkListener {
   readonly link: Link
   /** By the names of their namespaces. */
   readonly receivers = new Map<string, Receiver>()
+  isClosed = false
   /** By their ids, until they are answered or time out. */
   readonly #requests = new Map<string, Request>()
+  /** The calls that need the link until they have their answers. */
+  readonly #holds = new Set<Promise<void>>()
 
   constructor(linkTo: (listener: LinkListener) => Link) {
     this.link = linkTo(this)
   }
 
-  send(message: ClusterMessage): Promise<unknown> {
-    const { requestId, opts } = (message as Asking).data ?? {}
-    if (requestId !== undefined) {
-      const forget = (): boolean => this.#requests.delete(requestId)
-      const timer = setTimeout(forget, opts?.flags?.timeout ?? defaultRequestMs).unref()
-      const asked = this.link.others
-      this.#requests.set(requestId, { message, asked, missing: new Set(asked), timer })
+  /** Makes `close` wait until the returned function is called. */
+  hold(): () => void {
+    let resolve = (): void => undefined
+    const hold = new Promise<void>((given) => (resolve = given))
+    this.#holds.add(hold)
+    return () => {
+      this.#holds.delete(hold)
+      resolve()
     }
-    return this.link.send(message)
+  }
+
+  /** Closes the link unless a namespace uses it. Requests get `patienceMs`, and then end with the answers that they have. */
+  async close(): Promise<void> {
+    const deadline = new Deadline({ timeoutMs: patienceMs }, systemClock, 'the adapter')
+    while (this.receivers.size === 0 && this.#holds.size > 0) {
+      if ((await deadline.awaitAtMost(Promise.all(this.#holds))) === undefined) break
+    }
+    if (this.receivers.size > 0) return
+    this.isClosed = true
+    await this.link.close()
+  }
+
+  /** Sends to all servers. The answers go to `receiver`, also if its namespace has closed by then. */
+  send(message: ClusterMessage, receiver: Receiver): Promise<unknown> {
+    const { link } = this
+    const { requestId, opts } = (message as Asking).data ?? {}
+    if (requestId === undefined) return link.send(message)
+    const release = this.hold()
+    link.whenStarted(() => {
+      const end = (): void => {
+        clearTimeout(timer)
+        this.#requests.delete(requestId)
+        release()
+      }
+      const timer = setTimeout(end, opts?.flags?.timeout ?? defaultRequestMs).unref()
+      this.#begin({ id: requestId, message, receiver, end })
+    })
+    return link.send({ ...message, key: link.seal.publicKey })
+  }
+
+  /** Answers the request that had this `uid`. */
+  answer(uid: string, response: ClusterResponse): Promise<unknown> {
+    const [server = '', key] = uid.split(' ')
+    return this.link.send(response, { server, key })
   }
 
   onMessage(given: unknown, from: string): void {
     if (answerTypes.includes((given as Absence).type)) {
-      this.#onAnswer(given as ClusterResponse | Absence, from)
+      const answer = given as ClusterResponse | Absence
+      const request = this.#requests.get(answer.data.requestId)
+      if (request !== undefined) this.#onAnswer(request, answer, from)
       return
     }
     const message = given as ClusterMessage
     const receiver = this.receivers.get(message.nsp)
-    const requestId = (message as Asking).data?.requestId
-    // The base class answers to `uid`, which must then name the server.
-    if (receiver !== undefined) receiver.receive({ ...message, uid: from })
-    else if (requestId !== undefined)
-      void this.link.send({ type: 'absent', data: { requestId } }, from)
+    const { data, key } = message as Asking
+    // The base class answers to `uid`, which must then name the server and its key.
+    const uid = key === undefined ? from : `${from} ${key}`
+    if (receiver?.handles(message) === true) receiver.receive({ ...message, uid })
+    else if (data?.requestId !== undefined)
+      void this.link.send({ type: 'absent', data: { requestId: data.requestId } }, { server: from })
   }
 
   onLeft(servers: readonly string[]): void {
-    for (const requestId of this.#requests.keys()) {
-      for (const server of servers) this.#onAnswer({ type: 'absent', data: { requestId } }, server)
-    }
+    for (const request of this.#requests.values()) this.#onAbsent(request, servers)
   }
 
   onGap(): void {
     for (const receiver of this.receivers.values()) receiver.onGap()
   }
 
-  #onAnswer(answer: ClusterResponse | Absence, from: string): void {
-    const { requestId } = answer.data
-    const request = this.#requests.get(requestId)
-    if (request === undefined) return
-    const { message, asked, missing, timer } = request
-    // The base class only counts, so each server that was asked must count once, and no other.
-    if (!(answer.type === MessageType.BROADCAST_ACK ? asked.has(from) : missing.delete(from)))
+  #begin(given: Pick<Request, 'id' | 'message' | 'receiver' | 'end'>): void {
+    const { others, emitters, isKnown } = this.link
+    // Nobody can say who owes an answer, so it times out.
+    if (!isKnown) return
+    const asked = new Set([...others].filter((server) => !emitters.has(server)))
+    const request = { ...given, asked, missing: new Set(others), clientCount: 0, ackCount: 0 }
+    this.#requests.set(request.id, request)
+    if (others.size === 0) this.#onAllCounted(request)
+    else this.#onAbsent(request, emitters)
+  }
+
+  #onAbsent(request: Request, servers: Iterable<string>): void {
+    const absence = { type: 'absent', data: { requestId: request.id } } as const
+    for (const server of servers) this.#onAnswer(request, absence, server)
+  }
+
+  #onAnswer(request: Request, given: ClusterResponse | Absence, from: string): void {
+    const { id, message, receiver, asked, missing } = request
+    const answer = given.type === 'absent' ? emptyAnswer(message, id, from) : given
+    if (answer.type === MessageType.BROADCAST_ACK) {
+      if (!asked.has(from)) return
+      request.ackCount += 1
+      receiver.receive(answer)
+      if (missing.size === 0 && request.ackCount >= request.clientCount) request.end()
       return
-    if (missing.size === 0 && message.type !== MessageType.BROADCAST) {
-      clearTimeout(timer)
-      this.#requests.delete(requestId)
     }
-    const receiver = this.receivers.get(message.nsp)
-    receiver?.receive(answer.type === 'absent' ? emptyAnswer(message, requestId, from) : answer)
+    // The base class only counts, so each server that was asked must count once, and no other.
+    if (!missing.delete(from)) return
+    if (answer.type === MessageType.BROADCAST_CLIENT_COUNT) {
+      request.clientCount += answer.data.clientCount
+    } else receiver.receive(answer)
+    if (missing.size === 0) this.#onAllCounted(request)
+  }
+
+  /** A broadcast gets one count, of the clients of all other servers. */
+  #onAllCounted({ id, message, receiver, clientCount, ackCount, end }: Request): void {
+    if (ackCount >= clientCount) end()
+    if (message.type === MessageType.BROADCAST) receiver.receive(countOf(message, id, clientCount))
   }
 }
 
-function emptyAnswer(
-  { type, nsp }: ClusterMessage,
-  requestId: string,
-  uid: string,
-): ClusterResponse {
-  if (type === MessageType.BROADCAST) {
-    return {
-      uid,
-      nsp,
-      type: MessageType.BROADCAST_CLIENT_COUNT,
-      data: { requestId, clientCount: 0 },
-    }
-  }
+function countOf({ nsp }: ClusterMessage, requestId: string, clientCount: number): ClusterResponse {
+  const type = MessageType.BROADCAST_CLIENT_COUNT
+  return { uid: 'others', nsp, type, data: { requestId, clientCount } }
+}
+
+function emptyAnswer(message: ClusterMessage, requestId: string, uid: string): ClusterResponse {
+  const { type, nsp } = message
+  if (type === MessageType.BROADCAST) return countOf(message, requestId, 0)
   return type === MessageType.FETCH_SOCKETS
     ? { uid, nsp, type: MessageType.FETCH_SOCKETS_RESPONSE, data: { requestId, sockets: [] } }
     : {

@@ -1,23 +1,57 @@
 /**
- * What Socket.IO servers tell each other, as bytes: JSON, and binary data beside it. Socket.IO sends the same to its
- * clients, so they get one value whichever server they are connected to.
+ * What Socket.IO servers tell each other, as bytes: JSON, and binary data beside it. Socket.IO's default parser sends the same
+ * to its clients, so they get one value whichever server they are connected to.
+ *
+ * Another parser can keep what JSON changes, such as dates. For servers with one, a list of these originals follows the
+ * attachments. Servers of 0.3.0 ignore it.
  */
-import { isAnyArrayBuffer } from 'node:util/types'
+import { isAnyArrayBuffer, isDate, isMap, isSet } from 'node:util/types'
+import { MessageType } from 'socket.io-adapter'
 
 type Key = string | number
 type Attachment = readonly [path: readonly Key[], length: number]
+type Original = readonly [path: readonly Key[], kind: keyof typeof revivers, text: string]
 
 const maxDepth = 100
+/** Only the values of these messages pass a parser. */
+const clientTypes: readonly unknown[] = [MessageType.BROADCAST, MessageType.BROADCAST_ACK]
 
-/** Throws if JSON cannot hold the value. */
-export function encode(value: object): Buffer {
+const revivers = {
+  undefined: (): unknown => undefined,
+  number: Number,
+  bigint: BigInt,
+  date: (text: string): unknown => new Date(Number(text)),
+  map: (text: string): unknown => new Map(itemsOf(text) as [unknown, unknown][]),
+  set: (text: string): unknown => new Set(itemsOf(text)),
+}
+
+/** Throws if the message cannot be sent. `hasParser` says that this server does not use the default parser. */
+export function encode(message: object, hasParser: boolean): Buffer {
+  return encodeValue(message, hasParser && isForClients(message), 0)
+}
+
+/** Binary data comes back as `Buffer`s, as it does from a client. */
+export function decode(bytes: Buffer, hasParser: boolean): unknown {
+  return decodeValue(bytes, (message) => hasParser && isForClients(message))
+}
+
+function isForClients(message: unknown): boolean {
+  return clientTypes.includes((message as { readonly type?: unknown }).type)
+}
+
+function encodeValue(value: object, keepsTypes: boolean, depth: number): Buffer {
   const attachments: Attachment[] = []
+  const originals: Original[] = []
   const parts: Uint8Array[] = []
   const path: Key[] = []
   const below = (key: Key, item: unknown): unknown => {
-    if (path.push(key) > maxDepth)
+    if (depth + path.push(key) > maxDepth)
       throw new Error(`it is circular, or deeper than ${maxDepth} levels`)
-    const copy = detach(item)
+    // Dates always: a worker that only emits may not have been told the parser of the servers.
+    const original =
+      keepsTypes || item instanceof Date ? originalOf(item, depth + path.length) : undefined
+    if (original !== undefined) originals.push([[...path], ...original])
+    const copy = original?.[0] === 'bigint' ? original[1] : detach(item)
     path.pop()
     return copy
   }
@@ -34,24 +68,49 @@ export function encode(value: object): Buffer {
     if (Array.isArray(item)) return item.map((one, at) => below(at, one))
     return Object.fromEntries(Object.entries(item).map(([key, one]) => [key, below(key, one)]))
   }
-  const text = JSON.stringify([detach(value), attachments])
+  const text = JSON.stringify([detach(value), attachments, originals])
   // JSON has no raw line break.
   return Buffer.concat([Buffer.from(`${text}\n`), ...parts])
 }
 
-/** Binary data comes back as `Buffer`s, as it does from a client. */
-export function decode(bytes: Buffer): unknown {
+function decodeValue(bytes: Buffer, keepsTypes: (value: unknown) => boolean): unknown {
   let at = bytes.indexOf('\n') + 1
-  const [value, attachments] = JSON.parse(bytes.toString('utf8', 0, at)) as [unknown, Attachment[]]
-  for (const [path, length] of attachments) {
-    let holder = value as Record<Key, unknown>
-    for (const [depth, key] of path.entries()) {
-      if (!Object.hasOwn(holder, key)) throw new Error('an attachment has no place')
-      if (depth < path.length - 1) holder = holder[key] as Record<Key, unknown>
-      else holder[key] = bytes.subarray(at, (at += length))
-    }
-  }
+  const [value, attachments, originals = []] = JSON.parse(bytes.toString('utf8', 0, at)) as [
+    unknown,
+    Attachment[],
+    Original[]?,
+  ]
+  for (const [path, length] of attachments) put(value, path, bytes.subarray(at, (at += length)))
+  if (originals.length === 0 || !keepsTypes(value)) return value
+  // From the last, so that nothing is put into an original.
+  for (const [path, kind, text] of originals.toReversed()) put(value, path, revivers[kind](text))
   return value
+}
+
+/** Never follows or sets a prototype, whatever the path is. */
+function put(root: unknown, path: readonly Key[], value: unknown): void {
+  let holder = root as Record<Key, unknown>
+  for (const [depth, key] of path.entries()) {
+    if (depth === path.length - 1) {
+      const property = { value, enumerable: true, writable: true, configurable: true }
+      Object.defineProperty(holder, key, property)
+    } else if (Object.hasOwn(holder, key)) holder = holder[key] as Record<Key, unknown>
+    else throw new Error('an attachment has no place')
+  }
+}
+
+/** Returns the kind and the text of a value that JSON would change. */
+function originalOf(item: unknown, depth: number): [Original[1], string] | undefined {
+  if (item === undefined) return ['undefined', '']
+  if (typeof item === 'bigint') return ['bigint', String(item)]
+  if (typeof item === 'number') return Number.isFinite(item) ? undefined : ['number', String(item)]
+  if (isDate(item)) return ['date', String(item.getTime())]
+  if (!isMap(item) && !isSet(item)) return undefined
+  return [isMap(item) ? 'map' : 'set', encodeValue([...item], true, depth).toString('base64')]
+}
+
+function itemsOf(text: string): unknown[] {
+  return decodeValue(Buffer.from(text, 'base64'), () => true) as unknown[]
 }
 
 function bytesOf(item: object): Uint8Array | undefined {
