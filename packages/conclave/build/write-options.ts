@@ -103,6 +103,7 @@ const chapters: Record<string, Record<string, string>> = {
     HostedAppOptions: 'For `ConclaveModule.forRoot()` of `conclave/nest`.',
     ConclaveModuleAsyncOptions: "For `ConclaveModule.forRootAsync()`, beside NestJS's `imports`.",
     ConclavePluginOptions: 'For the plugin of `conclave/fastify`.',
+    KeyvOptions: 'For `KeyvConclave` of `conclave/keyv`.',
     SocketIoOptions: 'For `createAdapter()` of `conclave/socket.io`.',
     RunCoordinatorOptions: 'For `runCoordinator()` of `conclave/node-cron`.',
   },

@@ -3,4 +3,4 @@
  *
  * @module conclave/keyv
  */
-export { KeyvConclave } from './adapters/keyv-store.ts'
+export { KeyvConclave, type KeyvOptions } from './adapters/keyv-store.ts'

@@ -1,0 +1,100 @@
+/** What `conclave/keyv` reads after writes, refusals and outages. Times are virtual. */
+import { KeyvConclave, type KeyvOptions } from 'conclave/keyv'
+import { join } from 'conclave/recipes'
+import { ensemble, type TestEnsemble } from 'conclave/testing'
+import { Keyv } from 'keyv'
+import { expect, test } from 'vitest'
+
+async function storeAt(
+  group: TestEnsemble,
+  id: number,
+  options?: KeyvOptions,
+): Promise<KeyvConclave> {
+  const app = await join(group.peer(id), '/shop', { clock: group.clock, onError: () => undefined })
+  return new KeyvConclave(app, 'cache', options)
+}
+
+test('every read at a peer that lags sees an acknowledged write, unless it is local', async () => {
+  await using group = await ensemble()
+  const { id } = group.peers.find(({ role }) => role === 'follower')!
+  const writer = await storeAt(group, (id % 3) + 1)
+  const [store, local] = [
+    await storeAt(group, id, { timeoutMs: 30_000 }),
+    await storeAt(group, id, { read: 'local' }),
+  ]
+  await group.advance(1_000)
+  group.partition([id])
+  await writer.set('k', 'v')
+  expect(await local.get('k')).toBeUndefined()
+  const reads = [store.get('k'), store.getMany(['k']), store.has('k'), store.iterator().next()]
+  await group.advance(10)
+  group.heal()
+
+  expect(await Promise.all(reads)).toEqual(['v', ['v'], true, { done: false, value: ['k', 'v'] }])
+})
+
+test.each(['linearizable', 'local'] as const)(
+  'a %s read sees the pending writes of its store',
+  async (read) => {
+    await using group = await ensemble({ peers: 1 })
+    const store = await storeAt(group, 1, { read })
+
+    expect(await Promise.all([store.set('k', 1), store.get('k')])).toEqual([true, 1])
+    expect(await Promise.all([store.delete('k'), store.has('k')])).toEqual([true, false])
+    const [, , cleared] = await Promise.all([store.set('k', 2), store.clear(), store.get('k')])
+    expect(cleared).toBeUndefined()
+    await Promise.all([store.clear(), store.set('k', 3)])
+    expect(await store.get('k')).toBe(3)
+  },
+)
+
+test('a refused value removes the old one, but not a later one', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const store = await storeAt(group, 1, { maxBytes: 200 })
+  const keyv = new Keyv({ store })
+  const errors: unknown[] = []
+  keyv.on('error', (error) => errors.push(error))
+  for (const size of [300, 600_000]) {
+    await keyv.set('k', 'old')
+    expect([await keyv.set('k', 'x'.repeat(size)), await keyv.get('k')]).toEqual([false, undefined])
+    await Promise.all([keyv.set('k', 'x'.repeat(size)), keyv.set('k', 'later')])
+    expect(await keyv.get('k')).toBe('later')
+  }
+
+  expect(errors).toMatchObject(Array.from({ length: 4 }, () => ({ code: 'LIMIT_EXCEEDED' })))
+})
+
+test('each call ends after timeoutMs, and Keyv emits its error once', async () => {
+  await using group = await ensemble()
+  const keyv = new Keyv({ store: await storeAt(group, 1, { timeoutMs: 200 }) })
+  const errors: unknown[] = []
+  keyv.on('error', (error) => errors.push(error))
+  group.partition([1])
+  const calls: (() => Promise<unknown>)[] = [
+    () => keyv.get('k'),
+    () => keyv.getMany(['a', 'b']),
+    () => keyv.has('k'),
+    () => keyv.hasMany(['a', 'b']),
+    () => keyv.set('k', 1),
+    () => keyv.delete('k'),
+    () => keyv.clear(),
+  ]
+  for (const call of calls) {
+    const beganMs = group.clock.now()
+    await call().catch(() => undefined)
+
+    expect(Math.round(group.clock.now() - beganMs)).toBe(200)
+    expect(errors.splice(0)).toMatchObject([{ code: 'TIMEOUT' }])
+  }
+})
+
+test('the store evicts like its map, and refuses bad options at once', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const store = await storeAt(group, 1, { maxKeys: 1, evict: true })
+  for (const key of ['a', 'b']) await store.set(key, 1)
+
+  expect(await store.hasMany(['a', 'b'])).toEqual([false, true])
+  await expect(storeAt(group, 1, { timeoutMs: -1 })).rejects.toThrow('timeoutMs')
+  await expect(storeAt(group, 1, { read: 'fresh' as never })).rejects.toThrow('option read')
+  await expect(storeAt(group, 1, { timeout: 1 } as never)).rejects.toThrow('timeoutMs')
+})
