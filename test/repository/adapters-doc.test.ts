@@ -9,9 +9,3 @@ test('the examples in adapters.md are those of examples/adapters', () => {
     files.map((name) => readText(`examples/adapters/${name}.ts`)),
   )
 })
-
-test('the store for express-rate-limit in limiters.md is that of examples', () => {
-  expect(readCode('docs/recipes/limiters.md', 'ts')).toContain(
-    readText('examples/rate-limit-store.ts'),
-  )
-})

@@ -30,6 +30,7 @@ const entries = {
   'conclave-node-cron': 'node-cron',
   'conclave-recipes': 'recipes',
   'conclave-socket-io': 'socket-io',
+  'conclave-stores': 'stores',
   'conclave-testing': 'testing',
   'conclave-zookeeper': 'zookeeper',
 }

@@ -81,7 +81,7 @@ const chapters: Record<string, Record<string, string>> = {
     MapOptions: 'For `app.map()`.',
     MapWriteOptions: 'For `set()`, `add()` and `update()` of a map.',
     LimiterOptions: 'For `app.limiter()`.',
-    TakeOptions: 'For `take()` and `wait()` of a limiter.',
+    TakeOptions: 'For `take()`, `wait()`, `peek()` and `giveBack()` of a limiter.',
     SizeLimits: 'For maps and limiters.',
     WorkOptions: 'For `app.eachSession()`.',
     OpeningOptions: 'What `join()` passes to a function that opens its sessions.',
@@ -105,6 +105,7 @@ const chapters: Record<string, Record<string, string>> = {
     ConclavePluginOptions: 'For the plugin of `conclave/fastify`.',
     KeyvOptions: 'For `KeyvConclave` of `conclave/keyv`.',
     SocketIoOptions: 'For `createAdapter()` of `conclave/socket.io`.',
+    RateLimitStoreOptions: 'For the [rate limiters](recipes/stores.md) of `conclave/stores`.',
     RunCoordinatorOptions: 'For `runCoordinator()` of `conclave/node-cron`.',
   },
   Monitoring: {

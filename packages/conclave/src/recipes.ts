@@ -123,6 +123,7 @@ export {
   type TimeLimits,
   type TopicEvent,
   type TopicOptions,
+  type Usage,
   type ValueFormat,
   type ValueOptions,
   type WaitTimeout,

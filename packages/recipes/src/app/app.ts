@@ -20,6 +20,7 @@ import type { JobOptions } from '../jobs/schedule/schedule.ts'
 import { withoutDate } from '../jobs/times/date-text.ts'
 import type { When } from '../jobs/times/scheduled-times.ts'
 import { Limiter, type LimiterOptions } from '../limiter/limiter.ts'
+import { LocalLimiters } from '../limiter/local-limiters.ts'
 import { checkHoldCall, type HoldCall } from '../lock/contend.ts'
 import type { HeldLock } from '../lock/held-lock.ts'
 import type { Contender, QueueOptions } from '../lock/queue.ts'
@@ -111,6 +112,7 @@ export class App<Peer = any> implements AsyncDisposable {
   readonly #reconnecting: ReconnectingSession
   readonly #locks: AppLocks
   readonly #tables: Tables
+  readonly #localLimiters: LocalLimiters
   #topics: Topics | undefined
   #closedWithPeer: Promise<void> | undefined
   #onClosed: (() => void) | undefined
@@ -129,6 +131,9 @@ export class App<Peer = any> implements AsyncDisposable {
     this.#reconnecting = reconnecting
     this.#locks = new AppLocks(reconnecting, path, this.#queueOptions)
     this.#tables = new Tables(reconnecting)
+    this.#localLimiters = new LocalLimiters(reconnecting, (name, options) =>
+      this.topic(name, options),
+    )
     reconnecting.eachSession(announcing, async (session, signal) => {
       const membership = await new Group(session, this.#membersPath, this.#around).join({
         name: id,
@@ -426,7 +431,13 @@ export class App<Peer = any> implements AsyncDisposable {
 
   /** Returns a rate limit for each key, over all members: `await app.limiter('search', { limit: 100, perMs: 60_000 }).take(ip)`. */
   limiter(name: string, options: LimiterOptions): Limiter {
-    return new Limiter(this.#tables, name, this.#pathOf('limiters', name), options)
+    return new Limiter(
+      this.#tables,
+      this.#localLimiters,
+      name,
+      this.#pathOf('limiters', name),
+      options,
+    )
   }
 
   /** Reads the sizes of all topics, maps and limiters of the members, and none of their contents. */

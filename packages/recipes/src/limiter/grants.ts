@@ -53,6 +53,21 @@ export function withGrant(
   return packValue([times.slice(0, -1), costs, latest] satisfies Stored, 'the state of a limiter')
 }
 
+/** Returns the payload without the latest `cost`; `undefined` if nothing is left. */
+export function withoutLatest({ grants, takers }: Grants, cost: number): Uint8Array | undefined {
+  let left = grants.reduce((sum, grant) => sum + grant.cost, 0) - cost
+  const [times, costs]: [number[], number[]] = [[], []]
+  for (const grant of grants) {
+    if (left <= 0) break
+    // A grant that is not written yet is the last one, and gets the time of the write.
+    if (grant.atMs !== Infinity) times.push(grant.atMs)
+    costs.push(Math.min(grant.cost, left))
+    left -= grant.cost
+  }
+  if (costs.length === 0) return undefined
+  return packValue([times, costs, [...takers]] satisfies Stored, 'the state of a limiter')
+}
+
 /** Returns the sum of the grants after a time. */
 export function costAfter({ grants }: Grants, ms: number): number {
   return grants.reduce((sum, { atMs, cost }) => (atMs > ms ? sum + cost : sum), 0)

@@ -1,13 +1,16 @@
-/** A rate limit for each key, over all members. taker.ts decides, and table/ stores the result. */
+/** A rate limit for each key, over all members: the checks of arguments, and the order of `wait`. counts.ts has the two kinds. */
 import { CoordinationError, type Call } from '@conclave/core'
+import { show } from '@conclave/core/internal'
 import { callKeys, checkCallOptions, checkOptions, integerOption } from '@conclave/runtime'
 import { orAborted } from '../support/abort-signals.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { noQuorum } from '../support/wait-timeout.ts'
+import type { TableSessions } from '../table/host.ts'
 import { checkKey } from '../table/layout.ts'
-import type { Change, Room } from '../table/plan.ts'
-import { roomOf, type SizeLimits, type Table, type Tables } from '../table/table.ts'
-import { Taker, type Rate, type Take } from './taker.ts'
+import { roomOf, type SizeLimits, type Tables } from '../table/table.ts'
+import type { Ask, Counts, Rate, Take, Usage } from './counts.ts'
+import { ExactCounts } from './exact-counts.ts'
+import type { LocalLimiters } from './local-limiters.ts'
 
 const limitBounds = { min: 1, max: Number.MAX_SAFE_INTEGER, what: 'a number of takes' }
 const windowBounds = { min: 1, max: 2 ** 40 - 1, what: 'a time in ms' }
@@ -19,61 +22,97 @@ export interface LimiterOptions extends SizeLimits {
   readonly limit: number
   /** The length of the window, in ms, by the clock of the ensemble's leader. Required. */
   readonly perMs: number
+  /**
+   * With `false`, each process decides by itself and tells the others afterwards. A call then waits for nothing and needs no quorum,
+   * but all processes together can exceed the limit. Beyond `maxKeys` it forgets the keys that have taken least, and `maxBytes` does
+   * not apply. Default: true.
+   */
+  readonly exact?: boolean | undefined
 }
 
-/** Options of `take` and `wait`. Without `timeoutMs`, both give up after 4 s without an answer of the ensemble. */
+/** Options of `take`, `wait`, `peek` and `giveBack`. Without `timeoutMs`, an exact limiter gives up after 4 s without an answer of the ensemble. */
 export interface TakeOptions extends Call {
   /** How much to take, from 1 to `limit`. Default: 1. */
   readonly cost?: number | undefined
 }
 
-/** What all `Limiter` objects of one name and app share. */
-interface Local {
-  readonly taker: Taker
-  /** For each key with calls of `wait`: resolves when the last of them lets another go, with what it expects to remain. */
-  readonly lines: Map<string, Promise<number>>
-}
-
-const locals = new WeakMap<Table, Local>()
-const forget: Change<undefined> = {
-  isStrict: true,
-  apply: () => ({ entry: undefined, result: undefined }),
-}
-
 /** Allows each key `limit` in any window of `perMs`, over all processes. Get it from `app.limiter`. */
 export class Limiter {
-  readonly #tables: Tables
+  readonly #sessions: TableSessions
   readonly #name: string
-  readonly #path: string
   readonly #rate: Rate
-  readonly #room: Room
+  readonly #costBounds: { readonly min: number; readonly max: number; readonly what: string }
+  readonly #counts: Counts
 
   /** @internal Call `app.limiter`. */
-  constructor(tables: Tables, name: string, path: string, options: LimiterOptions) {
+  constructor(
+    tables: Tables,
+    locals: LocalLimiters,
+    name: string,
+    path: string,
+    options: LimiterOptions,
+  ) {
     this.#name = `limiter ${name}`
-    checkOptions(options, ['limit', 'perMs', 'maxKeys', 'maxBytes'], this.#name)
-    const { limit, perMs } = { ...options }
+    checkOptions(options, ['limit', 'perMs', 'exact', 'maxKeys', 'maxBytes'], this.#name)
+    const { limit, perMs, exact = true, maxBytes } = { ...options }
     this.#rate = {
       limit: integerOption(limit, 'limit', limitBounds),
       perMs: integerOption(perMs, 'perMs', windowBounds),
     }
-    this.#room = roomOf(options)
-    this.#tables = tables
-    this.#path = path
+    this.#costBounds = { min: 1, max: limit, what: 'a part of limit' }
+    const room = roomOf(options)
+    if (typeof exact !== 'boolean') {
+      throw new CoordinationError(
+        'BAD_OPTION',
+        `option exact is ${show(exact)}: expected true or false`,
+      )
+    }
+    if (!exact && maxBytes !== undefined) {
+      const message = `${this.#name} has the option maxBytes, which does not apply with exact: false; bound its memory with maxKeys`
+      throw new CoordinationError('BAD_OPTION', message)
+    }
+    this.#sessions = tables.host.sessions
+    this.#counts = exact
+      ? new ExactCounts(tables, this.#name, path, room)
+      : locals.use(name, path, room.maxKeys)
   }
 
   /**
-   * Takes `cost` for the key if the limit allows it. A refusal takes nothing, and writes nothing. Rejects with
-   * `LIMIT_EXCEEDED` for a new key if the limiter is full.
+   * Takes `cost` for the key if the limit allows it. A refusal takes nothing. An exact limiter that is full rejects a new key with
+   * `LIMIT_EXCEEDED`.
    */
   async take(key: string, options?: TakeOptions): Promise<Take> {
-    return this.#take(key, this.#costOf(key, options), options)
+    return takeOf(await this.#counts.take(this.#ask(key, options)))
+  }
+
+  /** @internal The same with `resetMs`, for the headers of HTTP. */
+  async takeWithReset(key: string, call?: Call): Promise<Usage> {
+    return this.#counts.take(this.#ask(key, call))
+  }
+
+  /** Reads how much the key may take, and whether `cost` has room. Takes nothing. */
+  async peek(key: string, options?: TakeOptions): Promise<Usage> {
+    return this.#counts.peek(this.#ask(key, options))
+  }
+
+  /** Gives `cost` back, from the latest takes of the key. Call it only for a take that was allowed. */
+  async giveBack(key: string, options?: TakeOptions): Promise<void> {
+    await this.#counts.giveBack(this.#ask(key, options))
+  }
+
+  /**
+   * With `exact: false`, waits until this process has heard what the others took before it began. Rejects with `TIMEOUT` after 4 s,
+   * or after `timeoutMs`. An exact limiter is always ready.
+   */
+  async ready(call?: Call): Promise<void> {
+    checkCallOptions(call)
+    await this.#counts.ready(call)
   }
 
   /** Waits until the limit allows `cost` for the key, and takes it. The calls of one process go in their order. */
   async wait(key: string, options?: TakeOptions): Promise<Take> {
-    const cost = this.#costOf(key, options)
-    const { lines } = localOf(this.#table)
+    const { cost } = this.#ask(key, options)
+    const { lines } = this.#counts
     const ahead = lines.get(key) ?? Promise.resolve(0)
     let letNextGo: (remaining: number | Promise<number>) => void = () => undefined
     const own = new Promise<number>((resolve) => (letNextGo = resolve))
@@ -81,7 +120,7 @@ export class Limiter {
     void own.then(() => lines.get(key) === own && lines.delete(key))
     const what = `wait of ${this.#name}`
     try {
-      return await this.#tables.host.sessions.during(what, callOf(options), async (signal) => {
+      return await this.#sessions.during(what, callOf(options), async (signal) => {
         const remaining = await orAborted(ahead, signal)
         // Those that there is room for share a write.
         if (remaining >= cost) letNextGo(remaining - cost)
@@ -101,30 +140,13 @@ export class Limiter {
   async reset(key: string, call?: Call): Promise<void> {
     checkKey(key, this.#name)
     checkCallOptions(call)
-    const table = this.#table
-    await table.change(`reset of ${this.#name}`, table.store.layout.pathOf(key), forget, call)
+    await this.#counts.giveBack({ key, cost: Infinity, rate: this.#rate, call })
   }
 
-  get #table(): Table {
-    return this.#tables.use(this.#name, this.#path)
-  }
-
-  #costOf(key: string, options: TakeOptions | undefined): number {
+  #ask(key: string, call: TakeOptions | undefined): Ask {
     checkKey(key, this.#name)
-    const { cost = 1 } = checkCallOptions(options, takeKeys)
-    return integerOption(cost, 'cost', { min: 1, max: this.#rate.limit, what: 'a part of limit' })
-  }
-
-  #take(key: string, cost: number, call: Call | undefined): Promise<Take> {
-    const table = this.#table
-    const { taker } = localOf(table)
-    const change: Change<Take> = {
-      apply: (entry, time) => taker.take(key, cost, this.#rate, entry, time),
-      // Nothing lists the keys of a limiter, so an entry need not have its key: the hash in its name is enough.
-      adds: { key: '', room: this.#room, bytes: key.length, isSmall: true },
-      isStrict: false,
-    }
-    return table.change(`take of ${this.#name}`, table.store.layout.pathOf(key), change, call)
+    const { cost = 1 } = checkCallOptions(call, takeKeys)
+    return { key, cost: integerOption(cost, 'cost', this.#costBounds), rate: this.#rate, call }
   }
 
   async #takeWhenFree(
@@ -139,27 +161,24 @@ export class Limiter {
       timeoutMs: timeoutMs === undefined ? undefined : Infinity,
       isPatient: true,
     }
+    const take = async (): Promise<Usage> =>
+      this.#counts.take({ key, cost, rate: this.#rate, call })
     for (;;) {
-      const taken = await this.#take(key, cost, call).catch((error: unknown) => {
+      const taken = await take().catch((error: unknown) => {
         if (!signal.aborted) throw error
         const { code, message } = signal.reason as CoordinationError
         const { outcome } = error as CoordinationError
         const why = code === 'TIMEOUT' ? `. Its last take got no answer: perhaps ${noQuorum}` : ''
         throw new CoordinationError(code, message + why, { outcome, cause: signal.reason })
       })
-      if (taken.isAllowed) return taken
-      await this.#tables.host.clock.sleep(taken.retryAfterMs, signal)
+      if (taken.isAllowed) return takeOf(taken)
+      await this.#sessions.clock.sleep(taken.retryAfterMs, signal)
     }
   }
 }
 
-function localOf(table: Table): Local {
-  const local = locals.get(table) ?? {
-    taker: new Taker(table.store.host.entropy),
-    lines: new Map(),
-  }
-  locals.set(table, local)
-  return local
+function takeOf({ isAllowed, remaining, retryAfterMs }: Usage): Take {
+  return { isAllowed, remaining, retryAfterMs }
 }
 
 function callOf(options: Call | undefined): Call {

@@ -10,26 +10,12 @@
 import type { Entropy } from '../support/entropy.ts'
 import type { Entry } from '../table/layout.ts'
 import type { Step, Time } from '../table/plan.ts'
+import type { Rate, Usage } from './counts.ts'
 import { blockingMs, costAfter, readGrants, withGrant, type Grants } from './grants.ts'
 
 /** A process holds back for at most this part of the window, and this time. */
 const courtesy = { part: 1 / 20, maxMs: 100 }
 const maxRefusedKeys = 10_000
-
-/** The answer of a limiter. */
-export interface Take {
-  /** True if the cost was taken. Otherwise nothing was. */
-  readonly isAllowed: boolean
-  /** How much the key may still take now. */
-  readonly remaining: number
-  /** After a refusal, the time until this cost has room, in ms, unless others take that first. Otherwise 0. */
-  readonly retryAfterMs: number
-}
-
-export interface Rate {
-  readonly limit: number
-  readonly perMs: number
-}
 
 export class Taker {
   readonly #tag: number
@@ -42,7 +28,7 @@ export class Taker {
     this.#tag = Math.floor(entropy.fraction() * 2 ** 30)
   }
 
-  take(key: string, cost: number, rate: Rate, entry: Entry | undefined, time: Time): Step<Take> {
+  take(key: string, cost: number, rate: Rate, entry: Entry | undefined, time: Time): Step<Usage> {
     const { limit, perMs } = rate
     const nowMs = Math.max(time.earliestMs, time.provenMs)
     if (this.#last === undefined || this.#last.entry !== entry) {
@@ -52,6 +38,7 @@ export class Taker {
     // The leader's times are rounded down.
     const windowMs = perMs + 1
     const remaining = Math.max(0, limit - costAfter(grants, nowMs - windowMs))
+    const resetMs = resetMsOf(grants, nowMs, perMs)
     const blockedMs = blockingMs(grants, limit - cost)
     const freeMs = (blockedMs === Infinity ? nowMs : blockedMs) + windowMs
     const maxHoldMs = Math.min(perMs * courtesy.part, courtesy.maxMs)
@@ -60,14 +47,19 @@ export class Taker {
     if (nowMs >= (isRacing ? turnMs : freeMs) && time.hasPassed(freeMs)) {
       const window = { expiredMs: time.provenMs - windowMs, perMs }
       const payload = withGrant(grants, { cost, taker: this.#tag }, window)
-      const result = { isAllowed: true, remaining: remaining - cost, retryAfterMs: 0 }
+      const result = {
+        isAllowed: true,
+        remaining: remaining - cost,
+        retryAfterMs: 0,
+        resetMs: resetMs || perMs,
+      }
       return { entry: { payload, ttlMs: windowMs, expiresMs: Infinity }, result }
     }
     // Otherwise it only waits for the leader's word, and is asked again.
     if (nowMs < freeMs || isRacing) this.#onRefused(key, nowMs)
     const retryAfterMs = Math.max(1, Math.ceil(turnMs - nowMs))
     const left = remaining < cost ? remaining : 0
-    return { entry, result: { isAllowed: false, remaining: left, retryAfterMs } }
+    return { entry, result: { isAllowed: false, remaining: left, retryAfterMs, resetMs } }
   }
 
   /** Returns 1 if this process was allowed last, and less for each that was allowed after it. */
@@ -83,4 +75,21 @@ export class Taker {
     if (this.#refused.size >= maxRefusedKeys) this.#refused.clear()
     this.#refused.set(key, nowMs)
   }
+}
+
+/** Returns what a take would find. */
+export function usageOf(entry: Entry | undefined, cost: number, rate: Rate, time: Time): Usage {
+  const { limit, perMs } = rate
+  const nowMs = Math.max(time.earliestMs, time.provenMs)
+  const grants = readGrants(entry)
+  const remaining = Math.max(0, limit - costAfter(grants, nowMs - perMs - 1))
+  const freeMs = Math.min(blockingMs(grants, limit - cost), nowMs) + perMs + 1
+  const retryAfterMs = Math.max(0, Math.ceil(freeMs - nowMs))
+  const resetMs = resetMsOf(grants, nowMs, perMs)
+  return { isAllowed: remaining >= cost, remaining, retryAfterMs, resetMs }
+}
+
+function resetMsOf({ grants }: Grants, nowMs: number, perMs: number): number {
+  const oldest = grants.find(({ atMs }) => atMs > nowMs - perMs - 1)
+  return oldest ? Math.min(Math.ceil(oldest.atMs + perMs + 1 - nowMs), perMs) : 0
 }

@@ -9,8 +9,8 @@ const flat = (text: string): string => text.replace(/^ +/gm, '')
 test('every example in the guides is run by a test', () => {
   const files = listFiles()
   const tests = files.filter((path) => /^test\/package\/examples\/.+\.test\.ts$/.test(path))
-  // readme.long.test.ts and rate-limit-store.long.test.ts run these files.
-  const tested = [...tests, 'examples/first-steps.ts', 'examples/rate-limit-store.ts']
+  // readme.long.test.ts runs this file.
+  const tested = [...tests, 'examples/first-steps.ts']
     .map((path) => flat(readText(path)))
     .join('\n')
   const pages = files.filter((path) =>

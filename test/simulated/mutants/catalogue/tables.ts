@@ -82,7 +82,7 @@ export const tableMutants: readonly Mutant[] = [
   mutant(
     'X340',
     'a limiter ignores the cost of a take',
-    ['limiter/taker.ts', 'blockingMs(grants, limit - cost)', 'blockingMs(grants, limit - 1)'],
+    ['limiter/taker.ts', '= blockingMs(grants, limit - cost)', '= blockingMs(grants, limit - 1)'],
     inLimiters,
   ),
   mutant(

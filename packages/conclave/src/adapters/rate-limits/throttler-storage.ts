@@ -1,0 +1,65 @@
+/** A storage for `@nestjs/throttler`. That only looks at the shape of a storage, so nothing of it is imported. */
+import type { App } from '@conclave/recipes'
+import { Hits, type RateLimitStoreOptions } from './hits.ts'
+
+/** The count of a key, for `@nestjs/throttler`. */
+export interface ThrottlerHits {
+  /** The requests in the window. */
+  totalHits: number
+  /** The time until the key has more room, in seconds. */
+  timeToExpire: number
+  /** True if the request is refused. */
+  isBlocked: boolean
+  /** The time until a request can pass again, in seconds. */
+  timeToBlockExpire: number
+}
+
+/** What `@nestjs/throttler` calls. */
+export interface NestThrottlerStorage {
+  /** Counts a request. A key that exceeds `limit` within `ttl` ms is refused for `blockDuration` ms. */
+  increment(
+    key: string,
+    ttl: number,
+    limit: number,
+    blockDuration: number,
+    throttlerName: string,
+  ): Promise<ThrottlerHits>
+}
+
+/** Returns a storage for `@nestjs/throttler` 6: `{ throttlers, storage: nestThrottlerStorage(app, 'api') }`. */
+export function nestThrottlerStorage(
+  app: App,
+  name: string,
+  options?: RateLimitStoreOptions,
+): NestThrottlerStorage {
+  const hits = new Hits('nestThrottlerStorage', app, name, options)
+  return {
+    async increment(given, perMs, limit, blockMs, throttlerName) {
+      const key = `${throttlerName}:${given}`
+      const rate = { limit, perMs }
+      // A block is the one take of a second key.
+      const block = [`${key}:blocked`, { limit: 1, perMs: blockMs }] as const
+      const blocked = blockMs > 0 ? await hits.read(...block) : undefined
+      if (blocked !== undefined && blocked.hits > 0) return refusal(limit + 1, blocked.resetMs)
+      const count = await hits.add(key, rate)
+      if (count.hits <= limit) {
+        const timeToExpire = secondsOf(count.resetMs)
+        return { totalHits: count.hits, timeToExpire, isBlocked: false, timeToBlockExpire: 0 }
+      }
+      if (blocked === undefined) return refusal(count.hits, count.resetMs)
+      const { resetMs } = await hits.add(...block)
+      // As in the throttler's own storage, the count begins anew after a block.
+      if (blockMs < perMs) await hits.reset(key, rate)
+      return refusal(count.hits, resetMs)
+    },
+  }
+}
+
+function refusal(totalHits: number, waitMs: number): ThrottlerHits {
+  const seconds = secondsOf(waitMs)
+  return { totalHits, timeToExpire: seconds, isBlocked: true, timeToBlockExpire: seconds }
+}
+
+function secondsOf(ms: number): number {
+  return Math.ceil(ms / 1_000)
+}

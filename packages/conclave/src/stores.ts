@@ -1,0 +1,21 @@
+/**
+ * Stores that frameworks take in place of those for Redis. None of the frameworks is imported.
+ *
+ * @module conclave/stores
+ */
+export {
+  expressRateLimitStore,
+  type ExpressHits,
+  type ExpressRateLimitStore,
+} from './adapters/rate-limits/express-store.ts'
+export {
+  fastifyRateLimitStore,
+  type FastifyRateLimitCall,
+  type FastifyRateLimitStore,
+} from './adapters/rate-limits/fastify-store.ts'
+export type { RateLimitStoreOptions } from './adapters/rate-limits/hits.ts'
+export {
+  nestThrottlerStorage,
+  type NestThrottlerStorage,
+  type ThrottlerHits,
+} from './adapters/rate-limits/throttler-storage.ts'

@@ -1,0 +1,38 @@
+/** Keeps the counts of each limiter with `exact: false`, so that all `Limiter` objects of one name share them. */
+import { CoordinationError } from '@conclave/core'
+import type { TableSessions } from '../table/host.ts'
+import { Layout } from '../table/layout.ts'
+import type { Topic, TopicOptions } from '../topic/topic.ts'
+import type { Place } from './exchange.ts'
+import { LocalCounts } from './local-counts.ts'
+
+const maxLimiters = 1_000
+
+/** Those of one app. Each lasts as long as the app. */
+export class LocalLimiters {
+  readonly #sessions: TableSessions
+  readonly #topic: (name: string, options?: TopicOptions) => Topic
+  readonly #all = new Map<string, LocalCounts>()
+
+  constructor(sessions: TableSessions, topic: (name: string, options?: TopicOptions) => Topic) {
+    this.#sessions = sessions
+    this.#topic = topic
+  }
+
+  /** Returns the counts of a limiter. `maxKeys` of the first call for a name applies. */
+  use(name: string, path: string, maxKeys: number): LocalCounts {
+    const known = this.#all.get(name)
+    if (known !== undefined) return known
+    if (this.#all.size >= maxLimiters) {
+      const message = `limiter ${name} cannot be used: this process has ${maxLimiters} limiters with exact: false already; put what varies into the key, not into the name`
+      throw new CoordinationError('LIMIT_EXCEEDED', message, { path })
+    }
+    const topic: Place['topic'] = (options) => this.#topic(`limiter:${name}`, options)
+    // Throws for a name that is too long.
+    topic()
+    const place = { name: `limiter ${name}`, clockPath: new Layout(path).clock, topic }
+    const counts = new LocalCounts(this.#sessions, place, maxKeys)
+    this.#all.set(name, counts)
+    return counts
+  }
+}

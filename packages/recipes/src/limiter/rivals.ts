@@ -1,0 +1,41 @@
+/**
+ * The processes that compete for the room of a limiter with `exact: false`: this one, and those that have said that they refuse a key.
+ * All read the same topic, so they agree on the list and its order, except for a moment after it has changed.
+ */
+
+export class Rivals {
+  readonly #ownId: string
+  /** Until when each of the others counts. That is about one window after its last refusal at most. */
+  readonly #untilMs = new Map<string, number>()
+  #sorted: string[]
+  #sortedUntilMs = Infinity
+
+  constructor(ownId: string) {
+    this.#ownId = ownId
+    this.#sorted = [ownId]
+  }
+
+  onHeard(id: string, untilMs: number, nowMs: number): void {
+    if (id === this.#ownId || untilMs <= nowMs) return
+    const isNew = !this.#untilMs.has(id)
+    this.#untilMs.set(id, untilMs)
+    if (isNew) this.#sort(nowMs)
+  }
+
+  countAt(nowMs: number): number {
+    if (nowMs >= this.#sortedUntilMs) this.#sort(nowMs)
+    return this.#sorted.length
+  }
+
+  /** Returns how many processes have their turn before this one, in a round that begins after the process `id`. */
+  placeAfter(id: string, nowMs: number): number {
+    const count = this.countAt(nowMs)
+    return (this.#sorted.indexOf(this.#ownId) - this.#sorted.indexOf(id) - 1 + count) % count
+  }
+
+  #sort(nowMs: number): void {
+    for (const [id, untilMs] of this.#untilMs) if (untilMs <= nowMs) this.#untilMs.delete(id)
+    this.#sorted = [this.#ownId, ...this.#untilMs.keys()].sort()
+    this.#sortedUntilMs = Math.min(...this.#untilMs.values())
+  }
+}

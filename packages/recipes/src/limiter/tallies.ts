@@ -1,0 +1,99 @@
+/**
+ * The keys that one process knows of a limiter with `exact: false`, and which of them it must tell the others.
+ *
+ * Invariant: there are at most `maxKeys`. To make room it forgets the keys that have used the smallest part of their limit.
+ */
+import { Buffer } from 'node:buffer'
+import type { Rate } from './counts.ts'
+import { Tally } from './tally.ts'
+
+/** A full limiter forgets this part of its keys at once, so that the search is rare. */
+const forgottenPart = 1 / 4
+const minSweepCount = 1_024
+
+export class Tallies {
+  readonly #all = new Map<string, Tally>()
+  /** Keys with a single take wait behind the others, so that a scan cannot delay the news of a heavy key. */
+  readonly #due = { first: new Set<Tally>(), later: new Set<Tally>() }
+  readonly #maxKeys: number
+  #sweepCount: number
+
+  constructor(maxKeys: number) {
+    this.#maxKeys = maxKeys
+    this.#sweepCount = Math.min(minSweepCount, maxKeys)
+  }
+
+  get hasDue(): boolean {
+    return this.#due.first.size + this.#due.later.size > 0
+  }
+
+  /** Returns the key without its expired takes, if it is known. */
+  find(name: string, nowMs: number): Tally | undefined {
+    const tally = this.#all.get(name)
+    tally?.expire(nowMs)
+    return tally
+  }
+
+  /** The same, but adds a key that is not known. */
+  use(name: string, rate: Rate, nowMs: number): Tally {
+    const known = this.find(name, nowMs)
+    if (known !== undefined) return known
+    if (this.#all.size >= this.#sweepCount) this.#sweep(nowMs)
+    // A copy, because a part of a string, such as an address from a header, keeps all of that string in memory.
+    const tally = new Tally(Buffer.from(name, 'latin1').toString('latin1'), rate)
+    this.#all.set(tally.name, tally)
+    return tally
+  }
+
+  /** Keeps the key for `due`. */
+  markDue(tally: Tally): void {
+    if (tally.used === 1 && tally.returned === 0) this.#due.later.add(tally)
+    else {
+      this.#due.later.delete(tally)
+      this.#due.first.add(tally)
+    }
+  }
+
+  /** Returns the keys to tell, and takes each from the list. */
+  *due(): Generator<Tally> {
+    for (const tallies of [this.#due.first, this.#due.later]) {
+      for (const tally of tallies) {
+        tallies.delete(tally)
+        yield tally
+      }
+    }
+  }
+
+  #sweep(nowMs: number): void {
+    for (const tally of this.#all.values()) {
+      tally.expire(nowMs)
+      if (weightOf(tally) === 0) this.#forget(tally)
+    }
+    const excess = this.#all.size - Math.floor(this.#maxKeys * (1 - forgottenPart))
+    if (excess > 0 && this.#sweepCount === this.#maxKeys) this.#forgetLightest(excess)
+    this.#sweepCount = Math.min(Math.max(2 * this.#all.size, minSweepCount), this.#maxKeys)
+  }
+
+  /** Of keys with the same weight, the oldest go first. */
+  #forgetLightest(count: number): void {
+    const weights = new Float64Array(this.#all.size)
+    let at = 0
+    for (const tally of this.#all.values()) weights[at++] = weightOf(tally)
+    const heaviest = weights.sort()[count - 1] ?? 0
+    let equalCount = count - weights.indexOf(heaviest)
+    for (const tally of this.#all.values()) {
+      const weight = weightOf(tally)
+      if (weight < heaviest || (weight === heaviest && equalCount-- > 0)) this.#forget(tally)
+    }
+  }
+
+  #forget(tally: Tally): void {
+    this.#all.delete(tally.name)
+    this.#due.first.delete(tally)
+    this.#due.later.delete(tally)
+  }
+}
+
+function weightOf({ used, returned, rate }: Tally): number {
+  return (used + Math.min(returned, 1)) / rate.limit
+}
