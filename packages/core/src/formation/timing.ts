@@ -58,7 +58,10 @@ export const patienceMs = 60_000
 
 /** The time of `close()`, unless its caller gives another. A voter may have to wait until its successor has caught up. */
 export const defaultCloseMs = 10_000
-/** The last fifth of that time, but at most this much, is for handing over the leadership. The one before is for haste. */
+/**
+ * The last fifth of that time, but at most this much, is for handing over the leadership. In the fifth before it, the leader
+ * stops waiting for an observer that could take the vote, and does what it can without one.
+ */
 export const maxReserveMs = defaultCloseMs / 5
 /** With it the last voters go after 25 s, within the 30 s that Kubernetes gives a pod by default. */
 export const defaultOvertimeMs = 25_000 - (defaultCloseMs - maxReserveMs)
