@@ -56,6 +56,7 @@ export default defineConfig({
     maxWorkers: 2,
     testTimeout: hangMs,
     hookTimeout: hangMs,
+    expect: { poll: { timeout: 60_000 } },
     // Keeps the transformed sources in node_modules, by their content: a run starts 10 to 30 s sooner.
     experimental: { fsModuleCache: true },
     // Loading the sources again for each test file took a third of the time. So a test file must

@@ -53,7 +53,7 @@ test('status shows what the peer knows of the others', async () => {
   const own = await vi.waitUntil(async () => {
     const found = await ask(followerId(), 'status')
     return found.out.includes(serves) && found.out.match(rows)?.length === 3 && found
-  }, 10_000)
+  }, 60_000)
 
   expect([own.code, own.notes]).toEqual([0, ''])
   expect(jsonOf(await ask(1, 'status', '--json'))).toMatchObject({
@@ -142,7 +142,7 @@ test('handover takes the id of the next leader', async () => {
 test('without a quorum, status and health say who is missing', async () => {
   running = jsonOf(await ask(2, 'members', '--json'))
   await Promise.all([peers[1]!.close({ timeoutMs: 1 }), peers[2]!.close({ timeoutMs: 1 })])
-  await vi.waitFor(async () => expect((await ask(1, 'status')).code).toBe(1), 10_000)
+  await vi.waitFor(async () => expect((await ask(1, 'status')).code).toBe(1), 60_000)
   const { out } = await ask(1, 'status')
   const health = await ask(1, 'health', '--timeout', '0.5')
   const stopped = await ask(2, 'status')

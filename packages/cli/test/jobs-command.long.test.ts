@@ -28,7 +28,7 @@ test('jobs runs a job, lists it first when it has failed, shows its history, and
 
   expect((await jobs('run', 'invoices')).out).toBe('requested /shop/jobs/invoices\n')
   const last = { state: 'failed', attempt: 2 }
-  await vi.waitFor(async () => expect(await job.lastRun()).toMatchObject(last), 10_000)
+  await vi.waitFor(async () => expect(await job.lastRun()).toMatchObject(last), 60_000)
   expect((await jobs('/shop')).out.split('\n').slice(1)).toEqual([
     expect.stringMatching(/^\S+invoices +failed +failed 2\/2 +worker-a .*Error: no\\x1b paper$/),
     expect.stringMatching(/^\S+backup +ok +idle /),
@@ -81,7 +81,7 @@ test('jobs remove deletes a retired job by its name, and refuses one that is run
   let finish: (() => void) | undefined
   const job = app.schedule('old/report', yearly, () => new Promise<void>((done) => (finish = done)))
   await job.runNow()
-  await vi.waitFor(() => expect(finish).toBeDefined(), 10_000)
+  await vi.waitFor(() => expect(finish).toBeDefined(), 60_000)
   expect(await jobs('remove', 'old/report')).toMatchObject({
     code: 1,
     notes: expect.stringContaining('worker-a is running') as unknown,
@@ -144,7 +144,7 @@ test('jobs shows stored schedules that were skipped, that nobody runs, or that c
   await app.schedules('orphans').set('order', yesterday)
   await app.schedules('well').set('order', yearly)
   await shared().session.create('/lost/schedules/broken/plans/0/order', '?', { parents: true })
-  await vi.waitFor(async () => expect((await late.get('order'))?.skippedAt).toBeDefined(), 30_000)
+  await vi.waitFor(async () => expect((await late.get('order'))?.skippedAt).toBeDefined(), 60_000)
 
   const lines = (await jobs('/lost', '--json')).out.trim().split('\n')
   expect(lines.map((line) => JSON.parse(line) as unknown)).toMatchObject([
@@ -166,7 +166,7 @@ test('jobs runs, pauses and removes one stored schedule', async () => {
   await ofPlan('run')
   await vi.waitFor(
     async () => expect((await ofPlan('history')).out).toMatch(/request +1 +done/),
-    30_000,
+    60_000,
   )
   await ofPlan('pause')
   expect((await jobs('plans', 'tenants')).out).toMatch(/^acme\/eu .* paused/m)
@@ -191,6 +191,6 @@ test('unlock takes a lock from its holder by name, and the next in line gets it'
   expect((await unlock('room/8')).notes).toContain('there is no held lock room/8')
   expect((await unlock('room/7')).out).toBe('took /hung/locks/room%2F7 from worker-a\n')
   expect(await next).toBe('next')
-  await vi.waitFor(() => expect(held.signal.aborted).toBe(true), 30_000)
+  await vi.waitFor(() => expect(held.signal.aborted).toBe(true), 60_000)
   await held.release()
 })

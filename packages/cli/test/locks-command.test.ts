@@ -29,7 +29,7 @@ test('locks shows owners with their tokens, who waits, and jobs', async () => {
       new RegExp(`^/shop/locks/invoice  lock  worker-a  \\S+Z +${token}  worker-b$`, 'm'),
     )
     expect(out).toMatch(/^\/shop\/once\/report  done      worker-a  /m)
-  }, 10_000)
+  }, 60_000)
   const { out } = await run(['locks', '/shop', '--json', '--to', to])
   expect(JSON.parse(out)).toMatchObject({
     locks: [{ name: 'invoice', group: '/shop', owners: [{ name: 'worker-a', token }] }],

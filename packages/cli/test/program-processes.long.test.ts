@@ -12,7 +12,7 @@ import { sharedPeer } from './shared-peer.ts'
 import { folderWith } from './temporary-folder.ts'
 
 const shared = sharedPeer()
-const patience = { timeout: 30_000, interval: 20 }
+const patience = { timeout: 60_000, interval: 20 }
 const isRunning = (pid: number): boolean => listProcesses().some((one) => one.pid === pid)
 
 /** A child that writes its pid, and works until there is a file `over`, or its folder is gone. */

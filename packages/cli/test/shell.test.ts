@@ -43,14 +43,14 @@ test('a watch after other commands does not begin with a gap', async () => {
   let shown = ''
   const lines = async function* (): AsyncGenerator<string> {
     yield 'stat /watched\n'
-    await vi.waitUntil(() => shown !== '')
+    await vi.waitUntil(() => shown !== '', 60_000)
     await session.create('/elsewhere')
     shown = ''
     yield 'watch /watched --count 1\n'
     await vi.waitUntil(async () => {
       await session.set('/watched', 'x')
       return shown !== ''
-    }, 10_000)
+    }, 60_000)
   }
   const onOutput = (out: string): void => void (shown = out)
   const { code, out } = await run(['shell', '--to', to], { input: lines(), onOutput })

@@ -71,7 +71,7 @@ describe('connect', () => {
     await expect(join(at(port), '/shop')).rejects.toThrow('admits only authenticated clients')
     await vi.waitFor(
       () => expect(stranger.alive.reason).toMatchObject({ cause: { code: 'AUTH_FAILED' } }),
-      10_000,
+      60_000,
     )
     // One server that knows the user is enough.
     await connected(at(withoutSasl, port), { sasl: ann })

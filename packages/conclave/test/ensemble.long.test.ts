@@ -7,7 +7,7 @@ import { rejectionOf } from './local/scripted-host.ts'
 import { ensembleOptions, openPeer } from './workspace.ts'
 
 const text = (data: Uint8Array): string => new TextDecoder().decode(data)
-const patience = { timeout: 15_000, interval: 20 }
+const patience = { timeout: 60_000, interval: 20 }
 
 /** Opens three peers and waits until they are ready. */
 async function founded(

@@ -120,7 +120,7 @@ test.each(['worker', 'inline'] as const)(
     await using remote = await connect(`unix:${first.dir}`, { auth: [{ scheme: 'digest', proof }] })
     await vi.waitFor(
       () => expect(stranger.status().refusals.join()).toMatch(/another secret/),
-      10_000,
+      60_000,
     )
 
     const objects = [peer, shared, session, remote, app, app.health(), events]

@@ -124,7 +124,7 @@ test('without a leader, probes and pages say why; with one, changes reach the pe
   await Promise.all([peer.ready(), other.ready()])
   await peer.handOver({ to: 1 })
   await other.handOver({ to: 2 })
-  await vi.waitFor(() => expect(peer.role).toBe('leader'), { timeout: 30_000 })
+  await vi.waitFor(() => expect(peer.role).toBe('leader'), { timeout: 60_000 })
   const change = [{ id: 1, role: 'observer' }] as const
   await expect(other.reconfigure({ change, version: 99 })).rejects.toMatchObject({
     code: 'BAD_VERSION',

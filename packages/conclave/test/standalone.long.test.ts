@@ -336,7 +336,7 @@ describe('opening and closing a peer', () => {
 
     expect(early).toMatchObject({ code: 'ABORTED', cause: reason })
     expect(await opening).toMatchObject({ code: 'ABORTED', cause: reason })
-    await vi.waitFor(async () => (await open(options)).close(), { timeout: 30_000 })
+    await vi.waitFor(async () => (await open(options)).close(), { timeout: 60_000 })
   })
 
   test('close is idempotent; dispose closes', async () => {

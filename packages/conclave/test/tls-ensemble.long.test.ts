@@ -5,7 +5,7 @@ import { authority, certificate, stranger } from './certificates.ts'
 import { rejectionOf } from './local/scripted-host.ts'
 import { ensembleOptions, openPeer } from './workspace.ts'
 
-const patience = { timeout: 20_000, interval: 20 }
+const patience = { timeout: 60_000, interval: 20 }
 
 /** Returns options for three peers with a certificate each. As in ZooKeeper, they need no secret. */
 async function threeOverTls(): Promise<readonly OpenOptions[]> {

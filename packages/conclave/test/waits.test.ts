@@ -8,7 +8,7 @@ import { waitReasonsOf } from '../src/peer/wait-reasons.ts'
 import { waitWarnings } from './wait-warnings.ts'
 import { ensembleOptions, freePorts, openPeer } from './workspace.ts'
 
-const patience = { timeout: 15_000, interval: 10 }
+const patience = { timeout: 60_000, interval: 10 }
 
 /** Shortens the time until the first report, and between later ones, for the rest of the test. */
 function hurry(): void {

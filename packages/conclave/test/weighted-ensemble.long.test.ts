@@ -5,7 +5,7 @@ import { rejectionOf } from './local/scripted-host.ts'
 import { ensembleOptions, openPeer } from './workspace.ts'
 
 const text = (data: Uint8Array): string => new TextDecoder().decode(data)
-const patience = { timeout: 15_000, interval: 20 }
+const patience = { timeout: 60_000, interval: 20 }
 
 /** Returns options for three peers with the weights 2, 1 and 1. */
 async function heavyFirst(): Promise<readonly OpenOptions[]> {

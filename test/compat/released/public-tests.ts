@@ -8,8 +8,11 @@ import { entriesOf } from './released-sources.ts'
 /** Matches the import of an internal package, or of a source file by its path. */
 const internal = /^@conclave\/|^\..*\/(src|build)\//
 
-/** Matches the time limit of a test in bundled code: `{ timeout: 30_000 }` before its function, or `60_000` after it. */
-const timeLimit = /,\{timeout:\d+e4\}(?=,)|(?<=\}),\d+e4(?=\))/g
+/**
+ * Matches a time limit of 10 s or more in bundled code: the options `{ timeout: 30_000 }` of a test, that field in the options
+ * of a wait, or `60_000` after the function of either.
+ */
+const timeLimit = /,\{timeout:\d+e4\}(?=,)|(?<=\btimeout:)(\d+e4|15e3)|(?<=[})]),\d+e4(?=\))/g
 
 /** Bundles a test with what it uses of its helpers. Of all other imports, only those remain that this code uses. */
 function usedCode(checkout: string): Plugin {

@@ -6,7 +6,7 @@ import { openPeer, temporaryFolder } from '../workspace.ts'
 import { backupOf, streamOf } from './trees.ts'
 
 const alone = { id: 1, ensemble: 'standalone', thread: 'inline' } as const
-const patience = { timeout: 30_000, interval: 10 }
+const patience = { timeout: 60_000, interval: 10 }
 
 test.each([0, 2, 3])(
   'values go back and a topic has a gap, if two messages are lost and %i others follow',

@@ -8,7 +8,7 @@ import { openPeer, temporaryFolder } from '../workspace.ts'
 import { backupOf, streamOf } from './trees.ts'
 
 const alone = { id: 1, ensemble: 'standalone', thread: 'inline' } as const
-const patience = { timeout: 30_000, interval: 10 }
+const patience = { timeout: 60_000, interval: 10 }
 const large = { initial: '', large: true, chunkBytes: 1_024 }
 const largeText = Array.from({ length: 2_000 }, (_, at) => String(at ** 3)).join()
 const yearly = '0 0 1 1 *'

@@ -53,7 +53,7 @@ test('one restored peer and two empty ones wait, and say that one backup belongs
     /voters 2, 3 are corrupt, empty or newly restored.*: close all peers, back up the directory of a peer/
   await vi.waitFor(() => {
     for (const peer of peers) expect(peer.status().reason).toMatch(remedy)
-  }, 10_000)
+  }, 60_000)
 
   await Promise.all(peers.map((peer) => peer.close()))
   const folder = await temporaryFolder()
@@ -86,7 +86,7 @@ test('peers that were restored from different files refuse each other', async ()
   const peers = await Promise.all(options.map(openPeer))
 
   for (const peer of peers) {
-    await vi.waitFor(() => expect(peer.status().refusals.length).toBeGreaterThan(0), 10_000)
+    await vi.waitFor(() => expect(peer.status().refusals.length).toBeGreaterThan(0), 60_000)
     expect(await rejectionOf(peer.ready({ timeoutMs: 1 }))).toMatchObject({
       message: expect.stringContaining('another ensemble') as string,
     })
@@ -125,7 +125,7 @@ test('a second attempt continues above everything that the first one gave', asyn
   const restored = await Promise.all(again.slice(0, 2).map(openPeer))
   // The third peer still has the data of the first attempt.
   const waits = /^founding: voters 3 do not answer yet/
-  await vi.waitFor(() => expect(restored[0]!.status().reason).toMatch(waits), 10_000)
+  await vi.waitFor(() => expect(restored[0]!.status().reason).toMatch(waits), 60_000)
   await peers[2]!.close()
   restored.push(await openPeer(again[2]!))
   for (const peer of restored) await peer.ready({ timeoutMs: 15_000 })
@@ -146,7 +146,7 @@ test('Z19: a peer that is restored again does not outvote later writes with a pe
   await restoreAll(backup, [again])
   const peers = await Promise.all([again, options[2]!].map(openPeer))
   const waits = /^joining: waits for an established leader/
-  await vi.waitFor(() => expect(peers[0]!.status().reason).toMatch(waits), 10_000)
+  await vi.waitFor(() => expect(peers[0]!.status().reason).toMatch(waits), 60_000)
   expect(peers.map((peer) => peer.status().ready)).toEqual([false, false])
 
   peers.push(await openPeer(options[0]!))

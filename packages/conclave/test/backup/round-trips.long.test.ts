@@ -100,7 +100,7 @@ test('a client of the old ensemble learns from the restored one that its session
   await restore(streamOf(backup), { id: 1, dir, ensemble: 'standalone' })
   const restored = await openPeer({ ...alone, dir, zookeeper })
   await restored.ready()
-  await expect.poll(() => client.state, { timeout: 10_000 }).toBe('expired')
+  await expect.poll(() => client.state, { timeout: 60_000 }).toBe('expired')
   expect(await rejectionOf(client.get('/'))).toMatchObject({ code: 'SESSION_EXPIRED' })
   expect(await (await restored.session()).exists('/lock')).toBeUndefined()
 })

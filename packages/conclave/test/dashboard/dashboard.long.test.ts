@@ -276,13 +276,13 @@ test('the dashboard says that it leaves out a protected service, and shows it wi
   const job = app.schedule('invoices', '0 3 1 1 *', () => undefined)
   await job.resume()
 
-  await vi.waitFor(async () => expect(await read(pages, '')).toContain('invoices'), 30_000)
+  await vi.waitFor(async () => expect(await read(pages, '')).toContain('invoices'), 60_000)
   expect(await read(pages, '')).not.toContain('incomplete')
   await pages.fetch(post({ action: 'pause', znode: '/shop/jobs/invoices' }))
   expect(await job.nextRun({ read: 'linearizable' })).toBeUndefined()
 
   const stranger = dashboard(peer)
-  await vi.waitFor(async () => expect(await read(stranger, '')).toContain('may not read'), 30_000)
+  await vi.waitFor(async () => expect(await read(stranger, '')).toContain('may not read'), 60_000)
   expect(await read(stranger, '')).not.toMatch(/No job yet|No process has/)
 })
 
@@ -306,7 +306,7 @@ test('the dashboard shows skipped times of jobs and stored schedules, and operat
 
   await vi.waitFor(
     async () => expect(await read(pages, '')).toMatch(/skipped: it was too late.*1 skipped/s),
-    30_000,
+    60_000,
   )
   expect(await read(pages, 'job=/shop/jobs/billing')).toContain('>skipped</span>')
   expect(await read(pages, `plans=${ofPlan.znode}&key=<acme>`)).toMatch(

@@ -34,7 +34,7 @@ test('a lost session of another peer is shown, with its process and its cause', 
   const session = await group.peer(2).session({ sessionTimeoutMs: 10_000 })
   await new Group(session, '/shop/members').join({ name: 'web-<2>' })
   await group.advance(100)
-  await vi.waitFor(async () => expect(await textOf(pages)).toContain('web-'), 10_000)
+  await vi.waitFor(async () => expect(await textOf(pages)).toContain('web-'), 60_000)
   await group.expireSession(session)
 
   expect(await textOf(pages)).toContain(

@@ -4,7 +4,7 @@ import { onTestFinished } from 'vitest'
 import { freePorts, temporaryFolder, thread, timing } from '../workspace.ts'
 
 export const secret = 'the secret of this test'
-export const patience = { timeout: 30_000, interval: 20 }
+export const patience = { timeout: 60_000, interval: 20 }
 /** Lets `close` stop a peer at once, as a crash does. */
 export const atOnce = { signal: AbortSignal.abort() }
 

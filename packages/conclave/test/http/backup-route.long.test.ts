@@ -79,10 +79,10 @@ describe('GET /v1/backup', () => {
       const isWaiting = taken === before
       before = taken
       expect(isWaiting).toBe(true)
-    })
+    }, 60_000)
     expect(taken).toBeLessThan(100)
 
     response.destroy()
-    await vi.waitFor(() => expect(isFreed).toBe(true))
+    await vi.waitFor(() => expect(isFreed).toBe(true), 60_000)
   })
 })

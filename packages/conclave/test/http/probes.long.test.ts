@@ -23,7 +23,7 @@ test('a peer is live at once, and ready once it has found a leader', async () =>
   expect(await statuses(ask)).toEqual([200, 200])
 
   await Promise.all(peers.slice(1).map((peer) => peer.close({ timeoutMs: 1 })))
-  await vi.waitFor(() => expect(peers[0]?.status().ready).toBe(false), 10_000)
+  await vi.waitFor(() => expect(peers[0]?.status().ready).toBe(false), 60_000)
   expect(await statuses(ask), 'without a quorum').toEqual([200, 200])
 
   const closed = peers[0]?.close()

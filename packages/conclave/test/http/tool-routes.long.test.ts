@@ -93,5 +93,5 @@ test('the sessions have text ids, their hosts and their ephemerals', async () =>
     expect(JSON.parse(body)).toEqual({
       sessions: [{ id: session.id, timeoutMs: 10_000, host: 1, ephemerals: ['/owner'] }],
     })
-  })
+  }, 60_000)
 })

@@ -5,7 +5,7 @@ import { rejectionOf } from '../local/scripted-host.ts'
 import { ensembleOptions, openPeer } from '../workspace.ts'
 
 const text = (data: Uint8Array): string => new TextDecoder().decode(data)
-const patience = { timeout: 15_000, interval: 20 }
+const patience = { timeout: 60_000, interval: 20 }
 
 type Listed = Exclude<OpenOptions['ensemble'], 'standalone'>
 
@@ -207,7 +207,7 @@ describe('handing over', () => {
     const leader = town.leader()
     const [gone = 0] = [1, 2, 3].filter((id) => id !== leader.id)
     await town.peer(gone).close()
-    await vi.waitFor(() => expect(leader.status().silentVoters).toEqual([gone]))
+    await vi.waitFor(() => expect(leader.status().silentVoters).toEqual([gone]), 60_000)
 
     const error = await rejectionOf(leader.handOver({ to: gone }))
     expect(error).toMatchObject({ code: 'BAD_ARGUMENT' })

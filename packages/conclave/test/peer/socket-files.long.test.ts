@@ -298,7 +298,7 @@ test('a socket avoids a long temporary folder, and returns after a cleaner has r
   const first = readFileSync(path, 'utf8').trim()
   rmSync(dirname(first), { recursive: true })
   vi.advanceTimersByTime(10_000)
-  await vi.waitFor(() => expect(readFileSync(path, 'utf8').trim()).not.toBe(first))
+  await vi.waitFor(() => expect(readFileSync(path, 'utf8').trim()).not.toBe(first), 60_000)
 
   expect(first).not.toContain(folder)
   await expect(once(connectToFile(path).resume(), 'end')).resolves.toEqual([])

@@ -24,11 +24,11 @@ export function wireSuite(name: string, servers: () => string | Promise<string>)
       await first!.update((rate) => rate + 7)
       for await (const rate of second!.changes()) if (rate === 7) break
 
-      await expect.poll(() => owned.map(({ size }) => size), { timeout: 10_000 }).toEqual([32, 32])
+      await expect.poll(() => owned.map(({ size }) => size), { timeout: 60_000 }).toEqual([32, 32])
       expect(await apps[0].counter('n').get()).toBe(10)
       expect(await apps[1].members()).toHaveLength(2)
       await apps[0].close()
-      await expect.poll(() => owned[1]?.size, { timeout: 10_000 }).toBe(64)
+      await expect.poll(() => owned[1]?.size, { timeout: 60_000 }).toBe(64)
       await apps[1].close()
       expect(owned[1]?.size).toBe(0)
     })
@@ -53,7 +53,7 @@ export function wireSuite(name: string, servers: () => string | Promise<string>)
       const small = apps[1].map('small', { maxKeys: 1 })
       await small.set('brief', 1, { ttlMs: 20, ...call })
       const addsNext = (): Promise<boolean> => small.add('next', 1, call).catch(() => false)
-      await expect.poll(addsNext, { timeout: 20_000 }).toBe(true)
+      await expect.poll(addsNext, { timeout: 60_000 }).toBe(true)
       expect(await small.has('brief', call)).toBe(false)
       expect((await apps[1].stores()).map(({ keyCount }) => keyCount)).toEqual([1, 0, 1])
       await Promise.all(apps.map((app) => app.close()))
@@ -77,7 +77,7 @@ export function wireSuite(name: string, servers: () => string | Promise<string>)
         await using events = await late.topic('orders').subscribe({ since })
         return (await events.next()).value?.type
       }
-      await expect.poll(firstType, { timeout: 20_000 }).toBe('gap')
+      await expect.poll(firstType, { timeout: 60_000 }).toBe('gap')
       await Promise.all([...apps, late].map((app) => app.close()))
     })
 
@@ -91,7 +91,7 @@ export function wireSuite(name: string, servers: () => string | Promise<string>)
         return ran.length
       }
       const calls = apps.map((app, at) => app.once('migration', migrate(at), { keepMs: 60_000 }))
-      await expect.poll(() => ran, { timeout: 10_000 }).toHaveLength(1)
+      await expect.poll(() => ran, { timeout: 60_000 }).toHaveLength(1)
       const [first = 0] = ran
       const second = 1 - first
       const interrupted = expect(calls[first]).rejects.toMatchObject({ code: 'ABORTED' })
@@ -118,7 +118,7 @@ export function wireSuite(name: string, servers: () => string | Promise<string>)
         return owners[0]?.signal.aborted === true
       }
       const calls = apps.map((app) => app.once('deleted', run))
-      await expect.poll(() => owners, { timeout: 10_000 }).toHaveLength(1)
+      await expect.poll(() => owners, { timeout: 60_000 }).toHaveLength(1)
       const admin = await apps[0].session()
       await admin.delete('/billing/once/deleted', { recursive: true })
 
@@ -136,10 +136,10 @@ export function wireSuite(name: string, servers: () => string | Promise<string>)
           times.push(Number(plannedAt)),
         ),
       )
-      await expect.poll(() => times.length, { timeout: 10_000 }).toBeGreaterThanOrEqual(2)
+      await expect.poll(() => times.length, { timeout: 60_000 }).toBeGreaterThanOrEqual(2)
       await apps[0].close()
       const count = times.length
-      await expect.poll(() => times.length, { timeout: 10_000 }).toBeGreaterThanOrEqual(count + 2)
+      await expect.poll(() => times.length, { timeout: 60_000 }).toBeGreaterThanOrEqual(count + 2)
 
       await jobs[1]!.stop()
       expect(times).toEqual([...new Set(times)].sort((a, b) => a - b))

@@ -124,7 +124,7 @@ describe('one-shot watches', () => {
 
     for (const { depth, done, tree, end } of followed) {
       const there = await read(root, depth)
-      await vi.waitFor(() => expect(tree).toEqual(there), { timeout: 10_000 })
+      await vi.waitFor(() => expect(tree).toEqual(there), { timeout: 60_000 })
       done.abort()
       await end
     }

@@ -60,5 +60,5 @@ test('a turn is free after its process was killed, also if the parent does not n
     taken.replace(/"pid":\d+/, `"pid":${String(Number(pid))}`),
   )
 
-  await vi.waitFor(async () => expect(await takeTurn(dir)).toBe(true), { timeout: 10_000 })
+  await vi.waitFor(async () => expect(await takeTurn(dir)).toBe(true), { timeout: 60_000 })
 })

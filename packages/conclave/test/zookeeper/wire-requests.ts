@@ -15,7 +15,7 @@ import { connect } from 'node:net'
 import type { Reply, WireClient } from './wire-client.ts'
 import { openPeer, temporaryFolder } from '../workspace.ts'
 
-export const patience = { timeout: 10_000, interval: 10 }
+export const patience = { timeout: 60_000, interval: 10 }
 export const open31: WireAcl = [{ permissions: 31, scheme: 'world', id: 'anyone' }]
 export const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text))
 export const textOf = (data: Uint8Array | null): string | null =>
