@@ -13,7 +13,7 @@ import type { Turn } from '../load/requests.ts'
  * - `set`: writes the caller's own key
  * - `announce`: writes the time into a shared value
  * - `publish`, `publish-time`: publishes 100 B or the time in a topic, to which all processes subscribe
- * - `map-get`, `map-set`: with the caller's own key
+ * - `map-get`, `map-set`, `keyv-set`, `keyv-get`, `keyv-get-local`: with the caller's own key
  * - `limit-allowed`, `limit-refused`: asks a limiter, with the caller's own key or one that is used up
  */
 export type Call =
@@ -32,6 +32,9 @@ export type Call =
   | 'publish-time'
   | 'map-get'
   | 'map-set'
+  | 'keyv-set'
+  | 'keyv-get'
+  | 'keyv-get-local'
   | 'limit-allowed'
   | 'limit-refused'
 
@@ -50,7 +53,16 @@ export type CallersRequest =
 export type Calls = Partial<Record<Call, (name: string, endMs: number) => Promise<unknown>>>
 
 const withNewNames: readonly Call[] = ['lock-new', 'lock-signal', 'try-lock', 'once']
-const withOwnName: readonly Call[] = ['lock-reused', 'set', 'map-get', 'map-set', 'limit-allowed']
+const withOwnName: readonly Call[] = [
+  'lock-reused',
+  'set',
+  'map-get',
+  'map-set',
+  'keyv-set',
+  'keyv-get',
+  'keyv-get-local',
+  'limit-allowed',
+]
 
 let nameCount = 0
 let delays = new Latencies()

@@ -12,17 +12,24 @@ export type ConclaveRequest =
 const value = new Uint8Array(100)
 let calls: Calls = {}
 
-answerRequests(async (request: ConclaveRequest): Promise<unknown> => {
-  if (request.type === 'run' || request.type === 'seen') return answerCallers(request, calls)
-  const source: SessionSource =
-    request.type === 'connect'
-      ? (options) => connect(`zk://127.0.0.1:${request.port}`, options)
-      : await (request.type === 'open' ? open : share)(request.options)
-  calls = await callsOf(source, `/${request.type}`)
-  return 'ready'
-})
+/** Answers the requests of the bench. `moreCallsOf` adds calls that need other entries. */
+export function serveCallers(moreCallsOf: (app: App) => Calls): void {
+  answerRequests(async (request: ConclaveRequest): Promise<unknown> => {
+    if (request.type === 'run' || request.type === 'seen') return answerCallers(request, calls)
+    const source: SessionSource =
+      request.type === 'connect'
+        ? (options) => connect(`zk://127.0.0.1:${request.port}`, options)
+        : await (request.type === 'open' ? open : share)(request.options)
+    calls = await callsOf(source, `/${request.type}`, moreCallsOf)
+    return 'ready'
+  })
+}
 
-async function callsOf(source: SessionSource, path: string): Promise<Calls> {
+async function callsOf(
+  source: SessionSource,
+  path: string,
+  moreCallsOf: (app: App) => Calls,
+): Promise<Calls> {
   const app = await join(source, path)
   const session = await app.session()
   const announced = await app.value('announced', { initial: 0 })
@@ -35,6 +42,7 @@ async function callsOf(source: SessionSource, path: string): Promise<Calls> {
   await app.once('shared', () => 1)
   const lock = (name: string): Promise<unknown> => app.lock(name, () => 1)
   return {
+    ...moreCallsOf(app),
     // Version 0.2 has none of them.
     ...(Reflect.has(app, 'topic') ? await realTimeCallsOf(app) : {}),
     'lock-new': lock,

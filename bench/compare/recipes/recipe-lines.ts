@@ -68,6 +68,9 @@ export const recipeGroups: readonly (readonly RecipeLine[])[] = [
   [
     line('map-set', 'map, set 100 B', 'map-set', many),
     line('map-get', 'map, get 100 B', 'map-get', many),
+    line('keyv-set', 'Keyv, set 100 B', 'keyv-set', many),
+    line('keyv-get', 'Keyv, get 100 B', 'keyv-get', many, [rate, p50]),
+    line('keyv-local', 'Keyv, local get 100 B', 'keyv-get-local', many, [rate, p50]),
     line('limiter', 'limiter, allowed', 'limit-allowed', many, [rate, p50]),
     line('limiter-refused', 'limiter, refused', 'limit-refused', many),
   ],

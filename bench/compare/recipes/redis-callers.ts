@@ -3,6 +3,7 @@ import { Redis } from 'ioredis'
 import Redlock from 'redlock'
 import { answerRequests } from '../../../test/support/processes/ipc.ts'
 import { answerCallers, machineMs, onSeen, type CallersRequest, type Calls } from './callers.ts'
+import { keyvCallsOf } from './keyv-calls.ts'
 
 export type RedisRequest =
   | CallersRequest
@@ -43,6 +44,7 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
   const take = (name: string): Promise<unknown> => redis.evalsha(script, 1, `limits/${name}`)
   const announce = (): Promise<unknown> => redis.publish('announced', String(machineMs()))
   calls = {
+    ...keyvCallsOf(keyvStoreOf(redis), keyvStoreOf(redis)),
     'lock-new': (name) => lock(name),
     'lock-reused': (name) => lock(name),
     'lock-contended': contend,
@@ -64,3 +66,13 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
   }
   return 'ready'
 })
+
+/** One command for each call, as in \@keyv/redis, but on the connection of the other lines. */
+function keyvStoreOf(redis: Redis): object {
+  return {
+    get: (key: string) => redis.get(key),
+    set: (key: string, text: string, ttlMs: number) => redis.set(key, text, 'PX', ttlMs),
+    delete: (key: string) => redis.del(key),
+    clear: () => redis.flushdb(),
+  }
+}

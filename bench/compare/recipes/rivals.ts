@@ -54,6 +54,9 @@ const realTime: readonly Call[] = [
   'publish-time',
   'map-get',
   'map-set',
+  'keyv-set',
+  'keyv-get',
+  'keyv-get-local',
   'limit-allowed',
   'limit-refused',
 ]
@@ -87,7 +90,7 @@ function nodeRival(
   return { name, calls, run }
 }
 
-const script = 'compare/recipes/conclave-callers.ts'
+const script = 'compare/recipes/current-service.ts'
 
 /** Starts three services with a peer each. Returns their members, with the leader first. */
 async function startServices(
@@ -128,7 +131,9 @@ const startConclave: StartRivals = async (endings, { released }) => {
     nodeRival('zk://', async () => (await opening()).map((one) => guests.get(one) as Callers)),
   ]
   if (released) {
-    const old = launchOf(await releasedProgram(`bench/${script}`, '3cd0727'))
+    const old = launchOf(
+      await releasedProgram('bench/compare/recipes/released-service.ts', '3cd0727'),
+    )
     for (const type of ['share', 'open'] as const) {
       rivals.push(nodeRival(`0.2 ${type}()`, await startServices(type, old, endings), ofRelease))
     }

@@ -1,0 +1,4 @@
+/** The service of conclave-callers.ts, to be bundled with version 0.2. */
+import { serveCallers } from './conclave-callers.ts'
+
+serveCallers(() => ({}))
