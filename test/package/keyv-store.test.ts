@@ -26,11 +26,21 @@ test('every read at a peer that lags sees an acknowledged write, unless it is lo
   group.partition([id])
   await writer.set('k', 'v')
   expect(await local.get('k')).toBeUndefined()
-  const reads = [store.get('k'), store.getMany(['k']), store.has('k'), store.iterator().next()]
+  const reads = [
+    store.get('k'),
+    store.getMany(['none', 'k']),
+    store.has('k'),
+    store.iterator().next(),
+  ]
   await group.advance(10)
   group.heal()
 
-  expect(await Promise.all(reads)).toEqual(['v', ['v'], true, { done: false, value: ['k', 'v'] }])
+  expect(await Promise.all(reads)).toEqual([
+    'v',
+    [undefined, 'v'],
+    true,
+    { done: false, value: ['k', 'v'] },
+  ])
 })
 
 test.each(['linearizable', 'local'] as const)(

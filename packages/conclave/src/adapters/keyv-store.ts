@@ -63,7 +63,7 @@ export class KeyvConclave {
 
   /** Returns what Keyv has stored, unless it has expired. */
   async get(key: string): Promise<unknown> {
-    return this.#get(key).catch(this.#emit)
+    return this.#read('get', key).catch(this.#emit)
   }
 
   /** Tells a listener of the errors of reads. Keyv passes them on as its own `error` event, and emits those of writes itself. */
@@ -74,17 +74,17 @@ export class KeyvConclave {
 
   /** Returns one value for each key. */
   async getMany(keys: readonly string[]): Promise<unknown[]> {
-    return Promise.all(keys.map((key) => this.#get(key))).catch(this.#emit)
+    return this.#readMany('get', keys).catch(this.#emit)
   }
 
   /** Returns true if the key is there, and has not expired. */
   async has(key: string): Promise<boolean> {
-    return this.#has(key).catch(this.#emit)
+    return this.#read('has', key).then(Boolean, this.#emit)
   }
 
   /** Returns one answer for each key. */
   async hasMany(keys: readonly string[]): Promise<boolean[]> {
-    return Promise.all(keys.map((key) => this.#has(key))).catch(this.#emit)
+    return this.#readMany('has', keys).then((answers) => answers.map(Boolean), this.#emit)
   }
 
   /**
@@ -150,12 +150,15 @@ export class KeyvConclave {
     }
   }
 
-  #get(key: string): Promise<unknown> {
-    return this.#afterWrites(key, () => this.#map.get(key, this.#reading))
+  #read(method: 'get' | 'has', key: string, options = this.#reading): Promise<unknown> {
+    return this.#afterWrites(key, () => this.#map[method](key, options))
   }
 
-  #has(key: string): Promise<boolean> {
-    return this.#afterWrites(key, () => this.#map.has(key, this.#reading))
+  /** Only the first read asks a quorum. The local reads after it see at least as much. */
+  async #readMany(method: 'get' | 'has', [first, ...rest]: readonly string[]): Promise<unknown[]> {
+    if (first === undefined) return []
+    const one = await this.#read(method, first)
+    return [one, ...(await Promise.all(rest.map((key) => this.#read(method, key, this.#call))))]
   }
 
   /** Reads after the pending writes of the key, as on one connection to Redis. It times out with them, not once more. */

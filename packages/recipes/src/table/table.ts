@@ -59,11 +59,12 @@ export class Table {
     const inAnySession = (): void =>
       this.#ask(call, (session, signal) => this.#find(session, path, { read, signal }))
     const { present } = host.sessions
-    // The usual case needs no signal, which would cost more than the read.
-    if (read === undefined && present?.state === 'connected') {
-      this.#find(present, path, undefined).then(
+    if (present?.state === 'connected' && !call.isSettled) {
+      // A signal costs more than a local read. So that gets none, and one that waits for a quorum gets a single one.
+      const waiting = read === 'linearizable' ? { read, signal: call.over.signal } : undefined
+      this.#find(present, path, waiting).then(
         (entry) => call.resolve(entry),
-        (error: unknown) => (present.alive.aborted ? inAnySession() : call.fail(error)),
+        (error: unknown) => (waiting || present.alive.aborted ? inAnySession() : call.fail(error)),
       )
     } else inAnySession()
     return call.promise
