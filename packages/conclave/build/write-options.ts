@@ -104,6 +104,7 @@ const chapters: Record<string, Record<string, string>> = {
     ConclaveModuleAsyncOptions: "For `ConclaveModule.forRootAsync()`, beside NestJS's `imports`.",
     ConclavePluginOptions: 'For the plugin of `conclave/fastify`.',
     KeyvOptions: 'For `KeyvConclave` of `conclave/keyv`.',
+    SessionStoreOptions: 'For the stores of sessions in `conclave/stores`.',
     SocketIoOptions: 'For `createAdapter()` of `conclave/socket.io`.',
     RateLimitStoreOptions: 'For the [rate limiters](recipes/stores.md) of `conclave/stores`.',
     RunCoordinatorOptions: 'For `runCoordinator()` of `conclave/node-cron`.',

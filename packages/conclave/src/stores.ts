@@ -19,3 +19,9 @@ export {
   type NestThrottlerStorage,
   type ThrottlerHits,
 } from './adapters/rate-limits/throttler-storage.ts'
+export {
+  expressSessionStore,
+  fastifySessionStore,
+  type FastifySessionStore,
+  type SessionStoreOptions,
+} from './adapters/session-stores.ts'
