@@ -2,10 +2,19 @@
  * The lives that are recorded. Each is a sequence of processes. The next process opens the
  * directory of the one before it, which has closed its store or was killed.
  */
+import { existsSync, mkdtempSync, rmdir } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { StoreLife, type LifeOptions } from './store-life.ts'
 
-/** Ends the process at once, as `kill -9` does. */
+/**
+ * Ends the process as `kill -9` does, but between two system calls: strace cannot tell whether a call that the kill cuts
+ * off has taken effect. libuv's only thread removes the marker after all calls that are queued, and no callback adds another.
+ */
 const killed = (): never => {
+  const marker = mkdtempSync(join(tmpdir(), 'conclave-killed-'))
+  rmdir(marker, () => undefined)
+  while (existsSync(marker)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1)
   process.kill(process.pid, 'SIGKILL')
   throw new Error('killed')
 }
