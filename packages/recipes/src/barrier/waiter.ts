@@ -11,10 +11,10 @@
 import { createHash } from 'node:crypto'
 import { CoordinationError, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { orAborted, whenAborted } from '../support/abort-signals.ts'
+import { orAborted } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
-import { codeOf, ignoring, isEnding } from '../support/error-codes.ts'
-import { isPassing, repeatWrite, type Dependencies } from '../support/repeated-write.ts'
+import { codeOf, ignoring } from '../support/error-codes.ts'
+import { confirmEnding, isTransient, retry, type Dependencies } from '../support/retry.ts'
 
 /** The receipt of a process that has died is deleted by a group that passes this much later. */
 const receiptMs = 3_600_000
@@ -72,9 +72,8 @@ export class Waiter {
         await this.#stay(session, await this.#enter(session, signal), signal)
         if (await this.#takeReceipt(session, signal)) return
       } catch (error) {
-        // Its error can arrive before the session says that it is over. A caller looks at the session first.
-        if (isEnding(error)) await whenAborted(signal, session.alive)
-        if (signal.aborted || session.alive.aborted || !isPassing(error)) throw error
+        await confirmEnding(error, signal, session.alive)
+        if (signal.aborted || session.alive.aborted || !isTransient(error)) throw error
       }
       await backoff.wait(signal)
     }
@@ -188,7 +187,7 @@ export class Waiter {
   async #leave(session: Session, signal: AbortSignal): Promise<boolean> {
     if (this.#enteredIn === undefined) return false
     await orAborted(this.#created, signal)
-    await repeatWrite({ session, ...this.#around }, async () => {
+    await retry({ session, ...this.#around }, async () => {
       await session.sync({ signal })
       const names = await this.#children(session, signal)
       for (const name of names.filter((one) => one.startsWith(`waiting-${this.#id}-`))) {
@@ -202,7 +201,7 @@ export class Waiter {
   async #takeReceipt(session: Session, signal: AbortSignal): Promise<boolean> {
     const path = childPath(this.#path, receiptPrefix + this.#id)
     if ((await session.exists(path, { signal })) === undefined) return false
-    repeatWrite({ session, ...this.#around }, () => session.delete(path)).catch(() => undefined)
+    retry({ session, ...this.#around }, () => session.delete(path)).catch(() => undefined)
     return true
   }
 

@@ -6,7 +6,7 @@ import { CoordinationError } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { follow } from '../support/abort-signals.ts'
 import { codeOf } from '../support/error-codes.ts'
-import { repeatWrite, type Dependencies } from '../support/repeated-write.ts'
+import { retry, type Dependencies } from '../support/retry.ts'
 import { ZnodeView } from '../support/znode-view.ts'
 import { encodeMember, type MemberDetails } from './member.ts'
 
@@ -36,7 +36,7 @@ export class Membership implements AsyncDisposable {
   async begin(details: MemberDetails): Promise<void> {
     const { session } = this.#dependencies
     const data = encodeMember(details)
-    await repeatWrite(this.#dependencies, async () => {
+    await retry(this.#dependencies, async () => {
       try {
         await session.create(this.path, data, { mode: 'ephemeral', parents: true })
       } catch (error) {
@@ -49,7 +49,7 @@ export class Membership implements AsyncDisposable {
   /** Replaces what the others know about this member. Rejects with `NO_NODE` after `leave()`. */
   async update(details: MemberDetails): Promise<void> {
     const data = encodeMember(details)
-    await repeatWrite(this.#dependencies, async () => {
+    await retry(this.#dependencies, async () => {
       await this.#dependencies.session.set(this.path, data)
     })
   }
@@ -84,7 +84,7 @@ export class Membership implements AsyncDisposable {
   async #leave(): Promise<void> {
     const { session } = this.#dependencies
     try {
-      await repeatWrite(this.#dependencies, () => session.delete(this.path))
+      await retry(this.#dependencies, () => session.delete(this.path))
     } catch (error) {
       if (codeOf(error) !== 'NO_NODE' && !session.alive.aborted) throw error
     }

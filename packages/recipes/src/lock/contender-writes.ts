@@ -10,7 +10,7 @@
 import type { CreatedZnode } from '@conclave/core'
 import { assert, childPath, parentOf } from '@conclave/core/internal'
 import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
-import { ensureZnode, repeatWrite } from '../support/repeated-write.ts'
+import { ensureZnode, retry } from '../support/retry.ts'
 import { contenderName, type ContenderKind } from './layout.ts'
 import type { LocalQueue } from './local-queue.ts'
 import type { ContenderQueue } from './queue.ts'
@@ -74,7 +74,7 @@ export async function leave(
     }
   }
   try {
-    await repeatWrite(queue, () => session.delete(path))
+    await retry(queue, () => session.delete(path))
   } catch (error) {
     if (!session.alive.aborted && codeOf(error) !== 'NO_NODE') throw error
   }

@@ -10,7 +10,7 @@ import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { codeOf, ignoring } from '../support/error-codes.ts'
 import { tokenOf } from '../support/ownership.ts'
-import { repeatWrite } from '../support/repeated-write.ts'
+import { retry } from '../support/retry.ts'
 import { isBefore, isUnordered, parseName, type Layout, type ParsedName } from './layout.ts'
 
 /** A contender's znode, from its name alone. */
@@ -95,7 +95,7 @@ export class ContenderQueue {
     const names = await this.holders(undefined, { read: 'linearizable', signal })
     const holders = await this.describe(names)
     const remove = ({ path }: QueuedName): Promise<void> =>
-      repeatWrite(this, () => this.session.delete(path).catch(ignoring('NO_NODE')))
+      retry(this, () => this.session.delete(path).catch(ignoring('NO_NODE')))
     await orAborted(Promise.all(names.map(remove)), signal)
     return holders
   }

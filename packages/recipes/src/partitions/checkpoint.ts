@@ -7,10 +7,10 @@
 import { TextDecoder } from 'node:util'
 import { CoordinationError } from '@conclave/core'
 import { show } from '@conclave/core/internal'
-import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
+import { isOutcomeUnknown } from '../support/error-codes.ts'
 import { jsonText } from '../support/json-text.ts'
 import type { Owner } from '../support/owner.ts'
-import { ensureZnode, repeatWrite, type Dependencies } from '../support/repeated-write.ts'
+import { ensureZnode, isConflict, retry, type Dependencies } from '../support/retry.ts'
 
 const maxCheckpointBytes = 65_536
 
@@ -71,10 +71,10 @@ export class CheckpointZnode {
     }
     for (;;) {
       try {
-        await repeatWrite(this.#dependencies, write)
+        await retry(this.#dependencies, write)
         return
       } catch (error) {
-        if (!['NO_NODE', 'BAD_VERSION'].includes(codeOf(error) ?? '')) throw error
+        if (!isConflict(error)) throw error
         const stat = await session.exists(proof.path, { read: 'linearizable' })
         if (stat?.version !== proof.version) throw this.#fencedError(error, wasLost)
       }

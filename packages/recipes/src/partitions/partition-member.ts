@@ -8,16 +8,15 @@
  * A member in which all functions keep failing withdraws: it has the weight 0 for a while, so the others take over. One
  * partition that fails everywhere does not move the healthy ones, and the last member with a weight stays.
  */
-import type { CoordinationError, Session } from '@conclave/core'
+import type { Session } from '@conclave/core'
 import { onAbort } from '@conclave/runtime'
 import { removedError, type Membership } from '../group/membership.ts'
 import { follow } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
-import { codeOf } from '../support/error-codes.ts'
 import type { Owner } from '../support/owner.ts'
 import type { Problem } from '../support/problem.ts'
-import { isPassing } from '../support/repeated-write.ts'
+import { isConflict, isTransient } from '../support/retry.ts'
 import type { Supervisor } from '../support/supervisor.ts'
 import { Wakeup } from '../support/wakeup.ts'
 import { ZnodeView } from '../support/znode-view.ts'
@@ -228,7 +227,7 @@ export class PartitionMember {
       await write()
       this.#wakeup.wake()
     } catch (error) {
-      if (this.#options.session.alive.aborted || !(isConflict(error) || isPassing(error)))
+      if (this.#options.session.alive.aborted || !(isConflict(error) || isTransient(error)))
         throw error
       this.#retryAtMs = this.#options.clock.now() + retryMs
     }
@@ -263,14 +262,4 @@ export class PartitionMember {
       })
     }
   }
-}
-
-/** Returns true if the znodes are not as the view has them. */
-function isConflict(error: unknown): boolean {
-  const conflicts: readonly (CoordinationError['code'] | undefined)[] = [
-    'BAD_VERSION',
-    'NODE_EXISTS',
-    'NO_NODE',
-  ]
-  return conflicts.includes(codeOf(error))
 }

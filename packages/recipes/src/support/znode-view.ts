@@ -11,9 +11,9 @@ import {
   type Session,
   type Watch,
 } from '@conclave/core'
-import { whenAborted } from './abort-signals.ts'
 import { keepCurrent, type Copy } from './copies.ts'
-import { codeOf, isEnding } from './error-codes.ts'
+import { codeOf } from './error-codes.ts'
+import { confirmEnding } from './retry.ts'
 
 /** Follows a znode, its children or its subtree in one session. */
 export class ZnodeView implements Copy {
@@ -65,8 +65,7 @@ export class ZnodeView implements Copy {
         else if (this.#apply(change)) onChange(change.path)
       }
     } catch (error) {
-      // Its error can arrive before the session says that it is over. A caller looks at the session first.
-      if (isEnding(error)) await whenAborted(signal, this.#session.alive)
+      await confirmEnding(error, signal, this.#session.alive)
       if (!signal.aborted) throw error
     } finally {
       await changes.return()

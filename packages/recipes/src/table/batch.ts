@@ -175,8 +175,8 @@ export class Batch {
       if (isUnknown) this.#open = { receipt, keys }
       else markSent(keys, false)
       if (isUnknown || codeOf(error) === 'NO_NODE') turn.onWrite('unknown')
-      const isPassing = isUnknown || conflicts.includes(codeOf(error))
-      if (!isPassing || signal.aborted || session.alive.aborted) throw error
+      const isTransient = isUnknown || conflicts.includes(codeOf(error))
+      if (!isTransient || signal.aborted || session.alive.aborted) throw error
       return false
     }
   }

@@ -6,7 +6,7 @@ import type { Session } from '@conclave/core'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { codeOf } from '../support/error-codes.ts'
-import { ensureZnode, repeatWrite } from '../support/repeated-write.ts'
+import { ensureZnode, retry } from '../support/retry.ts'
 
 /** How much two clocks may differ in speed. */
 const drift = 1e-4
@@ -77,10 +77,10 @@ export class LeaderClock {
       const sentMs = this.localMs
       this.onWritten(session, (await session.set(this.#path, '')).mtime, sentMs)
     }
-    await repeatWrite(dependencies, set).catch(async (error: unknown) => {
+    await retry(dependencies, set).catch(async (error: unknown) => {
       if (codeOf(error) !== 'NO_NODE') throw error
       await ensureZnode(dependencies, this.#path)
-      await repeatWrite(dependencies, set)
+      await retry(dependencies, set)
     })
   }
 

@@ -5,7 +5,7 @@
  */
 import { CoordinationError, type ReadResult, type Transaction } from '@conclave/core'
 import { codeOf } from '../support/error-codes.ts'
-import { ensureZnode, repeatWrite, type Dependencies } from '../support/repeated-write.ts'
+import { ensureZnode, retry, type Dependencies } from '../support/retry.ts'
 import { formatSize, parseSize, sumOf, type Size } from './size.ts'
 
 /** A receipt, as it was before a batch. */
@@ -33,7 +33,7 @@ export async function wasApplied(
 ): Promise<boolean> {
   const { session } = dependencies
   try {
-    await repeatWrite(dependencies, () => session.set(path, data, { version: stat.version }))
+    await retry(dependencies, () => session.set(path, data, { version: stat.version }))
     return false
   } catch (error) {
     if (codeOf(error) !== 'BAD_VERSION' && codeOf(error) !== 'NO_NODE') throw error

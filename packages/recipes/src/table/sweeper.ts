@@ -7,7 +7,7 @@
 import type { Session } from '@conclave/core'
 import { listen } from '../support/abort-signals.ts'
 import { codeOf, isEnding } from '../support/error-codes.ts'
-import { isPassing } from '../support/repeated-write.ts'
+import { isTransient } from '../support/retry.ts'
 import { inSession } from '../support/sessions.ts'
 import { Wakeup } from '../support/wakeup.ts'
 import { Cursor } from './cursor.ts'
@@ -108,7 +108,7 @@ export class Sweeper {
   #onFailed(error: unknown, signal: AbortSignal): void {
     signal.throwIfAborted()
     const code = codeOf(error) ?? 'ABORTED'
-    if (isPassing(error) || isEnding(error) || unreported.includes(code)) return
+    if (isTransient(error) || isEnding(error) || unreported.includes(code)) return
     if (code === this.#reportedCode) return
     this.#reportedCode = code
     this.#store.host.sessions.onError(error, `the sweep of ${this.#store.name}`)

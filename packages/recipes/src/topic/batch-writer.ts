@@ -9,9 +9,9 @@ import { assert } from '@conclave/core/internal'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { isEnding, isOutcomeUnknown } from '../support/error-codes.ts'
-import { repeatWrite, type Dependencies } from '../support/repeated-write.ts'
+import type { Gate } from '../support/gate.ts'
+import { isConflict, retry, type Dependencies } from '../support/retry.ts'
 import { batchIdLength, BatchReader, packBatch } from './batch.ts'
-import type { Gate } from './gate.ts'
 import { maxSegmentBatches, maxSegmentBytes, maxSentBytes, znodeBytes } from './limits.ts'
 import {
   batchPath,
@@ -24,14 +24,7 @@ import {
 } from './position.ts'
 import { measureTopic, trimTopic } from './retention.ts'
 import { unlessRepeatable, type Sweeper } from './sweeper.ts'
-import {
-  batchCountOf,
-  isConflict,
-  openTopic,
-  seal,
-  type OpenTopic,
-  type Retention,
-} from './topic-znodes.ts'
+import { batchCountOf, openTopic, seal, type OpenTopic, type Retention } from './topic-znodes.ts'
 
 /** The weight of a small write: at most 64 are on their way. */
 export const minWeight = maxSentBytes / 64
@@ -130,7 +123,7 @@ export class BatchWriter {
     const { id, from } = this.#unanswered
     const dependencies = this.#with(session)
     await seal(dependencies, this.#path, from)
-    await repeatWrite(dependencies, () => session.sync())
+    await retry(dependencies, () => session.sync())
     const segment = await session.exists(segmentPath(this.#path, from))
     let isComplete = segment !== undefined
     let found: Position | undefined

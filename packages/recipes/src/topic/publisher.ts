@@ -7,7 +7,7 @@ import { follow, whenAborted } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
 import { isEnding } from '../support/error-codes.ts'
 import type { Patience, PendingCall } from '../support/patience.ts'
-import { isPassing } from '../support/repeated-write.ts'
+import { isTransient } from '../support/retry.ts'
 import type { Sessions } from '../support/sessions.ts'
 import { BatchWriter, minWeight, type WriterDependencies } from './batch-writer.ts'
 import { packedBytes } from './batch.ts'
@@ -104,7 +104,7 @@ export class Publisher {
       if (!writer.isInDoubt) this.#onAnswer(undefined)
       // Its error can arrive before the session says that it is over.
       if (isEnding(error)) await whenAborted(session.alive)
-      if (!session.alive.aborted && !isPassing(error)) throw error
+      if (!session.alive.aborted && !isTransient(error)) throw error
       return false
     }
   }

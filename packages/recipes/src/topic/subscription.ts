@@ -5,9 +5,9 @@
 import type { Session } from '@conclave/core'
 import { listen, orAborted, type FollowingSignal } from '../support/abort-signals.ts'
 import { isEnding } from '../support/error-codes.ts'
-import { repeatWrite } from '../support/repeated-write.ts'
+import type { Gate } from '../support/gate.ts'
+import { retry } from '../support/retry.ts'
 import { BatchReader } from './batch.ts'
-import type { Gate } from './gate.ts'
 import { maxBatchBytes } from './limits.ts'
 import {
   batchPath,
@@ -179,15 +179,13 @@ export class Subscriber<T> implements Subscription<T> {
     }
   }
 
-  async #read(session: Session): Promise<Step> {
+  #read(session: Session): Promise<Step> {
     const { reads, recent } = this.#shared
     const { path } = this.#tail
     const count = this.#aheadCount
-    let step: Step = { type: 'wait' }
-    await repeatWrite({ ...this.#shared, session }, async () => {
-      step = await reads.pass(count, () => readOn(session, path, this.#at, count, recent))
-    })
-    return step
+    return retry({ ...this.#shared, session }, () =>
+      reads.pass(count, () => readOn(session, path, this.#at, count, recent)),
+    )
   }
 
   #open(data: Uint8Array): void {

@@ -8,17 +8,16 @@ import { orAborted } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { ignoring } from '../support/error-codes.ts'
-import { isPassing, type Dependencies } from '../support/repeated-write.ts'
+import { isConflict, isTransient, type Dependencies } from '../support/retry.ts'
 import { Wakeup } from '../support/wakeup.ts'
 import { maxStoredBytes } from './limits.ts'
 import { measureTopic, retireTopic, trimTopic, type MeasuredTopic } from './retention.ts'
-import { isConflict } from './topic-znodes.ts'
 
 const intervalMs = { min: 250, max: 30_000 }
 
 /** A handler for `catch`: what another process has done, or the next sweep will do, is no error. */
 export function unlessRepeatable(error: unknown): undefined {
-  if (!isConflict(error) && !isPassing(error)) throw error
+  if (!isConflict(error) && !isTransient(error)) throw error
   return undefined
 }
 

@@ -7,7 +7,7 @@ import { follow, orAborted, whenAborted } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { isEnding } from '../support/error-codes.ts'
-import { repeatWrite } from '../support/repeated-write.ts'
+import { retry } from '../support/retry.ts'
 import type { Sessions } from '../support/sessions.ts'
 import { unusedMs } from './limits.ts'
 import {
@@ -98,7 +98,7 @@ export class Tail {
   async #readEnd(session: Session, signal: AbortSignal): Promise<void> {
     const dependencies = { ...this.#shared, session }
     // The peer of a new session can be behind that of the last one.
-    await repeatWrite(dependencies, () => session.sync({ signal }))
+    await retry(dependencies, () => session.sync({ signal }))
     const opening = openTopic(dependencies, this.path, { initial: this.#retention })
     const { header, end } = await orAborted(opening, signal)
     const [isLost, czxid] = await Promise.all([

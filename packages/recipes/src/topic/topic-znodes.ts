@@ -8,7 +8,7 @@ import { CoordinationError, type Session, type Stat } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import { isBag } from '@conclave/runtime'
 import { codeOf, ignoring } from '../support/error-codes.ts'
-import { ensureZnode, repeatWrite, type Dependencies } from '../support/repeated-write.ts'
+import { ensureZnode, isConflict, retry, type Dependencies } from '../support/retry.ts'
 import { maxTopics } from './limits.ts'
 import {
   positionOf,
@@ -81,27 +81,17 @@ export function isSealed(segment: Stat): boolean {
   return segment.version > 0
 }
 
-/** Returns true if another process has changed the topic since it was read. */
-export function isConflict(error: unknown): boolean {
-  return ['BAD_VERSION', 'NO_NODE', 'NODE_EXISTS', 'NOT_EMPTY'].includes(codeOf(error) ?? '')
-}
-
 /** Finds the end of a topic, and makes the topic if there is none. Rejects with `LIMIT_EXCEEDED` if there are too many. */
 export async function openTopic(
   dependencies: Dependencies,
   path: string,
   opening: Opening,
 ): Promise<OpenTopic> {
-  let opened: OpenTopic | undefined
-  while (opened === undefined) {
-    await repeatWrite(dependencies, async () => {
-      opened = await tryOpen(dependencies, path, opening).catch((error: unknown) => {
-        if (!isConflict(error)) throw error
-        return undefined
-      })
-    })
+  const attempt = (): Promise<OpenTopic | undefined> => tryOpen(dependencies, path, opening)
+  for (;;) {
+    const opened = await retry(dependencies, attempt, { onConflict: 'retry' })
+    if (opened !== undefined) return opened
   }
-  return opened
 }
 
 /** Seals a segment and begins the next one. Returns false if it was sealed or deleted before. */
@@ -112,7 +102,7 @@ export async function seal(
 ): Promise<boolean> {
   const next = segmentPath(path, startOf(id, id.segment + 1))
   try {
-    await repeatWrite(dependencies, () =>
+    await retry(dependencies, () =>
       dependencies.session.txn().set(segmentPath(path, id), '', 0).create(next).commit(),
     )
     return true

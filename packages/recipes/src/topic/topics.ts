@@ -5,12 +5,12 @@ import type { Clock } from '../support/clock.ts'
 import { Deadline } from '../support/deadline.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { codeOf, isEnding } from '../support/error-codes.ts'
-import { repeatWrite } from '../support/repeated-write.ts'
+import { Gate } from '../support/gate.ts'
+import { retry } from '../support/retry.ts'
 import { inSession, type Sessions } from '../support/sessions.ts'
 import { silenceError } from '../support/wait-timeout.ts'
 import { Backlog } from './backlog.ts'
 import { minWeight } from './batch-writer.ts'
-import { Gate } from './gate.ts'
 import { defaultTimeoutMs, maxSentBytes } from './limits.ts'
 import { startOf, type Cursor } from './position.ts'
 import { RecentBatches } from './recent-batches.ts'
@@ -106,7 +106,7 @@ export class Topics {
     const what = `subscribe to ${path}`
     const open = async (session: Session, limits: AbortSignal): Promise<OpenTopic> => {
       const dependencies = { ...this.#shared, session }
-      await repeatWrite(dependencies, () => session.sync({ signal: limits }))
+      await retry(dependencies, () => session.sync({ signal: limits }))
       return this.#writes.pass(minWeight, () => {
         limits.throwIfAborted()
         return openTopic(dependencies, path, { retention, isTouching: !this.#tails.has(path) })

@@ -9,7 +9,7 @@ import { remove, unmark, upload, type ValueZnode } from './large/chunks.ts'
 import { contentOf, type Content, type LargeReader } from './large/large-reader.ts'
 import { formatManifest, isManifest, unset } from './large/manifest.ts'
 import { sweep } from './large/sweep.ts'
-import { repeatWrite } from '../support/repeated-write.ts'
+import { retry } from '../support/retry.ts'
 import { textOf, type ExactWriter, type TextChange } from './exact-writer.ts'
 
 /** Ends an attempt whose reading of the value's znode is out of date. */
@@ -79,7 +79,7 @@ export class LargeChange {
     const text = await this.#textFor(value, stored ?? unset)
     if (Buffer.byteLength(text) <= chunkBytes && !isManifest(text)) return text
     if (stored === undefined) {
-      await repeatWrite(value, () =>
+      await retry(value, () =>
         session.create(path, unset, { parents: true, signal }).catch(ignoring('NODE_EXISTS')),
       )
       throw outOfDate

@@ -8,8 +8,8 @@
 import type { Transaction } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { orAborted, type Abortable } from '../../support/abort-signals.ts'
-import { isPassing, repeatWrite, type Dependencies } from '../../support/repeated-write.ts'
-import { isOvertaken, type Run, type RunReading, type RunZnode } from '../runs/run-znode.ts'
+import { isConflict, isTransient, retry, type Dependencies } from '../../support/retry.ts'
+import { type Run, type RunReading, type RunZnode } from '../runs/run-znode.ts'
 
 /** Begins a run, with more writes in its transaction. */
 export type Begin = (also?: (txn: Transaction) => void) => Promise<Run | undefined>
@@ -43,11 +43,10 @@ export async function beginIfExpired(
     run = await begin((txn) => txn.delete(probe))
     return run
   } catch (error) {
-    if (signal.aborted || !(isOvertaken(error) || isPassing(error))) throw error
+    if (signal.aborted || !(isConflict(error) || isTransient(error))) throw error
     return undefined
   } finally {
     // If this fails, the child ends with the session.
-    if (run === undefined)
-      repeatWrite(dependencies, () => session.delete(probe)).catch(() => undefined)
+    if (run === undefined) retry(dependencies, () => session.delete(probe)).catch(() => undefined)
   }
 }

@@ -10,7 +10,7 @@ import { childPath, parentOf } from '@conclave/core/internal'
 import { Partitioner } from '../../partitions/partitioner.ts'
 import { follow, whenAborted } from '../../support/abort-signals.ts'
 import { isEnding } from '../../support/error-codes.ts'
-import { ensureZnode, repeatWrite } from '../../support/repeated-write.ts'
+import { confirmEnding, ensureZnode, retry } from '../../support/retry.ts'
 import type { Supervisor } from '../../support/supervisor.ts'
 import { Wakeup } from '../../support/wakeup.ts'
 import { clockErrorOf } from '../runs/perform-run.ts'
@@ -226,8 +226,7 @@ export class PlanMember {
         else onChanged(change.path)
       }
     } catch (error) {
-      // Its error can arrive before the signal aborts.
-      if (isEnding(error)) await whenAborted(signal)
+      await confirmEnding(error, signal)
       throw error
     } finally {
       this.#buckets.delete(bucket)
@@ -242,11 +241,8 @@ export class PlanMember {
     const beforeMs = runner.clock.now()
     if (Math.abs(beforeMs - this.#clockCheckedMs) < clockCheckMs) return
     const session = this.#session
-    let leaderMs = beforeMs
     if (!(await session.exists(path))) await ensureZnode({ ...runner, session }, path)
-    await repeatWrite({ ...runner, session }, async () => {
-      leaderMs = (await session.set(path, '')).mtime
-    })
+    const { mtime: leaderMs } = await retry({ ...runner, session }, () => session.set(path, ''))
     // The leader has read its clock at some time between the two readings here.
     const aheadMs = Math.max(0, beforeMs - leaderMs) + Math.min(0, runner.clock.now() - leaderMs)
     const wrongClock = clockErrorOf(`the plans at ${path}`, path, aheadMs)

@@ -9,7 +9,7 @@ import type { Session } from '@conclave/core'
 import { codeOf } from '../../support/error-codes.ts'
 import type { Grace } from '../../support/grace.ts'
 import type { Owner } from '../../support/owner.ts'
-import { repeatWrite } from '../../support/repeated-write.ts'
+import { retry } from '../../support/retry.ts'
 import type { Supervisor } from '../../support/supervisor.ts'
 import { skippedRecord, trimmed } from '../runs/history.ts'
 import { performRun } from '../runs/perform-run.ts'
@@ -208,7 +208,7 @@ export class PlanRuns {
   async #createRecord({ recordPath }: PlanReading): Promise<void> {
     const session = this.#session
     try {
-      await repeatWrite({ ...this.#plans.runner, session }, () =>
+      await retry({ ...this.#plans.runner, session }, () =>
         session.create(recordPath, JSON.stringify(idleRecord)),
       )
     } catch (error) {

@@ -2,9 +2,8 @@
 import { CoordinationError, type ReadOptions } from '@conclave/core'
 import { childPath, messageOf, parentOf } from '@conclave/core/internal'
 import { orAborted } from '../../support/abort-signals.ts'
-import { Backoff } from '../../support/backoff.ts'
 import { codeOf } from '../../support/error-codes.ts'
-import { ensureZnode, isPassing, type Dependencies } from '../../support/repeated-write.ts'
+import { ensureZnode, retry, type Dependencies } from '../../support/retry.ts'
 import type { Requests } from '../runs/requests.ts'
 import { parseRun } from '../runs/run-record.ts'
 import {
@@ -15,9 +14,6 @@ import {
   type PlanJson,
   type PlanReading,
 } from './plan-znodes.ts'
-
-const conflictBackoff = { fromMs: 5, upToMs: 1_000 }
-const conflicts: readonly unknown[] = ['BAD_VERSION', 'NODE_EXISTS', 'NO_NODE', 'NOT_EMPTY']
 
 /**
  * Creates or replaces the plan at `path`. Its record and its pause stay, and so does its start if the times are the same.
@@ -95,24 +91,13 @@ export function deletePlan(
 }
 
 async function untilWritten<T>(
-  { clock, entropy }: Dependencies,
+  dependencies: Dependencies,
   what: string,
   signal: AbortSignal,
   write: () => Promise<T>,
 ): Promise<T> {
-  const backoff = new Backoff(conflictBackoff, clock, entropy)
-  const repeat = async (): Promise<T> => {
-    for (;;) {
-      try {
-        return await write()
-      } catch (error) {
-        if (!isPassing(error) && !conflicts.includes(codeOf(error))) throw error
-      }
-      await backoff.wait(signal)
-    }
-  }
   try {
-    return await orAborted(repeat(), signal)
+    return await orAborted(retry(dependencies, write, { onConflict: 'retry', signal }), signal)
   } catch (error) {
     if (!signal.aborted) throw error
     const cause: unknown = signal.reason

@@ -16,7 +16,7 @@ import { caughtUp } from '../../support/copies.ts'
 import type { Entropy } from '../../support/entropy.ts'
 import { codeOf } from '../../support/error-codes.ts'
 import { Ownership } from '../../support/ownership.ts'
-import { isPassing, repeatWrite } from '../../support/repeated-write.ts'
+import { isConflict, isTransient, retry } from '../../support/retry.ts'
 import { parseRun, type StoredRun } from './run-record.ts'
 
 const retryBackoff = { fromMs: 20, upToMs: 2_000 }
@@ -183,7 +183,7 @@ export class RunZnode {
         return true
       } catch (error) {
         if (!mayRepeat(error)) throw error
-        if (!isOvertaken(error)) await backoff.wait(this.session.alive)
+        if (!isConflict(error)) await backoff.wait(this.session.alive)
       }
     }
   }
@@ -191,9 +191,7 @@ export class RunZnode {
   async #deleteChild(run: Run): Promise<void> {
     const session = this.session
     try {
-      await repeatWrite({ ...this.#runner, session }, () =>
-        session.delete(this.#childPath(run.name)),
-      )
+      await retry({ ...this.#runner, session }, () => session.delete(this.#childPath(run.name)))
     } catch (error) {
       if (codeOf(error) !== 'NO_NODE') throw error
     }
@@ -224,12 +222,12 @@ export class RunZnode {
         return child && { stat: child, version: record?.version }
       } catch (error) {
         // An earlier transaction may have been applied: then the next one was refused because of it.
-        if (isOvertaken(error)) {
+        if (isConflict(error)) {
           const stat = wasLost ? await this.session.exists(path, linearizable) : undefined
           return stat && { stat, version: undefined }
         }
         // Aborting after a lost result could leave a run behind that nobody performs.
-        if (!isPassing(error)) throw error
+        if (!isTransient(error)) throw error
         wasLost ||= codeOf(error) !== 'BUSY'
         await backoff.wait(this.session.alive)
       }
@@ -266,18 +264,13 @@ export class RunChanges {
   }
 }
 
-/** Returns true if a write was refused because another one came first. */
-export function isOvertaken(error: unknown): boolean {
-  return ['BAD_VERSION', 'NO_NODE', 'NODE_EXISTS'].includes(codeOf(error) ?? '')
-}
-
 /** Returns true if a limit or a quota has refused a write. */
 export function isTooLarge(error: unknown): boolean {
   return ['LIMIT_EXCEEDED', 'QUOTA_EXCEEDED'].includes(codeOf(error) ?? '')
 }
 
 function mayRepeat(error: unknown): boolean {
-  return isOvertaken(error) || ['RESULT_LOST', 'BUSY', 'TIMEOUT'].includes(codeOf(error) ?? '')
+  return isConflict(error) || ['RESULT_LOST', 'BUSY', 'TIMEOUT'].includes(codeOf(error) ?? '')
 }
 
 function modeOf(keepMs: number | undefined): 'persistent' | { readonly ttlMs: number } {

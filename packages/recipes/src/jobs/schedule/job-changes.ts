@@ -1,8 +1,7 @@
 /** Lets a member of a job sleep until a time, or until somebody changes the job's znode or its children. */
 import type { Session, Watch } from '@conclave/core'
-import { whenAborted } from '../../support/abort-signals.ts'
 import type { Clock } from '../../support/clock.ts'
-import { isEnding } from '../../support/error-codes.ts'
+import { confirmEnding } from '../../support/retry.ts'
 import { Wakeup } from '../../support/wakeup.ts'
 
 export class JobChanges {
@@ -33,8 +32,7 @@ export class JobChanges {
       while ((await this.#watch.next()).done !== true) this.#wakeup.wake()
       this.#end = {}
     } catch (error) {
-      // Its error can arrive before the session says that it is over. A caller looks at the session first.
-      if (isEnding(error)) await whenAborted(signal, session.alive)
+      await confirmEnding(error, signal, session.alive)
       this.#end = { error }
     }
     this.#wakeup.wake()

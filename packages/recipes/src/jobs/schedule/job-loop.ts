@@ -9,20 +9,14 @@
 import type { CoordinationError, ReadOptions, Session } from '@conclave/core'
 import type { Grace } from '../../support/grace.ts'
 import { certainty } from '../../support/ownership.ts'
-import { isPassing } from '../../support/repeated-write.ts'
+import { isConflict, isTransient } from '../../support/retry.ts'
 import type { Supervisor } from '../../support/supervisor.ts'
 import { skippedRecord, type MissedTimes } from '../runs/history.ts'
 import { performRun, type JobFunction } from '../runs/perform-run.ts'
 import { openRequestMs } from '../runs/requests.ts'
 import type { StoredRun } from '../runs/run-record.ts'
 import type { RunRules } from '../runs/run-rules.ts'
-import {
-  isOvertaken,
-  isTooLarge,
-  RunZnode,
-  type Runner,
-  type RunReading,
-} from '../runs/run-znode.ts'
+import { isTooLarge, RunZnode, type Runner, type RunReading } from '../runs/run-znode.ts'
 import type { Plan } from '../times/next-run.ts'
 import { JobChanges } from './job-changes.ts'
 import {
@@ -230,7 +224,7 @@ export class JobLoop {
       })
       this.monitor.onSkipped(skipped)
     } catch (error) {
-      if (signal.aborted || !(isOvertaken(error) || isPassing(error))) throw error
+      if (signal.aborted || !(isConflict(error) || isTransient(error))) throw error
       await runner.clock.sleep(spreadMs, signal)
     }
   }

@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto'
 import type { Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { ignoring } from '../../support/error-codes.ts'
-import { repeatWrite, type Dependencies } from '../../support/repeated-write.ts'
+import { retry, type Dependencies } from '../../support/retry.ts'
 import { compress, decompress } from './compression.ts'
 import { maxCompressedBytes, parseManifest, type Manifest } from './manifest.ts'
 
@@ -42,8 +42,8 @@ export async function upload(
   const { session, path, signal, clock } = value
   const data = await compress(text, clock)
   const uploadPath = childPath(path, uploadPrefix + id)
-  const create = (write: () => Promise<unknown>): Promise<void> =>
-    repeatWrite(value, () => write().catch(ignoring('NODE_EXISTS')))
+  const create = (write: () => Promise<unknown>): Promise<unknown> =>
+    retry(value, () => write().catch(ignoring('NODE_EXISTS')))
   await create(() =>
     session
       .txn()
@@ -106,7 +106,7 @@ export async function download(value: ValueZnode, stored: string): Promise<Downl
 /** Leaves an upload to the sweep, which keeps it only if the manifest names it. Goes on after the signal aborts. */
 export function unmark(value: ValueZnode, id: string): Promise<void> {
   const marker = childPath(value.path, markerPrefix + id)
-  return repeatWrite(value, () => value.session.delete(marker).catch(ignoring('NO_NODE')))
+  return retry(value, () => value.session.delete(marker).catch(ignoring('NO_NODE')))
 }
 
 /** Deletes an upload that no manifest will ever name again. Others may do so at the same time. */
@@ -125,6 +125,6 @@ export async function remove(value: ValueZnode, id: string): Promise<void> {
     }
   }
   while ((await session.exists(uploadPath, { signal })) !== undefined) {
-    await repeatWrite(value, () => deleteAll().catch(ignoring('NO_NODE')))
+    await retry(value, () => deleteAll().catch(ignoring('NO_NODE')))
   }
 }

@@ -6,9 +6,8 @@
  */
 import { TextDecoder } from 'node:util'
 import { childPath } from '@conclave/core/internal'
-import { codeOf } from '../../support/error-codes.ts'
-import { isPassing } from '../../support/repeated-write.ts'
-import { Backoff } from '../../support/backoff.ts'
+import { ignoring } from '../../support/error-codes.ts'
+import { retry } from '../../support/retry.ts'
 import { markerPrefix, remove, uploadPrefix, type ValueZnode } from './chunks.ts'
 import { refersTo } from './manifest.ts'
 
@@ -23,17 +22,8 @@ export function unusedUploads(names: readonly string[], data: Uint8Array): strin
 
 /** Deletes all unused uploads. */
 export async function sweep(value: ValueZnode): Promise<void> {
-  const backoff = new Backoff({ fromMs: 20, upToMs: 2_000 }, value.clock, value.entropy)
-  for (;;) {
-    try {
-      await sweepOnce(value)
-      return
-    } catch (error) {
-      if (codeOf(error) === 'NO_NODE') return
-      if (codeOf(error) !== 'BAD_VERSION' && !isPassing(error)) throw error
-    }
-    await backoff.wait(value.signal)
-  }
+  const attempt = (): Promise<void> => sweepOnce(value).catch(ignoring('NO_NODE'))
+  await retry(value, attempt, { onConflict: 'retry', signal: value.signal })
 }
 
 async function sweepOnce(value: ValueZnode): Promise<void> {

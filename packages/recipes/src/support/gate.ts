@@ -1,10 +1,10 @@
-/** Bounds the requests that topics have on their way, so that those of locks and sessions never wait behind many. */
+/** Bounds the requests that topics and tables have on their way, so that those of locks and sessions never wait behind many. */
 
 /** Lets tasks run in the order of their arrival, as long as their weights fit. One alone always fits. */
 export class Gate {
   readonly #capacity: number
   #used = 0
-  /** At most one for each publisher and each subscriber. */
+  /** At most one for each topic, table and subscriber. */
   readonly #waiting = new Set<{ readonly weight: number; readonly enter: () => void }>()
 
   constructor(capacity: number) {
