@@ -6,6 +6,7 @@ import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf, TransientMap } from '@conclave/core/internal'
 import { checkCallOptions, onAbort, readKeys, withCaller } from '@conclave/runtime'
 import {
+  after,
   follow,
   orAborted,
   type Abortable,
@@ -21,10 +22,17 @@ import type { Entropy } from '../support/entropy.ts'
 import { isEnding } from '../support/error-codes.ts'
 import { Grace } from '../support/grace.ts'
 import { LongWaits } from '../support/long-waits.ts'
+import type { Sessions } from '../support/sessions.ts'
 import { Supervisor } from '../support/supervisor.ts'
-import { noQuorum, silenceError, type Wait, type WaitTimeout } from '../support/wait-timeout.ts'
+import {
+  asWaitTimeout,
+  noQuorum,
+  silenceError,
+  type Wait,
+  type WaitTimeout,
+} from '../support/wait-timeout.ts'
 import type { OpeningOptions } from './session-source.ts'
-import { defaultWorkMs, type ClosingApp } from './shutdown.ts'
+import { defaultWorkMs, flushMs, type ClosingApp } from './shutdown.ts'
 import {
   RepeatedWork,
   type JobStats,
@@ -55,12 +63,14 @@ export class ReconnectingSession implements ClosingApp {
   readonly longWaits: LongWaits
   /** Aborts when the app closes. Then all work ends, and no other session is opened. */
   readonly closing = follow()
+  /** Aborts after that, when all work has ended. Until then, functions can use the session to finish. */
+  readonly drained = follow()
   readonly cuts = new Cuts(this.closing)
   /** How long `close` waits for handles, from then on. */
   handleMs = defaultWorkMs
   readonly #options: KeepingOptions
-  /** Aborts after that, when all work has ended. Until then, functions can use the session to finish. */
-  readonly #drained = follow()
+  /** Aborts `flushMs` after `closing`. */
+  readonly #flushed = follow()
   /** The present session, or the next one. Rejects only when the app closes. */
   #session: Promise<Session>
   #present: Session | undefined
@@ -141,7 +151,7 @@ export class ReconnectingSession implements ClosingApp {
 
   /** Waits for a session that lives. Rejects if the signal aborts first, or if the app closes and has none. */
   readonly session = async (signal: Abortable): Promise<Session> => {
-    if (!this.#drained.aborted && this.#present?.alive.aborted === false) {
+    if (!this.drained.aborted && this.#present?.alive.aborted === false) {
       signal.throwIfAborted()
       return this.#present
     }
@@ -182,17 +192,16 @@ export class ReconnectingSession implements ClosingApp {
    * A function that `close` waits for can still begin such a call, for example to store its result. That call ends
    * with the last function, so that a stream of calls cannot delay `close`.
    */
-  async during<T>(
+  during<T>(
     name: string,
     call: Call | undefined,
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
-    checkCallOptions(call, readKeys)
-    const isDraining = this.isClosing && !this.#drained.aborted
-    if (isDraining) return withCaller(this.#limited(name, call, this.#drained, task))
-    this.refuseClosed(name)
-    return withCaller(this.#track(name, this.#limited(name, call, this.closing, task)))
+    return this.#run(name, call, this.closing, task)
   }
+
+  readonly writing: Sessions['during'] = (name, call, task) =>
+    this.#run(name, call, this.#flushed, task).catch(asWaitTimeout)
 
   /** Runs a task that becomes an owner, and ends with `closing`. The grace covers it, and `close` waits for it. */
   async owning<T>(name: string, task: () => Promise<T>): Promise<T> {
@@ -236,15 +245,18 @@ export class ReconnectingSession implements ClosingApp {
   }
 
   leaveUnanswered(awaited: string, why = this.#whySilent()): void {
-    this.#drained.abort(this.closing.reason)
+    this.drained.abort(closedError())
     this.#present?.close().catch(() => undefined)
     const message = `the app has closed without an answer for ${awaited}: ${why}; others take over when its session expires`
     this.onError(new CoordinationError('TIMEOUT', message, { outcome: 'unknown' }), 'close()')
   }
 
   async #close(): Promise<void> {
+    const endFlush = (): void => this.#flushed.abort(this.closing.reason)
+    after(this.clock, flushMs, this.drained, endFlush)
+    this.drained.onRelease(endFlush)
     while (this.#running.size > 0) await Promise.allSettled(this.#running.keys())
-    this.#drained.abort(this.closing.reason)
+    this.drained.abort(closedError())
     await this.#present?.close().catch((error: unknown) => {
       // The peer has ended meanwhile, and the session with it.
       if (!isEnding(error)) throw error
@@ -280,6 +292,19 @@ export class ReconnectingSession implements ClosingApp {
         `${name} was started twice in this process, with different functions or schedules. A name is one task, so each of them gets only a part of it; give each its own name`,
       )
     }
+  }
+
+  async #run<T>(
+    name: string,
+    call: Call | undefined,
+    ending: FollowingSignal,
+    task: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    checkCallOptions(call, readKeys)
+    const isDraining = this.isClosing && !this.drained.aborted
+    if (isDraining) return withCaller(this.#limited(name, call, this.drained, task))
+    this.refuseClosed(name)
+    return withCaller(this.#track(name, this.#limited(name, call, ending, task)))
   }
 
   #limited<T>(
@@ -346,4 +371,8 @@ export class ReconnectingSession implements ClosingApp {
       }
     }
   }
+}
+
+function closedError(): CoordinationError {
+  return new CoordinationError('SESSION_CLOSED', 'the app is closed; join again')
 }

@@ -96,10 +96,11 @@ export function beginSchedules<Data>(
   const work = fn && beginRuns(member, { name, path }, fn as PlanFunction, options)
   const stop = async (): Promise<void> => work?.stop()
   const perform = <T>(
+    as: 'during' | 'writing',
     call: Call | undefined,
     task: (dependencies: Dependencies, signal: AbortSignal) => Promise<T>,
   ): Promise<T> =>
-    reconnecting.during(what, call, (signal) =>
+    reconnecting[as](what, call, (signal) =>
       inSession(reconnecting, signal, (session) => task({ session, clock, entropy }, signal)),
     )
   return {
@@ -119,25 +120,27 @@ export function beginSchedules<Data>(
           ? undefined
           : JSON.parse(jsonText(data, `the data of the plan ${key}`, maxDataBytes))
       const isOwn = reconnecting.mayBeCalledBy(what, runName(name, key))
-      await perform(call, (one, signal) =>
+      await perform('writing', call, (one, signal) =>
         setPlan(one, znode, { ...timing, data: copy }, isOwn, signal),
       )
     },
     async delete(key, call) {
       const znode = planPath(path, key)
-      await perform(call, (one, signal) => deletePlan(one, znode, signal))
+      await perform('writing', call, (one, signal) => deletePlan(one, znode, signal))
     },
     async get(key, read) {
       const znode = planPath(path, key)
-      return perform(read, ({ session }, signal) =>
+      return perform('during', read, ({ session }, signal) =>
         describePlan<Data>(session, znode, { read: read?.read, signal }),
       )
     },
     async list(given = {}) {
       checkCallOptions(given, ['after', 'limit', 'read', ...callKeys])
       const { after, limit, read } = given
-      return perform({ signal: given.signal, timeoutMs: given.timeoutMs }, ({ session }, signal) =>
-        listPlans<Data>(session, path, { after, limit, read, signal }),
+      return perform(
+        'during',
+        { signal: given.signal, timeoutMs: given.timeoutMs },
+        ({ session }, signal) => listPlans<Data>(session, path, { after, limit, read, signal }),
       )
     },
   }

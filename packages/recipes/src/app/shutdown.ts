@@ -11,6 +11,8 @@ import { noQuorum } from '../support/wait-timeout.ts'
 
 /** The time that functions and handles get after their signals have aborted, unless the caller gives another. */
 export const defaultWorkMs = 10_000
+/** The time that writes get which were asked for before the close. */
+export const flushMs = 2_000
 /** The time of the whole close with a peer, within the 30 s that Kubernetes gives a pod. */
 const defaultTotalMs = 28_000
 /** The part of that time that only the peer may use. Functions get at least as much after a long grace. */
@@ -99,7 +101,14 @@ export async function shutDown(
   while (functionsOf(app).length > 0 && isCovered()) await app.clock.sleep(pollMs)
   if (functionsOf(app).length > 0) return ended
   const releasing = new Deadline({ timeoutMs: Math.min(freeingMs, leftMs()) }, app.clock, 'close')
-  if (!(await releasing.awaitAtMost(closed.then(() => true))))
+  if (
+    !(await releasing.awaitAtMost(
+      closed.then(
+        () => true,
+        () => false,
+      ),
+    ))
+  )
     app.leaveUnanswered(
       listOf(app.pending),
       'a function has ended only after the peer had to close',

@@ -9,7 +9,7 @@ import { messageOf } from '@conclave/core/internal'
 import { listen, orAborted } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
 import { codeOf, isEnding } from '../support/error-codes.ts'
-import { isPassing } from '../support/repeated-write.ts'
+import { isTransient } from '../support/retry.ts'
 import { inSession } from '../support/sessions.ts'
 import { silenceError } from '../support/wait-timeout.ts'
 import { Wakeup } from '../support/wakeup.ts'
@@ -217,7 +217,7 @@ export class Exchange {
   /** Reports what another attempt will not mend, such as an ACL. */
   #report(cause: unknown): void {
     const code = codeOf(cause) ?? 'ABORTED'
-    if (isPassing(cause) || isEnding(cause) || code === this.#reportedCode) return
+    if (isTransient(cause) || isEnding(cause) || code === this.#reportedCode) return
     this.#reportedCode = code
     const { name } = this.#place
     const message = `${name} cannot exchange its counts, so this process limits for itself: ${messageOf(cause)}`

@@ -2,7 +2,7 @@
  * Ends calls that get no answer from the ensemble. One timer serves all calls of an app, so a call costs little more than its
  * promise. A long queue is no reason to give up: each answer of a quorum renews the patience of all calls.
  */
-import { CoordinationError, type Call } from '@conclave/core'
+import { CoordinationError, type Call, type CoordinationErrorDetails } from '@conclave/core'
 import { messageOf, TransientSet } from '@conclave/core/internal'
 import { after, follow, listen, type Abortable, type FollowingSignal } from './abort-signals.ts'
 import { withNote, type Clock } from './clock.ts'
@@ -22,19 +22,20 @@ export class PendingCall<T> {
   readonly promise: Promise<T>
   /** What the call does, such as `set of map codes`. */
   readonly what: string
-  /** The tick at which it began; `Infinity` if it has a limit of its own. */
-  readonly sinceTick: number
+  /** The tick at which it began, if the default limit applies. */
+  sinceTick = 0
   /** True while a write that has this call in it may take effect. */
   isSent = false
   isSettled = false
-  readonly #onSettled: (call: WaitingCall) => void
+  readonly #path: string | undefined
+  readonly #onSettled: () => void
   #resolve: (result: T) => void = ignore
   #reject: (error: unknown) => void = ignore
   #over: FollowingSignal | undefined
 
-  constructor(what: string, sinceTick: number, onSettled: (call: WaitingCall) => void) {
+  constructor(what: string, path: string | undefined, onSettled: () => void) {
     this.what = what
-    this.sinceTick = sinceTick
+    this.#path = path
     this.#onSettled = onSettled
     this.promise = new Promise((resolve, reject) => {
       this.#resolve = resolve
@@ -79,14 +80,15 @@ export class PendingCall<T> {
     this.reject(Object.assign(error, { waitedFor: 'quorum', holder: undefined }))
   }
 
-  #details(cause?: unknown): Pick<CoordinationError, 'outcome' | 'cause'> {
-    return { outcome: this.isSent ? 'unknown' : 'not-applied', cause }
+  #details(cause?: unknown): CoordinationErrorDetails {
+    const outcome = this.isSent ? 'unknown' : 'not-applied'
+    return { outcome, cause, ...(this.#path === undefined ? {} : { path: this.#path }) }
   }
 
   #settle(): boolean {
     if (this.isSettled) return false
     this.isSettled = true
-    this.#onSettled(this)
+    this.#onSettled()
     return true
   }
 }
@@ -97,7 +99,7 @@ export interface PatientCall extends Call {
 }
 
 export interface PatienceOptions {
-  /** The limit of a call without `timeoutMs`. */
+  /** The limit of a call without `timeoutMs`; `Infinity` for none. */
   readonly limitMs?: number
   /** With this, calls fail fast after one has timed out, for as long as the session is not certain to live. */
   readonly isCertain?: () => boolean
@@ -130,16 +132,27 @@ export class Patience {
   }
 
   /** Begins a call, whose options are checked. If its signal has aborted, it is settled already. */
-  begin<T>(what: string, options: PatientCall | undefined): PendingCall<T> {
+  begin<T>(
+    what: string,
+    options: PatientCall | undefined,
+    path?: string,
+    onSettled?: () => void,
+  ): PendingCall<T> {
     const { signal, timeoutMs } = options ?? noOptions
-    const sinceTick = timeoutMs === undefined ? this.#tick : Infinity
-    const call = new PendingCall<T>(what, sinceTick, this.#onSettled)
-    this.#calls.add(call)
-    if (this.#timer === undefined) this.#startTimer()
+    const hasDefault = timeoutMs === undefined && this.#limitMs !== Infinity
+    const call: PendingCall<T> = new PendingCall<T>(what, path, () => {
+      if (hasDefault) this.#forget(call)
+      onSettled?.()
+    })
+    if (hasDefault) {
+      call.sinceTick = this.#tick
+      this.#calls.add(call)
+      if (this.#timer === undefined) this.#startTimer()
+    }
     if (timeoutMs !== undefined && timeoutMs !== Infinity) {
       after(this.#clock, timeoutMs, call.over, () => call.giveUp(timeoutMs, this.#clock))
     }
-    if (this.#isKnownOutage() && timeoutMs === undefined && options?.isPatient !== true) {
+    if (this.#isKnownOutage() && hasDefault && options?.isPatient !== true) {
       after(this.#clock, failFastMs, call.over, () => {
         if (this.#isKnownOutage()) call.giveUp(failFastMs, this.#clock)
       })
@@ -155,7 +168,7 @@ export class Patience {
     this.#hasTimedOut = false
   }
 
-  readonly #onSettled = (call: WaitingCall): void => {
+  #forget(call: WaitingCall): void {
     this.#calls.delete(call)
     this.#maybeStop()
   }

@@ -5,13 +5,14 @@
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { checkCallOptions, readKeys } from '@conclave/runtime'
-import { follow, whenAborted, type Abortable } from './abort-signals.ts'
+import { follow, whenAborted, type Abortable, type FollowingSignal } from './abort-signals.ts'
 import { Backoff } from './backoff.ts'
 import type { Clock } from './clock.ts'
 import type { Cuts } from './cuts.ts'
 import { Deadline } from './deadline.ts'
 import type { Entropy } from './entropy.ts'
 import { codeOf, isOutcomeUnknown } from './error-codes.ts'
+import { asWaitTimeout } from './wait-timeout.ts'
 
 /** The backoff after a failure in a session that lives, for example because the peer is too busy. */
 const afterFailure = { fromMs: 100, upToMs: 10_000 }
@@ -20,6 +21,12 @@ const afterFailure = { fromMs: 100, upToMs: 10_000 }
 export interface Sessions {
   /** Set for an app. */
   readonly cuts?: Cuts
+  readonly clock: Clock
+  readonly entropy: Entropy
+  /** Aborts when the app begins to close. */
+  readonly closing: FollowingSignal
+  /** Aborts after that, when all its work has ended. */
+  readonly drained: FollowingSignal
   /** Returns a session that lives. Rejects if there will be none, and if the signal aborts. */
   readonly session: (signal: Abortable) => Promise<Session>
   /**
@@ -31,6 +38,8 @@ export interface Sessions {
     call: Call | undefined,
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T>
+  /** Like `during`, for a write: if it has begun before the app closes, it gets the time of the flush. */
+  writing: Sessions['during']
   /** Runs `work` in each session until it is stopped. */
   eachSession(
     name: string,
@@ -78,14 +87,16 @@ export async function untilOver(sessions: Sessions, signal: AbortSignal): Promis
 
 /** One session. Everything ends with it. */
 class OneSession implements Sessions {
+  readonly clock: Clock
+  readonly entropy: Entropy
+  readonly closing = follow()
+  readonly drained = this.closing
   readonly #session: Session
-  readonly #clock: Clock
-  readonly #entropy: Entropy
 
   constructor(session: Session, clock: Clock, entropy: Entropy) {
     this.#session = session
-    this.#clock = clock
-    this.#entropy = entropy
+    this.clock = clock
+    this.entropy = entropy
   }
 
   readonly session = (signal: Abortable): Promise<Session> => {
@@ -101,8 +112,10 @@ class OneSession implements Sessions {
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     checkCallOptions(call, readKeys)
-    return new Deadline(call, this.#clock, name).during(({ signal }) => task(signal))
+    return new Deadline(call, this.clock, name).during(({ signal }) => task(signal))
   }
+
+  readonly writing: Sessions['during'] = (...call) => this.during(...call).catch(asWaitTimeout)
 
   eachSession(
     name: string,
@@ -122,7 +135,7 @@ class OneSession implements Sessions {
     work: (session: Session, signal: AbortSignal) => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
-    const backoff = new Backoff(afterFailure, this.#clock, this.#entropy)
+    const backoff = new Backoff(afterFailure, this.clock, this.entropy)
     for (;;) {
       try {
         await work(this.#session, signal)

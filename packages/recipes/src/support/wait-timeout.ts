@@ -46,6 +46,12 @@ export function silenceError(
   return Object.assign(error, { waitedFor: 'quorum', holder: undefined } as const)
 }
 
+/** A handler for `catch`, which makes the `TIMEOUT` of a write a `WaitTimeout`. */
+export function asWaitTimeout(error: unknown): never {
+  if (codeOf(error) !== 'TIMEOUT' || isWaitTimeout(error)) throw error
+  throw Object.assign(error as CoordinationError, { waitedFor: 'quorum', holder: undefined })
+}
+
 /** Returns true for the error of a wait that has timed out. Its `waitedFor` says why. */
 export function isWaitTimeout(error: unknown): error is WaitTimeout {
   return codeOf(error) === 'TIMEOUT' && 'waitedFor' in (error as object)

@@ -7,6 +7,8 @@ import type { Session } from '@conclave/core'
 import { orAborted } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
 import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
+import { isConflict } from '../support/retry.ts'
+import type { Lane } from '../support/write-queue.ts'
 import { Turn } from '../value/turns.ts'
 import { maxVictims } from './evictor.ts'
 import {
@@ -18,17 +20,18 @@ import {
   type Lack,
   type Room,
 } from './plan.ts'
-import { sign, wasApplied, type Receipt } from './receipt.ts'
+import { sign, wasApplied } from './receipt.ts'
 import { noSize } from './size.ts'
 import type { BatchReading, Store } from './store.ts'
 
 const afterConflict = { fromMs: 1, upToMs: 100 }
-const conflicts: readonly unknown[] = ['BAD_VERSION', 'NODE_EXISTS', 'NO_NODE', 'BUSY']
 /** The time of an attempt says how long others wait for a ticket. One that has lasted through an election says nothing. */
 const maxAttemptMs = 300
 
 /** The changes of each key, by the path of its entry, in the order of their calls. */
 export type Jobs = Map<string, Set<Job>>
+
+type SendingLane = Pick<Lane<unknown, unknown>, 'onSending' | 'onAnswered'>
 
 export class Batch {
   /** What is not answered yet. After `run`, the keys that did not fit. */
@@ -36,26 +39,25 @@ export class Batch {
   /** True if it has waited for a quorum, and so has let the event loop turn. */
   hasWaited = false
   readonly #store: Store
-  /** The last write, if it is unknown whether it took effect. */
-  #open: { readonly receipt: Receipt; readonly keys: readonly KeyPlan[] } | undefined
+  readonly #lane: SendingLane
   /** The entries that the present plan drops to make room. Their own changes wait for the next batch. */
   #victims: Jobs = new Map()
   #isSynced = false
   #hasSearched = false
 
-  constructor(store: Store, jobs: Jobs) {
+  constructor(store: Store, jobs: Jobs, lane: SendingLane) {
     this.#store = store
+    this.#lane = lane
     this.jobs = jobs
   }
 
-  /** Answers the calls. If it rejects because the session has ended, call it again with another session. */
+  /** Answers the calls. */
   async run(session: Session, signal: AbortSignal): Promise<void> {
     const { host, layout, writerId, clock } = this.#store
     const backoff = new Backoff(afterConflict, host.clock, host.entropy)
     const turn = new Turn(session, layout.turns, writerId, host.clock)
     try {
-      let hasQueued = false
-      while (!(await orAborted(this.#settleOpen(session), signal))) {
+      for (let hasQueued = false; ;) {
         const beganMs = clock.localMs
         const { plan, reading } = await orAborted(this.#plan(session), signal)
         this.#answer(plan.unwritten)
@@ -65,7 +67,8 @@ export class Batch {
           hasQueued = true
           continue
         }
-        if (await host.inOrder(() => this.#commit(session, plan, reading, turn, signal))) return
+        if (await host.commits.pass(1, () => this.#commit(session, plan, reading, turn, signal)))
+          return
         hasQueued = false
         const attemptMs = Math.min(clock.localMs - beganMs, maxAttemptMs)
         if (!turn.onLost(attemptMs)) await backoff.wait(signal)
@@ -73,18 +76,6 @@ export class Batch {
     } finally {
       turn.leave()
     }
-  }
-
-  /** Returns true if a write whose answer was lost has taken effect. */
-  async #settleOpen(session: Session): Promise<boolean> {
-    if (this.#open === undefined) return false
-    const { receipt, keys } = this.#open
-    const isApplied = await wasApplied(this.#store.dependenciesOf(session), receipt)
-    this.#open = undefined
-    this.#onAnswer()
-    if (isApplied) this.#answer(keys)
-    else markSent(keys, false)
-    return isApplied
   }
 
   /** Reads and plans, and again after it has got what the plan lacks. */
@@ -161,7 +152,10 @@ export class Batch {
     sign(txn, receipt, plan.growth)
     plan.addTo(txn)
     turn.endWith(txn)
-    markSent(keys, true)
+    const calls = keys.flatMap(({ answers }) => answers.flatMap(({ call }) => call ?? []))
+    this.#lane.onSending(calls, async (later) => {
+      if (await wasApplied(this.#store.dependenciesOf(later), receipt)) this.#answer(keys)
+    })
     const sentMs = clock.localMs
     try {
       const [signed] = (await txn.commit({ signal })).results
@@ -171,12 +165,9 @@ export class Batch {
       this.#answer(keys)
       return true
     } catch (error) {
-      const isUnknown = isOutcomeUnknown(error)
-      if (isUnknown) this.#open = { receipt, keys }
-      else markSent(keys, false)
-      if (isUnknown || codeOf(error) === 'NO_NODE') turn.onWrite('unknown')
-      const isTransient = isUnknown || conflicts.includes(codeOf(error))
-      if (!isTransient || signal.aborted || session.alive.aborted) throw error
+      if (isOutcomeUnknown(error) || codeOf(error) === 'NO_NODE') turn.onWrite('unknown')
+      if (!isConflict(error)) throw error
+      this.#lane.onAnswered()
       return false
     }
   }
@@ -193,10 +184,6 @@ export class Batch {
     this.hasWaited = true
     this.#store.host.patience.onAnswer()
   }
-}
-
-function markSent(keys: readonly KeyPlan[], isSent: boolean): void {
-  for (const { answers } of keys) for (const { call } of answers) if (call) call.isSent = isSent
 }
 
 /** Returns the lowest limits of these changes. */

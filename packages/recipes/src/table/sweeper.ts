@@ -14,7 +14,7 @@ import { Cursor } from './cursor.ts'
 import { removeExpired } from './plan.ts'
 import { formatSize, noSize, parseSize, readLedger, sumOf, type Ledger, type Size } from './size.ts'
 import type { Store } from './store.ts'
-import type { Writer } from './writer.ts'
+import { submit } from './writer.ts'
 
 /** The time between two passes. It grows with the table, so that they take a small part of the time. */
 const pause = { minMs: 10_000, perKeyMs: 0.1, maxIdleMs: 3_600_000 }
@@ -26,15 +26,13 @@ const unreported: readonly unknown[] = ['TIMEOUT', 'BAD_VERSION', 'NO_NODE']
 
 export class Sweeper {
   readonly #store: Store
-  readonly #writer: Writer
   readonly #wakeup: Wakeup
   #isUsed = true
   #size: Size = noSize
   #reportedCode: string | undefined
 
-  constructor(store: Store, writer: Writer) {
+  constructor(store: Store) {
     this.#store = store
-    this.#writer = writer
     this.#wakeup = new Wakeup(store.host.clock)
   }
 
@@ -46,7 +44,7 @@ export class Sweeper {
 
   /** Sweeps until the table is unused and nothing in it expires. Rejects when the app closes. */
   async run(): Promise<void> {
-    const { sessions, clock } = this.#store.host
+    const { sessions, clock, queue } = this.#store.host
     const { signal } = sessions.closing
     const release = listen(signal, this.#wakeup.wake)
     try {
@@ -55,7 +53,9 @@ export class Sweeper {
           (error: unknown) => this.#onFailed(error, signal),
         )
         const isUsed =
-          this.#isUsed || this.#writer.isBusy || this.#store.fullness.refusal !== undefined
+          this.#isUsed ||
+          queue.lane(this.#store.layout.root).isBusy ||
+          this.#store.fullness.refusal !== undefined
         if (!isUsed && this.#size.expiringCount <= 0) return
         this.#isUsed = false
         idleMs = isUsed ? 0 : Math.min(2 * idleMs + pause.minMs, pause.maxIdleMs)
@@ -81,7 +81,7 @@ export class Sweeper {
       const { earliestMs } = clock
       const expired = found.filter(({ entry }) => entry.expiresMs <= earliestMs)
       await Promise.all(
-        expired.map(async ({ path }) => this.#writer.submit(what, path, removeExpired)),
+        expired.map(async ({ path }) => submit(this.#store, what, path, removeExpired)),
       )
       // The reads of an inline peer never let the event loop turn.
       await host.clock.sleep(0, signal)

@@ -11,7 +11,7 @@ import { decodeEntry, type Entry } from './layout.ts'
 import type { Change, Room } from './plan.ts'
 import { Store } from './store.ts'
 import { Sweeper } from './sweeper.ts'
-import { Writer } from './writer.ts'
+import { submit } from './writer.ts'
 
 const maxOpenTables = 1_000
 /** To make a path and to look it up for the first time takes a fifth of a read. So a table keeps some, of short keys. */
@@ -36,18 +36,16 @@ export function roomOf({ maxKeys = 100_000, maxBytes = 2 ** 26 }: SizeLimits): R
 export class Table {
   readonly store: Store
   readonly sweeper: Sweeper
-  readonly #writer: Writer
   readonly #paths = new Map<string, string>()
 
   constructor(store: Store) {
     this.store = store
-    this.#writer = new Writer(store)
-    this.sweeper = new Sweeper(store, this.#writer)
+    this.sweeper = new Sweeper(store)
   }
 
   /** Makes a change of the entry at `path`, exactly once. */
   change<T>(what: string, path: string, change: Change<T>, options?: Call): Promise<T> {
-    return withCaller(this.#writer.submit(what, path, change, options))
+    return withCaller(submit(this.store, what, path, change, options))
   }
 
   /** Reads the entry of a key, unless it may have expired. */

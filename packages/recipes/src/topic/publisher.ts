@@ -1,166 +1,196 @@
 /**
- * The messages that one process has published to one topic and that are not committed yet. All that wait share the next
- * batch, and one batch is on its way at a time: that keeps their order.
+ * Appends batches to one topic, one at a time, each at most once.
+ *
+ * A write whose answer is lost may still be on its way, also from a session that has ended. So the writer seals the
+ * segment, after which that write can no longer succeed, and then looks for the batch there.
  */
 import { CoordinationError, type Session } from '@conclave/core'
-import { follow, whenAborted } from '../support/abort-signals.ts'
-import { Backoff } from '../support/backoff.ts'
+import { assert } from '@conclave/core/internal'
+import type { Clock } from '../support/clock.ts'
+import type { Entropy } from '../support/entropy.ts'
 import { isEnding } from '../support/error-codes.ts'
-import type { Patience, PendingCall } from '../support/patience.ts'
-import { isTransient } from '../support/retry.ts'
-import type { Sessions } from '../support/sessions.ts'
-import { BatchWriter, minWeight, type WriterDependencies } from './batch-writer.ts'
-import { packedBytes } from './batch.ts'
-import { maxBatchBytes } from './limits.ts'
-import { offsetsIn, type Position } from './position.ts'
+import type { Gate } from '../support/gate.ts'
+import type { PendingCall } from '../support/patience.ts'
+import { isConflict, retry, type Dependencies } from '../support/retry.ts'
+import type { BatchWriter, Lane, QueuedWrite } from '../support/write-queue.ts'
+import { batchIdLength, BatchReader, packBatch, packedBytes } from './batch.ts'
+import {
+  maxBatchBytes,
+  maxSegmentBatches,
+  maxSegmentBytes,
+  maxSentBytes,
+  znodeBytes,
+} from './limits.ts'
+import {
+  batchPath,
+  batchPrefix,
+  offsetsIn,
+  positionOf,
+  segmentPath,
+  startOf,
+  withBatch,
+  type Position,
+} from './position.ts'
+import { measureTopic, trimTopic } from './retention.ts'
+import { unlessRepeatable, type Sweeper } from './sweeper.ts'
+import { batchCountOf, openTopic, seal, type OpenTopic, type Retention } from './topic-znodes.ts'
 
-// Taken now, because a test environment may replace it later.
-const nextTick = process.nextTick.bind(process)
-const afterFailure = { fromMs: 20, upToMs: 1_000 }
+/** The weight of a small write: at most 64 are on their way. */
+export const minWeight = maxSentBytes / 64
+/** A seal refuses the batches that others have on their way. With fewer batches between two, a slow writer could starve. */
+const minSegmentBatches = 8
 
-/** One call of `publish`. If it is settled before it is sent, it never will be. */
-export interface Pending {
-  readonly bytes: Uint8Array
-  readonly call: PendingCall<string>
+/** What the writers of a process share. */
+export interface WriterDependencies {
+  readonly clock: Clock
+  readonly entropy: Entropy
+  readonly writes: Gate
+  readonly sweeper: Sweeper
+  readonly onError: (error: unknown, work: string) => void
 }
 
-/** What the publishers of a process share. */
-export interface PublisherDependencies extends WriterDependencies {
-  readonly sessions: Sessions
-  readonly patience: Patience
-  /** Called once for each message, when it has left the queue. */
-  readonly onLeft: (pending: Pending) => void
-}
+/** Its calls resolve with the offsets of their messages. */
+export class Publisher implements BatchWriter<Uint8Array, string> {
+  readonly #path: string
+  readonly #shared: WriterDependencies
+  #retention: Partial<Retention> | undefined
+  /** The topic as this writer has last seen it. Its end is never after the real one. */
+  #topic: OpenTopic | undefined
+  #isFull = false
+  #trimming: Promise<void> | undefined
 
-export class Publisher {
-  /** The name of its calls, for errors. */
-  readonly what: string
-  readonly writer: BatchWriter
-  readonly #shared: PublisherDependencies
-  #waiting: Pending[] = []
-  /** The messages of the batch that is on its way, or whose answer was lost. */
-  #sent: Pending[] = []
-  #running: Promise<void> | undefined
-
-  constructor(path: string, shared: PublisherDependencies) {
-    this.what = `publish to ${path}`
-    this.writer = new BatchWriter(path, shared)
+  constructor(path: string, shared: WriterDependencies) {
+    this.#path = path
     this.#shared = shared
   }
 
-  /** Resolves when no message waits any longer; `undefined` if none does. */
-  get running(): Promise<void> | undefined {
-    return this.#running
+  /** Stores this retention with the next batch. */
+  retain(retention: Partial<Retention>): void {
+    this.#retention = retention
   }
 
-  add(pending: Pending): void {
-    this.#waiting.push(pending)
-    this.#running ??= this.#run()
-  }
-
-  /** Frees the room of settled calls, if the oldest is one. Without a quorum, nothing else takes them from the queue. */
-  dropTimedOut(): void {
-    if (this.#waiting[0]?.call.isSettled === true) this.#waiting = this.#unsettled(this.#waiting)
-  }
-
-  async #run(): Promise<void> {
-    const { sessions, clock, entropy } = this.#shared
-    const backoff = new Backoff(afterFailure, clock, entropy)
-    // Callers have their own limits. The write goes on, because later batches must know what became of it.
-    const never = follow()
-    do {
-      // Callers that the last batch has woken publish again before this.
-      await new Promise((resolve) => {
-        nextTick(resolve)
-      })
-      try {
-        const session = await sessions.session(never)
-        if (await this.#step(session)) backoff.reset()
-        else if (!session.alive.aborted) await backoff.wait(never.signal)
-      } catch (error) {
-        // All of them: none may overtake one that has failed.
-        for (const { call } of [...this.#sent, ...this.#waiting]) call.fail(error)
-        this.#sent = this.#unsettled(this.#sent)
-        this.#waiting = this.#unsettled(this.#waiting)
-      }
-    } while (this.#waiting.length > 0 || this.#sent.length > 0)
-    this.#running = undefined
-  }
-
-  /** Sends one batch, or finds out what became of the last one. Returns false after a failure that passes. */
-  async #step(session: Session): Promise<boolean> {
-    const { writer } = this
-    try {
-      if (writer.isInDoubt) {
-        const found = await writer.findUnanswered(session)
-        if (found === 'deleted') this.#onLost()
-        else this.#onAnswer(found)
-      } else if (this.#waiting.length > 0) {
-        await writer.prepare(session)
-        await this.#send(session)
-      }
-      return true
-    } catch (error) {
-      if (!writer.isInDoubt) this.#onAnswer(undefined)
-      // Its error can arrive before the session says that it is over.
-      if (isEnding(error)) await whenAborted(session.alive)
-      if (!session.alive.aborted && !isTransient(error)) throw error
-      return false
-    }
-  }
-
-  async #send(session: Session): Promise<void> {
-    let count = 0
+  async write(lane: Lane<Uint8Array, string>, session: Session): Promise<void> {
+    await this.#prepare(session)
+    const taken: QueuedWrite<Uint8Array, string>[] = []
     let bytes = 0
-    for (const pending of this.#waiting) {
-      const more = packedBytes(pending.bytes)
-      if (count > 0 && bytes + more > maxBatchBytes) break
-      count += 1
+    for (const write of lane.waiting) {
+      const more = packedBytes(write.item)
+      if (taken.length > 0 && bytes + more > maxBatchBytes) break
+      taken.push(write)
       bytes += more
     }
-    const last = this.#waiting[count - 1]
     await this.#shared.writes.pass(Math.max(bytes, minWeight), async () => {
       // Some may have timed out at the gate.
-      const taken = this.#waiting.splice(0, last ? this.#waiting.indexOf(last) + 1 : 0)
-      this.#sent = this.#unsettled(taken)
-      if (this.#sent.length === 0) return
-      for (const { call } of this.#sent) call.isSent = true
-      const messages = this.#sent.map((pending) => pending.bytes)
-      this.#onAnswer(await this.writer.append(session, messages))
+      const writes = taken.filter(({ call }) => !call.isSettled)
+      if (writes.length > 0) await this.#append(lane, session, writes)
     })
   }
 
-  /** Settles the messages that were sent, or puts them back if their batch is not in the topic. */
-  #onAnswer(at: Position | undefined): void {
-    const sent = this.#sent
-    this.#sent = []
-    if (at === undefined) {
-      for (const { call } of sent) call.isSent = false
-      this.#waiting = sent.concat(this.#waiting)
-      return
-    }
-    this.#shared.patience.onAnswer()
-    const offsetAfter = offsetsIn(at)
-    let count = 0
-    for (const pending of sent) {
-      count += 1
-      pending.call.resolve(offsetAfter(count, count === sent.length))
-      this.#shared.onLeft(pending)
-    }
+  /** Makes sure that there is a segment with room. */
+  async #prepare(session: Session): Promise<void> {
+    if (this.#topic !== undefined && this.#isFull) await this.#roll(session, this.#topic)
+    const retention = this.#retention
+    const header = this.#topic?.header
+    const isCurrent =
+      header !== undefined &&
+      header.maxAgeMs === (retention?.maxAgeMs ?? header.maxAgeMs) &&
+      header.maxBytes === (retention?.maxBytes ?? header.maxBytes)
+    if (isCurrent) return
+    this.#topic = await this.#shared.writes.pass(minWeight, () =>
+      openTopic(this.#with(session), this.#path, { retention }),
+    )
+    this.#shared.sweeper.onOpened(this.#topic.header.maxAgeMs)
   }
 
-  #onLost(): void {
+  /** Settles the calls, unless the segment was sealed before. */
+  async #append(
+    lane: Lane<Uint8Array, string>,
+    session: Session,
+    writes: readonly QueuedWrite<Uint8Array, string>[],
+  ): Promise<void> {
+    assert(this.#topic !== undefined, 'a writer is prepared before it appends')
+    const { header, end } = this.#topic
+    const id = this.#shared.entropy.id().slice(-batchIdLength)
+    const data = packBatch(
+      id,
+      writes.map(({ item }) => item),
+    )
+    const txn = session
+      .txn()
+      .check(segmentPath(this.#path, end), 0)
+      .create(batchPrefix(this.#path, end), data, { sequential: true })
+    const calls = writes.map(({ call }) => call)
+    lane.onSending(calls, async (later) => {
+      const found = await this.#find(later, id, end)
+      if (found !== undefined) resolveAll(calls, found)
+    })
+    this.#topic = undefined
+    this.#isFull = false
+    const committed = await txn.commit().catch((error: unknown) => {
+      if (!isConflict(error)) throw error
+    })
+    if (committed === undefined) return
+    const created = committed.results[1]
+    const at = created?.type === 'create' ? positionOf(created.path) : undefined
+    assert(at !== undefined, 'a batch has the path that it was created with')
+    const count = at.batch + 1
+    this.#topic = { header, end: withBatch(at, count) }
+    // No writer knows the sizes of the others' batches, so each takes its own for typical.
+    const bytes = data.length + znodeBytes
+    const isLarge = count * bytes >= Math.min(maxSegmentBytes, header.maxBytes / 8)
+    this.#isFull = count >= (isLarge ? minSegmentBatches : maxSegmentBatches)
+    this.#shared.sweeper.onWritten(bytes)
+    resolveAll(calls, at)
+  }
+
+  /** Returns the place of a batch without an answer, or `undefined` if it is not in the topic and never will be. */
+  async #find(session: Session, id: string, from: Position): Promise<Position | undefined> {
+    const dependencies = this.#with(session)
+    await seal(dependencies, this.#path, from)
+    await retry(dependencies, () => session.sync())
+    const segment = await retry(dependencies, () => session.exists(segmentPath(this.#path, from)))
+    let isComplete = segment !== undefined
+    const count = segment === undefined ? 0 : batchCountOf(segment)
+    for (let batch = from.batch; batch < count; batch += 1) {
+      const at = withBatch(from, batch)
+      const znode = await retry(dependencies, () => session.find(batchPath(this.#path, at)))
+      if (znode === undefined) isComplete = false
+      else if (new BatchReader(znode.data).id === id) return at
+    }
+    if (isComplete) return undefined
     const message =
       'its answer was lost, and the topic no longer has that part, so the message may be published; raise maxBytes or maxAgeMs'
-    const error = new CoordinationError('RESULT_LOST', message)
-    for (const { call } of this.#sent) call.fail(error)
-    this.#sent = this.#unsettled(this.#sent)
+    throw new CoordinationError('RESULT_LOST', message)
   }
 
-  #unsettled(messages: readonly Pending[]): Pending[] {
-    return messages.filter((pending) => {
-      if (pending.call.isSettled) this.#shared.onLeft(pending)
-      return !pending.call.isSettled
-    })
+  async #roll(session: Session, { header, end }: OpenTopic): Promise<void> {
+    // A flood does not outrun its retention.
+    await this.#trimming
+    const dependencies = this.#with(session)
+    const hasSealed = await seal(dependencies, this.#path, end)
+    this.#isFull = false
+    this.#topic = hasSealed ? { header, end: startOf(end, end.segment + 1) } : undefined
+    if (hasSealed) this.#trimming = this.#trim(dependencies)
   }
+
+  async #trim(dependencies: Dependencies): Promise<void> {
+    try {
+      const topic = await measureTopic(dependencies.session, this.#path)
+      const nowMs = topic?.segments.at(-1)?.stat.ctime
+      if (topic === undefined || nowMs === undefined) return
+      await trimTopic(dependencies, topic, nowMs).catch(unlessRepeatable)
+    } catch (error) {
+      if (!isEnding(error)) this.#shared.onError(error, `topic ${this.#path}`)
+    }
+  }
+
+  #with(session: Session): Dependencies {
+    return { session, clock: this.#shared.clock, entropy: this.#shared.entropy }
+  }
+}
+
+function resolveAll(calls: readonly PendingCall<string>[], at: Position): void {
+  const offsetAfter = offsetsIn(at)
+  let count = 0
+  for (const call of calls) call.resolve(offsetAfter((count += 1), count === calls.length))
 }

@@ -1,6 +1,6 @@
 /**
  * Applies retention to all topics of an app, also to those that nobody uses any longer. Every process that uses a topic
- * takes part, and one of them sweeps at a time. Publishers trim their own topic sooner: see batch-writer.ts.
+ * takes part, and one of them sweeps at a time. Publishers trim their own topic sooner: see publisher.ts.
  */
 import type { Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'

@@ -1,18 +1,17 @@
 /** What all topics of one process share: the bounds on memory and on requests, the watches, and the sweeper. */
 import type { Call, Session } from '@conclave/core'
-import { follow, orAborted, whenAborted } from '../support/abort-signals.ts'
+import { follow, orAborted } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
-import { Deadline } from '../support/deadline.ts'
 import type { Entropy } from '../support/entropy.ts'
-import { codeOf, isEnding } from '../support/error-codes.ts'
+import { codeOf } from '../support/error-codes.ts'
 import { Gate } from '../support/gate.ts'
-import { retry } from '../support/retry.ts'
+import { confirmEnding, retry } from '../support/retry.ts'
 import { inSession, type Sessions } from '../support/sessions.ts'
 import { silenceError } from '../support/wait-timeout.ts'
-import { Backlog } from './backlog.ts'
-import { minWeight } from './batch-writer.ts'
-import { defaultTimeoutMs, maxSentBytes } from './limits.ts'
+import { WriteQueue } from '../support/write-queue.ts'
+import { defaultTimeoutMs, maxBacklogBytes, maxSentBytes } from './limits.ts'
 import { startOf, type Cursor } from './position.ts'
+import { minWeight, Publisher } from './publisher.ts'
 import { RecentBatches } from './recent-batches.ts'
 import {
   maxReadCount,
@@ -24,8 +23,8 @@ import { Sweeper } from './sweeper.ts'
 import { Tail } from './tail.ts'
 import { openTopic, type OpenTopic, type Retention } from './topic-znodes.ts'
 
-/** The time that `close()` gives to messages that were published before it. */
-const flushMs = 2_000
+/** What a waiting call costs besides its message. */
+const callBytes = 256
 
 /** What topics need of their app. */
 export interface TopicsDependencies {
@@ -41,10 +40,9 @@ export class Topics {
   readonly #shared: SubscriberDependencies
   readonly #writes = new Gate(maxSentBytes)
   readonly #sweeper: Sweeper
-  readonly #backlog: Backlog
+  readonly #queue: WriteQueue<Uint8Array, string, Publisher>
   /** One for each topic that has a subscriber here. */
   readonly #tails = new Map<string, Tail>()
-  readonly #closing = follow()
   #hasBegun: boolean
 
   /** `path` is the parent of the topics. Does nothing until one is used. */
@@ -53,7 +51,13 @@ export class Topics {
     this.#shared = { ...dependencies, recent: new RecentBatches(), reads: new Gate(maxReadCount) }
     this.#sweeper = sweeper
     this.#hasBegun = dependencies.isGuest === true
-    this.#backlog = new Backlog({ ...dependencies, sweeper, writes: this.#writes }, this.#closing)
+    const shared = { ...dependencies, sweeper, writes: this.#writes }
+    this.#queue = new WriteQueue(dependencies.sessions, {
+      name: 'messages',
+      writerOf: (topic) => new Publisher(topic, shared),
+      limitMs: defaultTimeoutMs,
+      maxBytes: maxBacklogBytes,
+    })
   }
 
   publish(
@@ -63,12 +67,8 @@ export class Topics {
     call: Call | undefined,
   ): Promise<string> {
     if (!this.#hasBegun) this.#begin()
-    const published = this.#backlog.publish(path, retention, bytes, call)
-    if (!this.#closing.aborted) return published
-    return published.catch((error: unknown) => {
-      this.#shared.sessions.cuts?.onFailure()
-      throw error
-    })
+    if (retention !== undefined) this.#queue.lane(path).writer.retain(retention)
+    return this.#queue.submit(path, `publish to ${path}`, bytes, bytes.length + callBytes, call)
   }
 
   async subscribe<T>(
@@ -82,8 +82,8 @@ export class Topics {
     this.#sweeper.onOpened(header.maxAgeMs)
     this.#shared.sessions.cuts?.onLasting()
     const from = since === 'oldest' ? startOf(header, header.first) : (since ?? end)
-    const over =
-      call.signal === undefined ? follow(this.#closing) : follow(this.#closing, call.signal)
+    const { closing } = this.#shared.sessions
+    const over = call.signal === undefined ? follow(closing) : follow(closing, call.signal)
     over.throwIfAborted()
     const tail = this.#tails.get(path) ?? new Tail(path, retention, this.#shared)
     this.#tails.set(path, tail)
@@ -126,25 +126,14 @@ export class Topics {
   }
 
   #begin(): void {
-    const { sessions, clock } = this.#shared
+    const { sessions } = this.#shared
     this.#hasBegun = true
-    const untilClosed = async (closing: AbortSignal): Promise<void> => {
-      sessions.eachSession('topics', (session, signal) =>
-        this.#sweeper.run(session, signal).catch(async (error: unknown) => {
-          // Its error can arrive before the session says that it is over.
-          if (!isEnding(error)) throw error
-          await whenAborted(signal)
-        }),
-      )
-      await whenAborted(closing)
-      this.#closing.abort(closing.reason)
-      const flushed = this.#backlog.flushed().then(() => true)
-      const deadline = new Deadline({ timeoutMs: flushMs }, clock, 'topics')
-      if ((await deadline.awaitAtMost(flushed)) === undefined) sessions.cuts?.onFailure()
-    }
-    // It only fails if the app is closing.
-    sessions
-      .during('topics', undefined, untilClosed)
-      .catch((error: unknown) => this.#closing.abort(error))
+    if (sessions.closing.aborted) return
+    sessions.eachSession('topics', (session, signal) =>
+      this.#sweeper.run(session, signal).catch(async (error: unknown) => {
+        await confirmEnding(error, signal)
+        if (!signal.aborted) throw error
+      }),
+    )
   }
 }

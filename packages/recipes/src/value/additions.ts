@@ -1,102 +1,73 @@
-/** Writes the additions to the counters of one process. All that wait for one counter share a write. */
-import { CoordinationError } from '@conclave/core'
-import { messageOf, show } from '@conclave/core/internal'
-import { orAborted } from '../support/abort-signals.ts'
-import type { Clock } from '../support/clock.ts'
-import type { Entropy } from '../support/entropy.ts'
-import { codeOf } from '../support/error-codes.ts'
-import { inSession, type Sessions } from '../support/sessions.ts'
+/** Writes the additions to one counter. All that wait share a write. */
+import { CoordinationError, type Session } from '@conclave/core'
+import { show } from '@conclave/core/internal'
+import { isEnding } from '../support/error-codes.ts'
+import type { Sessions } from '../support/sessions.ts'
+import { WriteQueue, type Lane } from '../support/write-queue.ts'
 import { ExactWriter, WriterName, type TextChange } from './exact-writer.ts'
 
-/** One call of `add`. */
-class Addition {
-  readonly by: number
-  /** The count after it. */
-  readonly count: Promise<number>
-  /** What it will settle with if the present write succeeds. */
-  outcome: number | CoordinationError = 0
-  resolve: (count: number) => void = () => undefined
-  reject: (error: unknown) => void = () => undefined
+/** Its calls add an integer, and resolve with the new count. */
+export type Additions = WriteQueue<number, number>
 
-  constructor(by: number) {
-    this.by = by
-    this.count = new Promise((resolve, reject) => {
-      this.resolve = resolve
-      this.reject = reject
-    })
-  }
+/** The count after an addition, or why it is refused. */
+type Sum = number | CoordinationError
+
+/** Returns the queue for all counters of these sessions. */
+export function additionsIn(sessions: Sessions): Additions {
+  const { clock, entropy } = sessions
+  // One for all counters: a counter remembers only its last 64 writers.
+  const name = new WriterName(entropy)
+  return new WriteQueue(sessions, {
+    name: 'additions to counters',
+    limitMs: Infinity,
+    writerOf(path) {
+      const writer = new ExactWriter(path, clock, entropy, name)
+      return { write: (...batch) => addAll(writer, ...batch) }
+    },
+  })
 }
 
-export class Additions {
-  readonly #sessions: Sessions
-  readonly #clock: Clock
-  readonly #entropy: Entropy
-  /** One for all counters: a counter remembers only its last 64 writers. */
-  readonly #name: WriterName
-  /** For each counter that is being written, the additions that are not part of a write yet. Each has a caller that waits. */
-  readonly #waiting = new Map<string, Set<Addition>>()
-
-  constructor(sessions: Sessions, clock: Clock, entropy: Entropy) {
-    this.#sessions = sessions
-    this.#clock = clock
-    this.#entropy = entropy
-    this.#name = new WriterName(entropy)
+async function addAll(
+  writer: ExactWriter,
+  lane: Lane<number, number>,
+  session: Session,
+  signal: AbortSignal,
+): Promise<void> {
+  let taken = [...lane.waiting]
+  let sums: readonly Sum[] = []
+  const change: TextChange = {
+    // Each attempt takes along those that have come since the last one.
+    apply(text) {
+      taken = [...lane.waiting]
+      sums = sumsOf(
+        countOf(text, lane.path),
+        taken.map(({ item }) => item),
+        lane.path,
+      )
+      const count = sums.findLast((sum) => typeof sum === 'number')
+      if (count === undefined)
+        throw (sums[0] as CoordinationError | undefined) ?? new Error('no addition waits')
+      lane.onSending(
+        taken.map(({ call }) => call),
+        finish,
+      )
+      return String(count)
+    },
   }
-
-  /** Adds to the counter at `path`, and returns the new count. */
-  async add(path: string, by: number, signal: AbortSignal): Promise<number> {
-    signal.throwIfAborted()
-    const addition = new Addition(by)
-    const waiting = (this.#waiting.get(path) ?? new Set()).add(addition)
-    if (!this.#waiting.has(path)) void this.#writeAll(path, waiting)
+  // In a later session, the same change first finds out what became of its last write.
+  async function finish(present: Session): Promise<void> {
     try {
-      return await orAborted(addition.count, signal)
+      await writer.write(present, change, signal)
     } catch (error) {
-      if (!signal.aborted) throw error
-      // An addition that is being written may still count.
-      const outcome = waiting.delete(addition) ? 'not-applied' : 'unknown'
-      const message = `add(${String(by)}) was cancelled: ${messageOf(error)}`
-      throw new CoordinationError(codeOf(error) ?? 'ABORTED', message, {
-        outcome,
-        path,
-        cause: error,
-      })
+      if (isEnding(error) || present.alive.aborted) throw error
+      for (const { call } of taken) call.reject(error)
+    }
+    for (const [at, sum] of sums.entries()) {
+      if (typeof sum === 'number') taken[at]?.call.resolve(sum)
+      else taken[at]?.call.reject(sum)
     }
   }
-
-  /** Writes until nothing waits. */
-  async #writeAll(path: string, waiting: Set<Addition>): Promise<void> {
-    this.#waiting.set(path, waiting)
-    const writer = new ExactWriter(path, this.#clock, this.#entropy, this.#name)
-    while (waiting.size > 0) {
-      const taken: Addition[] = []
-      const take = (): readonly Addition[] => {
-        for (const addition of waiting) taken.push(addition)
-        waiting.clear()
-        return taken
-      }
-      try {
-        // Each attempt takes along those that have come since the last one.
-        await this.#write(path, writer, { apply: (text) => sumOf(text, take(), path) })
-        for (const { outcome, resolve, reject } of taken) {
-          if (typeof outcome === 'number') resolve(outcome)
-          else reject(outcome)
-        }
-      } catch (error) {
-        for (const { reject } of taken.length > 0 ? taken : take()) reject(error)
-      }
-    }
-    this.#waiting.delete(path)
-  }
-
-  async #write(path: string, writer: ExactWriter, change: TextChange): Promise<void> {
-    const sessions = this.#sessions
-    await sessions.during(`counter ${path}`, undefined, (signal) =>
-      writer.inTurn(signal, () =>
-        inSession(sessions, signal, (session) => writer.write(session, change, signal)),
-      ),
-    )
-  }
+  await writer.inTurn(signal, () => finish(session))
 }
 
 /** Returns the count that a counter's znode has. Throws `BAD_ARGUMENT` if it is no integer. */
@@ -108,19 +79,10 @@ export function countOf(text: string | undefined, path: string): number {
   throw new CoordinationError('BAD_ARGUMENT', message, { path })
 }
 
-/** Returns the text after these additions, and sets the outcome of each. Throws if there is nothing to write. */
-function sumOf(text: string | undefined, additions: readonly Addition[], path: string): string {
-  let count = countOf(text, path)
-  for (const addition of additions) {
-    const sum = count + addition.by
-    if (Number.isSafeInteger(sum)) count = sum
-    addition.outcome = count === sum ? sum : tooLarge(sum, path)
-  }
-  if (additions.some(({ outcome }) => typeof outcome === 'number')) return String(count)
-  const [first] = additions
-  throw typeof first?.outcome === 'object'
-    ? first.outcome
-    : new CoordinationError('ABORTED', `all additions to counter ${path} were cancelled`)
+function sumsOf(count: number, additions: readonly number[], path: string): Sum[] {
+  return additions.map((by) =>
+    Number.isSafeInteger(count + by) ? (count += by) : tooLarge(count + by, path),
+  )
 }
 
 function tooLarge(sum: number, path: string): CoordinationError {

@@ -1,11 +1,11 @@
 /** A number that all members count up and down. */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { show } from '@conclave/core/internal'
-import { checkOptions } from '@conclave/runtime'
+import { checkCallOptions, checkOptions, readKeys, withCaller } from '@conclave/runtime'
 import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { inSession, sessionsOf, type Sessions } from '../support/sessions.ts'
-import { Additions, countOf } from './additions.ts'
+import { additionsIn, countOf, type Additions } from './additions.ts'
 import { textOf } from './exact-writer.ts'
 
 /** Options of a counter. */
@@ -36,7 +36,7 @@ export class Counter {
     const { clock = systemClock, entropy = systemEntropy } = options
     this.#path = path
     this.#sessions = sessionsOf(session, clock, entropy)
-    const additions = additionsOf.get(session) ?? new Additions(this.#sessions, clock, entropy)
+    const additions = additionsOf.get(session) ?? additionsIn(this.#sessions)
     additionsOf.set(session, additions)
     this.#additions = additions
   }
@@ -61,8 +61,9 @@ export class Counter {
       const message = `add(${show(by)}): a counter only has integers; pass an integer`
       throw new CoordinationError('BAD_ARGUMENT', message, { path: this.#path })
     }
-    return this.#sessions.during(this.#name, call, (signal) =>
-      this.#additions.add(this.#path, by, signal),
+    checkCallOptions(call, readKeys)
+    return withCaller(
+      this.#additions.submit(this.#path, `add(${by}) to ${this.#name}`, by, 0, call),
     )
   }
 

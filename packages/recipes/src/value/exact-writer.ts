@@ -19,7 +19,7 @@ import { childPath, messageOf } from '@conclave/core/internal'
 import { orAborted } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
-import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
+import { codeOf, isEnding, isOutcomeUnknown } from '../support/error-codes.ts'
 import { Backoff } from '../support/backoff.ts'
 import { Turn } from './turns.ts'
 
@@ -132,7 +132,7 @@ export class ExactWriter {
     } catch (error) {
       if (signal.aborted) throw this.#failed('was cancelled', signal.reason, change)
       // A read has failed, but the write before it may have taken effect.
-      const hidesWrite = change.open !== undefined && session.alive.aborted
+      const hidesWrite = change.open !== undefined && (session.alive.aborted || isEnding(error))
       throw hidesWrite && !isOutcomeUnknown(error) ? this.#failed('failed', error, change) : error
     } finally {
       turn.leave()

@@ -136,7 +136,7 @@ export class Value<T> implements AsyncDisposable {
     const compute = async (content: Content): Promise<string> =>
       this.#text.format(await change(this.#valueOf(content)))
     const write = this.#writing(compute)
-    const text = await this.#sessions.during(this.#name, call, (signal) =>
+    const text = await this.#sessions.writing(this.#name, call, (signal) =>
       this.#writer.inTurn(signal, () =>
         inSession(this.#sessions, signal, (session) => write(this.#znodeIn(session, signal))),
       ),

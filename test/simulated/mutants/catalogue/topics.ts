@@ -1,11 +1,12 @@
 /** Mutants of topics: a message twice, a message that overtakes, a loss in silence, a subscriber that waits for ever. */
+import { posix } from 'node:path'
 import { failing, type Edit, type InTests, type Mutant } from '../mutant.ts'
 
 const workload = failing('test/simulated/recipes/seeds.long.test.ts', 'topic keeps its invariant')
 const tests = 'packages/recipes/test/topic'
 
 function mutant(id: string, bug: string, { file, from, to }: Edit, found: InTests): Mutant {
-  const edits = [{ file: `packages/recipes/src/topic/${file}`, from, to }]
+  const edits = [{ file: posix.join('packages/recipes/src/topic', file), from, to }]
   return { id, bug, origin: '', expects: [], edits, found }
 }
 
@@ -13,29 +14,33 @@ export const topicMutants: readonly Mutant[] = [
   mutant(
     'X320',
     'a batch whose answer was lost is sent again without looking for it',
-    { file: 'batch-writer.ts', from: 'if (!isOutcomeUnknown(error)) this', to: 'this' },
+    { file: '../support/write-queue.ts', from: 'if (!isOutcomeUnknown(error)) this', to: 'this' },
     workload,
   ),
   mutant(
     'X321',
     'a batch of another writer is taken for the lost one',
     {
-      file: 'batch-writer.ts',
-      from: 'if (new BatchReader(znode.data).id === id) found',
-      to: 'found',
+      file: 'publisher.ts',
+      from: 'if (new BatchReader(znode.data).id === id) return at',
+      to: 'return at',
     },
     workload,
   ),
   mutant(
     'X322',
     'a batch is written to a sealed segment',
-    { file: 'batch-writer.ts', from: '      .check(segmentPath(this.#path, end), 0)\n', to: '' },
+    { file: 'publisher.ts', from: '      .check(segmentPath(this.#path, end), 0)\n', to: '' },
     workload,
   ),
   mutant(
     'X323',
-    'the messages of a refused batch queue behind later ones',
-    { file: 'publisher.ts', from: 'sent.concat(this.#waiting)', to: 'this.#waiting.concat(sent)' },
+    'a message overtakes those that wait',
+    {
+      file: '../support/write-queue.ts',
+      from: 'this.#writes.push(write)',
+      to: 'this.#writes.unshift(write)',
+    },
     workload,
   ),
   mutant(
@@ -65,7 +70,7 @@ export const topicMutants: readonly Mutant[] = [
   mutant(
     'X328',
     'a lost batch is looked for while it can still arrive',
-    { file: 'batch-writer.ts', from: '    await seal(dependencies, this.#path, from)\n', to: '' },
+    { file: 'publisher.ts', from: '    await seal(dependencies, this.#path, from)\n', to: '' },
     failing(
       `${tests}/topic.test.ts`,
       'has a message once whose write arrives after it was looked for',
@@ -74,7 +79,7 @@ export const topicMutants: readonly Mutant[] = [
   mutant(
     'X329',
     'a message that has timed out before it was sent is published',
-    { file: 'publisher.ts', from: 'this.#sent = this.#unsettled(taken)', to: 'this.#sent = taken' },
+    { file: 'publisher.ts', from: 'taken.filter(({ call }) => !call.isSettled)', to: 'taken' },
     workload,
   ),
 ]

@@ -1,9 +1,10 @@
 /** What operators ask of a job or a stored schedule: a run, a pause, or its end. Each keeps these fields in a znode of its own. */
 import type { Call, ReadOptions, Transaction } from '@conclave/core'
 import { checkCallOptions, readKeys } from '@conclave/runtime'
+import { Backoff } from '../../support/backoff.ts'
 import { Deadline } from '../../support/deadline.ts'
 import { codeOf } from '../../support/error-codes.ts'
-import { retry, type Dependencies } from '../../support/retry.ts'
+import { isConflict, isTransient, type Dependencies } from '../../support/retry.ts'
 import type { StoredRun } from './run-record.ts'
 
 /** The stored requests. */
@@ -47,28 +48,38 @@ export interface RequestsZnode {
   ): Promise<{ readonly requests: Requests; readonly write: (requests: Requests) => Transaction }>
 }
 
+const writeBackoff = { fromMs: 20, upToMs: 2_000 }
+
 /** Stores a request. Repeats that until it is certain. */
 export async function request(
-  dependencies: Dependencies,
+  { session, clock, entropy }: Dependencies,
   znode: RequestsZnode,
   operation: Operation,
   call: Call | undefined,
 ): Promise<void> {
   checkCallOptions(call, readKeys)
-  const { clock } = dependencies
-  let first: Requests | undefined
+  const backoff = new Backoff(writeBackoff, clock, entropy)
   const store = async (signal: AbortSignal): Promise<void> => {
-    const { requests, write } = await znode.read({ signal, read: 'linearizable' })
-    const changed = changes[operation](requests, clock.now(), (first ??= requests))
-    if (changed !== undefined) await write(changed).commit({ signal })
+    let first: Requests | undefined
+    for (;;) {
+      const { requests, write } = await znode.read({ signal, read: 'linearizable' })
+      const changed = changes[operation](requests, clock.now(), (first ??= requests))
+      if (changed === undefined) return
+      try {
+        await write(changed).commit({ signal })
+        return
+      } catch (error) {
+        if (signal.aborted || session.alive.aborted) throw error
+        if (!isConflict(error) && !isTransient(error)) throw error
+      }
+      await backoff.wait(signal)
+    }
   }
   await new Deadline(call, clock, `${operation}() of ${znode.subject}`).during(({ signal }) =>
-    retry(dependencies, () => store(signal), { onConflict: 'retry', signal }).catch(
-      (error: unknown) => {
-        // The session calls every abort `ABORTED`, also that of `timeoutMs`.
-        throw signal.aborted && codeOf(signal.reason) === 'TIMEOUT' ? signal.reason : error
-      },
-    ),
+    store(signal).catch((error: unknown) => {
+      // The session calls every abort `ABORTED`, also that of `timeoutMs`.
+      throw signal.aborted && codeOf(signal.reason) === 'TIMEOUT' ? signal.reason : error
+    }),
   )
 }
 
