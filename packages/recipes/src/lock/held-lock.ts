@@ -1,4 +1,5 @@
 /** What a contender holds after its turn has come. contend.ts has the way there. */
+import { CoordinationError } from '@conclave/core'
 import { listen, type Abortable, type FollowingSignal } from '../support/abort-signals.ts'
 import { Deadline } from '../support/deadline.ts'
 import type { Owner, OwnershipProof } from '../support/owner.ts'
@@ -103,13 +104,16 @@ export class Holding implements HeldLock {
     return this.#released !== undefined
   }
 
-  #release(): Promise<void> {
+  async #release(): Promise<void> {
     // First the signal: the next owner must not begin before this one was told to stop.
     this.#ownership.finish(`${this.#acquisition.what} was released`)
     this.#onRelease?.()
     const { session, clock } = this.#node.queue
-    const { what, timeoutMs } = this.#acquisition
+    const { what, timeoutMs, onUnseenLoss } = this.#acquisition
     const deadline = new Deadline({ timeoutMs }, clock, what, session.certain())
-    return deadline.awaitAtMost(this.#node.leave())
+    await deadline.awaitAtMost(this.#node.leave())
+    if (!this.#node.wasDeleted || !this.#ownership.isUnwatched) return
+    const message = `${what} was lost before its release, so another owner may have run at the same time: somebody deleted its znode; stop when the signal aborts, and fence writes with the token`
+    onUnseenLoss?.(new CoordinationError('NO_NODE', message, { outcome: 'unknown' }))
   }
 }

@@ -27,6 +27,9 @@ const leavingMs = 1_000
 /** The same if the ensemble has not even answered its entry, or its time is over and the reason is known. */
 const briefLeavingMs = 100
 
+/** How long a function that does not read its signal can own a free lock without a watch of its znode. */
+const unwatchedMs = 50
+
 /** How a contender behaves in its queue. */
 export interface Acquisition {
   /** What it wants, for errors: `lock /a`. */
@@ -40,6 +43,11 @@ export interface Acquisition {
   readonly waits: boolean
   /** Is called when it has a place in a queue that others may be in. */
   readonly onQueued?: (() => void) | undefined
+  /**
+   * Set for a function, which usually ends within moments and never reads its signal. Then the znode of a free lock is only
+   * watched once it does, or has lasted 50 ms. This gets the report if the release finds the znode deleted before that.
+   */
+  readonly onUnseenLoss?: ((error: CoordinationError) => void) | undefined
 }
 
 /** One look at the queue. */
@@ -51,6 +59,8 @@ interface Look {
 
 export class LockNode {
   readonly queue: ContenderQueue
+  /** True once `leave` has found that somebody else had deleted the znode. */
+  wasDeleted = false
   readonly #local: LocalQueue
   readonly #entered: Promise<Entered>
   /** Set while the ownership can begin without a look at the queue: `certain()` from before the znode's creation. */
@@ -58,7 +68,8 @@ export class LockNode {
   /** The list of contenders that the last look used. */
   #listing: Listing | undefined
   #leaving: Promise<void> | undefined
-  #hasEntered = false
+  /** Set once `own` has seen its znode. */
+  #znode: Entered | undefined
   /** True once it is in a queue that it has not created. */
   #hasWaited = false
 
@@ -82,13 +93,15 @@ export class LockNode {
     onEntered?: () => Promise<void>,
   ): Promise<Ownership | 'busy' | 'gone'> {
     const entered = await orAborted(this.#entered, signal)
-    this.#hasEntered = true
+    this.#znode = entered
     const certain = this.#certainSinceEntry
     this.#certainSinceEntry = undefined
     if (entered.isFirst && certain !== undefined) await this.#catchUp(certain, signal)
     if (entered.isFirst && certain?.aborted === false) {
       const ownership = new Ownership(certain, entered.path, entered.stat)
-      void ownership.endWhenDeleted(this.queue.session, this.queue.path)
+      const watch = (): void => void ownership.endWhenDeleted(this.queue.session, this.queue.path)
+      if (acquisition.onUnseenLoss === undefined) watch()
+      else ownership.deferWatch(this.queue.clock, unwatchedMs, watch)
       return ownership
     }
     this.#hasWaited = true
@@ -221,7 +234,8 @@ export class LockNode {
     // A try times out only because there is no answer.
     const isHopeless = code === 'TIMEOUT' && !acquisition.waits
     let known = isHopeless ? undefined : await within(briefLeavingMs)
-    const isWorthWaiting = this.#hasEntered && holder === undefined && !session.certain().aborted
+    const isWorthWaiting =
+      this.#znode !== undefined && holder === undefined && !session.certain().aborted
     if (!isHopeless && isWorthWaiting) known ??= await within(leavingMs - briefLeavingMs)
     if (code === 'TIMEOUT') {
       const wait = { ...acquisition, path, clock }
@@ -237,8 +251,9 @@ export class LockNode {
 
   async #leave(): Promise<void> {
     try {
-      const entered = await this.#entered.catch(() => undefined)
-      if (entered !== undefined) await leave(this.queue, this.#local, entered)
+      const entered = this.#znode ?? (await this.#entered.catch(() => undefined))
+      if (entered === undefined) return
+      this.wasDeleted = (await leave(this.queue, this.#local, entered)) === 'gone'
     } finally {
       this.#local.release()
     }

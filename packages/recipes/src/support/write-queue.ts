@@ -14,6 +14,7 @@ import { inSession, type Sessions } from './sessions.ts'
 
 // Taken now, because a test environment may replace it later.
 const nextTick = process.nextTick.bind(process)
+const afterMicrotasks = (): Promise<void> => new Promise((resolve) => nextTick(resolve))
 
 /** One call. If it is settled before it is sent, it never will be sent. */
 export interface QueuedWrite<Item, Result> {
@@ -140,6 +141,8 @@ export class Lane<
   #writes: QueuedWrite<Item, Result>[] = []
   /** How many of `#writes` are settled. */
   #settledCount = 0
+  /** How many calls the present batch has settled. */
+  #wokenCount = 0
   /** The batch that may take effect. */
   #sent: { readonly calls: readonly PendingCall<Result>[]; readonly find: FindOutcome } | undefined
 
@@ -176,6 +179,7 @@ export class Lane<
   /** Without a quorum, nothing else frees the memory of calls that have timed out. */
   onSettled(): void {
     this.#settledCount += 1
+    this.#wokenCount += 1
     if (this.#settledCount > 64 + this.#writes.length / 2) this.#dropSettled()
   }
 
@@ -186,6 +190,7 @@ export class Lane<
       retry({ session, clock, entropy }, () => this.#step(session, drained.signal))
     this.isBusy = true
     do {
+      this.#wokenCount = 0
       try {
         await inSession(sessions, drained, step)
       } catch (error) {
@@ -193,10 +198,8 @@ export class Lane<
         this.#sent = undefined
         sessions.cuts?.onFailure()
       }
-      // Callers that this batch has woken make their next calls meanwhile.
-      await new Promise((resolve) => {
-        nextTick(resolve)
-      })
+      // The callers that a batch has woken together make their next calls meanwhile, and share a batch again.
+      if (this.#wokenCount > 1) await afterMicrotasks()
     } while (this.waiting.length > 0 || this.#sent !== undefined)
     this.isBusy = false
   }
