@@ -89,6 +89,7 @@ public class CuratorCallers {
       InterProcessMutex lock = new InterProcessMutex(client, "/locks/" + nameFor(operation, caller));
       if (!operation.equals("try-lock")) lock.acquire();
       else if (!lock.acquire(0, TimeUnit.SECONDS)) throw new IllegalStateException("a new lock is held");
+      if (operation.equals("lock-work")) Thread.sleep(5);
       lock.release();
       now = System.nanoTime();
       if (now >= warm && now < end) tookMs.add((now - begun) / 1e6);
@@ -98,6 +99,7 @@ public class CuratorCallers {
 
   static String nameFor(String operation, int caller) {
     if (operation.equals("lock-contended")) return "shared";
+    if (operation.equals("lock-mixed") && Math.random() < 0.1) return "room-" + (int) (Math.random() * 16);
     return operation.equals("lock-reused") ? "own-" + caller : "invoice-" + names.incrementAndGet();
   }
 }

@@ -7,6 +7,8 @@ import type { Turn } from '../load/requests.ts'
  * - `lock-new`, `lock-reused`, `lock-contended`: takes a lock and releases it. The name is new each time, the caller's
  *   own, or the same for all
  * - `lock-signal`: as `lock-new`, but the function reads its abort signal
+ * - `lock-work`, `lock-work-signal`: the same two with a function that takes 5 ms
+ * - `lock-mixed`: as `lock-new`, but each tenth call takes one of 16 names that all callers use
  * - `try-lock`, `once`: with a new name each time
  * - `try-refused`, `once-done`: with a lock that is held, and a key that has run
  * - `counter`: adds to one counter, which it names each time
@@ -19,6 +21,9 @@ import type { Turn } from '../load/requests.ts'
 export type Call =
   | 'lock-new'
   | 'lock-signal'
+  | 'lock-work'
+  | 'lock-work-signal'
+  | 'lock-mixed'
   | 'lock-reused'
   | 'lock-contended'
   | 'try-lock'
@@ -52,7 +57,14 @@ export type CallersRequest =
 /** Makes one call with this name. It may give up after `endMs` of `performance.now()`, when nothing counts any more. */
 export type Calls = Partial<Record<Call, (name: string, endMs: number) => Promise<unknown>>>
 
-const withNewNames: readonly Call[] = ['lock-new', 'lock-signal', 'try-lock', 'once']
+const withNewNames: readonly Call[] = [
+  'lock-new',
+  'lock-signal',
+  'lock-work',
+  'lock-work-signal',
+  'try-lock',
+  'once',
+]
 const withOwnName: readonly Call[] = [
   'lock-reused',
   'set',
@@ -66,6 +78,11 @@ const withOwnName: readonly Call[] = [
 
 let nameCount = 0
 let delays = new Latencies()
+
+/** The function of `lock-work`. CuratorCallers.java and lock.go wait as long. */
+export function work(): Promise<void> {
+  return new Promise((resolve) => void setTimeout(resolve, 5))
+}
 
 /** Returns the time in ms, on a clock that all processes of the machine share. */
 export function machineMs(): number {
@@ -88,7 +105,11 @@ export function answerCallers(request: CallersRequest, calls: Calls): unknown {
 function namesOf(operation: Call, caller: number): () => string {
   const own = `own-${process.pid}-${caller}`
   if (withOwnName.includes(operation)) return () => own
-  if (withNewNames.includes(operation)) return () => `invoice-${process.pid}-${(nameCount += 1)}`
+  const newName = (): string => `invoice-${process.pid}-${(nameCount += 1)}`
+  if (withNewNames.includes(operation)) return newName
+  if (operation === 'lock-mixed') {
+    return () => (Math.random() < 0.1 ? `room-${Math.floor(Math.random() * 16)}` : newName())
+  }
   return () => 'shared'
 }
 

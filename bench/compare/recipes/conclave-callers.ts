@@ -2,7 +2,14 @@
 import { connect, open, share, type OpenOptions } from 'conclave'
 import { join, type App, type SessionSource } from 'conclave/recipes'
 import { answerRequests } from '../../../test/support/processes/ipc.ts'
-import { answerCallers, machineMs, onSeen, type CallersRequest, type Calls } from './callers.ts'
+import {
+  answerCallers,
+  machineMs,
+  onSeen,
+  work,
+  type CallersRequest,
+  type Calls,
+} from './callers.ts'
 
 export type ConclaveRequest =
   | CallersRequest
@@ -43,9 +50,11 @@ async function callsOf(
   const lock = (name: string): Promise<unknown> => app.lock(name, () => 1)
   return {
     ...moreCallsOf(app),
-    // Version 0.2 has none of them.
-    ...(Reflect.has(app, 'topic') ? await realTimeCallsOf(app) : {}),
+    ...(await realTimeCallsOf(app)),
     'lock-new': lock,
+    'lock-work': (name) => app.lock(name, work),
+    'lock-work-signal': (name) => app.lock(name, ({ signal }) => signal.aborted || work()),
+    'lock-mixed': lock,
     'lock-reused': lock,
     'lock-contended': lock,
     'lock-signal': (name) => app.lock(name, ({ signal }) => signal.aborted),

@@ -1,4 +1,4 @@
-/** The service of conclave-callers.ts, with the calls whose entries version 0.2 lacks. */
+/** The service of conclave-callers.ts, with the calls whose entries version 0.3 lacks. */
 import { KeyvConclave } from 'conclave/keyv'
 import { serveCallers } from './conclave-callers.ts'
 import { keyvCallsOf } from './keyv-calls.ts'

@@ -2,7 +2,14 @@
 import { Redis } from 'ioredis'
 import Redlock from 'redlock'
 import { answerRequests } from '../../../test/support/processes/ipc.ts'
-import { answerCallers, machineMs, onSeen, type CallersRequest, type Calls } from './callers.ts'
+import {
+  answerCallers,
+  machineMs,
+  onSeen,
+  work,
+  type CallersRequest,
+  type Calls,
+} from './callers.ts'
 import { keyvCallsOf } from './keyv-calls.ts'
 
 export type RedisRequest =
@@ -46,6 +53,18 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
   calls = {
     ...keyvCallsOf(keyvStoreOf(redis), keyvStoreOf(redis)),
     'lock-new': (name) => lock(name),
+    async 'lock-work'(name) {
+      const held = await redlock.acquire([`locks/${name}`], lockMs)
+      await work()
+      return held.release()
+    },
+    'lock-work-signal': (name) =>
+      redlock.using(
+        [`locks/${name}`],
+        lockMs,
+        async (signal: AbortSignal) => signal.aborted || work(),
+      ),
+    'lock-mixed': contend,
     'lock-reused': (name) => lock(name),
     'lock-contended': contend,
     'lock-signal': (name) =>

@@ -1,4 +1,4 @@
-/** The service of conclave-callers.ts, to be bundled with version 0.2. */
+/** The service of conclave-callers.ts, to be bundled with version 0.3. */
 import { serveCallers } from './conclave-callers.ts'
 
 serveCallers(() => ({}))

@@ -1,6 +1,6 @@
 /** The systems whose recipes are compared, each with its servers and the processes of its callers. */
 import { execFile } from 'node:child_process'
-import { mkdirSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { javaCommand } from '../../../test/compat/programs.ts'
@@ -8,16 +8,18 @@ import { modeOf } from '../../../test/support/processes/apache-zookeeper.ts'
 import { Ensemble, type Member } from '../../../test/support/processes/ensemble.ts'
 import { releasedProgram } from '../../../test/system/acceptance/released-program.ts'
 import { ServiceProcess, type Launch } from '../../../test/support/processes/service-process.ts'
+import { startPostgres } from '../../../test/system/fencing/postgres-server.ts'
 import { benchDirectory } from '../../harness.ts'
 import { benchLaunch, launchOf, startScript } from '../../processes.ts'
 import { portsOf } from '../lines/contenders.ts'
 import type { Turn } from '../load/requests.ts'
 import type { CompareOptions } from '../options.ts'
 import { findEtcd } from '../systems/etcd.ts'
-import { requireProgram, type System } from '../systems/system.ts'
+import { MissingProgram, requireProgram, type System } from '../systems/system.ts'
 import { findZooKeeper } from '../systems/zookeeper.ts'
 import type { Call } from './callers.ts'
 import type { ConclaveRequest } from './conclave-callers.ts'
+import type { PostgresRequest } from './postgres-callers.ts'
 import type { RedisRequest } from './redis-callers.ts'
 
 /** Processes with this many callers each. A single process is not at the leader. */
@@ -47,7 +49,14 @@ export type StartRivals = (
 
 type Callers = { ask<T>(request: never): Promise<T> }
 
-const locks: readonly Call[] = ['lock-new', 'lock-reused', 'lock-contended', 'try-lock']
+const locks: readonly Call[] = [
+  'lock-new',
+  'lock-work',
+  'lock-mixed',
+  'lock-reused',
+  'lock-contended',
+  'try-lock',
+]
 const sharedData: readonly Call[] = ['counter', 'set', 'announce']
 const realTime: readonly Call[] = [
   'publish',
@@ -63,7 +72,9 @@ const realTime: readonly Call[] = [
 const ofRelease: readonly Call[] = [
   ...locks,
   ...sharedData,
+  ...realTime.filter((call) => !call.startsWith('keyv')),
   'lock-signal',
+  'lock-work-signal',
   'try-refused',
   'once',
   'once-done',
@@ -132,10 +143,10 @@ const startConclave: StartRivals = async (endings, { released }) => {
   ]
   if (released) {
     const old = launchOf(
-      await releasedProgram('bench/compare/recipes/released-service.ts', '3cd0727'),
+      await releasedProgram('bench/compare/recipes/released-service.ts', '75241d0f'),
     )
     for (const type of ['share', 'open'] as const) {
-      rivals.push(nodeRival(`0.2 ${type}()`, await startServices(type, old, endings), ofRelease))
+      rivals.push(nodeRival(`0.3 ${type}()`, await startServices(type, old, endings), ofRelease))
     }
   }
   return { about: `Conclave on Node.js ${process.versions.node}`, rivals }
@@ -167,7 +178,7 @@ const startRedis: StartRivals = async (endings) => {
   const durable = await start(3, ['--appendonly', 'yes', '--appendfsync', 'always'])
   const inMemory = await start(1, [])
   const { stdout } = await promisify(execFile)('redis-server', ['--version'])
-  const redlock: readonly Call[] = [...locks, 'lock-signal', 'try-refused']
+  const redlock: readonly Call[] = [...locks, 'lock-signal', 'lock-work-signal', 'try-refused']
   return {
     about: `Redis ${/v=(\S+)/.exec(stdout)?.[1] ?? ''} with Redlock 5`,
     rivals: [
@@ -175,6 +186,22 @@ const startRedis: StartRivals = async (endings) => {
       nodeRival('Redis', () => Promise.resolve(inMemory), [...redlock, ...sharedData, ...realTime]),
     ],
   }
+}
+
+const startPostgreSql: StartRivals = async (endings) => {
+  if (!existsSync('/usr/lib/postgresql'))
+    throw new MissingProgram("install Debian's package postgresql")
+  const server = await startPostgres()
+  endings.push(() => server.close())
+  const started: Callers[] = []
+  while (started.length < 3) {
+    const callers = await startScript<PostgresRequest>('compare/recipes/postgres-callers.ts')
+    endings.push(() => callers.kill())
+    await callers.ask({ type: 'connect', address: server.address })
+    started.push(callers)
+  }
+  const rivals = [nodeRival('PostgreSQL', () => Promise.resolve(started), locks)]
+  return { about: `PostgreSQL ${readdirSync('/usr/lib/postgresql').at(-1) ?? ''}`, rivals }
 }
 
 /** Starts three members, and one process with a connection to each. */
@@ -216,6 +243,7 @@ const startCurator: StartRivals = async (endings) => {
 export const allRivals: Readonly<Record<string, StartRivals>> = {
   Conclave: startConclave,
   Redlock: startRedis,
+  PostgreSQL: startPostgreSql,
   etcd: startEtcd,
   ZooKeeper: startCurator,
 }

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"math/rand"
+	"time"
 
 	"go.etcd.io/etcd/client/v3/concurrency"
 )
@@ -28,11 +30,17 @@ func (load *load) locks(operation string, connection, caller int) (func() error,
 		if err := acquire(ctx); err != nil {
 			return err
 		}
+		if operation == "lock-work" {
+			time.Sleep(5 * time.Millisecond)
+		}
 		return mutex.Unlock(ctx)
 	}, nil
 }
 
 func (load *load) lockName(operation string, caller int) string {
+	if operation == "lock-mixed" && rand.Intn(10) == 0 {
+		return fmt.Sprintf("room-%d", rand.Intn(16))
+	}
 	switch operation {
 	case "lock-contended":
 		return "shared"

@@ -168,7 +168,7 @@ func (load *load) requests(operation string, connection, sent int, content strin
 		}, nil
 	case "create":
 		return func() error { return load.create(ctx, client, key, content) }, nil
-	case "lock-new", "lock-reused", "lock-contended", "try-lock":
+	case "lock-new", "lock-work", "lock-mixed", "lock-reused", "lock-contended", "try-lock":
 		return load.locks(operation, connection, sent)
 	default:
 		return nil, fmt.Errorf("unknown operation %q", operation)

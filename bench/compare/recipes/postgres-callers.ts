@@ -1,0 +1,40 @@
+/** A service that takes advisory locks of PostgreSQL. Each lock keeps a connection of the pool until its release. */
+import { Pool } from 'pg'
+import { answerRequests } from '../../../test/support/processes/ipc.ts'
+import { answerCallers, work, type CallersRequest, type Calls } from './callers.ts'
+
+export type PostgresRequest =
+  | CallersRequest
+  | { readonly type: 'connect'; readonly address: string }
+
+/** Three such pools fit into the default `max_connections` of 100. */
+const poolSize = 32
+let calls: Calls = {}
+
+answerRequests((request: PostgresRequest): unknown => {
+  if (request.type !== 'connect') return answerCallers(request, calls)
+  const pool = new Pool({ connectionString: request.address, max: poolSize, idleTimeoutMillis: 0 })
+  // The server ends before this process does.
+  pool.on('error', () => undefined)
+  const locking =
+    (take: string, fn?: () => Promise<void>) =>
+    async (key: string): Promise<void> => {
+      const client = await pool.connect()
+      const call = (name: string): Promise<unknown> =>
+        client.query({ name, text: `SELECT ${name}(hashtextextended($1, 0))`, values: [key] })
+      await call(take)
+      await fn?.()
+      await call('pg_advisory_unlock')
+      client.release()
+    }
+  const lock = locking('pg_advisory_lock')
+  calls = {
+    'lock-new': lock,
+    'lock-work': locking('pg_advisory_lock', work),
+    'lock-mixed': lock,
+    'lock-reused': lock,
+    'lock-contended': lock,
+    'try-lock': locking('pg_try_advisory_lock'),
+  }
+  return 'ready'
+})
