@@ -5,6 +5,7 @@ import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
 import { checkerMutants } from './catalogue/checkers.ts'
 import { formationMutants } from './catalogue/formation.ts'
 import { endingMutants } from './catalogue/endings.ts'
+import { groupCommitMutants } from './catalogue/group-commit.ts'
 import { healingMutants } from './catalogue/healing.ts'
 import { jobMutants } from './catalogue/jobs.ts'
 import { memberMutants } from './catalogue/members.ts'
@@ -47,6 +48,7 @@ export const allMutants: readonly Mutant[] = [
   ...shortcutMutants,
   ...planMutants,
   ...tableMutants,
+  ...groupCommitMutants,
   ...accessMutants,
   ...topicMutants,
   ...checkerMutants,

@@ -1,5 +1,5 @@
 /** Recipes in sessions of `connect`: on a port of ours, and on Apache ZooKeeper. With real sockets and real time. */
-import { join, type Owner } from 'conclave/recipes'
+import { join, type App, type Owner } from 'conclave/recipes'
 import { describe, expect, test } from 'vitest'
 
 /** Runs the suite on the servers that `servers` returns, as `join` takes them. */
@@ -31,6 +31,30 @@ export function wireSuite(name: string, servers: () => string | Promise<string>)
       await expect.poll(() => owned[1]?.size, { timeout: 60_000 }).toBe(64)
       await apps[1].close()
       expect(owned[1]?.size).toBe(0)
+    })
+
+    test('locks: free ones share transactions, taken ones have one owner, and a deleted one is reported', async () => {
+      const address = await servers()
+      const errors: unknown[] = []
+      const options = { onError: (error: unknown) => errors.push(error) }
+      const apps = await Promise.all([
+        join(address, '/locking', options),
+        join(address, '/locking'),
+      ])
+      const lockAll = (app: App, names: readonly string[]): Promise<bigint[]> =>
+        Promise.all(names.map((name) => app.lock(name, ({ token }) => token)))
+      await lockAll(apps[0], ['first'])
+      const long = Array.from({ length: 600 }, (_, at) => `${'x'.repeat(1_000)}${at}`)
+      expect(new Set(await lockAll(apps[0], long)).size).toBeLessThan(100)
+
+      const wanted = Array.from({ length: 40 }, (_, at) => `room/${at % 20}`)
+      const tokens = await Promise.all(apps.map((app) => lockAll(app, wanted)))
+      const owners = tokens.flatMap((all) => all.map((token, at) => `${wanted[at]} ${token}`))
+      expect(new Set(owners).size).toBe(80)
+
+      await apps[0].lock('deleted', () => apps[1].forceRelease('deleted'))
+      expect(errors).toMatchObject([{ code: 'NO_NODE' }])
+      await Promise.all(apps.map((app) => app.close()))
     })
 
     test('members share a map and a limiter, and sweep what has expired when they need room', async () => {

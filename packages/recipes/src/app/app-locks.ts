@@ -178,7 +178,7 @@ export class AppLocks {
   async forceRelease(name: string, call: Call | undefined): Promise<readonly Contender[]> {
     const { what, requestIn } = this.named(name)
     // In one session: a second try could remove the next owner.
-    return this.#reconnecting.during(what, call, async (signal) =>
+    return this.#reconnecting.writing(what, call, async (signal) =>
       requestIn(await this.#reconnecting.session(signal)).queue.removeHolders(signal),
     )
   }

@@ -143,14 +143,12 @@ export function beginJob(
   void work.ended.then(() => ended.abort())
   const withSession = <T>(
     call: Call | undefined,
-    task: (session: Session, signal: AbortSignal) => Promise<T>,
+    task: (session: Session) => Promise<T>,
   ): Promise<T> =>
-    reconnecting.during(what, call, async (signal) =>
-      task(await reconnecting.session(signal), signal),
-    )
+    reconnecting.during(what, call, async (signal) => task(await reconnecting.session(signal)))
   const operation = (method: Operation) => (call?: Call) =>
-    withSession(call, (session, signal) =>
-      orAborted(operate(session, job, method, { signal }), signal),
+    reconnecting.writing(what, call, async (signal) =>
+      orAborted(operate(await reconnecting.session(signal), job, method, { signal }), signal),
     )
   return {
     ...work.handle(),

@@ -155,20 +155,22 @@ function controlsOf(
   const { clock, entropy } = reconnecting
   // In one session: a second `runNow` could cause a second run.
   const control = <T>(
+    as: 'during' | 'writing',
     key: string,
     call: ReadOptions | undefined,
     task: (one: PlanControl, call: ReadOptions) => Promise<T>,
   ): Promise<T> =>
-    reconnecting.during(what, call, async (signal) => {
+    reconnecting[as](what, call, async (signal) => {
       const one = new PlanControl(await reconnecting.session(signal), path, key, { clock, entropy })
       return orAborted(task(one, { signal, read: call?.read }), signal)
     })
   return {
-    runNow: (key, call) => control(key, call, (one, rest) => one.runNow(rest)),
-    pause: (key, call) => control(key, call, (one, rest) => one.pause(rest)),
-    resume: (key, call) => control(key, call, (one, rest) => one.resume(rest)),
-    nextRun: (key, read) => control(key, read, async (one, rest) => (await one.get(rest))?.nextAt),
-    history: (key, read) => control(key, read, (one, rest) => one.history(rest)),
+    runNow: (key, call) => control('writing', key, call, (one, rest) => one.runNow(rest)),
+    pause: (key, call) => control('writing', key, call, (one, rest) => one.pause(rest)),
+    resume: (key, call) => control('writing', key, call, (one, rest) => one.resume(rest)),
+    nextRun: (key, read) =>
+      control('during', key, read, async (one, rest) => (await one.get(rest))?.nextAt),
+    history: (key, read) => control('during', key, read, (one, rest) => one.history(rest)),
   }
 }
 

@@ -2,7 +2,8 @@
  * Lets the free locks of a session share transactions. The writes that take or release such a lock, and that come while
  * another one is on its way, are committed together. The znodes are the same as without that.
  *
- * - A name is never twice in one transaction, so each of its owners has another token.
+ * - Locks that are taken together get the same token. One name cannot be taken twice in a transaction, because each
+ *   acquisition creates the znode of its queue.
  * - One taken name refuses the whole transaction. Then each write is sent again alone, and so are the next ones: 16 at first,
  *   and twice as many after each further refusal.
  * - A lost answer is the error of every write in the transaction. Each contender then looks for its own znode.
@@ -113,17 +114,17 @@ export class GroupCommit {
   }
 }
 
-/** Returns the first writes, up to one that does not fit, or whose path they have already. */
+/** Returns as many of the first writes as fit into one transaction. */
 function firstOf(
   waiting: readonly QueuedWrite<LockWrite, Results>[],
 ): QueuedWrite<LockWrite, Results>[] {
-  const paths = new Set<string>()
+  let count = 0
   let bytes = 0
   for (const { item } of waiting) {
     // A character has up to three bytes.
     bytes += writeBytes + 3 * (2 * item.path.length + item.data.length)
-    if (paths.has(item.path) || (paths.size > 0 && bytes > maxBatchBytes)) break
-    paths.add(item.path)
+    if (count > 0 && bytes > maxBatchBytes) break
+    count += 1
   }
-  return waiting.slice(0, paths.size)
+  return waiting.slice(0, count)
 }
