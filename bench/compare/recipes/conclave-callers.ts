@@ -53,7 +53,8 @@ async function callsOf(
     ...(await realTimeCallsOf(app)),
     'lock-new': lock,
     'lock-work': (name) => app.lock(name, work),
-    'lock-work-signal': (name) => app.lock(name, ({ signal }) => signal.aborted || work()),
+    'lock-work-signal': (name) =>
+      app.lock(name, ({ signal }) => (signal.aborted ? undefined : work())),
     'lock-mixed': lock,
     'lock-reused': lock,
     'lock-contended': lock,

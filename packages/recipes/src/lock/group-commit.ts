@@ -5,7 +5,7 @@
  * - Locks that are taken together get the same token. One name cannot be taken twice in a transaction, because each
  *   acquisition creates the znode of its queue.
  * - One taken name refuses the whole transaction. Then each write is sent again alone, and so are the next ones: 16 at first,
- *   and twice as many after each further refusal.
+ *   and twice as many after each further refusal. Five shared transactions that succeed make up for one refusal.
  * - A lost answer is the error of every write in the transaction. Each contender then looks for its own znode.
  */
 import type { Session, Transaction, TransactionResult } from '@conclave/core'
@@ -89,7 +89,7 @@ export class GroupCommit {
     try {
       const results = await this.#commitAll(batch.map(({ item }) => item))
       for (const [at, { call }] of batch.entries()) call.resolve(results.slice(2 * at, 2 * at + 2))
-      if (batch.length > 1) this.#penalty = Math.max(unshared.from, this.#penalty >> 1)
+      if (batch.length > 1) this.#penalty = Math.max(unshared.from, this.#penalty * (7 / 8))
     } catch (error) {
       if (batch.length > 1 && !isOutcomeUnknown(error)) return this.#writeEach(batch)
       for (const { call } of batch) call.reject(error)

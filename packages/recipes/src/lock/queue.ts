@@ -95,7 +95,7 @@ export class ContenderQueue {
 
   /** Deletes the znodes of the holders, which aborts their signals. Returns who they were. */
   async removeHolders(signal: AbortSignal): Promise<Contender[]> {
-    const names = await this.holders(undefined, { read: 'linearizable', signal })
+    const names = await orAborted(this.holders(undefined, { read: 'linearizable', signal }), signal)
     const holders = await this.describe(names)
     const remove = ({ path }: QueuedName): Promise<void> =>
       retry(this, () => this.session.delete(path).catch(ignoring('NO_NODE')))

@@ -70,12 +70,12 @@ export const groupCommitMutants: readonly Mutant[] = [
       'if (!this.#node.wasDeleted || !this.#ownership.isUnwatched) return',
       'return',
     ],
-    inTest('ignores its signal for 0 ms is reported once'),
+    inTest('ms is reported once'),
   ),
   mutant(
     'X448',
     'close() does not wait for the writes before it',
     ['support/write-queue.ts', 'await whenAborted(this.#sessions.closing)\n', 'return\n'],
-    failing('test/simulated/recipes/writing-calls.test.ts', 'that nobody awaits is written'),
+    failing('test/simulated/recipes/writing-calls.test.ts', 'that nobody awaits is'),
   ),
 ]
