@@ -45,7 +45,7 @@ export const recipe: Recipe = (run) => {
           const mayMeet = random.chance(0.1)
           await Promise.all(Array.from({ length: 6 }, () => attempt(member, session, mayMeet)))
           session.alive.throwIfAborted()
-          await clock.sleep(random.integer(500, 3_000))
+          await clock.sleep(random.integer(1_000, 5_000))
         }
         // A znode that was left behind would block its name for ever.
         await clock.sleep(5_000)
