@@ -140,11 +140,8 @@ const calls: Record<string, WritingCall> = {
   forceRelease: {
     async prepare(app) {
       for (const name of both) {
-        const held = await app.acquire(name)
-        held.signal.addEventListener(
-          'abort',
-          () => held.signal.reason?.code === 'NO_NODE' || void held.release(),
-        )
+        // The handle ends when its znode is deleted.
+        await app.acquire(name)
       }
       return (name, call) => app.forceRelease(name, call)
     },

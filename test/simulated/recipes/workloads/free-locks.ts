@@ -53,6 +53,9 @@ export const recipe: Recipe = (run) => {
           await new Lock(session, `/free/${name}`, { clock }).run(() => undefined)
         }
       }),
-    check: () => Promise.resolve(run.require(tokens.size > 0, 'somebody gets a lock')),
+    check() {
+      run.require(tokens.size > 0, 'somebody gets a lock')
+      return Promise.resolve()
+    },
   }
 }
