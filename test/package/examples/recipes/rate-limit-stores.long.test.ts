@@ -218,7 +218,7 @@ test('after a short block of @nestjs/throttler the count begins anew, and withou
   expect(await hit('none', 0)).toMatchObject({ isBlocked: true, timeToBlockExpire: 55 })
 })
 
-test('a limiter that decides in the process begins with what a store has counted', async () => {
+test('a new limiter and a new store begin with what another store has counted', async () => {
   await using group = await ensemble({ peers: 1 })
   const store = expressRateLimitStore(await appOf(group), 'requests')
   store.init({ limit: 100, windowMs: 60_000 })
@@ -230,6 +230,9 @@ test('a limiter that decides in the process begins with what a store has counted
   await requests.ready()
 
   expect((await requests.peek('k')).remaining).toBe(95)
+  const next = expressRateLimitStore(await appOf(group), 'requests')
+  next.init({ limit: 100, windowMs: 60_000 })
+  expect(await next.increment('k')).toMatchObject({ totalHits: 6 })
 })
 
 test('options that a store cannot keep are refused', async () => {
