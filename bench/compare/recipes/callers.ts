@@ -17,6 +17,8 @@ import type { Turn } from '../load/requests.ts'
  * - `publish`, `publish-time`: publishes 100 B or the time in a topic, to which all processes subscribe
  * - `map-get`, `map-set`, `keyv-set`, `keyv-get`, `keyv-get-local`: with the caller's own key
  * - `limit-allowed`, `limit-refused`: asks a limiter, with the caller's own key or one that is used up
+ * - `limit-keys`: asks a limit in front of every request, with 10,000 keys in turn
+ * - `route-limited`, `route-plain`: requests a route of Fastify with that limit, and without one
  */
 export type Call =
   | 'lock-new'
@@ -42,6 +44,9 @@ export type Call =
   | 'keyv-get-local'
   | 'limit-allowed'
   | 'limit-refused'
+  | 'limit-keys'
+  | 'route-limited'
+  | 'route-plain'
 
 export type CallersRequest =
   /** Answers with a `Turn`. */
@@ -74,6 +79,8 @@ const withOwnName: readonly Call[] = [
   'keyv-get',
   'keyv-get-local',
   'limit-allowed',
+  'route-limited',
+  'route-plain',
 ]
 
 let nameCount = 0

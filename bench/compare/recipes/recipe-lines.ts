@@ -77,6 +77,16 @@ export const recipeGroups: readonly (readonly RecipeLine[])[] = [
     line('limiter', 'limiter, allowed', 'limit-allowed', many, [rate, p50]),
     line('limiter-refused', 'limiter, refused', 'limit-refused', many),
   ],
+  [
+    line('limiter-local', 'limiter with exact: false, 10,000 keys', 'limit-keys', many, [
+      rate,
+      p50,
+    ]),
+  ],
+  [
+    line('route-limited', 'Fastify route with a limit', 'route-limited', many, [rate, p50]),
+    line('route-plain', 'Fastify route without a limit', 'route-plain', many, [rate, p50]),
+  ],
 ]
 
 /** The first locks of processes that have just started: one round, without a warm-up. */

@@ -11,6 +11,7 @@ import {
   type Calls,
 } from './callers.ts'
 import { keyvCallsOf } from './keyv-calls.ts'
+import { limitCallsOf, rate } from './limit-calls.ts'
 
 export type RedisRequest =
   | CallersRequest
@@ -52,6 +53,10 @@ answerRequests(async (request: RedisRequest): Promise<unknown> => {
   const announce = (): Promise<unknown> => redis.publish('announced', String(machineMs()))
   calls = {
     ...keyvCallsOf(keyvStoreOf(redis), keyvStoreOf(redis)),
+    ...limitCallsOf(
+      async (key) => ((await take(key)) as [number])[0] <= rate.limit,
+      () => ({ redis }),
+    ),
     'lock-new': (name) => lock(name),
     async 'lock-work'(name) {
       const held = await redlock.acquire([`locks/${name}`], lockMs)

@@ -68,6 +68,9 @@ const realTime: readonly Call[] = [
   'keyv-get-local',
   'limit-allowed',
   'limit-refused',
+  'limit-keys',
+  'route-limited',
+  'route-plain',
 ]
 const ofRelease: readonly Call[] = [
   ...locks,
