@@ -64,7 +64,7 @@ class Flood {
       await limiter.ready({ timeoutMs: Infinity })
       const stopMs = now() + random.pick([5_000, 30_000, Infinity, Infinity])
       // Each process alone asks for 2 to 40 times the limit.
-      const burst = Math.ceil((this.#limit * random.pick([2, 10, 40]) * 100) / perMs)
+      const burst = Math.ceil((this.#limit * random.pick([2, 10, 40]) * 200) / perMs)
       // Its callers come back when they are told to, so all at the same time.
       const isPolite = random.chance(0.4)
       const stopping = new AbortController()
@@ -76,7 +76,7 @@ class Flood {
           waitMs = (await limiter.take('k')).retryAfterMs
           if (waitMs === 0) this.#onAllowed({ process, atMs: now() })
         }
-        await clock.sleep(isPolite && waitMs > 0 ? waitMs : random.integer(50, 150))
+        await clock.sleep(isPolite && waitMs > 0 ? waitMs : random.integer(100, 300))
       }
       stopping.abort()
       await probing

@@ -1,0 +1,43 @@
+/**
+ * `npm run acceptance:stores -- [--short] [names]`: each store of `conclave/stores` with its framework on three processes over HTTP,
+ * through a rollout and a lost quorum. `scan` takes from ten million addresses.
+ */
+import assert from 'node:assert/strict'
+import { Runner, type ProgramOf } from '../runner.ts'
+import { rateLimits } from './rate-limits.ts'
+import { Replicas } from './replicas.ts'
+import type { Scanned } from './scan.ts'
+
+interface Extent {
+  readonly addressCount: number
+}
+
+/** With a limit of 5, each take is worth telling, so only the pause between messages bounds the writes. */
+const scan: ProgramOf<Extent> = async ({ addressCount: count }, say) => {
+  const replicas = await Replicas.start('none')
+  try {
+    for (const limit of [100, 5]) {
+      const scanned = await replicas.all[0]!.ask<Scanned>({ type: 'scan', limit, count }, 1_800_000)
+      const { refusedCount, heavyCount, heavyAllowedCount, writeCount, heapMib, seconds } = scanned
+      say(
+        `limit ${limit}: ${count} addresses in ${seconds} s, ${writeCount} writes, at most ${heapMib} MiB of heap; the heavy key got ${heavyAllowedCount} of ${heavyCount}`,
+      )
+      assert.deepEqual([refusedCount, heavyAllowedCount], [0, limit])
+      assert.ok(heapMib < 128, 'memory is bounded')
+      assert.ok(writeCount < (limit === 5 ? 10 * seconds + 100 : 1_000), 'the writes are bounded')
+    }
+  } finally {
+    await replicas.end()
+  }
+}
+
+const cases: Record<string, ProgramOf<Extent>> = {
+  'express-rate-limit': rateLimits('express-rate-limit'),
+  'fastify-rate-limit': rateLimits('fastify-rate-limit'),
+  'nestjs-throttler': rateLimits('nestjs-throttler'),
+  scan,
+}
+
+const runner = new Runner(cases, { addressCount: 10_000_000 }, { addressCount: 500_000 })
+await runner.run(runner.named.length > 0 ? runner.named : Object.keys(cases))
+runner.finish()
