@@ -19,6 +19,8 @@ const deadlineMs = 28_000
 const asProcessOne = ['unshare', '--pid', '--fork', '--kill-child']
 const folder = mkdtempSync(join(tmpdir(), 'conclave-stopping-'))
 const readme = (readCode('README.md', 'ts')[0] ?? '').replace('*/5', '*')
+/** Printed when the program first awaits, which is in its call of `join`. Before that call, process 1 ignores every signal. */
+const firstLine = `queueMicrotask(() => console.log('first line'))`
 const slowFunction = `
 await app.lock(String(process.pid), async (held) => {
   console.log('paying')
@@ -28,7 +30,7 @@ await app.lock(String(process.pid), async (held) => {
 
 function start(program: string, ensemble: string, prefix: readonly string[] = []): ServiceProcess {
   const cwd = mkdtempSync(join(folder, 'replica-'))
-  writeFileSync(join(cwd, 'job.mjs'), `console.log('first line')\n${program}`)
+  writeFileSync(join(cwd, 'job.mjs'), `${firstLine}\n${program}`)
   const env = { ...process.env, ENSEMBLE: ensemble, SECRET: 'only for this test, and long enough' }
   const command = [...prefix, process.execPath, 'job.mjs']
   return new ServiceProcess({ command, channel: 'text', cwd, env })

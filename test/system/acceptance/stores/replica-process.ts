@@ -4,10 +4,12 @@ import { join, type App } from 'conclave/recipes'
 import { answerRequests, tell } from '../../../support/processes/ipc.ts'
 import { rateLimitServers } from './rate-limit-servers.ts'
 import { scan } from './scan.ts'
+import { sessionServers } from './session-servers.ts'
 
 /** Each listens at this port of 127.0.0.1. */
 const servers = {
   ...rateLimitServers,
+  ...sessionServers,
   none: () => Promise.resolve(),
 } satisfies Record<string, (app: App, port: number) => Promise<unknown>>
 

@@ -7,6 +7,7 @@ import { Runner, type ProgramOf } from '../runner.ts'
 import { rateLimits } from './rate-limits.ts'
 import { Replicas } from './replicas.ts'
 import type { Scanned } from './scan.ts'
+import { sessions } from './sessions.ts'
 
 interface Extent {
   readonly addressCount: number
@@ -35,6 +36,8 @@ const cases: Record<string, ProgramOf<Extent>> = {
   'express-rate-limit': rateLimits('express-rate-limit'),
   'fastify-rate-limit': rateLimits('fastify-rate-limit'),
   'nestjs-throttler': rateLimits('nestjs-throttler'),
+  'express-session': sessions('express-session'),
+  'fastify-session': sessions('fastify-session'),
   scan,
 }
 
