@@ -27,6 +27,17 @@ const helpers = [
 /** These use the sources or the documents of their repository, not the package. */
 const ofRepository = /(deploy|documents)\.test\.ts$|streams[\\/](launcher|main)\.ts$/
 
+/** The texts of the programs that have run. */
+const done = new Set<string>()
+
+/** Returns false for a program that an earlier release had too: with the same package, it would do the same again. */
+function isNew(...texts: readonly string[]): boolean {
+  const program = texts.join('\n')
+  if (done.has(program)) return false
+  done.add(program)
+  return true
+}
+
 /** Returns a summary. */
 export async function checkExamples(project: Project, release: Release): Promise<string> {
   const folder = join(project.folder, release)
@@ -44,23 +55,29 @@ export async function checkExamples(project: Project, release: Release): Promise
   compile(files)
 
   const read = (path: string): string => readFileSync(join(folder, path), 'utf8')
-  project.write('first-steps.mjs', read('examples/first-steps.ts'))
-  const itself = await releasedProgram(
-    relative(root, join(releaseFolder(release), 'examples/first-steps.ts')),
-    release,
-  )
-  const printed = await run('node', [fileURLToPath(itself)], { cwd: mkdtempSync(`${folder}-`) })
-  assert.equal(await project.runFresh('', 'first-steps.mjs'), printed)
-  for (const file of files.filter((one) => /^examples.+\.test\.ts$/.test(relative(folder, one)))) {
-    await run('node', ['--import', 'tsx', '--test', file], { cwd: folder })
+  if (isNew(read('examples/first-steps.ts'))) await checkFirstSteps(project, release, folder)
+  const paths = files.map((file) => relative(folder, file))
+  for (const path of paths.filter((one) => /^examples.+\.test\.ts$/.test(one))) {
+    if (isNew(read(path))) await run('node', ['--import', 'tsx', '--test', path], { cwd: folder })
   }
-  if (release === '00a49da') await checkNumberedJob(project, read('examples/report-job.ts'))
-  else if (release !== '58022bf')
-    await checkReportJob(project, ['node'], read('examples/report-job.ts'))
-  if (existsSync(join(folder, 'examples/adapters'))) await checkHosts(project, '', read)
+  const job = 'examples/report-job.ts'
+  if (release === '00a49da') await checkNumberedJob(project, read(job))
+  else if (paths.includes(job) && isNew(read(job)))
+    await checkReportJob(project, ['node'], read(job))
+  const adapters = paths.filter((path) => path.startsWith('examples/adapters/')).sort()
+  if (adapters.length > 0 && isNew(...adapters.map(read))) await checkHosts(project, '', read)
   // tests.ts runs those of later releases.
   if (!existsSync(join(folder, 'test/examples'))) return 'they compile and run'
   return `they compile and run, with ${await runTests(folder)} tests`
+}
+
+/** The first program must print with the installed package what it prints with its own release. */
+async function checkFirstSteps(project: Project, release: Release, folder: string): Promise<void> {
+  const program = join(releaseFolder(release), 'examples/first-steps.ts')
+  project.write('first-steps.mjs', readFileSync(program, 'utf8'))
+  const itself = await releasedProgram(relative(root, program), release)
+  const printed = await run('node', [fileURLToPath(itself)], { cwd: mkdtempSync(`${folder}-`) })
+  assert.equal(await project.runFresh('', 'first-steps.mjs'), printed)
 }
 
 /** This example expects a local read to show a write at another peer. With its own release, it fails for half of all seeds. */
