@@ -3,6 +3,7 @@ import { failing, type InTests, type Mutant } from '../mutant.ts'
 
 const seeds = 'test/simulated/recipes/seeds.long.test.ts'
 const inMaps = failing(seeds, 'map keeps its invariant')
+const inEvictingMaps = failing(seeds, 'evicting-map keeps its invariant')
 const inLimiters = failing(seeds, 'limiter keeps its invariant')
 const mapTest = (name: string): InTests => failing('packages/recipes/test/map.test.ts', name)
 const limiterTest = (name: string): InTests =>
@@ -78,6 +79,22 @@ export const tableMutants: readonly Mutant[] = [
     'a delete trusts a peer that lags',
     ['table/plan.ts', '    this.needsSync ||= isStrict && !isWritten\n', ''],
     mapTest('a peer that lags'),
+  ),
+  mutant(
+    'X390',
+    'an evicting map grows beyond its size',
+    ['table/plan.ts', 'if (excessKeys > 0 || excessBytes > 0) this', 'if (excessKeys > 99) this'],
+    inEvictingMaps,
+  ),
+  mutant(
+    'X391',
+    'an evicting map acknowledges a write that lacks room, and keeps the old value',
+    [
+      'table/plan.ts',
+      'if (this.lack !== undefined) return bytes',
+      'if (this.lack !== undefined) return this.unwritten.push({ path, before, data, answers })',
+    ],
+    inEvictingMaps,
   ),
   mutant(
     'X340',
