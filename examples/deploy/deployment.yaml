@@ -49,7 +49,7 @@ spec:
             matchLabels: { app: shop }
       containers:
         - name: shop
-          image: conclave:0.3.0
+          image: conclave:0.4.0
           # Not `command`, which would replace the image's init.
           args: [node, service.mjs]
           env:

@@ -99,7 +99,7 @@ spec:
                 matchLabels: { app: conclave }
       containers:
         - name: peer
-          image: conclave:0.3.0
+          image: conclave:0.4.0
           ports:
             - { name: peers, containerPort: 2888 }
             - { name: clients, containerPort: 2181 }
