@@ -1,6 +1,6 @@
 /**
  * The counts of a limiter with `exact: false`. This process decides each take from what it knows, and exchange.ts tells the
- * others afterwards. docs/decisions/0047-limiters-that-decide-in-the-process.md has the reasons.
+ * others afterwards. docs/decisions/0046-limiters-that-decide-in-the-process.md has the reasons.
  *
  * Invariant: what this process allows a key that it has not forgotten is never more than the limit, whatever the others do.
  *
