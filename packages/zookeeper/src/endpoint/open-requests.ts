@@ -9,8 +9,11 @@
  * later write carries them, they wait for it. All other reads, other requests about watches and refused ones wait until no
  * earlier request is open, and all later requests wait for them.
  *
+ * A `sync` that waits behind a read needs no quorum round of its own if one has begun and ended since it was received. So a
+ * client that sends a `sync` before each of a hundred reads waits for two rounds, not for a hundred.
+ *
  * Invariants: C5 replies come in the order of requests; C6 a session reads its own writes, and none that it sent
- * later.
+ * later; C7 after a `sync`, it reads all that was committed when it sent that.
  */
 import {
   Fifo,
@@ -56,6 +59,10 @@ export interface OpenRequest {
   readonly xid: number
   readonly opcode: number
   readonly receivedMs: number
+  /** Its position among the open requests that the session has received, from 1. */
+  readonly position: number
+  /** For a `sync` that the peer has: the position of the last request that was received before its round began. */
+  coversUpTo: number
   readonly weight: number
   /** A request for the peer, a read, or the error code of a request that is already refused. */
   readonly what: PeerRequest | WireRead | number
@@ -97,6 +104,9 @@ export class OpenRequests {
   #lastReads: OpenRequest[] = []
   /** Number of `sync` requests in `#asked`. */
   #syncCount = 0
+  #receivedCount = 0
+  /** The requests up to this position were received before a quorum round began that has succeeded. */
+  #syncedUpTo = 0
   /** Later requests. The first one waits until `#asked` is empty. */
   readonly #waiting = new Fifo<OpenRequest>()
   /** The weight of all. */
@@ -128,6 +138,8 @@ export class OpenRequests {
       xid,
       opcode,
       receivedMs: this.#host.clock.nowMs(),
+      position: (this.#receivedCount += 1),
+      coversUpTo: 0,
       weight: weightOf(connection.frameBytes),
       what,
       read: readOf(what),
@@ -151,6 +163,7 @@ export class OpenRequests {
     request.answer = answer
     const { type } = answer
     if (type === 'failed') this.#onFailed(request)
+    if (type === 'synced') this.#syncedUpTo = Math.max(this.#syncedUpTo, request.coversUpTo)
     const isWrite = type === 'reply' || type === 'refused'
     if (isWrite && request !== this.#asked.first) this.#limitZxidBefore(request, answer.zxid - 1)
     this.#sendReplies(false)
@@ -245,7 +258,13 @@ export class OpenRequests {
       }
       case 'sync':
         this.#syncCount += 1
-        this.#host.submit({ type: 'sync-requested', session, call })
+        // Behind a write it must ask the peer, because its reply needs a zxid from after that write.
+        if (request.position <= this.#syncedUpTo && request === this.#asked.first) {
+          request.answer = { type: 'synced', call, zxid: this.#session.replica.lastApplied }
+        } else {
+          request.coversUpTo = this.#receivedCount
+          this.#host.submit({ type: 'sync-requested', session, call })
+        }
         return
       case 'watches':
         this.#host.submit(peerRequest.event(call))

@@ -1,4 +1,4 @@
-/** Mutants of the shortcuts that make locks fast: early commits, and watches between writes. */
+/** Mutants of the shortcuts that make locks and reads fast: early commits, watches between writes, and shared quorum rounds. */
 import { failing, swarm, type Edit, type Mutant } from '../mutant.ts'
 
 const broadcast = 'packages/core/src/zab/broadcast.ts'
@@ -102,5 +102,15 @@ export const shortcutMutants: readonly Mutant[] = [
       'packages/conclave/test/zookeeper/zookeeper-order.long.test.ts',
       'a watch between writes sees exactly',
     ),
+  ),
+  mutant(
+    'X361',
+    'a sync shares a quorum round that has begun before it was received',
+    {
+      file: 'packages/zookeeper/src/endpoint/open-requests.ts',
+      from: 'Math.max(this.#syncedUpTo, request.coversUpTo)',
+      to: 'this.#receivedCount',
+    },
+    failing('test/simulated/recipes/shared-rounds.test.ts', 'each sees the writes before its call'),
   ),
 ]
