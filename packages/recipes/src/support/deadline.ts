@@ -10,6 +10,7 @@ import {
   type FollowingSignal,
 } from './abort-signals.ts'
 import { withNote, type Clock } from './clock.ts'
+import { codeOf } from './error-codes.ts'
 
 /** Limits all waits of a call together. The time between them does not count, such as that of the application's function. */
 export class Deadline {
@@ -42,6 +43,8 @@ export class Deadline {
     }
     try {
       return await wait(limits)
+    } catch (error) {
+      throw isLimited && limits.aborted ? asTimeout(error, limits.reason) : error
     } finally {
       limits.release()
       // The clock can go back.
@@ -69,4 +72,13 @@ export class Deadline {
     if (signal.aborted) cancel()
     else limits.onRelease(listen(signal, cancel))
   }
+}
+
+/** A session only sees a signal, so it rejects with `ABORTED`. If that signal has aborted because the time is over, the caller gets `TIMEOUT`. */
+function asTimeout(error: unknown, reason: unknown): unknown {
+  if (codeOf(reason) !== 'TIMEOUT' || codeOf(error) !== 'ABORTED') return error
+  const { cause, outcome, path } = error as CoordinationError
+  if (cause !== reason) return error
+  const details = { outcome, cause: error, ...(path === undefined ? {} : { path }) }
+  return new CoordinationError('TIMEOUT', messageOf(reason), details)
 }
