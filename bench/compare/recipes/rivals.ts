@@ -75,7 +75,7 @@ const realTime: readonly Call[] = [
 const ofRelease: readonly Call[] = [
   ...locks,
   ...sharedData,
-  ...realTime.filter((call) => !call.startsWith('keyv')),
+  ...realTime.filter((call) => !/^(keyv|route|limit-keys)/.test(call)),
   'lock-signal',
   'lock-work-signal',
   'try-refused',
