@@ -33,7 +33,7 @@ export class FormationLog {
 }
 
 function restartLines({ lastRestart }: FormationStatus, last: FormationStatus | undefined): Line[] {
-  // One from before the first check belongs to an earlier process.
+  // A restart that the first status already shows has happened in an earlier process.
   const isNew = last !== undefined && lastRestart?.atMs !== last.lastRestart?.atMs
   return isNew && lastRestart !== undefined ? [['warning', lastRestart.message]] : []
 }

@@ -4,7 +4,7 @@ import { onOneLine } from '../text/printable.ts'
 import { quoted } from './line-words.ts'
 
 /** People do not wait longer for a completion. */
-const patienceMs = 2_000
+const maxWaitMs = 2_000
 
 /** Returns what the last word of the line can become, and that word. */
 export async function completionsOf(
@@ -31,7 +31,7 @@ async function pathsFrom(word: string, ensemble: Ensemble): Promise<readonly str
   const parent = word.slice(0, slash).replace(/\\(.)/gsu, '$1')
   try {
     const reader = await ensemble.reader()
-    const names = await reader.children(parent === '' ? '/' : parent, { timeoutMs: patienceMs })
+    const names = await reader.children(parent === '' ? '/' : parent, { timeoutMs: maxWaitMs })
     // A name with control characters cannot be typed.
     const typable = names.filter((name) => onOneLine(name) === name)
     const paths = typable.map((name) => `${word.slice(0, slash)}/${quoted(name)}`)

@@ -10,7 +10,7 @@ import type { SharedPeer } from '../peer/shared-peer.ts'
 
 /** With discovery, the peer waits this long for functions. So its vote is gone within the 10 s that Docker gives a container. */
 const voterWorkMs = 7_000
-/** The end of a close is for the peer's files. */
+/** The last second of a close is reserved for closing the peer's files. */
 const filesMs = 1_000
 
 /** Returns true if the source of `join` is the options of `share()`. */

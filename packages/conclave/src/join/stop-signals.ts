@@ -23,7 +23,7 @@ let hasFailed = false
 
 /** Calls `close` at the first signal, unless the returned function is called before. */
 export function onStopSignal(close: () => Promise<void>): () => void {
-  // First, because a listener that was added with `once` is gone after its call.
+  // This listener runs first: later, it could not count a listener of the application that was added with `once`.
   if (closers.size === 0) for (const signal of signals) process.prependListener(signal, onSignal)
   closers.add(close)
   return () => {
@@ -65,7 +65,7 @@ function exit(code: typeof process.exitCode): never {
   process.exit(code)
 }
 
-/** `emitWarning` would need another tick. */
+/** Emits the warning directly, because `emitWarning` needs another tick, which an exiting process does not have. */
 function onEarlyExit(): void {
   if (closers.size === 0) return
   const message =

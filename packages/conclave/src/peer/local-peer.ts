@@ -61,8 +61,8 @@ export interface PeerParts {
 }
 
 /** A closing peer waits this long for the other processes that share it: they may be closing too. */
-const heirsMs = 500
-const heirsLookMs = 50
+const standbyWaitMs = 500
+const standbyPollMs = 50
 
 export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   /** Called when the peer has another id. */
@@ -412,10 +412,10 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   /** Returns true if another process will open this directory, so that the peer does not leave the ensemble. */
   async #isInherited(): Promise<boolean> {
     const { clients } = this.#started().driver
-    for (let ms = 0; ms < heirsMs && clients.hasHeirs(); ms += heirsLookMs) {
-      await new Promise<void>((resolve) => this.#clock.after(heirsLookMs, resolve))
+    for (let ms = 0; ms < standbyWaitMs && clients.hasStandbys(); ms += standbyPollMs) {
+      await new Promise<void>((resolve) => this.#clock.after(standbyPollMs, resolve))
     }
-    return clients.hasHeirs()
+    return clients.hasStandbys()
   }
 
   /** Rejects waiting and later calls with `error`. Only the first error counts. */

@@ -61,7 +61,7 @@ export async function openHere(
         },
       }),
     ...networkOf(options, find),
-    // The first step of the peer comes after this function has continued.
+    // `replacement` is set by then: the peer takes its first step only after this function has continued.
     warn: (code, message) => replacement.onWarning(code, message),
     reopen: (reopening) => replacement.perform(reopening),
     guests: application?.guests,

@@ -252,7 +252,7 @@ export class ReopeningPeer implements Peer, InspectedPeer {
     this.#waiting.clear()
   }
 
-  /** A peer that was ready stays so: a platform may take others out of discovery, and this one out of service. */
+  /** A peer that was ready stays ready while it reopens. Otherwise a platform could drop the replica from discovery and from service. */
   async #health(): Promise<Health> {
     if (this.#over !== undefined) return healthOfEnded(this.#over)
     const health = await this.#peer.inspect({ about: 'health' }).catch((error: unknown) => {
@@ -271,7 +271,7 @@ export class ReopeningPeer implements Peer, InspectedPeer {
     this.#peer.once('ready', () => (this.#wasReady = true))
   }
 
-  /** Not at once: the exception of a listener is not one of this peer. */
+  /** Emits in a microtask, so that an exception of a listener does not count as a failure of this peer. */
   #emitSoon<E extends keyof PeerEvents>(event: E, ...args: PeerEvents[E]): void {
     queueMicrotask(() => this.#events.emit<keyof PeerEvents>(event, ...args))
   }

@@ -36,13 +36,13 @@ export function watchSharers(dir: string, started: StartedPeer, clock: Clock): v
   }
   peer.on('ready', sweep)
   if (peer.status().ready) sweep()
-  driver.clients.onHeirGone = () => {
+  driver.clients.onStandbyGone = () => {
     cancel()
     cancels = looksAfterMs.map((ms) => clock.after(ms, sweep))
   }
   driver.clients.whenGone(() => {
     cancel()
-    driver.clients.onHeirGone = () => undefined
+    driver.clients.onStandbyGone = () => undefined
   })
 }
 

@@ -31,13 +31,13 @@ export async function openSocketFiles(
     connections.add(socket)
     socket.once('close', () => {
       connections.delete(socket)
-      if (socket.bytesRead === 0) clients.onHeirGone()
+      if (socket.bytesRead === 0) clients.onStandbyGone()
     })
   })
   // Its answer comes after the peer has stopped.
   admin.on('request', ({ url, socket }) => url === recoveryPath && connections.delete(socket))
   // They hold a connection, and never send anything: see share/peer-keeper.ts.
-  clients.hasHeirs = () => [...connections].some(({ bytesRead }) => bytesRead === 0)
+  clients.hasStandbys = () => [...connections].some(({ bytesRead }) => bytesRead === 0)
   const clientFile = new SocketFile(clientServer(endpoint), join(dir, clientsSocket))
   const files = [clientFile, new SocketFile(admin, join(dir, adminSocket))]
   clients.dismissLocal = () => {

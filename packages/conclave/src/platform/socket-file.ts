@@ -32,8 +32,8 @@ const pipes = '\\\\.\\pipe\\'
 const socketName = 'socket'
 /** The limit of macOS; that of Linux is 107. A longer path is cut off, or refused. */
 const maxAddressBytes = 103
-/** Time between two looks at a socket, which a cleaner of temporary folders may have removed. */
-const lookMs = 10_000
+/** Time between two polls of a socket, which a cleaner of temporary folders may have removed. */
+const pollMs = 10_000
 
 /** A server whose address is in a file. */
 export class SocketFile {
@@ -41,7 +41,7 @@ export class SocketFile {
   readonly #path: string
   #address: string | undefined
   #isClosed = false
-  #cancelLook: CancelTimer | undefined
+  #cancelPoll: CancelTimer | undefined
 
   /** The caller must own the folder of `path`: a file that is there is replaced. */
   constructor(server: Server, path: string) {
@@ -58,7 +58,7 @@ export class SocketFile {
       this.#address = await listenSomewhere(this.#server, dirname(this.#path))
       if (this.#isClosed) return
       writeAddress(this.#path, this.#address)
-      if (!hasPipes) this.#lookLater()
+      if (!hasPipes) this.#pollLater()
     } catch (error) {
       this.#server.close()
       throw error
@@ -71,7 +71,7 @@ export class SocketFile {
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    this.#cancelLook?.()
+    this.#cancelPoll?.()
     if (this.#address !== undefined && addressIn(this.#path) === this.#address) {
       rmSync(this.#path, { force: true })
     }
@@ -79,12 +79,12 @@ export class SocketFile {
     removeSocket(this.#address)
   }
 
-  #lookLater(): void {
-    if (!this.#isClosed) this.#cancelLook = systemClock.after(lookMs, () => this.#look())
+  #pollLater(): void {
+    if (!this.#isClosed) this.#cancelPoll = systemClock.after(pollMs, () => this.#poll())
   }
 
   /** Keeps the socket young, because cleaners go by age. Listens again if it is gone; open connections stay. */
-  #look(): void {
+  #poll(): void {
     const address = this.#address ?? ''
     try {
       const nowSeconds = systemClock.wallMs() / 1_000
@@ -95,11 +95,11 @@ export class SocketFile {
       if (isOurs && (error as NodeJS.ErrnoException).code === 'ENOENT') {
         this.#server.close()
         removeSocket(address)
-        this.open().catch(() => this.#lookLater())
+        this.open().catch(() => this.#pollLater())
         return
       }
     }
-    this.#lookLater()
+    this.#pollLater()
   }
 }
 

@@ -18,17 +18,17 @@ import { openWith } from '../open.ts'
 import { SpareThread } from './spare-thread.ts'
 import { endTurn, isNextOld, replaceTurn, takeTurn } from './turn.ts'
 
-/** Backoff between two looks for the next in line, while another process has the peer. */
+/** Backoff between two polls for the next in line, while another process has the peer. */
 const queueAfterMs = 1_000
-/** First backoff before the next look for a process that is opening the peer. */
-const lookAfterMs = 20
+/** First backoff before the next poll for a process that is opening the peer. */
+const pollAfterMs = 20
 /**
- * The backoff doubles up to here, because the looks of many processes delay the one that opens the
+ * The backoff doubles up to here, because the polls of many processes delay the one that opens the
  * peer.
  */
-const maxLookAfterMs = 100
-/** After so many looks, the directory is tried in any case: the files that say who has it can be wrong. */
-const maxLooks = 100
+const maxPollAfterMs = 100
+/** After so many polls, the directory is tried in any case: the files that say who has it can be wrong. */
+const maxPolls = 100
 /** Maximum backoff after an attempt to open the peer has failed. It doubles up to here. */
 const maxBackoffMs = 5_000
 /** A peer that fails sooner after its start counts as an attempt that has failed. */
@@ -64,7 +64,7 @@ export class PeerKeeper {
   #warnedOf: string | undefined
   #isFound = false
   #wasElsewhere = false
-  #backoffMs = lookAfterMs
+  #backoffMs = pollAfterMs
 
   /** Starts at once. */
   constructor(
@@ -124,7 +124,7 @@ export class PeerKeeper {
         warn('CONCLAVE_NO_HANDOVER', message)
         return
       }
-      await this.#pause(lookAfterMs)
+      await this.#pause(pollAfterMs)
     }
   }
 
@@ -150,16 +150,16 @@ export class PeerKeeper {
   }
 
   async #keep(): Promise<void> {
-    let looks = 0
+    let pollCount = 0
     while (!this.#isStopped) {
       const connection = await this.#reach()
       if (connection !== undefined) {
-        looks = 0
+        pollCount = 0
         this.#wasElsewhere = true
         this.#onFound('elsewhere')
         void this.#queue(connection)
         await this.#untilClosed(connection)
-        if (this.#spare === undefined) await this.#pause(lookAfterMs)
+        if (this.#spare === undefined) await this.#pause(pollAfterMs)
         continue
       }
       this.#onLost()
@@ -171,12 +171,12 @@ export class PeerKeeper {
         continue
       }
       const isFree = !(await isInUse(this.#dir)) && (await takeTurn(this.#dir))
-      if (isFree || looks >= maxLooks) {
-        looks = 0
+      if (isFree || pollCount >= maxPolls) {
+        pollCount = 0
         await this.#open()
       } else {
-        await this.#pause(Math.min(lookAfterMs * 2 ** looks, maxLookAfterMs))
-        looks += 1
+        await this.#pause(Math.min(pollAfterMs * 2 ** pollCount, maxPollAfterMs))
+        pollCount += 1
       }
     }
   }
@@ -242,7 +242,7 @@ export class PeerKeeper {
       else this.#onFound('here')
       const openedMs = this.#clock.nowMs()
       const error = await this.#peer.closed
-      if (this.#clock.nowMs() - openedMs >= provenMs) this.#backoffMs = lookAfterMs
+      if (this.#clock.nowMs() - openedMs >= provenMs) this.#backoffMs = pollAfterMs
       if (error !== undefined) this.#onFailed(error)
     } catch (error) {
       this.#onFailed(error)
@@ -293,7 +293,7 @@ export class PeerKeeper {
     this.#place = place
     this.#lostMs = undefined
     this.#failure = undefined
-    if (place === 'elsewhere') this.#backoffMs = lookAfterMs
+    if (place === 'elsewhere') this.#backoffMs = pollAfterMs
     if (this.hopeless.aborted) this.#hopeless = new AbortController()
     if (this.#isFound) return
     this.#isFound = true

@@ -258,7 +258,8 @@ class KeptPeer implements SharedPeer, InspectedPeer {
     try {
       return closeBudgetOf(given, defaultMs, systemClock)
     } catch (error) {
-      // Released programs pass such options in a process without the peer, and a time that is used up with discovery.
+      // Released versions accepted two cases, so these only get a warning: invalid options in a process that does not run the
+      // peer, and a `timeoutMs` of 0 or less with discovery.
       const isUsedUp = (given?.timeoutMs ?? 1) <= 0
       const isAccepted = isUsedUp && this.#options.discovery !== null
       if (this.#keeper.peer !== undefined && !isAccepted) throw error
@@ -269,7 +270,7 @@ class KeptPeer implements SharedPeer, InspectedPeer {
 
   async #close(budget: CloseBudget): Promise<void> {
     const { signal } = budget
-    // Each step leaves at least as much time to the next ones as it takes.
+    // Each step may use half of the remaining time, so that the later steps get their share.
     const halfMs = (): number => Math.ceil(Math.min(budget.timeoutMs, 2 * defaultCloseMs) / 2)
     // While the peer is still there. If it is not, they expire.
     const closing = Array.from(this.#sessions, (session) =>

@@ -4,7 +4,7 @@ import type { TestMember } from './test-member.ts'
 import { quietMs, type VirtualTime } from './virtual-time.ts'
 
 export class IdleWatch {
-  /** The members as they were at the last look. */
+  /** The members as they were at the last poll. */
   #shape = ''
   /** The time of the peers until which sessions may expire and votes may move. */
   #busyUntilMs = quietMs

@@ -20,7 +20,7 @@ import { quietMs, VirtualTime } from './virtual-time.ts'
 /** The duration of each step in the delivery of a message. */
 const messageUs = { from: 50, upTo: 250 }
 /** Time between two checks of the condition in `until`. */
-const lookMs = 5
+const pollMs = 5
 const defaultWithinMs = 60_000
 const timeoutNote =
   'The time of this test is virtual, and does not wait for real timers or I/O; ensemble({ realTime: true }) does'
@@ -182,7 +182,7 @@ export class TestEnsemble implements AsyncDisposable {
           )
         }
         // A condition may depend on the time itself, so only a long wait lets it jump.
-        await time.sleep(lookMs, undefined, time.nowMs > beganMs + quietMs)
+        await time.sleep(pollMs, undefined, time.nowMs > beganMs + quietMs)
       }
     } finally {
       over.abort()

@@ -13,7 +13,7 @@ import { freshProbeMs } from './timing.ts'
 
 /** The cause of the first configuration, unless that comes from a recovery. */
 export const bootstrapCause = 'bootstrap'
-/** The same if replicas without volumes have waited for the data of a former ensemble first (F15). */
+/** The cause if replicas without volumes have waited for the data of a former ensemble first (F15). */
 export const renewalCause = 'bootstrap, because no replica has data any more'
 
 /** A peer that has answered at a discovered address. */

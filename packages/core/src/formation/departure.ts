@@ -15,7 +15,7 @@ import { afterSuccessorMs, defaultCloseMs, maxReserveMs } from './timing.ts'
  * How a member goes. `released`: the others have a quorum without it. `last`: it keeps its vote, and so do too many others
  * that have left. `unconfirmed`: it keeps its vote, and the others may not know that it is gone.
  */
-export type Farewell = 'released' | 'last' | 'unconfirmed'
+export type DepartureResult = 'released' | 'last' | 'unconfirmed'
 
 export class Departure {
   readonly #pressedMs: number
@@ -69,7 +69,7 @@ export class Departure {
       .flatMap(({ directoryId }) => memberWith(newest, directoryId)?.id ?? [])
     // In a full stop the others go too, often before this peer has asked them. No election follows that could need it.
     const gone =
-      own.isDurable && farewellOf(own, newest) === 'last'
+      own.isDurable && departureResultOf(own, newest) === 'last'
         ? newest.members.filter((one) => one.hasLeft === true && isGone(one)).map(({ id }) => id)
         : []
     return (
@@ -80,7 +80,10 @@ export class Departure {
 }
 
 /** Returns how the member with this announcement goes, if `newest` is the last configuration that it knows. */
-export function farewellOf({ directoryId }: Announcement, newest: Configuration): Farewell {
+export function departureResultOf(
+  { directoryId }: Announcement,
+  newest: Configuration,
+): DepartureResult {
   const member = memberWith(newest, directoryId)
   if (member?.role !== 'voter') return 'released'
   if (member.hasLeft === undefined) return 'unconfirmed'

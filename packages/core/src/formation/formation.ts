@@ -38,13 +38,13 @@ import type { ZabState } from '../zab/state.ts'
 import type { Zab } from '../zab/zab.ts'
 import type { Announcement, DirectoryMark, ProbeResult } from '../step/announcement.ts'
 import { bootstrapCause, hasOtherName, renewalCause } from './bootstrap.ts'
-import { Departure, farewellOf } from './departure.ts'
+import { Departure, departureResultOf } from './departure.ts'
 import { Healing } from './healing.ts'
 import { Neighbours } from './neighbours.ts'
 import {
   bootstrapWarning,
   copyDetail,
-  farewellWarning,
+  noHandoverWarning,
   overtimeWarning,
   supersededDetail,
 } from './notices.ts'
@@ -487,12 +487,12 @@ export class Formation {
         this.#isInOvertime = departure.isInOvertime(nowMs)
         return
       }
-      const farewell = farewellOf(own, newest)
+      const result = departureResultOf(own, newest)
       // Without `shrink` the replicas have volumes, and a full stop is nothing special.
-      const isUnusual = farewell === 'unconfirmed' || (farewell === 'last' && this.#options.shrink)
-      // A replica that says it has a volume keeps its directory anyway.
+      const isUnusual = result === 'unconfirmed' || (result === 'last' && this.#options.shrink)
+      // The warning advises keeping the directory, which a replica with `volumes=true` does anyway.
       if (isUnusual && this.#options.volumes !== true) {
-        outbox.add(farewellWarning(farewell))
+        outbox.add(noHandoverWarning(result))
       }
     }
     this.#phase = { type: 'left', hasJoined: this.#hasJoined }

@@ -149,7 +149,10 @@ export class Healing {
     return leader !== 0 && this.#parts.state.nowMs - atMs < leaderlessMs
   }
 
-  /** F17: the files stay in use until the successor serves above their epoch. One with volumes does not rise for that. */
+  /**
+   * F17: the files stay in use until the successor serves above their epoch. A successor without `volumes=false` never raises
+   * its epoch for that, so it is not waited for.
+   */
   #maybeSetAside(own: Announcement): Remedy | null {
     const successor = this.#successor
     if (successor === undefined || !this.#isLed(successor)) return null
@@ -172,7 +175,7 @@ export class Healing {
       const ensembleId = recoveredIdOf(this.#wallMs, random.uint32())
       return { type: 'recover', ensembleId, epoch: state.epochFloor + epochsSkippedByRestart }
     }
-    // Some may have entered an ensemble that has no data now. Among those, the lowest id is joined.
+    // Some replicas may still name an ensemble whose data is lost. Empty replicas join the lowest id, so the new id must be below those.
     const entered = [own, ...discovered.heard].map((one) => one.ensembleId || Infinity)
     const ensembleId = Math.max(1, random.identifier() % Math.min(...entered))
     const members = foundersAmong(pending.listed, voterCount)

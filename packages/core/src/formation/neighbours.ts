@@ -18,12 +18,12 @@ import { leaderlessMs, lookupMs, probeMs, searchMsPerReplica } from './timing.ts
 export type Reach = 'answered' | 'pending' | 'failed' | 'vacant'
 
 /** Whom a peer wants probed, besides the addresses that discovery has listed. */
-export interface Wishes {
+export interface ProbeTargets {
   /** It asks something of these. */
   readonly urgent: readonly MemberAddress[]
-  /** It does not know whether these answer. */
+  /** The peer does not know whether these answer. */
   readonly doubtful: readonly MemberAddress[]
-  /** It wants these probed like listed ones. */
+  /** These are probed as if discovery listed them. */
   readonly watched: readonly MemberAddress[]
   /** Its own address, if discovery does not list that. */
   readonly own: MemberAddress | undefined
@@ -79,7 +79,15 @@ export class Neighbours {
    * Begins the lookups and probes that are due. A peer that is not searching leaves out the members that it has links
    * to: it only looks for peers that have moved, and for a second ensemble.
    */
-  probe({ urgent, doubtful, watched, own, isSearching, probesLinked, members }: Wishes): void {
+  probe({
+    urgent,
+    doubtful,
+    watched,
+    own,
+    isSearching,
+    probesLinked,
+    members,
+  }: ProbeTargets): void {
     const { id, nowMs } = this.#state
     const discovered = this.#discovered
     discovered.lookUp(nowMs, isSearching ? lookupMs.searching : lookupMs.settled)

@@ -2,7 +2,7 @@
 import { formatAddress, type MemberAddress } from '../ensemble/configuration.ts'
 import type { EnsembleId } from '../ids.ts'
 import type { FormationEffect } from '../step/effects.ts'
-import type { Farewell } from './departure.ts'
+import type { DepartureResult } from './departure.ts'
 
 type Warning = Extract<FormationEffect, { readonly type: 'warn' }>
 
@@ -15,9 +15,9 @@ export function bootstrapWarning(ensembleId: EnsembleId, volumes: boolean | unde
   return { type: 'warn', code: 'CONCLAVE_BOOTSTRAP', message }
 }
 
-export function farewellWarning(farewell: Exclude<Farewell, 'released'>): Warning {
+export function noHandoverWarning(result: Exclude<DepartureResult, 'released'>): Warning {
   const why =
-    farewell === 'last'
+    result === 'last'
       ? 'no replica stays that could take it'
       : 'no successor has caught up in time, or there is no quorum'
   const message = `this replica closes without having handed over its vote, because ${why}. Keep its directory: the ensemble may need it to start again`

@@ -5,7 +5,7 @@
  *
  * Invariants: F4, only an observer that has caught up, stays and is reached gets a vote; F10, a departure never ends the
  * quorum of those who stay; F11, if nobody stays, the voters wait for a successor that is on its way; F12, a voter that
- * does not leave loses its vote only on evidence, or with patience.
+ * does not leave loses its vote only if it is seen to be gone, or after a stabilization time.
  */
 import {
   maxCauseLength,
@@ -16,7 +16,7 @@ import {
 } from '../ensemble/configuration.ts'
 import type { DirectoryId, PeerId } from '../ids.ts'
 import type { Reach } from './neighbours.ts'
-import { awaitedMs, deadMs, fullStopMs, patienceMs } from './timing.ts'
+import { awaitedMs, deadMs, fullStopMs, stabilizationMs } from './timing.ts'
 
 export const defaultVoterCount = 3
 
@@ -201,7 +201,7 @@ class Plan {
       if (isStaggered || isPressed) this.#shrinkTo(staying)
       return
     }
-    // The last voters wait to their end: to be marked as left would gain them nothing.
+    // If no voter stays, the leaving ones wait until their deadline: being marked as left would not free their votes.
     if (whoStays === 'a-successor' && (!isPressed || staying.length === 0)) return
     if (whoStays === 'perhaps-a-successor' && !isPressed) return
     for (const voter of present.filter((one) => !others.includes(one))) {
@@ -229,10 +229,11 @@ class Plan {
     const { leader, conditionOf, sinceSpreadMs } = this.#situation
     const voters = this.#voters
     const worst = mostCrowded(voters, leader)
-    if (this.#causes.length > 0 || worst === undefined || sinceSpreadMs < patienceMs) return false
+    if (this.#causes.length > 0 || worst === undefined || sinceSpreadMs < stabilizationMs)
+      return false
     const proven = this.#spares.filter(
       (spare) =>
-        (conditionOf(spare).syncedMs ?? 0) >= patienceMs &&
+        (conditionOf(spare).syncedMs ?? 0) >= stabilizationMs &&
         countIn(spare.zone, voters) + 1 < countIn(worst.zone, voters),
     )
     if (proven.length === 0) return false

@@ -32,11 +32,11 @@ export interface ReconcilerParts {
 
 type Learners = ReadonlyMap<PeerId, Readonly<Learner>>
 
-/** Since when something has been true of each member, without a break. */
-class Spells {
+/** For each member, the time since which a condition has held without a break. */
+class SinceTimes {
   #sinceMs = new Map<PeerId, number>()
 
-  /** When the last of the present spells began. */
+  /** The latest of these times. */
   get latestMs(): number {
     return Math.max(...this.#sinceMs.values())
   }
@@ -45,7 +45,7 @@ class Spells {
     return this.#sinceMs.get(id)
   }
 
-  /** Notes that it is true of these members now, and of no others. */
+  /** Notes that the condition holds for these members now, and for no others. */
   note(members: readonly Member[], nowMs: number): void {
     this.#sinceMs = new Map(members.map(({ id }) => [id, this.#sinceMs.get(id) ?? nowMs]))
   }
@@ -61,9 +61,9 @@ export class Reconciler {
   doubtful: readonly Member[] = []
   readonly #parts: ReconcilerParts
   /** The members that are no learners, those that are synced, and those that say that they leave. */
-  readonly #silent = new Spells()
-  readonly #synced = new Spells()
-  readonly #leaving = new Spells()
+  readonly #silent = new SinceTimes()
+  readonly #synced = new SinceTimes()
+  readonly #leaving = new SinceTimes()
   readonly #leadsSinceMs: number
   #spreadMs = -Infinity
   /** The commits at the last two marks in time. */

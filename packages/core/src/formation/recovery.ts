@@ -30,10 +30,10 @@ export interface Survivor {
 export function silentAnnouncement(directoryId: DirectoryId): Announcement {
   const identity = { directoryId, boot: 0, id: 0, address: undefined, zone: undefined }
   const store = { ensembleId: 0, configuration: null, isDurable: false, hasData: false, epoch: 0 }
-  const wishes = { leader: 0, isStable: false, joins: 0, isLeaving: false, mayBind: false }
+  const intent = { leader: 0, isStable: false, joins: 0, isLeaving: false, mayBind: false }
   const bootstrap = { hasSeenData: false, founderCount: 0, view: 0 }
   const findings = { name: undefined, sightings: [], reached: [], isPressed: false }
-  return { ...identity, ...store, last: zeroZxid, ...wishes, ...bootstrap, ...findings }
+  return { ...identity, ...store, last: zeroZxid, ...intent, ...bootstrap, ...findings }
 }
 
 /** Returns why the survivor must not be recovered, and what to do instead; `null` if it may. */

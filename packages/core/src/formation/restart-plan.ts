@@ -21,7 +21,7 @@ export interface Gathering {
   readonly own: Announcement
   /** All that count, `own` included. */
   readonly replicas: readonly Announcement[]
-  /** Those of them that discovery lists. */
+  /** Those of `replicas` that discovery lists. */
   readonly listed: readonly Answer[]
   /** The quorum by this peer's log, and the number of voters that there should be. */
   readonly quorum: Quorum

@@ -3,7 +3,7 @@
  * the heartbeats of agreement.
  */
 
-// How often a peer looks.
+// How often a peer polls.
 
 /** Time between two rounds of decisions, unless something happens. */
 export const decideMs = 100
@@ -16,7 +16,7 @@ export const probeMs = {
   slowestSearch: 3_000,
   settled: lookupMs.settled,
 }
-/** A search slows down by this for each replica, so that many that start together do not spend all time on probes. */
+/** The time between the probes of a search grows by this for each replica, so that many replicas that start together do not only probe. */
 export const searchMsPerReplica = 50
 /** The status reports a lookup that takes longer. Its answer still counts. */
 export const slowLookupMs = lookupMs.settled
@@ -52,7 +52,7 @@ export const awaitedMs = 2_000
 /** A voter whose address is vacant is dead after this time. Within it, another process that shares it usually takes over. */
 export const deadMs = 1_000
 /** A vote moves to another zone only when the observer has been synced this long, and as long after the last such move. */
-export const patienceMs = 60_000
+export const stabilizationMs = 60_000
 
 // Leaving.
 
@@ -63,7 +63,7 @@ export const defaultCloseMs = 10_000
  * stops waiting for an observer that could take the vote, and does what it can without one.
  */
 export const maxReserveMs = defaultCloseMs / 5
-/** With it the last voters go after 25 s, within the 30 s that Kubernetes gives a pod by default. */
+/** With this overtime, the last voters close after 25 s, within the 30 s that Kubernetes gives a pod by default. */
 export const defaultOvertimeMs = 25_000 - (defaultCloseMs - maxReserveMs)
 /** The time that is left to a voter in overtime once a successor votes: it must still give its own vote away. */
 export const afterSuccessorMs = 2 * maxReserveMs

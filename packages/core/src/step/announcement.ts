@@ -75,7 +75,7 @@ export interface HealingClaims {
   readonly hasAgreed: boolean
   /** True if its store was corrupt, and is not restored yet. */
   readonly isDamaged: boolean
-  /** True if its directory has that mark. */
+  /** True if its directory says that a recovered ensemble has replaced its own. */
   readonly isSuperseded: boolean
   /** The highest epoch that it has heard of, in any ensemble. */
   readonly heardEpoch: number

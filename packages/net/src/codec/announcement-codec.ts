@@ -31,10 +31,10 @@ export function encodeAnnouncement(one: Announcement): Uint8Array {
   ]
   const configuration = one.configuration && writeConfiguration(one.configuration, wire)
   const store = [one.ensembleId, configuration, one.isDurable, one.hasData, one.epoch, one.last]
-  const wishes = [one.leader, one.isStable, one.joins, one.isLeaving, one.mayBind]
+  const intent = [one.leader, one.isStable, one.joins, one.isLeaving, one.mayBind]
   const bootstrap = [one.hasSeenData, one.founderCount, one.view]
   return Buffer.from(
-    packr.pack([...identity, ...store, ...wishes, ...bootstrap, ...laterFields(one)]),
+    packr.pack([...identity, ...store, ...intent, ...bootstrap, ...laterFields(one)]),
   )
 }
 

@@ -133,14 +133,14 @@ export class Connection {
   }
 
   /**
-   * Closes the connection once everything written was delivered, but after `patienceMs` at the latest.
+   * Closes the connection once everything written was delivered, but after `maxWaitMs` at the latest.
    * The owner gets no more events.
    */
-  end(clock: Clock, patienceMs: number): void {
+  end(clock: Clock, maxWaitMs: number): void {
     this.#closing = true
     this.#owner = null
     this.#flush()
-    const cancel = clock.after(patienceMs, () => {
+    const cancel = clock.after(maxWaitMs, () => {
       this.#socket.destroy()
     })
     void this.#gone.then(cancel)

@@ -135,7 +135,7 @@ export class App<Peer = any> implements AsyncDisposable {
       this.topic(name, options),
     )
     reconnecting.eachSession(announcing, async (session, signal) => {
-      const membership = await new Group(session, this.#membersPath, this.#around).join({
+      const membership = await new Group(session, this.#membersPath, this.#context).join({
         name: id,
         ...details,
       })
@@ -162,7 +162,7 @@ export class App<Peer = any> implements AsyncDisposable {
     return this.#eachSession(name, work, options).handle()
   }
 
-  /** @internal The same for an adapter, whose work never stops itself. So it need not slow promises to recognize that. */
+  /** @internal Starts work for an adapter. Such work never stops itself, so it needs no `AsyncLocalStorage`, which slows all promises. */
   eachSessionOfAdapter(name: string, work: SessionWork): Pick<Work, 'stop'> {
     return this.#eachSession(name, work)
   }
@@ -341,7 +341,7 @@ export class App<Peer = any> implements AsyncDisposable {
     const nameOf = (partition: Partition): string => `partition ${String(partition)} of ${name}`
     let partitioner: Partitioner<Partition> | undefined
     const share: SupervisedWork = (session, signal, supervisor) => {
-      partitioner = new Partitioner(session, path, { ...options, ...this.#around })
+      partitioner = new Partitioner(session, path, { ...options, ...this.#context })
       return partitioner.runFor(supervisor, nameOf, work, signal)
     }
     const problem = (): Problem | undefined => partitioner?.problem
@@ -378,7 +378,7 @@ export class App<Peer = any> implements AsyncDisposable {
     const { call, own } = splitCall(options, valueKeys)
     const value = new Value(this.#reconnecting, this.#pathOf('values', name), {
       onInvalid: (error) => this.#reconnecting.onError(error, `value ${name}`),
-      ...this.#around,
+      ...this.#context,
       ...own,
     })
     await value.ready(call).catch(async (error: unknown) => {
@@ -394,7 +394,7 @@ export class App<Peer = any> implements AsyncDisposable {
    */
   async cache(path: string, options: CacheOptions & Call = {}): Promise<Cache> {
     const { call, own } = splitCall(options, cacheKeys)
-    const cache = new Cache(this.#reconnecting, path, { ...this.#around, ...own })
+    const cache = new Cache(this.#reconnecting, path, { ...this.#context, ...own })
     await cache.ready(call).catch(async (error: unknown) => {
       await cache.close()
       throw error
@@ -410,7 +410,7 @@ export class App<Peer = any> implements AsyncDisposable {
 
   /** Returns a number that all members count up and down. Each `add` counts once, whatever fails. */
   counter(name: string): Counter {
-    return new Counter(this.#reconnecting, this.#pathOf('counters', name), this.#around)
+    return new Counter(this.#reconnecting, this.#pathOf('counters', name), this.#context)
   }
 
   /**
@@ -419,7 +419,7 @@ export class App<Peer = any> implements AsyncDisposable {
    */
   topic<T = unknown>(name: string, options?: TopicOptions): Topic<T> {
     const sessions = this.#reconnecting
-    const dependencies = { sessions, onError: sessions.onError, ...this.#around }
+    const dependencies = { sessions, onError: sessions.onError, ...this.#context }
     this.#topics ??= new Topics(childPath(this.path, 'topics'), dependencies)
     return new Topic(this.#topics, this.#pathOf('topics', name), options)
   }
@@ -593,7 +593,7 @@ export class App<Peer = any> implements AsyncDisposable {
     return this.close()
   }
 
-  get #around(): { readonly clock: Clock; readonly entropy: Entropy } {
+  get #context(): { readonly clock: Clock; readonly entropy: Entropy } {
     return { clock: this.#reconnecting.clock, entropy: this.#reconnecting.entropy }
   }
 
@@ -602,7 +602,7 @@ export class App<Peer = any> implements AsyncDisposable {
   }
 
   get #queueOptions(): QueueOptions {
-    return { id: this.id, ...this.#around }
+    return { id: this.id, ...this.#context }
   }
 
   get #membersPath(): string {
@@ -610,7 +610,7 @@ export class App<Peer = any> implements AsyncDisposable {
   }
 
   get #group(): Group {
-    return new Group(this.#reconnecting, this.#membersPath, this.#around)
+    return new Group(this.#reconnecting, this.#membersPath, this.#context)
   }
 
   /** Returns the path of what has this name, such as `/billing/locks/invoice%2F7`. */

@@ -155,7 +155,7 @@ export class RepeatedWork {
     const { supervisor } = this
     const own = supervisor.callingAttempt()
     own?.onAsked()
-    const patienceMs = supervisor.isOnStack() ? ownStopMs : stuckMs
+    const maxWaitMs = supervisor.isOnStack() ? ownStopMs : stuckMs
     this.#stopping.abort(new Error(`${this.name} was stopped`))
     // Callers begin to await after this call has returned; those that return its promise, a microtask later.
     await Promise.resolve()
@@ -163,7 +163,7 @@ export class RepeatedWork {
     if (supervisor.isOnStack()) return
     if (own === undefined) return this.ended
     // The function has started this caller, and may await it in a way that no stack trace shows.
-    await new Deadline({ timeoutMs: patienceMs }, supervisor.clock, this.name).awaitAtMost(
+    await new Deadline({ timeoutMs: maxWaitMs }, supervisor.clock, this.name).awaitAtMost(
       this.ended,
     )
   }

@@ -32,7 +32,7 @@ export class Barrier {
   readonly #size: number
   readonly #id: string | undefined
   readonly #sessions: Sessions
-  readonly #around: { readonly clock: Clock; readonly entropy: Entropy }
+  readonly #context: { readonly clock: Clock; readonly entropy: Entropy }
 
   /** `size` is from 1 to 1,000, and the same in all members. Creates no znode yet. */
   constructor(session: Session, path: string, size: number, options?: BarrierOptions)
@@ -52,7 +52,7 @@ export class Barrier {
     this.#size = size
     this.#id = options?.id
     this.#sessions = sessionsOf(session, clock, entropy)
-    this.#around = { clock, entropy }
+    this.#context = { clock, entropy }
   }
 
   /**
@@ -64,7 +64,7 @@ export class Barrier {
   async wait(call?: Call): Promise<void> {
     const name = `barrier ${this.#path}`
     checkCallOptions(call)
-    const waiter = new Waiter(this.#path, this.#size, this.#around, this.#id)
+    const waiter = new Waiter(this.#path, this.#size, this.#context, this.#id)
     await this.#sessions.during(name, call, async (signal) => {
       try {
         await inSession(this.#sessions, signal, async (session) => {
@@ -88,7 +88,11 @@ export class Barrier {
 
   /** Returns whether the waiter has passed; `undefined` if the ensemble does not say so in time. */
   async #withdraw(waiter: Waiter): Promise<boolean | undefined> {
-    const deadline = new Deadline({ timeoutMs: withdrawalMs }, this.#around.clock, 'the withdrawal')
+    const deadline = new Deadline(
+      { timeoutMs: withdrawalMs },
+      this.#context.clock,
+      'the withdrawal',
+    )
     return deadline.awaitAtMost(waiter.withdraw()).catch(() => undefined)
   }
 }

@@ -36,7 +36,7 @@ export class Waiter {
   arrivedAs = 0
   readonly #path: string
   readonly #size: number
-  readonly #around: Omit<Dependencies, 'session'>
+  readonly #context: Omit<Dependencies, 'session'>
   readonly #id: string
   /** What the ids of all calls of this member begin with; empty if it has no name. */
   readonly #prefix: string
@@ -48,22 +48,22 @@ export class Waiter {
   constructor(
     path: string,
     size: number,
-    around: Omit<Dependencies, 'session'>,
+    context: Omit<Dependencies, 'session'>,
     member: string | undefined,
   ) {
     this.#path = path
     this.#size = size
-    this.#around = around
+    this.#context = context
     this.#prefix =
       member === undefined
         ? ''
         : `${createHash('sha256').update(member).digest('hex').slice(0, 12)}_`
-    this.#id = this.#prefix + around.entropy.id()
+    this.#id = this.#prefix + context.entropy.id()
   }
 
   /** Resolves when it has passed. If it rejects because the session has ended, call it with the next one. */
   async wait(session: Session, signal: AbortSignal): Promise<void> {
-    const backoff = new Backoff(afterConflict, this.#around.clock, this.#around.entropy)
+    const backoff = new Backoff(afterConflict, this.#context.clock, this.#context.entropy)
     // The ensemble can still have the znode of the last session, or the one whose creation was not answered.
     while (!(await this.#leave(session, signal))) {
       try {
@@ -132,7 +132,7 @@ export class Waiter {
 
   /** Lets groups pass for as long as this waiter completes one. Nobody moves back in the queue, so the others need not look again. */
   async #openIfComplete(session: Session, name: string, signal: AbortSignal): Promise<void> {
-    const backoff = new Backoff(afterConflict, this.#around.clock, this.#around.entropy)
+    const backoff = new Backoff(afterConflict, this.#context.clock, this.#context.entropy)
     for (let mayOpen = false; ;) {
       const names = await this.#children(session, signal)
       const queue = queueOf(names)
@@ -187,7 +187,7 @@ export class Waiter {
   async #leave(session: Session, signal: AbortSignal): Promise<boolean> {
     if (this.#enteredIn === undefined) return false
     await orAborted(this.#created, signal)
-    await retry({ session, ...this.#around }, async () => {
+    await retry({ session, ...this.#context }, async () => {
       await session.sync({ signal })
       const names = await this.#children(session, signal)
       for (const name of names.filter((one) => one.startsWith(`waiting-${this.#id}-`))) {
@@ -201,7 +201,7 @@ export class Waiter {
   async #takeReceipt(session: Session, signal: AbortSignal): Promise<boolean> {
     const path = childPath(this.#path, receiptPrefix + this.#id)
     if ((await session.exists(path, { signal })) === undefined) return false
-    retry({ session, ...this.#around }, () => session.delete(path)).catch(() => undefined)
+    retry({ session, ...this.#context }, () => session.delete(path)).catch(() => undefined)
     return true
   }
 

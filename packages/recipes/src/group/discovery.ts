@@ -45,14 +45,14 @@ export class Discovery implements Disposable {
   readonly #credits = new Map<string, number>()
 
   /** @internal Call `Group.discover`. */
-  constructor(members: () => readonly Member[], options: DiscoveryOptions, around: Dependencies) {
+  constructor(members: () => readonly Member[], options: DiscoveryOptions, context: Dependencies) {
     checkOptions(options, discoveryKeys, 'discover()')
     const { order = 'round-robin', restMs = 10_000 } = options
     this.#members = members
     this.#order = wordOption(order, 'order', ['round-robin', 'random'])
     this.#restMs = integerOption(restMs, 'restMs', { min: 1, max: 86_400_000, what: 'ms' })
-    this.#clock = around.clock
-    this.#entropy = around.entropy
+    this.#clock = context.clock
+    this.#entropy = context.entropy
   }
 
   /** @internal Resolves after the first reading of the group, and rejects if that fails. */

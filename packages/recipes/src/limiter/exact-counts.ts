@@ -1,5 +1,5 @@
 /** The counts of an exact limiter, as changes of its table. taker.ts decides a take, and grants.ts has the format. */
-import type { Change, Room } from '../table/plan.ts'
+import type { Mutation, Capacity } from '../table/write-set.ts'
 import type { Table, Tables } from '../table/table.ts'
 import type { Ask, Counts, Usage } from './counts.ts'
 import { readGrants, withoutLatest } from './grants.ts'
@@ -17,14 +17,14 @@ export class ExactCounts implements Counts {
   readonly #tables: Tables
   readonly #name: string
   readonly #path: string
-  readonly #room: Room
+  readonly #capacity: Capacity
 
   /** `name` is for errors, such as `limiter logins`. */
-  constructor(tables: Tables, name: string, path: string, room: Room) {
+  constructor(tables: Tables, name: string, path: string, capacity: Capacity) {
     this.#tables = tables
     this.#name = name
     this.#path = path
-    this.#room = room
+    this.#capacity = capacity
   }
 
   get lines(): Counts['lines'] {
@@ -69,7 +69,7 @@ export class ExactCounts implements Counts {
   get #shared(): Shared {
     const table = this.#tables.use(this.#name, this.#path)
     const own = shared.get(table) ?? {
-      taker: new Taker(table.store.host.entropy),
+      taker: new Taker(table.reader.context.entropy),
       lines: new Map(),
     }
     shared.set(table, own)
@@ -77,12 +77,12 @@ export class ExactCounts implements Counts {
   }
 
   /** Nothing lists the keys of a limiter, so an entry need not have its key: the hash in its name is enough. */
-  #adds(key: string): Change<unknown>['adds'] {
-    return { key: '', room: this.#room, bytes: key.length, isSmall: true }
+  #adds(key: string): Mutation<unknown>['adds'] {
+    return { key: '', capacity: this.#capacity, bytes: key.length, isSmall: true }
   }
 
-  #change<T>(method: string, { key, call }: Ask, change: Change<T>): Promise<T> {
+  #change<T>(method: string, { key, call }: Ask, change: Mutation<T>): Promise<T> {
     const table = this.#tables.use(this.#name, this.#path)
-    return table.change(`${method} of ${this.#name}`, table.store.layout.pathOf(key), change, call)
+    return table.change(`${method} of ${this.#name}`, table.reader.layout.pathOf(key), change, call)
   }
 }

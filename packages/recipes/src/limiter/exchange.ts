@@ -13,7 +13,7 @@ import { isTransient } from '../support/retry.ts'
 import { inSession } from '../support/sessions.ts'
 import { silenceError } from '../support/wait-timeout.ts'
 import { Wakeup } from '../support/wakeup.ts'
-import type { TableSessions } from '../table/host.ts'
+import type { TableSessions } from '../table/table-context.ts'
 import { LeaderClock } from '../table/leader-clock.ts'
 import type { Topic, TopicOptions } from '../topic/topic.ts'
 import { Rivals } from './rivals.ts'
@@ -27,7 +27,7 @@ const limits = { flushMs: 1_000, readyMs: 4_000 }
 /** The topic keeps the longest window, unless that is larger than this. */
 const retention = { minAgeMs: 600_000, maxBytes: 8 * 1024 * 1024 }
 
-/** A process says that it competes for this much longer than it must, so that it need not say it at each refusal. */
+/** A process announces that it competes for room this much longer than necessary, so that it need not send a message at each refusal. */
 const spareMs = 5_000
 
 /** Its sender competes for room until `competingMs` after `sentMs`. */
@@ -54,7 +54,10 @@ export class Exchange {
   /** The name of this process in messages. */
   readonly id: string
   readonly rivals: Rivals
-  /** The number of the last message of this process that has come back. It has heard all messages before that one. */
+  /**
+   * The number of the last message of this process that it has read back from the topic. So it has heard all earlier messages
+   * of the others.
+   */
   heardUpTo = 0
   /** Since when it waits for a message of its own to come back; `Infinity` if it does not. */
   waitingSinceMs = -Infinity

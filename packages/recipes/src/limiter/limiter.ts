@@ -5,9 +5,9 @@ import { callKeys, checkCallOptions, checkOptions, integerOption } from '@concla
 import { orAborted } from '../support/abort-signals.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { noQuorum } from '../support/wait-timeout.ts'
-import type { TableSessions } from '../table/host.ts'
+import type { TableSessions } from '../table/table-context.ts'
 import { checkKey } from '../table/layout.ts'
-import { roomOf, type SizeLimits, type Tables } from '../table/table.ts'
+import { capacityOf, type SizeLimits, type Tables } from '../table/table.ts'
 import type { Ask, Counts, Rate, Take, Usage } from './counts.ts'
 import { ExactCounts } from './exact-counts.ts'
 import type { LocalLimiters } from './local-limiters.ts'
@@ -60,7 +60,7 @@ export class Limiter {
       perMs: integerOption(perMs, 'perMs', windowBounds),
     }
     this.#costBounds = { min: 1, max: limit, what: 'a part of limit' }
-    const room = roomOf(options)
+    const capacity = capacityOf(options)
     if (typeof exact !== 'boolean') {
       throw new CoordinationError(
         'BAD_OPTION',
@@ -71,10 +71,10 @@ export class Limiter {
       const message = `${this.#name} has the option maxBytes, which does not apply with exact: false; bound its memory with maxKeys`
       throw new CoordinationError('BAD_OPTION', message)
     }
-    this.#sessions = tables.host.sessions
+    this.#sessions = tables.context.sessions
     this.#counts = exact
-      ? new ExactCounts(tables, this.#name, path, room)
-      : locals.use(name, path, room.maxKeys)
+      ? new ExactCounts(tables, this.#name, path, capacity)
+      : locals.use(name, path, capacity.maxKeys)
   }
 
   /**
@@ -159,7 +159,7 @@ export class Limiter {
     const call = {
       signal,
       timeoutMs: timeoutMs === undefined ? undefined : Infinity,
-      isPatient: true,
+      neverFailsFast: true,
     }
     const take = async (): Promise<Usage> =>
       this.#counts.take({ key, cost, rate: this.#rate, call })

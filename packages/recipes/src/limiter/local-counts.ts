@@ -8,7 +8,7 @@
  * being refused, a process takes only a share of the room before the others have heard of that, and the last units go by turns.
  */
 import { CoordinationError, type Call } from '@conclave/core'
-import type { TableSessions } from '../table/host.ts'
+import type { TableSessions } from '../table/table-context.ts'
 import { nameOf } from '../table/layout.ts'
 import type { Ask, Counts, Rate, Usage } from './counts.ts'
 import { Exchange, pause, type Place } from './exchange.ts'
@@ -22,7 +22,7 @@ import type { News, Race, Tally } from './tally.ts'
 const toldParts = { untold: 1 / 20, busy: 1 / 2 }
 /** Each of these times is a part of the window, up to a maximum. */
 const times = {
-  /** A key is raced for until this long after the time at which a refused caller may come back. */
+  /** Processes compete for a key until this long after the time at which a refused caller may retry. */
   race: { part: 1 / 10, maxMs: 1_000 },
   turn: { part: 1 / 100, maxMs: 100 },
   /** A process whose message has not come back after this time is on its own. An election takes less. */

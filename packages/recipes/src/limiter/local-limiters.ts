@@ -1,6 +1,6 @@
 /** Keeps the counts of each limiter with `exact: false`, so that all `Limiter` objects of one name share them. */
 import { CoordinationError } from '@conclave/core'
-import type { TableSessions } from '../table/host.ts'
+import type { TableSessions } from '../table/table-context.ts'
 import { Layout } from '../table/layout.ts'
 import type { Topic, TopicOptions } from '../topic/topic.ts'
 import type { Place } from './exchange.ts'
@@ -8,7 +8,7 @@ import { LocalCounts } from './local-counts.ts'
 
 const maxLimiters = 1_000
 
-/** Those of one app. Each lasts as long as the app. */
+/** The limiters with `exact: false` of one app. Each lasts as long as the app. */
 export class LocalLimiters {
   readonly #sessions: TableSessions
   readonly #topic: (name: string, options?: TopicOptions) => Topic

@@ -9,7 +9,7 @@
  */
 import type { Entropy } from '../support/entropy.ts'
 import type { Entry } from '../table/layout.ts'
-import type { Step, Time } from '../table/plan.ts'
+import type { Step, Time } from '../table/write-set.ts'
 import type { Rate, Usage } from './counts.ts'
 import { blockingMs, costAfter, readGrants, withGrant, type Grants } from './grants.ts'
 
@@ -55,7 +55,8 @@ export class Taker {
       }
       return { entry: { payload, ttlMs: windowMs, expiresMs: Infinity }, result }
     }
-    // Otherwise it only waits for the leader's word, and is asked again.
+    // In the remaining case, only the leader's clock has yet to confirm that there is room. That is no refusal: the batch asks
+    // the leader, and calls this again.
     if (nowMs < freeMs || isRacing) this.#onRefused(key, nowMs)
     const retryAfterMs = Math.max(1, Math.ceil(turnMs - nowMs))
     const left = remaining < cost ? remaining : 0

@@ -15,11 +15,11 @@ import type { Dependencies } from '../support/retry.ts'
 import { sessionsOf } from '../support/sessions.ts'
 import { WriteQueue, type Lane, type QueuedWrite } from '../support/write-queue.ts'
 
-/** With what a protocol adds, a transaction stays far below the frame of Apache ZooKeeper. */
+/** Even with the overhead of the protocol, a transaction of this size stays far below the 1 MiB frame of Apache ZooKeeper. */
 const maxBatchBytes = 128 * 1_024
-/** What a write needs besides its paths and its id. */
+/** The bytes of a write besides its paths and its data. */
 const writeBytes = 256
-/** Further writes go to the session, which has limits of its own. */
+/** Beyond this many waiting writes, further ones go directly to the session, which has limits of its own. */
 const maxWaiting = 4_096
 const unshared = { from: 16, upTo: 4_096 }
 
@@ -44,7 +44,7 @@ export class GroupCommit {
   #aloneCount = 0
   #penalty = unshared.from
 
-  /** Returns the one of this session. */
+  /** Returns the group commit of this session. */
   static of(dependencies: Dependencies): GroupCommit {
     const found = bySession.get(dependencies.session) ?? new GroupCommit(dependencies)
     bySession.set(dependencies.session, found)

@@ -24,7 +24,7 @@ import type { Contender, ContenderQueue, QueuedName } from './queue.ts'
 
 /** How long a caller that has cancelled waits for the deletion of its znode. After that it continues without waiting. */
 const leavingMs = 1_000
-/** The same if the ensemble has not even answered its entry, or its time is over and the reason is known. */
+/** A caller waits only this long if the ensemble has not answered the creation of its znode, or if it has timed out for a known reason. */
 const briefLeavingMs = 100
 
 /** How long a function that does not read its signal can own a free lock without a watch of its znode. */
@@ -44,8 +44,9 @@ export interface Acquisition {
   /** Is called when it has a place in a queue that others may be in. */
   readonly onQueued?: (() => void) | undefined
   /**
-   * Set for a function, which usually ends within moments and never reads its signal. Then the znode of a free lock is only
-   * watched once it does, or has lasted 50 ms. This gets the report if the release finds the znode deleted before that.
+   * Set for a function, which usually ends within moments and never reads its signal. The znode of a free lock is then watched
+   * only once the function reads its signal, or has lasted 50 ms. This callback is told if the release finds the znode deleted
+   * before that.
    */
   readonly onUnseenLoss?: ((error: CoordinationError) => void) | undefined
 }
@@ -223,7 +224,7 @@ export class LockNode {
     const code = codeOf(error)
     let holder: Contender | undefined
     const leave = async (): Promise<true> => {
-      // Before the deletion, which a later read would wait for.
+      // The holder is read first, because a read after the deletion would have to wait for its commit.
       if (code === 'TIMEOUT' && this.#hasWaited) holder = await this.#local.holder(this.queue)
       await this.leave()
       return true

@@ -12,8 +12,8 @@ import {
 import { packValue, unpackValue } from '../support/message-pack.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import { checkKey, keyOf, type Entry } from '../table/layout.ts'
-import { unexpired, type Change, type Room } from '../table/plan.ts'
-import { roomOf, type SizeLimits, type Table, type Tables } from '../table/table.ts'
+import { unexpired, type Mutation, type Capacity } from '../table/write-set.ts'
+import { capacityOf, type SizeLimits, type Table, type Tables } from '../table/table.ts'
 
 const maxValueBytes = 512 * 1024
 const ttlBounds = { min: 1, max: 2 ** 40 - 1, what: 'a time in ms' }
@@ -39,7 +39,7 @@ export interface MapWriteOptions extends Call {
   readonly ttlMs?: number | undefined
 }
 
-const remove: Change<boolean> = {
+const remove: Mutation<boolean> = {
   isStrict: true,
   apply: (entry, time) => ({ entry: undefined, result: unexpired(entry, time) !== undefined }),
 }
@@ -49,7 +49,7 @@ export class SharedMap<T = unknown> {
   readonly #tables: Tables
   readonly #name: string
   readonly #path: string
-  readonly #room: Room
+  readonly #capacity: Capacity
   readonly #ttlMs: number | undefined
 
   /** @internal Call `app.map`. */
@@ -58,7 +58,7 @@ export class SharedMap<T = unknown> {
     checkOptions(options, ['ttlMs', 'maxKeys', 'maxBytes', 'evict'], this.#name)
     this.#tables = tables
     this.#path = path
-    this.#room = { ...roomOf(options), evicts: flagOption(options.evict, 'evict') }
+    this.#capacity = { ...capacityOf(options), evicts: flagOption(options.evict, 'evict') }
     this.#ttlMs = ttlOf(options)
   }
 
@@ -85,7 +85,7 @@ export class SharedMap<T = unknown> {
   /** Stores a value if the key is absent or has expired, and returns true. Of several callers, exactly one gets true. */
   async add(key: string, value: T, options?: MapWriteOptions): Promise<boolean> {
     const own = this.#entryOf(value, writeTtlOf(options))
-    const apply: Change<boolean>['apply'] = (entry, time) =>
+    const apply: Mutation<boolean>['apply'] = (entry, time) =>
       unexpired(entry, time) === undefined ? { entry: own, result: true } : { entry, result: false }
     return this.#write('add', key, apply, own.payload.length, options)
   }
@@ -101,7 +101,7 @@ export class SharedMap<T = unknown> {
   ): Promise<Next> {
     checkFunction(change, `update of ${this.#name}`)
     const ttlMs = writeTtlOf(options)
-    const apply: Change<Next>['apply'] = (entry, time) => {
+    const apply: Mutation<Next>['apply'] = (entry, time) => {
       const old = unexpired(entry, time)
       const result = this.#refusePromise(change(this.#valueOf(old)))
       if (result === undefined) return { entry: undefined, result }
@@ -117,7 +117,7 @@ export class SharedMap<T = unknown> {
     checkKey(key, this.#name)
     checkCallOptions(call)
     const table = this.#table
-    return table.change(`delete of ${this.#name}`, table.store.layout.pathOf(key), remove, call)
+    return table.change(`delete of ${this.#name}`, table.reader.layout.pathOf(key), remove, call)
   }
 
   /**
@@ -161,15 +161,15 @@ export class SharedMap<T = unknown> {
   #write<Result>(
     verb: string,
     key: string,
-    apply: Change<Result>['apply'],
+    apply: Mutation<Result>['apply'],
     bytes: number,
     call: Call | undefined,
   ): Promise<Result> {
     checkKey(key, this.#name)
     const table = this.#table
-    const adds = { key, room: this.#room, bytes: bytes + key.length }
+    const adds = { key, capacity: this.#capacity, bytes: bytes + key.length }
     const change = { apply, adds, isStrict: true }
-    return table.change(`${verb} of ${this.#name}`, table.store.layout.pathOf(key), change, call)
+    return table.change(`${verb} of ${this.#name}`, table.reader.layout.pathOf(key), change, call)
   }
 
   #valueOf(entry: Entry | undefined): T | undefined {

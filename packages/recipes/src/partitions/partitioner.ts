@@ -125,21 +125,21 @@ export class Partitioner<Partition extends number | string = number> {
       const message = `the partitioner ${this.#paths.root} runs already: create another one for another function`
       throw new CoordinationError('BAD_ARGUMENT', message)
     }
-    const around = { session: this.#session, clock: this.#clock, entropy: this.#entropy }
-    await ensureZnode(around, this.#paths.owners)
+    const context = { session: this.#session, clock: this.#clock, entropy: this.#entropy }
+    await ensureZnode(context, this.#paths.owners)
     const group = new Group(this.#session, this.#paths.members, {
       clock: this.#clock,
       entropy: this.#entropy,
     })
     const membership = await group.join({ weight: this.#weight })
     this.#member = new PartitionMember({
-      ...around,
+      ...context,
       paths: this.#paths,
       membership,
       weight: this.#weight,
       partitions: new Set(this.#partitions.keys()),
       work: async (name, owner) => {
-        const znode = new CheckpointZnode(around, this.#paths.checkpoint(name), owner)
+        const znode = new CheckpointZnode(context, this.#paths.checkpoint(name), owner)
         const checkpoint = (await znode.read()) as Checkpoint | undefined
         owner.signal.throwIfAborted()
         const partition = this.#partitionOf(name)

@@ -2,8 +2,11 @@
 import type { Clock } from './clock.ts'
 import { Wakeup } from './wakeup.ts'
 
-/** Also the time for which calls that only wait keep the grace from ending: the turn of one may be moments away. */
-const lookMs = 250
+/**
+ * Time between two checks of the grace. Calls that only wait for a lock keep it open this long, because one may be about to get
+ * its lock.
+ */
+const pollMs = 250
 
 export class Grace {
   readonly #clock: Clock
@@ -53,7 +56,7 @@ export class Grace {
   async #wait(untilMs: number, isInVain: () => boolean): Promise<void> {
     while (this.#runningCount > 0 && this.#clock.now() < untilMs && !isInVain()) {
       const changeCount = this.#changeCount
-      await this.#wakeup.wait(Math.min(untilMs, this.#clock.now() + lookMs))
+      await this.#wakeup.wait(Math.min(untilMs, this.#clock.now() + pollMs))
       if (this.#waitingCount === this.#runningCount && this.#changeCount === changeCount) return
     }
   }

@@ -8,8 +8,8 @@ import type { FollowingSignal } from './abort-signals.ts'
 import type { Clock } from './clock.ts'
 import { stuckMs, type Problem } from './problem.ts'
 
-const lookMs = 5_000
-/** The number of names that one look reads, the oldest first, and that are kept while no call waits for them. */
+const pollMs = 5_000
+/** The number of names that one poll reads, the oldest first, and that are kept while no call waits for them. */
 const maxNames = 500
 
 /** Who is in the way. */
@@ -76,10 +76,10 @@ export class LongWaits {
     this.#isLooking = true
     try {
       while (this.#waited.size > 0) {
-        await this.#clock.sleep(lookMs, this.#closing.signal)
-        // A read fails if its session ends. The next look has another one.
+        await this.#clock.sleep(pollMs, this.#closing.signal)
+        // A read fails if its session ends. The next poll has another one.
         await Promise.allSettled(
-          [...this.#waited].slice(0, maxNames).map((one) => this.#look(...one)),
+          [...this.#waited].slice(0, maxNames).map((one) => this.#poll(...one)),
         )
       }
       this.#isLooking = false
@@ -88,7 +88,7 @@ export class LongWaits {
     }
   }
 
-  async #look(name: string, waited: Waited): Promise<void> {
+  async #poll(name: string, waited: Waited): Promise<void> {
     const wantedMs = waited.count > 0 ? this.#clock.now() : waited.leftMs
     if (this.#clock.now() - wantedMs > stuckMs) return void this.#waited.delete(name)
     const holder = await waited.find()
@@ -96,7 +96,7 @@ export class LongWaits {
       waited.seen = holder && { key: holder.key, sinceMs: this.#clock.now() }
       waited.problem = undefined
     } else if (waited.problem === undefined && wantedMs - waited.seen.sinceMs >= stuckMs) {
-      const message = `${name} is stuck: ${holder.id} has kept this process waiting for ${String(stuckMs)} ms; look at that process, and limit its function with maxRunMs and abandonAfterMs`
+      const message = `${name} is stuck: ${holder.id} has kept this process waiting for ${String(stuckMs)} ms; poll at that process, and limit its function with maxRunMs and abandonAfterMs`
       waited.problem = { type: 'stuck', error: new CoordinationError('TIMEOUT', message) }
       this.#onError(waited.problem.error, name)
     }

@@ -20,7 +20,7 @@ export class Supervisor {
   readonly clock: Clock
   /** Never throws. */
   readonly onError: (error: unknown, work: string) => void
-  /** Those of its app, if it has one. */
+  /** What the close of its app has cut short; `undefined` without an app. */
   readonly cuts: Cuts | undefined
   readonly #running = new TransientSet<Attempt>()
   readonly #stuck = new Map<Attempt, Problem>()

@@ -2,13 +2,18 @@
  * The calls of one kind of recipe that wait to be written, such as all publishes of an app. Calls for the same path form a
  * lane. A lane has one batch on its way at a time, and the next batch takes what has come meanwhile, so calls keep their order.
  *
- * A recipe says how to write a batch, and how to learn what became of one whose answer was lost. The rest is the queue's:
+ * A recipe says how to write a batch, and how to learn what became of one whose answer was lost. The queue does the rest:
  * admission, time limits, the next session, the `outcome` of errors, and the flush when the app closes.
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { orAborted, whenAborted } from './abort-signals.ts'
 import { isEnding, isOutcomeUnknown } from './error-codes.ts'
-import { Patience, type PatienceOptions, type PatientCall, type PendingCall } from './patience.ts'
+import {
+  CallTimeouts,
+  type CallTimeoutOptions,
+  type TimedCall,
+  type PendingCall,
+} from './call-timeouts.ts'
 import { retry } from './retry.ts'
 import { inSession, type Sessions } from './sessions.ts'
 
@@ -35,7 +40,7 @@ export interface BatchWriter<Item, Result> {
 }
 
 /** What distinguishes the queues of the recipes. */
-export interface WriteQueueOptions<Writer> extends PatienceOptions {
+export interface WriteQueueOptions<Writer> extends CallTimeoutOptions {
   /** What waits, for errors: `messages`. */
   readonly name: string
   /** Makes the writer of a lane. */
@@ -53,7 +58,7 @@ export class WriteQueue<
   Result,
   Writer extends BatchWriter<Item, Result> = BatchWriter<Item, Result>,
 > {
-  readonly patience: Patience
+  readonly timeouts: CallTimeouts
   readonly #sessions: Sessions
   readonly #options: WriteQueueOptions<Writer>
   readonly #lanes = new Map<string, Lane<Item, Result, Writer>>()
@@ -64,8 +69,8 @@ export class WriteQueue<
   constructor(sessions: Sessions, options: WriteQueueOptions<Writer>) {
     this.#sessions = sessions
     this.#options = options
-    this.patience = new Patience(sessions.clock, sessions.closing, options)
-    // It only rejects if the app is closed, and then each call does.
+    this.timeouts = new CallTimeouts(sessions.clock, sessions.closing, options)
+    // The flush is only refused if the app is closed already, and then each call is refused too.
     sessions.writing(options.name, undefined, (over) => this.#flush(over)).catch(() => undefined)
   }
 
@@ -80,7 +85,7 @@ export class WriteQueue<
     what: string,
     item: Item,
     bytes: number,
-    options?: PatientCall,
+    options?: TimedCall,
   ): Promise<Result> {
     const { name, maxCount = Infinity, maxBytes = Infinity } = this.#options
     if (this.#count >= maxCount || this.#bytes + bytes > maxBytes) {
@@ -91,7 +96,7 @@ export class WriteQueue<
     const lane = this.lane(path)
     this.#count += 1
     this.#bytes += bytes
-    const call = this.patience.begin<Result>(what, options, path, () => {
+    const call = this.timeouts.begin<Result>(what, options, path, () => {
       this.#count -= 1
       this.#bytes -= bytes
       lane.onSettled()
@@ -120,7 +125,7 @@ export class WriteQueue<
       this.#pruneAt = this.#lanes.size + maxIdleLanes
     }
     const writer = this.#options.writerOf(path)
-    const lane = new Lane<Item, Result, Writer>(path, writer, this.#sessions, this.patience)
+    const lane = new Lane<Item, Result, Writer>(path, writer, this.#sessions, this.timeouts)
     this.#lanes.set(path, lane)
     return lane
   }
@@ -137,7 +142,7 @@ export class Lane<
   /** True while calls wait, or the outcome of a batch is unknown. */
   isBusy = false
   readonly #sessions: Sessions
-  readonly #patience: Patience
+  readonly #timeouts: CallTimeouts
   #writes: QueuedWrite<Item, Result>[] = []
   /** How many of `#writes` are settled. */
   #settledCount = 0
@@ -146,11 +151,11 @@ export class Lane<
   /** The batch that may take effect. */
   #sent: { readonly calls: readonly PendingCall<Result>[]; readonly find: FindOutcome } | undefined
 
-  constructor(path: string, writer: Writer, sessions: Sessions, patience: Patience) {
+  constructor(path: string, writer: Writer, sessions: Sessions, timeouts: CallTimeouts) {
     this.path = path
     this.writer = writer
     this.#sessions = sessions
-    this.#patience = patience
+    this.#timeouts = timeouts
   }
 
   /** The calls that are not settled, oldest first. Read it again after each wait. */
@@ -210,7 +215,7 @@ export class Lane<
     try {
       if (lost !== undefined) await lost.find(session)
       else if (this.waiting.length > 0) await this.writer.write(this, session, signal)
-      if (this.#sent !== undefined) this.#patience.onAnswer()
+      if (this.#sent !== undefined) this.#timeouts.onAnswer()
     } catch (error) {
       if (lost === undefined) {
         if (!isOutcomeUnknown(error)) this.onAnswered()

@@ -137,7 +137,8 @@ export class ZnodeView implements Copy {
   }
 
   async #readAll(changes: Watch, signal: AbortSignal, onChange: () => void): Promise<void> {
-    // The reading has all that these wait for. Otherwise one gap after the other could keep them waiting.
+    // This reading includes every change that the present waiters need, so it releases them. Otherwise a series of gaps could
+    // keep them waiting for ever.
     const earlierCount = this.#waiters.length
     this.#following = undefined
     await this.read({ signal })

@@ -9,65 +9,69 @@ import { Backoff } from '../support/backoff.ts'
 import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
 import { isConflict } from '../support/retry.ts'
 import type { Lane } from '../support/write-queue.ts'
-import { Turn } from '../value/turns.ts'
+import { Turn } from '../support/turns.ts'
 import { maxVictims } from './evictor.ts'
 import {
   answer,
-  Plan,
+  WriteSet,
   removeExpired,
-  type Job,
+  type PendingMutation,
   type KeyPlan,
   type Lack,
-  type Room,
-} from './plan.ts'
+  type Capacity,
+} from './write-set.ts'
 import { sign, wasApplied } from './receipt.ts'
 import { noSize } from './size.ts'
-import type { BatchReading, Store } from './store.ts'
+import type { BatchReading, TableReader } from './table-reader.ts'
 
 const afterConflict = { fromMs: 1, upToMs: 100 }
 /** The time of an attempt says how long others wait for a ticket. One that has lasted through an election says nothing. */
 const maxAttemptMs = 300
 
 /** The changes of each key, by the path of its entry, in the order of their calls. */
-export type Jobs = Map<string, Set<Job>>
+export type MutationsByPath = Map<string, Set<PendingMutation>>
 
 type SendingLane = Pick<Lane<unknown, unknown>, 'onSending' | 'onAnswered'>
 
 export class Batch {
   /** What is not answered yet. After `run`, the keys that did not fit. */
-  jobs: Jobs
+  pending: MutationsByPath
   /** True if it has waited for a quorum, and so has let the event loop turn. */
   hasWaited = false
-  readonly #store: Store
+  readonly #reader: TableReader
   readonly #lane: SendingLane
   /** The entries that the present plan drops to make room. Their own changes wait for the next batch. */
-  #victims: Jobs = new Map()
+  #victims: MutationsByPath = new Map()
   #isSynced = false
   #hasSearched = false
 
-  constructor(store: Store, jobs: Jobs, lane: SendingLane) {
-    this.#store = store
+  constructor(reader: TableReader, pending: MutationsByPath, lane: SendingLane) {
+    this.#reader = reader
     this.#lane = lane
-    this.jobs = jobs
+    this.pending = pending
   }
 
   /** Answers the calls. */
   async run(session: Session, signal: AbortSignal): Promise<void> {
-    const { host, layout, writerId, clock } = this.#store
-    const backoff = new Backoff(afterConflict, host.clock, host.entropy)
-    const turn = new Turn(session, layout.turns, writerId, host.clock)
+    const { context, layout, writerId, clock } = this.#reader
+    const backoff = new Backoff(afterConflict, context.clock, context.entropy)
+    const turn = new Turn(session, layout.turns, writerId, context.clock)
     try {
       for (let hasQueued = false; ;) {
         const beganMs = clock.localMs
-        const { plan, reading } = await orAborted(this.#plan(session), signal)
-        this.#answer(plan.unwritten)
-        if (plan.written.length === 0) return
+        const { writeSet, reading } = await orAborted(this.#plan(session), signal)
+        this.#answer(writeSet.unwritten)
+        if (writeSet.written.length === 0) return
         if (!hasQueued && turn.isDue(reading.tickets.numChildren)) {
           await (turn.isDue(0) ? turn.wait(signal) : turn.letPass(reading.tickets.pzxid, signal))
           hasQueued = true
           continue
         }
-        if (await host.commits.pass(1, () => this.#commit(session, plan, reading, turn, signal)))
+        if (
+          await context.commits.pass(1, () =>
+            this.#commit(session, writeSet, reading, turn, signal),
+          )
+        )
           return
         hasQueued = false
         const attemptMs = Math.min(clock.localMs - beganMs, maxAttemptMs)
@@ -79,12 +83,16 @@ export class Batch {
   }
 
   /** Reads and plans, and again after it has got what the plan lacks. */
-  async #plan(session: Session): Promise<{ plan: Plan; reading: BatchReading }> {
-    const { name, clock } = this.#store
+  async #plan(session: Session): Promise<{ writeSet: WriteSet; reading: BatchReading }> {
+    const { name, clock } = this.#reader
     this.#victims = new Map()
     for (let isProven = false; ;) {
-      const jobs = this.#withVictims()
-      const reading = await this.#store.read(session, [...jobs.keys()], roomOf(this.jobs))
+      const pending = this.#withVictims()
+      const reading = await this.#reader.read(
+        session,
+        [...pending.keys()],
+        capacityOf(this.pending),
+      )
       const { provenMs, earliestMs, latestMs } = clock
       const doubted: number[] = []
       const hasPassed = (ms: number): boolean => {
@@ -92,34 +100,34 @@ export class Batch {
         return ms <= provenMs
       }
       const time = { provenMs, earliestMs, hasPassed }
-      let plan = new Plan(name, jobs, reading, time)
-      if (plan.lack !== undefined && (await this.#maybeEvict(session, plan.lack))) continue
-      // The table has no other entry, whatever size was read.
-      if (plan.lack?.spared.length === 1) {
-        plan = new Plan(name, jobs, { ...reading, size: noSize }, time)
+      let writeSet = new WriteSet(name, pending, reading, time)
+      if (writeSet.lack !== undefined && (await this.#maybeEvict(session, writeSet.lack))) continue
+      // Nothing is left to evict, and this is the only key. So the table is empty, whatever size was read.
+      if (writeSet.lack?.spared.length === 1) {
+        writeSet = new WriteSet(name, pending, { ...reading, size: noSize }, time)
       }
-      if (plan.full !== undefined && (await this.#maybeMakeRoom(session))) continue
-      this.#store.fullness.onPlan(plan, reading.size)
+      if (writeSet.full !== undefined && (await this.#maybeMakeRoom(session))) continue
+      this.#reader.fullness.onPlan(writeSet, reading.size)
       if (doubted.length > 0 && !isProven) {
         await clock.probe(session)
         isProven = true
-      } else if (plan.needsSync && !this.#isSynced) await session.sync()
-      else return { plan, reading }
+      } else if (writeSet.needsSync && !this.#isSynced) await session.sync()
+      else return { writeSet, reading }
       this.#isSynced = true
       this.#onAnswer()
     }
   }
 
-  #withVictims(): Jobs {
+  #withVictims(): MutationsByPath {
     const victims = this.#victims
-    if (victims.size === 0) return this.jobs
-    return new Map([...victims, ...[...this.jobs].filter(([path]) => !victims.has(path))])
+    if (victims.size === 0) return this.pending
+    return new Map([...victims, ...[...this.pending].filter(([path]) => !victims.has(path))])
   }
 
   /** Adds victims. Returns false if there are no more, or no more fit into one write. */
   async #maybeEvict(session: Session, lack: Lack): Promise<boolean> {
     const maxCount = maxVictims - this.#victims.size
-    const chosen = maxCount > 0 ? await this.#store.evictor.choose(session, lack, maxCount) : []
+    const chosen = maxCount > 0 ? await this.#reader.evictor.choose(session, lack, maxCount) : []
     for (const { path, change } of chosen) {
       this.#victims.set(path, new Set([{ change, call: undefined }]))
     }
@@ -130,31 +138,34 @@ export class Batch {
   async #maybeMakeRoom(session: Session): Promise<boolean> {
     if (this.#hasSearched) return false
     this.#hasSearched = true
-    const paths = await this.#store.findExpired(session)
+    const paths = await this.#reader.findExpired(session)
     const removal = { change: removeExpired, call: undefined }
-    this.jobs = new Map([...paths.map((path) => [path, new Set([removal])] as const), ...this.jobs])
+    this.pending = new Map([
+      ...paths.map((path) => [path, new Set([removal])] as const),
+      ...this.pending,
+    ])
     return paths.length > 0
   }
 
   /** Returns false if another attempt is necessary. */
   async #commit(
     session: Session,
-    plan: Plan,
+    writeSet: WriteSet,
     { receipt }: BatchReading,
     turn: Turn,
     signal: AbortSignal,
   ): Promise<boolean> {
-    const keys = plan.written
+    const keys = writeSet.written
     // A call that was cancelled since the plan was told that it has no effect.
     if (keys.some(({ answers }) => answers.some(({ call }) => call?.isSettled))) return false
-    const { clock } = this.#store
+    const { clock } = this.#reader
     const txn = session.txn()
-    sign(txn, receipt, plan.growth)
-    plan.addTo(txn)
+    sign(txn, receipt, writeSet.growth)
+    writeSet.addTo(txn)
     turn.endWith(txn)
     const calls = keys.flatMap(({ answers }) => answers.flatMap(({ call }) => call ?? []))
     this.#lane.onSending(calls, async (later) => {
-      if (await wasApplied(this.#store.dependenciesOf(later), receipt)) this.#answer(keys)
+      if (await wasApplied(this.#reader.dependenciesOf(later), receipt)) this.#answer(keys)
     })
     const sentMs = clock.localMs
     try {
@@ -174,25 +185,25 @@ export class Batch {
 
   #answer(keys: readonly KeyPlan[]): void {
     for (const key of keys) {
-      if (!this.#victims.has(key.path)) this.jobs.delete(key.path)
-      this.#store.evictor.forget(key.path)
+      if (!this.#victims.has(key.path)) this.pending.delete(key.path)
+      this.#reader.evictor.forget(key.path)
       answer(key)
     }
   }
 
   #onAnswer(): void {
     this.hasWaited = true
-    this.#store.host.patience.onAnswer()
+    this.#reader.context.timeouts.onAnswer()
   }
 }
 
 /** Returns the lowest limits of these changes. */
-function roomOf(jobs: Jobs): Room {
+function capacityOf(pending: MutationsByPath): Capacity {
   const lowest = { maxKeys: Infinity, maxBytes: Infinity }
-  for (const ofKey of jobs.values()) {
+  for (const ofKey of pending.values()) {
     for (const { change } of ofKey) {
-      lowest.maxKeys = Math.min(lowest.maxKeys, change.adds?.room.maxKeys ?? Infinity)
-      lowest.maxBytes = Math.min(lowest.maxBytes, change.adds?.room.maxBytes ?? Infinity)
+      lowest.maxKeys = Math.min(lowest.maxKeys, change.adds?.capacity.maxKeys ?? Infinity)
+      lowest.maxBytes = Math.min(lowest.maxBytes, change.adds?.capacity.maxBytes ?? Infinity)
     }
   }
   return lowest

@@ -6,7 +6,7 @@ import type { Session } from '@conclave/core'
 import type { Entropy } from '../support/entropy.ts'
 import { Cursor, type Found } from './cursor.ts'
 import type { Layout } from './layout.ts'
-import { sizeOf, type Change, type Lack } from './plan.ts'
+import { sizeOf, type Mutation, type Lack } from './write-set.ts'
 
 const sampleSize = 256
 /** The part of a sample that is dropped before the next one is read. Redis, too, looks at five keys to drop one. */
@@ -18,7 +18,7 @@ export interface Victim {
   readonly path: string
   readonly bytes: number
   /** Removes the entry, unless it was written again since the sample. */
-  readonly change: Change<undefined>
+  readonly change: Mutation<undefined>
 }
 
 export class Evictor {

@@ -1,6 +1,6 @@
 /** Whether a table is full, for `health()`: from a refusal in this process until the table has shrunk, or has taken a new key. */
 import type { CoordinationError } from '@conclave/core'
-import type { Plan } from './plan.ts'
+import type { WriteSet } from './write-set.ts'
 import { sumOf, type Size } from './size.ts'
 
 export class Fullness {
@@ -12,7 +12,7 @@ export class Fullness {
   }
 
   /** Notes what a batch has decided for a table of this size. */
-  onPlan({ full, growth }: Plan, before: Size): void {
+  onPlan({ full, growth }: WriteSet, before: Size): void {
     if (full === undefined && this.#refused === undefined) return
     const size = sumOf([before, growth])
     // A value can be too large for an empty table.

@@ -5,7 +5,7 @@
  *     keys/0 … keys/255   buckets. The version of one grows with each deletion in it
  *     keys/7/NAME         an entry
  *     writers/ID          a receipt: see size.ts and receipt.ts
- *     turns/turn-ID       a ticket: see value/turns.ts
+ *     turns/turn-ID       a ticket: see support/turns.ts
  *     clock               is set to learn the leader's time
  */
 import { Buffer } from 'node:buffer'

@@ -19,7 +19,7 @@ export class LeaderClock {
   /** The last time that the leader has shown. It has certainly passed. */
   provenMs = 0
   readonly #path: string
-  readonly #around: { readonly clock: Clock; readonly entropy: Entropy }
+  readonly #context: { readonly clock: Clock; readonly entropy: Entropy }
   /** A sample ends with its session: the machine may have slept. */
   #session: Session | undefined
   #sampledMs = 0
@@ -28,14 +28,14 @@ export class LeaderClock {
   #highMs = Infinity
   #learning: Promise<void> | undefined
 
-  constructor(path: string, around: { readonly clock: Clock; readonly entropy: Entropy }) {
+  constructor(path: string, context: { readonly clock: Clock; readonly entropy: Entropy }) {
     this.#path = path
-    this.#around = around
+    this.#context = context
   }
 
   /** The time of this process, for durations only. */
   get localMs(): number {
-    const { clock } = this.#around
+    const { clock } = this.#context
     return clock.monotonic?.() ?? clock.now()
   }
 
@@ -72,7 +72,7 @@ export class LeaderClock {
 
   /** Writes, so that `provenMs` is a time after this call. */
   async probe(session: Session): Promise<void> {
-    const dependencies = { ...this.#around, session }
+    const dependencies = { ...this.#context, session }
     const set = async (): Promise<void> => {
       const sentMs = this.localMs
       this.onWritten(session, (await session.set(this.#path, '')).mtime, sentMs)

@@ -11,9 +11,9 @@ import { isTransient } from '../support/retry.ts'
 import { inSession } from '../support/sessions.ts'
 import { Wakeup } from '../support/wakeup.ts'
 import { Cursor } from './cursor.ts'
-import { removeExpired } from './plan.ts'
+import { removeExpired } from './write-set.ts'
 import { formatSize, noSize, parseSize, readLedger, sumOf, type Ledger, type Size } from './size.ts'
-import type { Store } from './store.ts'
+import type { TableReader } from './table-reader.ts'
 import { submit } from './writer.ts'
 
 /** The time between two passes. It grows with the table, so that they take a small part of the time. */
@@ -25,15 +25,15 @@ const receiptCounts = { tolerated: 16, perPass: 1_000 }
 const unreported: readonly unknown[] = ['TIMEOUT', 'BAD_VERSION', 'NO_NODE']
 
 export class Sweeper {
-  readonly #store: Store
+  readonly #reader: TableReader
   readonly #wakeup: Wakeup
   #isUsed = true
   #size: Size = noSize
   #reportedCode: string | undefined
 
-  constructor(store: Store) {
-    this.#store = store
-    this.#wakeup = new Wakeup(store.host.clock)
+  constructor(reader: TableReader) {
+    this.#reader = reader
+    this.#wakeup = new Wakeup(reader.context.clock)
   }
 
   /** Notes a call of the application. */
@@ -44,18 +44,18 @@ export class Sweeper {
 
   /** Sweeps until the table is unused and nothing in it expires. Rejects when the app closes. */
   async run(): Promise<void> {
-    const { sessions, clock, queue } = this.#store.host
+    const { sessions, clock, queue } = this.#reader.context
     const { signal } = sessions.closing
     const release = listen(signal, this.#wakeup.wake)
     try {
       for (let idleMs = 0; ;) {
-        await inSession(sessions, signal, (session) => this.#look(session, signal)).catch(
+        await inSession(sessions, signal, (session) => this.#poll(session, signal)).catch(
           (error: unknown) => this.#onFailed(error, signal),
         )
         const isUsed =
           this.#isUsed ||
-          queue.lane(this.#store.layout.root).isBusy ||
-          this.#store.fullness.refusal !== undefined
+          queue.lane(this.#reader.layout.root).isBusy ||
+          this.#reader.fullness.refusal !== undefined
         if (!isUsed && this.#size.expiringCount <= 0) return
         this.#isUsed = false
         idleMs = isUsed ? 0 : Math.min(2 * idleMs + pause.minMs, pause.maxIdleMs)
@@ -67,30 +67,30 @@ export class Sweeper {
     }
   }
 
-  async #look(session: Session, signal: AbortSignal): Promise<void> {
-    const { layout, clock, host, name } = this.#store
+  async #poll(session: Session, signal: AbortSignal): Promise<void> {
+    const { layout, clock, context, name } = this.#reader
     const ledger = await readLedger(session, layout)
     const { expiringCount } = (this.#size = ledger.size)
-    this.#store.fullness.onSize(ledger.size)
+    this.#reader.fullness.onSize(ledger.size)
     if (expiringCount <= 0 && ledger.receipts.length <= receiptCounts.tolerated) return
     if (!clock.isKnown(session)) await clock.learn(session)
     if (!(await this.#beginPass(session, ledger)) || expiringCount <= 0) return
     const what = `the sweep of ${name}`
-    for (const cursor = new Cursor(layout, host.entropy.fraction()); !cursor.isDone;) {
+    for (const cursor = new Cursor(layout, context.entropy.fraction()); !cursor.isDone;) {
       const found = await cursor.next(session)
       const { earliestMs } = clock
       const expired = found.filter(({ entry }) => entry.expiresMs <= earliestMs)
       await Promise.all(
-        expired.map(async ({ path }) => submit(this.#store, what, path, removeExpired)),
+        expired.map(async ({ path }) => submit(this.#reader, what, path, removeExpired)),
       )
       // The reads of an inline peer never let the event loop turn.
-      await host.clock.sleep(0, signal)
+      await context.clock.sleep(0, signal)
     }
   }
 
   /** Sets `writers`, and moves old receipts into it. Returns false if the last pass is too recent. */
   async #beginPass(session: Session, { base, receipts, size }: Ledger): Promise<boolean> {
-    const { layout, clock } = this.#store
+    const { layout, clock } = this.#reader
     if (base === undefined || Math.abs(clock.latestMs - base.stat.mtime) < pauseMsOf(size)) {
       return false
     }
@@ -104,14 +104,14 @@ export class Sweeper {
     return true
   }
 
-  /** The next look tries again. Reports what that will not mend, such as an ACL. */
+  /** The next poll tries again. Reports what that will not mend, such as an ACL. */
   #onFailed(error: unknown, signal: AbortSignal): void {
     signal.throwIfAborted()
     const code = codeOf(error) ?? 'ABORTED'
     if (isTransient(error) || isEnding(error) || unreported.includes(code)) return
     if (code === this.#reportedCode) return
     this.#reportedCode = code
-    this.#store.host.sessions.onError(error, `the sweep of ${this.#store.name}`)
+    this.#reader.context.sessions.onError(error, `the sweep of ${this.#reader.name}`)
   }
 }
 

@@ -3,13 +3,13 @@ import { CoordinationError, type Call, type ReadOptions, type Session } from '@c
 import { integerOption, withCaller } from '@conclave/runtime'
 import { orAborted } from '../support/abort-signals.ts'
 import { certainty } from '../support/ownership.ts'
-import type { PendingCall } from '../support/patience.ts'
+import type { PendingCall } from '../support/call-timeouts.ts'
 import { inSession } from '../support/sessions.ts'
 import { Cursor, type Found } from './cursor.ts'
-import { Host, type TableSessions } from './host.ts'
+import { TableContext, type TableSessions } from './table-context.ts'
 import { decodeEntry, type Entry } from './layout.ts'
-import type { Change, Room } from './plan.ts'
-import { Store } from './store.ts'
+import type { Mutation, Capacity } from './write-set.ts'
+import { TableReader } from './table-reader.ts'
 import { Sweeper } from './sweeper.ts'
 import { submit } from './writer.ts'
 
@@ -26,7 +26,7 @@ export interface SizeLimits {
 }
 
 /** Checks the limits. Throws `BAD_OPTION`. */
-export function roomOf({ maxKeys = 100_000, maxBytes = 2 ** 26 }: SizeLimits): Room {
+export function capacityOf({ maxKeys = 100_000, maxBytes = 2 ** 26 }: SizeLimits): Capacity {
   return {
     maxKeys: integerOption(maxKeys, 'maxKeys', { min: 1, max: 1e6, what: 'a number of keys' }),
     maxBytes: integerOption(maxBytes, 'maxBytes', { min: 1, max: 2 ** 30, what: 'a size' }),
@@ -34,31 +34,31 @@ export function roomOf({ maxKeys = 100_000, maxBytes = 2 ** 26 }: SizeLimits): R
 }
 
 export class Table {
-  readonly store: Store
+  readonly reader: TableReader
   readonly sweeper: Sweeper
   readonly #paths = new Map<string, string>()
 
-  constructor(store: Store) {
-    this.store = store
-    this.sweeper = new Sweeper(store)
+  constructor(reader: TableReader) {
+    this.reader = reader
+    this.sweeper = new Sweeper(reader)
   }
 
   /** Makes a change of the entry at `path`, exactly once. */
-  change<T>(what: string, path: string, change: Change<T>, options?: Call): Promise<T> {
-    return withCaller(submit(this.store, what, path, change, options))
+  change<T>(what: string, path: string, change: Mutation<T>, options?: Call): Promise<T> {
+    return withCaller(submit(this.reader, what, path, change, options))
   }
 
   /** Reads the entry of a key, unless it may have expired. */
   find(what: string, key: string, options: ReadOptions | undefined): Promise<Entry | undefined> {
-    const { host } = this.store
+    const { context } = this.reader
     const path = this.#paths.get(key) ?? this.#keepPath(key)
-    const call = host.patience.begin<Entry | undefined>(what, options)
+    const call = context.timeouts.begin<Entry | undefined>(what, options)
     const read = options?.read
     const inAnySession = (): void =>
       this.#ask(call, (session, signal) => this.#find(session, path, { read, signal }))
-    const { present } = host.sessions
+    const { present } = context.sessions
     if (present?.state === 'connected' && !call.isSettled) {
-      // A signal costs more than a local read. So that gets none, and one that waits for a quorum gets a single one.
+      // Creating a signal costs more than a local read does. So only a read that waits for a quorum gets a signal.
       const waiting = read === 'linearizable' ? { read, signal: call.over.signal } : undefined
       this.#find(present, path, waiting).then(
         (entry) => call.resolve(entry),
@@ -70,7 +70,7 @@ export class Table {
 
   /** Reads all entries, also those that have expired. `options` limit each step. */
   async *chunks(what: string, options: ReadOptions | undefined): AsyncGenerator<Found[]> {
-    const { host, layout } = this.store
+    const { context, layout } = this.reader
     if (options?.read === 'linearizable') {
       await this.#step(what, options, (session, signal) => session.sync({ signal }))
     }
@@ -78,15 +78,15 @@ export class Table {
       yield await this.#step(what, options, (session) => cursor.next(session))
       if (cursor.isDone) return
       // The reads of an inline peer never let the event loop turn.
-      await host.clock.sleep(0)
+      await context.clock.sleep(0)
     }
   }
 
   /** Returns true if the entry has certainly not expired. */
   async isLive(what: string, entry: Entry, options: Call | undefined): Promise<boolean> {
     if (entry.expiresMs === Infinity) return true
-    const { clock, host } = this.store
-    const { present } = host.sessions
+    const { clock, context } = this.reader
+    const { present } = context.sessions
     if (present === undefined || !clock.isKnown(present)) {
       await this.#step(what, options, (session) => clock.learn(session))
     }
@@ -94,7 +94,7 @@ export class Table {
   }
 
   #keepPath(key: string): string {
-    const path = this.store.layout.pathOf(key)
+    const path = this.reader.layout.pathOf(key)
     if (this.#paths.size >= keptPaths.maxCount) this.#paths.clear()
     if (key.length <= keptPaths.maxKeyLength) this.#paths.set(key, path)
     return path
@@ -103,13 +103,13 @@ export class Table {
   async #find(session: Session, path: string, options?: ReadOptions): Promise<Entry | undefined> {
     const entry = decodeEntry(await session.find(path, options))
     if (entry === undefined || entry.expiresMs === Infinity) return entry
-    const { clock } = this.store
+    const { clock } = this.reader
     if (!clock.isKnown(session, entry.writtenMs)) await clock.learn(session)
     return entry.expiresMs > clock.latestMs ? entry : undefined
   }
 
   #step<T>(what: string, options: Call | undefined, task: Task<T>): Promise<T> {
-    const call = this.store.host.patience.begin<T>(what, options)
+    const call = this.reader.context.timeouts.begin<T>(what, options)
     this.#ask(call, task)
     return call.promise
   }
@@ -117,7 +117,7 @@ export class Table {
   /** Settles the call with the result of the task, in a session that is certain to live. */
   #ask<T>(call: PendingCall<T>, task: Task<T>): void {
     if (call.isSettled) return
-    const { sessions } = this.store.host
+    const { sessions } = this.reader.context
     const options = { signal: call.over.signal }
     sessions
       .during(call.what, options, (signal) =>
@@ -137,16 +137,16 @@ type Task<T> = (session: Session, signal: AbortSignal) => Promise<T>
 
 /** The tables that an app uses. One that is no longer used or swept is forgotten. */
 export class Tables {
-  readonly host: Host
+  readonly context: TableContext
   readonly #open = new Map<string, Table>()
 
   constructor(sessions: TableSessions) {
-    this.host = new Host(sessions)
+    this.context = new TableContext(sessions)
   }
 
   /** The tables that are full, with the error that they refuse with. */
   get full(): { readonly name: string; readonly error: CoordinationError }[] {
-    return [...this.#open.values()].flatMap(({ store: { name, fullness } }) =>
+    return [...this.#open.values()].flatMap(({ reader: { name, fullness } }) =>
       fullness.refusal === undefined ? [] : [{ name, error: fullness.refusal }],
     )
   }
@@ -163,7 +163,7 @@ export class Tables {
       const message = `${name} cannot be used: this process uses ${maxOpenTables} maps and limiters already; put what varies into the key, not into the name`
       throw new CoordinationError('LIMIT_EXCEEDED', message, { path })
     }
-    const table = new Table(new Store(this.host, name, path))
+    const table = new Table(new TableReader(this.context, name, path))
     this.#open.set(path, table)
     table.sweeper.run().then(
       () => this.#open.delete(path),

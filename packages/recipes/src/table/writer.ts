@@ -3,56 +3,59 @@ import type { Call, Session } from '@conclave/core'
 import { isEnding } from '../support/error-codes.ts'
 import { isTransient } from '../support/retry.ts'
 import type { BatchWriter, Lane } from '../support/write-queue.ts'
-import { Batch, type Jobs } from './batch.ts'
-import type { Change, Job } from './plan.ts'
-import type { Store } from './store.ts'
+import { Batch, type MutationsByPath } from './batch.ts'
+import type { Mutation, PendingMutation } from './write-set.ts'
+import type { TableReader } from './table-reader.ts'
 
 const maxBatchKeys = 256
 /** Refusals need no I/O, so a loop of them would keep the event loop from turning. It turns after so many. */
 const maxAnswersPerTurn = 500
 
 /** A change of the entry at `path`. */
-export interface QueuedChange {
-  readonly store: Store
+export interface QueuedMutation {
+  readonly reader: TableReader
   readonly path: string
-  readonly change: Change<unknown>
+  readonly change: Mutation<unknown>
 }
 
 /** Makes a change of the entry at `path`, after all earlier ones of its table. Throws `BUSY`. */
 export function submit<T>(
-  store: Store,
+  reader: TableReader,
   what: string,
   path: string,
-  change: Change<T>,
+  change: Mutation<T>,
   options?: Call,
 ): Promise<T> {
   const bytes = path.length + (change.adds?.bytes ?? 0)
-  const queued = { store, path, change }
-  return store.host.queue.submit(store.layout.root, what, queued, bytes, options) as Promise<T>
+  const queued = { reader, path, change }
+  return reader.context.queue.submit(reader.layout.root, what, queued, bytes, options) as Promise<T>
 }
 
-export class Writer implements BatchWriter<QueuedChange, unknown> {
+export class Writer implements BatchWriter<QueuedMutation, unknown> {
   #answerCount = 0
 
   async write(
-    lane: Lane<QueuedChange, unknown>,
+    lane: Lane<QueuedMutation, unknown>,
     session: Session,
     signal: AbortSignal,
   ): Promise<void> {
-    const store = lane.waiting[0]?.item.store
-    if (store === undefined) return
+    const reader = lane.waiting[0]?.item.reader
+    if (reader === undefined) return
     if (this.#answerCount >= maxAnswersPerTurn) {
       this.#answerCount = 0
-      return store.host.clock.sleep(1, signal)
+      return reader.context.clock.sleep(1, signal)
     }
-    const jobs: Jobs = new Map()
+    const pending: MutationsByPath = new Map()
     for (const { item, call } of lane.waiting) {
-      const ofKey = jobs.get(item.path)
-      if (ofKey === undefined && jobs.size === maxBatchKeys) break
-      jobs.set(item.path, (ofKey ?? new Set<Job>()).add({ change: item.change, call }))
+      const ofKey = pending.get(item.path)
+      if (ofKey === undefined && pending.size === maxBatchKeys) break
+      pending.set(
+        item.path,
+        (ofKey ?? new Set<PendingMutation>()).add({ change: item.change, call }),
+      )
       this.#answerCount += 1
     }
-    const batch = new Batch(store, jobs, lane)
+    const batch = new Batch(reader, pending, lane)
     try {
       await batch.run(session, signal)
     } catch (error) {
@@ -60,7 +63,7 @@ export class Writer implements BatchWriter<QueuedChange, unknown> {
         throw error
       // A quota or an ACL can refuse these keys and allow others.
       lane.onAnswered()
-      for (const ofKey of batch.jobs.values()) for (const { call } of ofKey) call?.fail(error)
+      for (const ofKey of batch.pending.values()) for (const { call } of ofKey) call?.fail(error)
     }
     if (batch.hasWaited) this.#answerCount = 0
   }

@@ -10,7 +10,7 @@ import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { isEnding } from '../support/error-codes.ts'
 import type { Gate } from '../support/gate.ts'
-import type { PendingCall } from '../support/patience.ts'
+import type { PendingCall } from '../support/call-timeouts.ts'
 import { isConflict, retry, type Dependencies } from '../support/retry.ts'
 import type { BatchWriter, Lane, QueuedWrite } from '../support/write-queue.ts'
 import { batchIdLength, BatchReader, packBatch, packedBytes } from './batch.ts'
@@ -37,7 +37,7 @@ import { batchCountOf, openTopic, seal, type OpenTopic, type Retention } from '.
 
 /** The weight of a small write: at most 64 are on their way. */
 export const minWeight = maxSentBytes / 64
-/** A seal refuses the batches that others have on their way. With fewer batches between two, a slow writer could starve. */
+/** A seal refuses the batches that others have on their way. With fewer batches between two seals, a slow writer could starve. */
 const minSegmentBatches = 8
 
 /** What the writers of a process share. */
@@ -80,7 +80,7 @@ export class Publisher implements BatchWriter<Uint8Array, string> {
       bytes += more
     }
     await this.#shared.writes.pass(Math.max(bytes, minWeight), async () => {
-      // Some may have timed out at the gate.
+      // Some calls may have timed out while the batch waited at the gate.
       const writes = taken.filter(({ call }) => !call.isSettled)
       if (writes.length > 0) await this.#append(lane, session, writes)
     })

@@ -149,7 +149,7 @@ async function sealLoaded(
 ): Promise<void> {
   const oldest = older[0] && (await session.exists(segmentPath(path, older[0])))
   if (oldest === undefined || isSealed(oldest)) return
-  // The oldest last, because it says whether the others are done.
+  // The oldest segment is sealed last, because its version tells the next process that all are sealed.
   for (const id of older.toReversed()) {
     await session.set(segmentPath(path, id), '', { version: 0 }).catch(ignoring('BAD_VERSION'))
   }

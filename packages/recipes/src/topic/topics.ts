@@ -23,7 +23,7 @@ import { Sweeper } from './sweeper.ts'
 import { Tail } from './tail.ts'
 import { openTopic, type OpenTopic, type Retention } from './topic-znodes.ts'
 
-/** What a waiting call costs besides its message. */
+/** The memory that a waiting call needs besides its message, in bytes. */
 const callBytes = 256
 
 /** What topics need of their app. */

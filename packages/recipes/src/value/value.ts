@@ -69,7 +69,7 @@ export class Value<T> implements AsyncDisposable {
   readonly #initial: T
   readonly #onInvalid: (error: CoordinationError) => void
   readonly #writer: ExactWriter
-  readonly #around: { readonly clock: Clock; readonly entropy: Entropy }
+  readonly #context: { readonly clock: Clock; readonly entropy: Entropy }
   readonly #large: LargeParts | undefined
   #current: T
   /** The zxid that set the text of `#current`. */
@@ -95,7 +95,7 @@ export class Value<T> implements AsyncDisposable {
     this.#path = path
     this.#owner = session
     this.#sessions = sessionsOf(session, clock, entropy)
-    this.#around = { clock, entropy }
+    this.#context = { clock, entropy }
     this.#initial = options.initial
     this.#onInvalid = safely('onInvalid', onInvalid)
     this.#writer = new ExactWriter(path, clock, entropy)
@@ -195,7 +195,7 @@ export class Value<T> implements AsyncDisposable {
   }
 
   #znodeIn(session: Session, signal: AbortSignal): ValueZnode {
-    return { session, signal, path: this.#path, ...this.#around }
+    return { session, signal, path: this.#path, ...this.#context }
   }
 
   /** Returns the function that makes one change and returns the new text. It is called again in each new session. */

@@ -27,8 +27,8 @@ export interface ReadDependencies {
 }
 
 /** Checks all reads and syncs. */
-export function checkReads(calls: readonly CallEntry[], around: ReadDependencies): Problem[] {
-  return new ReadCheck(calls, around).run()
+export function checkReads(calls: readonly CallEntry[], context: ReadDependencies): Problem[] {
+  return new ReadCheck(calls, context).run()
 }
 
 /** A read must not be before `zxid`. Otherwise it violates `rule`. */

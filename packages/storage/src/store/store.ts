@@ -319,7 +319,7 @@ class OpenStore<T> implements DiskStore<T> {
       this.#directory.assertInPlace()
       return work(this.#directory)
     })
-    // Its errors go to this caller.
+    // Only this caller gets the errors of `work`. A later `close()` resolves.
     this.#closed = Promise.allSettled([closing]).then(() => undefined)
     return closing
   }

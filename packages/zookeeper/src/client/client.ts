@@ -393,9 +393,9 @@ export class Client implements ConnectionListener {
     const connection = this.#connection
     this.#listener.onTime()
     if (connection?.isGreeted !== true) {
-      const patienceMs = (this.#timeoutMs * silentShare) / this.#servers.size
-      const patientUntilMs = (connection?.openedMs ?? nowMs) + Math.max(patienceMs, leastAttemptMs)
-      if (nowMs >= patientUntilMs) connection?.hangUp('the server does not answer')
+      const maxWaitMs = (this.#timeoutMs * silentShare) / this.#servers.size
+      const deadlineMs = (connection?.openedMs ?? nowMs) + Math.max(maxWaitMs, leastAttemptMs)
+      if (nowMs >= deadlineMs) connection?.hangUp('the server does not answer')
       this.#expireWhenSilent(nowMs)
       return
     }

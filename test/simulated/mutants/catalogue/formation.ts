@@ -313,7 +313,7 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/policy.ts`,
-        from: '(conditionOf(spare).syncedMs ?? 0) >= patienceMs',
+        from: '(conditionOf(spare).syncedMs ?? 0) >= stabilizationMs',
         to: '(conditionOf(spare).syncedMs ?? 0) >= 0',
       },
     ],
@@ -327,7 +327,7 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/policy.ts`,
-        from: 'sinceSpreadMs < patienceMs',
+        from: 'sinceSpreadMs < stabilizationMs',
         to: 'sinceSpreadMs < 0',
       },
     ],

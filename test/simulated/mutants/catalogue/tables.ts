@@ -35,13 +35,13 @@ export const tableMutants: readonly Mutant[] = [
   mutant(
     'X332',
     'add replaces a key that has not expired',
-    ['table/plan.ts', 'time.hasPassed(entry.expiresMs)', 'entry.expiresMs < Infinity'],
+    ['table/write-set.ts', 'time.hasPassed(entry.expiresMs)', 'entry.expiresMs < Infinity'],
     inMaps,
   ),
   mutant(
     'X333',
     'a change of a key ignores its version',
-    ['table/plan.ts', 'txn.set(path, data, before.stat.version)', 'txn.set(path, data)'],
+    ['table/write-set.ts', 'txn.set(path, data, before.stat.version)', 'txn.set(path, data)'],
     inMaps,
   ),
   mutant(
@@ -59,7 +59,7 @@ export const tableMutants: readonly Mutant[] = [
   mutant(
     'X336',
     'an update overwrites a key that was deleted and added meanwhile',
-    ['table/plan.ts', "    for (const bucket of shrunk) txn.set(bucket, '')\n", ''],
+    ['table/write-set.ts', "    for (const bucket of shrunk) txn.set(bucket, '')\n", ''],
     mapTest('was deleted and added again meanwhile'),
   ),
   mutant(
@@ -77,20 +77,24 @@ export const tableMutants: readonly Mutant[] = [
   mutant(
     'X339',
     'a delete trusts a peer that lags',
-    ['table/plan.ts', '    this.needsSync ||= isStrict && !isWritten\n', ''],
+    ['table/write-set.ts', '    this.needsSync ||= isStrict && !isWritten\n', ''],
     mapTest('a peer that lags'),
   ),
   mutant(
     'X390',
     'an evicting map grows beyond its size',
-    ['table/plan.ts', 'if (excessKeys > 0 || excessBytes > 0) this', 'if (excessKeys > 99) this'],
+    [
+      'table/write-set.ts',
+      'if (excessKeys > 0 || excessBytes > 0) this',
+      'if (excessKeys > 99) this',
+    ],
     inEvictingMaps,
   ),
   mutant(
     'X391',
     'an evicting map acknowledges a write that lacks room, and keeps the old value',
     [
-      'table/plan.ts',
+      'table/write-set.ts',
       'if (this.lack !== undefined) return bytes',
       'if (this.lack !== undefined) return this.unwritten.push({ path, before, data, answers })',
     ],

@@ -1,4 +1,4 @@
-/** A store for express-rate-limit. That only looks at the shape of a store, so nothing of it is imported. */
+/** A store for express-rate-limit. That package accepts any object with the right methods, so it is not imported. */
 import { CoordinationError, show } from '@conclave/core/internal'
 import { systemClock, type App } from '@conclave/recipes'
 import { Hits, type Count, type Rate, type RateLimitStoreOptions } from './hits.ts'

@@ -1,4 +1,4 @@
-/** A store for `@fastify/rate-limit`. That only looks at the shape of a store, so nothing of it is imported. */
+/** A store for `@fastify/rate-limit`. That package accepts any object with the right methods, so it is not imported. */
 import { CoordinationError } from '@conclave/core/internal'
 import type { App } from '@conclave/recipes'
 import { Hits, type Count, type Rate, type RateLimitStoreOptions } from './hits.ts'

@@ -1,5 +1,5 @@
 /**
- * A limiter as the rate limiters of frameworks see a store: a count of hits that goes on beyond the limit.
+ * Presents a limiter as frameworks expect a store: as a count of hits that keeps rising beyond the limit.
  *
  * A refusal takes nothing from a limiter, so this process counts refusals beside it. A framework also gives refused hits back,
  * and those must not make room.
@@ -29,14 +29,14 @@ export interface RateLimitStoreOptions {
   readonly timeoutMs?: number | undefined
 }
 
-/** As a framework gives it. A limit below 1 refuses everything. */
+/** The limit and the window, as a framework gives them. A limit below 1 refuses everything. */
 export interface Rate {
   readonly limit: number
   readonly perMs: number
 }
 
 export interface Count {
-  /** More than the limit after a refusal. */
+  /** The requests in the window. After a refusal, this exceeds the limit. */
   readonly hits: number
   /** The time until the key has more room. */
   readonly resetMs: number

@@ -1,4 +1,4 @@
-/** A storage for `@nestjs/throttler`. That only looks at the shape of a storage, so nothing of it is imported. */
+/** A storage for `@nestjs/throttler`. That package accepts any object with the right methods, so it is not imported. */
 import type { App } from '@conclave/recipes'
 import { Hits, type RateLimitStoreOptions } from './hits.ts'
 
@@ -37,7 +37,7 @@ export function nestThrottlerStorage(
     async increment(given, perMs, limit, blockMs, throttlerName) {
       const key = `${throttlerName}:${given}`
       const rate = { limit, perMs }
-      // A block is the one take of a second key.
+      // A block is stored as a second key with a limit of 1, whose window is the duration of the block.
       const block = [`${key}:blocked`, { limit: 1, perMs: blockMs }] as const
       const blocked = blockMs > 0 ? await hits.read(...block) : undefined
       if (blocked !== undefined && blocked.hits > 0) return refusal(limit + 1, blocked.resetMs)

@@ -122,7 +122,7 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
 
   /**
    * Socket.IO calls `serverCount` next, and waits for as many counts of clients. That number is wrong before this server knows
-   * the others, and for a local broadcast. So it gets its counts when the true ones are complete.
+   * the others, and for a local broadcast. So Socket.IO gets its counts only once all servers that were really asked have answered.
    */
   override broadcastWithAck(
     packet: unknown,

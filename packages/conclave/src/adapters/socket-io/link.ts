@@ -31,7 +31,7 @@ export type Part = readonly [
 /** Below the limit of a topic's message. */
 const partBytes = 512 * 1024
 /** The longest wait for the ensemble when a server starts or closes. */
-export const patienceMs = 3_000
+export const maxWaitMs = 3_000
 
 /** Where an answer goes. A server of 0.3.0 has no key, and can only read plain answers. */
 export interface Address {
@@ -51,7 +51,7 @@ export interface LinkListener {
 export class Link {
   /** The other servers that listen. */
   others: ReadonlySet<string> = new Set()
-  /** Those of them without clients and listeners, which have nothing to answer. Their weight in the group is 0. */
+  /** The other servers without clients and listeners, which have nothing to answer. Their weight in the group is 0. */
   emitters: ReadonlySet<string> = new Set()
   /** False until `others` was read for the first time. */
   isKnown = false
@@ -69,11 +69,11 @@ export class Link {
   readonly #work: Pick<Work, 'stop'>
   /** For each server, the parts of its present message that have arrived. */
   readonly #parts = new Map<string, Uint8Array[]>()
-  /** What waits for `started`, for `patienceMs` at most; `undefined` afterwards. */
+  /** What waits for `started`, for `maxWaitMs` at most; `undefined` afterwards. */
   #held: (() => void)[] | undefined = []
   /** Resolves when the others can know that this server is no mere emitter; `undefined` while it is one. */
   #serving: Promise<unknown> | undefined
-  /** Tells them, if it has joined as an emitter. */
+  /** Tells the other servers that this one answers requests now. Only set if it has joined as an emitter. */
   #announce: (() => Promise<void>) | undefined
   #events: Subscription<Part> | undefined
   #lastSent: Promise<unknown> = Promise.resolve()
@@ -251,5 +251,5 @@ export class Link {
 }
 
 function briefly(promise: Promise<unknown>): Promise<unknown> {
-  return new Deadline({ timeoutMs: patienceMs }, systemClock, 'the adapter').awaitAtMost(promise)
+  return new Deadline({ timeoutMs: maxWaitMs }, systemClock, 'the adapter').awaitAtMost(promise)
 }

@@ -5,7 +5,7 @@
 import { clearTimeout, setTimeout } from 'node:timers'
 import { Deadline, systemClock } from '@conclave/recipes'
 import { MessageType, type ClusterMessage, type ClusterResponse } from 'socket.io-adapter'
-import { patienceMs, type Link, type LinkListener } from './link.ts'
+import { maxWaitMs, type Link, type LinkListener } from './link.ts'
 
 /** The answer of a server that has none to `serverSideEmit`. */
 export const noAnswer = Symbol('no answer')
@@ -81,9 +81,9 @@ export class ServerHub implements LinkListener {
     }
   }
 
-  /** Closes the link unless a namespace uses it. Requests get `patienceMs`, and then end with the answers that they have. */
+  /** Closes the link unless a namespace uses it. Requests get `maxWaitMs`, and then end with the answers that they have. */
   async close(): Promise<void> {
-    const deadline = new Deadline({ timeoutMs: patienceMs }, systemClock, 'the adapter')
+    const deadline = new Deadline({ timeoutMs: maxWaitMs }, systemClock, 'the adapter')
     while (this.receivers.size === 0 && this.#holds.size > 0) {
       if ((await deadline.awaitAtMost(Promise.all(this.#holds))) === undefined) break
     }

@@ -82,7 +82,7 @@ function decodeValue(bytes: Buffer, keepsTypes: (value: unknown) => boolean): un
   ]
   for (const [path, length] of attachments) put(value, path, bytes.subarray(at, (at += length)))
   if (originals.length === 0 || !keepsTypes(value)) return value
-  // From the last, so that nothing is put into an original.
+  // Inner values come first, so that none is assigned to a `Map` or a `Set` that is already restored.
   for (const [path, kind, text] of originals.toReversed()) put(value, path, revivers[kind](text))
   return value
 }

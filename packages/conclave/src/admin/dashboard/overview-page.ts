@@ -36,7 +36,7 @@ const maxRows = 25
 /** The changes of the peers are above the locks and jobs, so only the latest are shown. */
 const maxChanges = 5
 const maxUnreadable = 5
-/** Long enough for somebody who returns after a weekend. */
+/** How long the dashboard shows a restart: long enough for somebody who returns after a weekend. */
 const restartShownMs = 3 * 24 * 60 * 60 * 1_000
 /** The title of each list, its parameter in the address, and what it says while it is empty. */
 const lists = {

@@ -28,8 +28,8 @@ type RoleMessage = Pick<Status, 'id' | 'role' | 'phase' | 'leader' | 'epoch' | '
 const maxEvents = 20
 /** A leader that follows the last one within this time has begun when this peer saw it. */
 const electionMs = 10_000
-/** Time between two looks at a shared peer, which publishes its elections only in its own process. */
-const lookMs = 2_000
+/** Time between two polls of a shared peer, which publishes its elections only in its own process. */
+const pollMs = 2_000
 /** The number of processes whose names are known after they have left. */
 const maxNames = 10_000
 
@@ -45,7 +45,7 @@ export class RecentEvents {
   constructor(peer: Peer | SharedPeer, clock: Clock) {
     this.#clock = clock
     if (isShared(peer)) {
-      void this.#lookAt(peer)
+      void this.#pollPeer(peer)
       return
     }
     this.onStatus(peer.status())
@@ -91,18 +91,18 @@ export class RecentEvents {
   }
 
   /** Reads the status again and again, until the peer is closed. */
-  async #lookAt(peer: SharedPeer): Promise<void> {
+  async #pollPeer(peer: SharedPeer): Promise<void> {
     let cancel: (() => void) | undefined
     let isClosed = false
-    const look = async (): Promise<void> => {
+    const poll = async (): Promise<void> => {
       // The pages say why there is no status.
       const status = await inspected(peer)
         .inspect({ about: 'status' })
         .catch(() => undefined)
       if (status !== undefined) this.onStatus(status)
-      if (!isClosed) cancel = this.#clock.after(lookMs, () => void look())
+      if (!isClosed) cancel = this.#clock.after(pollMs, () => void poll())
     }
-    void look()
+    void poll()
     await peer.closed
     isClosed = true
     cancel?.()

@@ -25,9 +25,9 @@ export class ClientSessions {
   /** Lets the clients of socket files go without a lost write, before the peer closes. */
   dismissLocal: (() => Promise<void>) | undefined
   /** Returns true if other processes that share the peer wait to open it after this one. */
-  hasHeirs: () => boolean = () => false
+  hasStandbys: () => boolean = () => false
   /** Is called when such a process has closed the peer, or has ended. */
-  onHeirGone: () => void = () => undefined
+  onStandbyGone: () => void = () => undefined
   readonly #onGone: (() => void)[] = []
   #isGone = false
 

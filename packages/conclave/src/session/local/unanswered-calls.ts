@@ -28,10 +28,10 @@ interface UnansweredCall {
   readonly resolve: (value: unknown) => void
   readonly reject: (error: CoordinationError) => void
   /** `null` if the call has neither signal nor timeout. */
-  patience: Patience | null
+  limits: CallLimits | null
 }
 
-interface Patience {
+interface CallLimits {
   /** Removes the listener of the signal and the timer. */
   readonly release: () => void
   /** Set from the `call-aborted` until the core's answer. */
@@ -102,8 +102,8 @@ export class UnansweredCalls {
   settle(item: Settling): void {
     const unanswered = this.#writes.take(item.call) ?? this.#syncs.take(item.call)
     if (unanswered === undefined) return
-    const { subject, patience, resolve, reject } = unanswered
-    patience?.release()
+    const { subject, limits, resolve, reject } = unanswered
+    limits?.release()
     switch (item.type) {
       case 'reply':
         resolve(answerTo(subject, item.result, item.zxid))
@@ -119,7 +119,7 @@ export class UnansweredCalls {
         )
         break
       case 'failed': {
-        const cancellation = item.code === 'ABORTED' ? patience?.cancellation : undefined
+        const cancellation = item.code === 'ABORTED' ? limits?.cancellation : undefined
         reject(
           cancellation === undefined
             ? failure(subject, item.code, item.outcome, item.detail)
@@ -139,8 +139,8 @@ export class UnansweredCalls {
     const waiting = [...this.#writes, ...this.#syncs]
     this.#writes.clear()
     this.#syncs.clear()
-    for (const { call, subject, patience, reject } of waiting) {
-      patience?.release()
+    for (const { call, subject, limits, reject } of waiting) {
+      limits?.release()
       const isUnknown = typeof subject !== 'string' && !unsent.has(call)
       reject(errorOf(describe(subject), isUnknown ? 'unknown' : 'not-applied'))
     }
@@ -150,7 +150,7 @@ export class UnansweredCalls {
   /** Removes a cancelled sync. Returns whether it was unanswered. */
   forgetSync(call: CallId): boolean {
     const unanswered = this.#syncs.take(call)
-    unanswered?.patience?.release()
+    unanswered?.limits?.release()
     return unanswered !== undefined
   }
 
@@ -161,7 +161,7 @@ export class UnansweredCalls {
     options: Call | undefined,
   ): Promise<T> {
     return new Promise<unknown>((resolve, reject) => {
-      const unanswered = { call, subject, resolve, reject, patience: null }
+      const unanswered = { call, subject, resolve, reject, limits: null }
       queue.push(unanswered)
       if (options !== undefined) this.#bound(unanswered, options)
     }) as Promise<T>
@@ -170,10 +170,10 @@ export class UnansweredCalls {
   /** Informs the core if the caller cancels. */
   #bound(unanswered: UnansweredCall, options: Call): void {
     const release = onCancelled(options, this.#clock, (cancellation) => {
-      if (unanswered.patience !== null) unanswered.patience.cancellation = cancellation
+      if (unanswered.limits !== null) unanswered.limits.cancellation = cancellation
       this.#onCancel(unanswered.call)
     })
-    if (release !== undefined) unanswered.patience = { release, cancellation: undefined }
+    if (release !== undefined) unanswered.limits = { release, cancellation: undefined }
   }
 
   #runReads(): void {

@@ -163,8 +163,8 @@ export class RemoteSession implements SessionBackend {
     const bounds = { signal: call?.signal, timeoutMs: call?.timeoutMs ?? this.timeoutMs }
     const closed = sessionEnd(this.#ended, `close session ${this.id}`, bounds, this.#clock)
     // The client looks for a server even if the caller no longer waits, but no longer than servers keep the session.
-    const patienceMs = Math.max(bounds.timeoutMs, this.timeoutMs)
-    const cancel = this.#clock.after(patienceMs, () => this.#client.end({ reason: 'closed' }))
+    const maxWaitMs = Math.max(bounds.timeoutMs, this.timeoutMs)
+    const cancel = this.#clock.after(maxWaitMs, () => this.#client.end({ reason: 'closed' }))
     void this.#ended.then(cancel)
     return closed
   }

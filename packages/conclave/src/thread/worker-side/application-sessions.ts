@@ -46,7 +46,7 @@ export class ApplicationSessions implements GuestSessions {
   readonly #guests = new Map<SessionId, Guest>()
   readonly #names = new CallNames()
   #driver: Driver | undefined
-  #nextLookMs = 0
+  #nextPollMs = 0
   /** Bytes of all watch events that were sent, modulo 2 ** 32 like `taken` of the shared state. */
   #sentBytes = 0
   #hasOverflown = false
@@ -146,8 +146,8 @@ export class ApplicationSessions implements GuestSessions {
     const aheadMs = wallMs - nowMs
     const hasSlept = aheadMs - this.#sharedState.wallAheadMs > maxClockNoiseMs
     this.#isFull = this.#untaken > this.#maxUntaken
-    const isDue = nowMs >= this.#nextLookMs || hasSlept
-    if (isDue) this.#look(nowMs)
+    const isDue = nowMs >= this.#nextPollMs || hasSlept
+    if (isDue) this.#poll(nowMs)
     // Written after the deadlines. If the machine has slept, these are earlier now, and the application
     // must not combine the old ones with the new offset.
     this.#sharedState.wallAheadMs = aheadMs
@@ -219,7 +219,7 @@ export class ApplicationSessions implements GuestSessions {
     sharedState.deadlineMs = deadlineMs
     const guest = { sharedState, isLate: false, overflown: new Set<number>() }
     this.#guests.set(session, guest)
-    this.#nextLookMs = 0
+    this.#nextPollMs = 0
     return guest
   }
 
@@ -227,7 +227,7 @@ export class ApplicationSessions implements GuestSessions {
     return this.#driver?.deadlineMs(session) ?? -Infinity
   }
 
-  #look(nowMs: number): void {
+  #poll(nowMs: number): void {
     let nextMs = nowMs + refreshMs
     let hasLapsed = false
     for (const [session, guest] of this.#guests) {
@@ -241,7 +241,7 @@ export class ApplicationSessions implements GuestSessions {
       guest.isLate = isLate
       if (!isLate) nextMs = Math.min(nextMs, deadlineMs)
     }
-    this.#nextLookMs = nextMs
+    this.#nextPollMs = nextMs
     if (hasLapsed) this.#outbox.add({ type: 'lapsed' })
   }
 

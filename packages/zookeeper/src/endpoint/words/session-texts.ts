@@ -144,8 +144,8 @@ export function dumpText({ host, connections, settings, handshakeMs }: EndpointV
   const nowMs = host.clock.wallMs()
   const sets = new Map<number, string[]>()
   for (const { address, port, session } of connections) {
-    const patienceMs = session?.timeoutMs ?? handshakeMs
-    const atMs = Math.ceil((nowMs + patienceMs) / settings.tickTimeMs) * settings.tickTimeMs
+    const maxWaitMs = session?.timeoutMs ?? handshakeMs
+    const atMs = Math.ceil((nowMs + maxWaitMs) / settings.tickTimeMs) * settings.tickTimeMs
     const line = `\tip: /${address}:${String(port)} sessionId: ${sessionText(session?.wireId ?? 0)}`
     sets.set(atMs, [...(sets.get(atMs) ?? []), line])
   }

@@ -1,6 +1,6 @@
 /**
  * Ends calls that get no answer from the ensemble. One timer serves all calls of an app, so a call costs little more than its
- * promise. A long queue is no reason to give up: each answer of a quorum renews the patience of all calls.
+ * promise. A long queue is no reason to give up: each answer of a quorum restarts the timeout of all calls.
  */
 import { CoordinationError, type Call, type CoordinationErrorDetails } from '@conclave/core'
 import { messageOf, TransientSet } from '@conclave/core/internal'
@@ -10,7 +10,7 @@ import { codeOf } from './error-codes.ts'
 import { noQuorum } from './wait-timeout.ts'
 
 /** The limit of a call without `timeoutMs`, as for `tryLock`. */
-const patienceMs = 4_000
+const defaultLimitMs = 4_000
 const tickMs = 250
 /** The limit of such a call during a known outage. It is not 0, so that a loop that retries lets the event loop turn. */
 const failFastMs = 50
@@ -93,19 +93,19 @@ export class PendingCall<T> {
   }
 }
 
-/** The options of a call. With `isPatient`, it gets the whole limit also during a known outage. */
-export interface PatientCall extends Call {
-  readonly isPatient?: boolean
+/** The options of a call. With `neverFailsFast`, it gets the whole limit also during a known outage. */
+export interface TimedCall extends Call {
+  readonly neverFailsFast?: boolean
 }
 
-export interface PatienceOptions {
+export interface CallTimeoutOptions {
   /** The limit of a call without `timeoutMs`; `Infinity` for none. */
   readonly limitMs?: number
   /** With this, calls fail fast after one has timed out, for as long as the session is not certain to live. */
   readonly isCertain?: () => boolean
 }
 
-export class Patience {
+export class CallTimeouts {
   readonly #clock: Clock
   readonly #closing: Abortable
   readonly #limitMs: number
@@ -122,7 +122,7 @@ export class Patience {
   constructor(
     clock: Clock,
     closing: Abortable,
-    { limitMs = patienceMs, isCertain }: PatienceOptions,
+    { limitMs = defaultLimitMs, isCertain }: CallTimeoutOptions,
   ) {
     this.#isCertain = isCertain
     this.#limitMs = limitMs
@@ -134,7 +134,7 @@ export class Patience {
   /** Begins a call, whose options are checked. If its signal has aborted, it is settled already. */
   begin<T>(
     what: string,
-    options: PatientCall | undefined,
+    options: TimedCall | undefined,
     path?: string,
     onSettled?: () => void,
   ): PendingCall<T> {
@@ -152,7 +152,7 @@ export class Patience {
     if (timeoutMs !== undefined && timeoutMs !== Infinity) {
       after(this.#clock, timeoutMs, call.over, () => call.giveUp(timeoutMs, this.#clock))
     }
-    if (this.#isKnownOutage() && hasDefault && options?.isPatient !== true) {
+    if (this.#isKnownOutage() && hasDefault && options?.neverFailsFast !== true) {
       after(this.#clock, failFastMs, call.over, () => {
         if (this.#isKnownOutage()) call.giveUp(failFastMs, this.#clock)
       })

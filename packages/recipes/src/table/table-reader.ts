@@ -5,10 +5,10 @@ import { ensureZnode, type Dependencies } from '../support/retry.ts'
 import { Cursor } from './cursor.ts'
 import { Evictor } from './evictor.ts'
 import { Fullness } from './fullness.ts'
-import type { Host } from './host.ts'
+import type { TableContext } from './table-context.ts'
 import { Layout } from './layout.ts'
 import { LeaderClock } from './leader-clock.ts'
-import type { Reading, Room } from './plan.ts'
+import type { Reading, Capacity } from './write-set.ts'
 import { createReceipt, type Receipt } from './receipt.ts'
 import { noSize, readLedger, type Size } from './size.ts'
 
@@ -24,10 +24,10 @@ export interface BatchReading extends Reading {
   readonly tickets: Stat
 }
 
-export class Store {
+export class TableReader {
   /** Such as `map codes`. */
   readonly name: string
-  readonly host: Host
+  readonly context: TableContext
   readonly layout: Layout
   readonly clock: LeaderClock
   readonly evictor: Evictor
@@ -40,21 +40,28 @@ export class Store {
   #cursor: Cursor | undefined
   #nextSearchMs = -Infinity
 
-  constructor(host: Host, name: string, root: string) {
+  constructor(context: TableContext, name: string, root: string) {
     this.name = name
-    this.host = host
+    this.context = context
     this.layout = new Layout(root)
-    this.clock = new LeaderClock(this.layout.clock, { clock: host.clock, entropy: host.entropy })
-    this.evictor = new Evictor(this.layout, host.entropy)
-    this.writerId = host.entropy.id().slice(0, 16)
+    this.clock = new LeaderClock(this.layout.clock, {
+      clock: context.clock,
+      entropy: context.entropy,
+    })
+    this.evictor = new Evictor(this.layout, context.entropy)
+    this.writerId = context.entropy.id().slice(0, 16)
   }
 
   dependenciesOf(session: Session): Dependencies {
-    return { session, clock: this.host.clock, entropy: this.host.entropy }
+    return { session, clock: this.context.clock, entropy: this.context.entropy }
   }
 
   /** Reads what a batch of these keys needs. Creates the table and the receipt if they are missing. */
-  async read(session: Session, paths: readonly string[], room: Room): Promise<BatchReading> {
+  async read(
+    session: Session,
+    paths: readonly string[],
+    capacity: Capacity,
+  ): Promise<BatchReading> {
     if (!this.clock.isKnown(session)) await this.clock.learn(session)
     const bucketPaths = [...new Set(paths.map(parentOf))]
     for (;;) {
@@ -66,7 +73,7 @@ export class Store {
         path === undefined ? undefined : session.find(path),
         session.exists(this.layout.keys),
         session.exists(this.layout.turns),
-        this.#readSize(session, room),
+        this.#readSize(session, capacity),
       ])
       const dependencies = this.dependenciesOf(session)
       if (keys === undefined) await ensureZnode(dependencies, this.layout.keys)
@@ -93,7 +100,7 @@ export class Store {
     // A small table is searched whole, and a large one from where the last search has ended.
     const isSmall = this.#size.keyCount < search.keyCount * search.chunkCount
     if (isSmall || this.#cursor?.isDone !== false) {
-      this.#cursor = new Cursor(this.layout, this.host.entropy.fraction())
+      this.#cursor = new Cursor(this.layout, this.context.entropy.fraction())
     }
     for (let count = 0; count < search.chunkCount && !this.#cursor.isDone; count += 1) {
       const found = await this.#cursor.next(session)
@@ -105,7 +112,7 @@ export class Store {
     return paths
   }
 
-  async #readSize(session: Session, { maxKeys, maxBytes }: Room): Promise<Size> {
+  async #readSize(session: Session, { maxKeys, maxBytes }: Capacity): Promise<Size> {
     const { localMs } = this.clock
     const { keyCount, bytes } = this.#size
     const isRoomy = keyCount + reuse.keyCount < maxKeys && bytes + reuse.bytes < maxBytes

@@ -1,7 +1,7 @@
 /** Decides what a batch of changes answers and writes, from the znodes that were read. It does no I/O: batch.ts does. */
 import { CoordinationError, type ReadResult, type Stat, type Transaction } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
-import type { PendingCall } from '../support/patience.ts'
+import type { PendingCall } from '../support/call-timeouts.ts'
 import { decodeEntry, encodeEntry, isExpiring, maxBucketKeys, type Entry } from './layout.ts'
 import { noSize, sumOf, type Size } from './size.ts'
 
@@ -19,7 +19,7 @@ export interface Time {
 }
 
 /** What a table may hold. */
-export interface Room {
+export interface Capacity {
   readonly maxKeys: number
   readonly maxBytes: number
   /** True if other entries are dropped for a change that does not fit. */
@@ -35,7 +35,7 @@ export interface Lack {
 }
 
 /** A change of one key. */
-export interface Change<T> {
+export interface Mutation<T> {
   /** Returns the next entry, or the same one. It also gets an entry that has expired, and may be called again. */
   readonly apply: (entry: Entry | undefined, time: Time) => Step<T>
   /** True if a result without a write must still have seen all writes before the call. */
@@ -46,7 +46,7 @@ export interface Change<T> {
 
 export interface Addition {
   readonly key: string
-  readonly room: Room
+  readonly capacity: Capacity
   readonly bytes: number
   /** True if an entry stays small by itself. Then a known key may grow beyond `maxBytes`. */
   readonly isSmall?: boolean
@@ -58,8 +58,8 @@ export interface Step<T> {
 }
 
 /** A change with its caller. */
-export interface Job {
-  readonly change: Change<unknown>
+export interface PendingMutation {
+  readonly change: Mutation<unknown>
   /** `undefined` if nobody waits for it. */
   readonly call: PendingCall<unknown> | undefined
 }
@@ -80,10 +80,11 @@ export interface KeyPlan {
   readonly answers: readonly Answer[]
 }
 
-type Answer = Pick<Job, 'call'> & ({ readonly result: unknown } | { readonly error: unknown })
+type Answer = Pick<PendingMutation, 'call'> &
+  ({ readonly result: unknown } | { readonly error: unknown })
 
 /** Removes an entry if it has expired. */
-export const removeExpired: Change<undefined> = {
+export const removeExpired: Mutation<undefined> = {
   isStrict: false,
   apply: (entry, time) => ({ entry: unexpired(entry, time), result: undefined }),
 }
@@ -93,7 +94,7 @@ export function unexpired(entry: Entry | undefined, time: Time): Entry | undefin
   return entry === undefined || time.hasPassed(entry.expiresMs) ? undefined : entry
 }
 
-export class Plan {
+export class WriteSet {
   readonly written: KeyPlan[] = []
   readonly unwritten: KeyPlan[] = []
   growth = noSize
@@ -111,12 +112,17 @@ export class Plan {
   readonly #createdCounts = new Map<string, number>()
 
   /** Plans the keys in their order, and leaves out those that do not fit into one write. `name` is that of the table. */
-  constructor(name: string, jobs: Iterable<[string, Iterable<Job>]>, reading: Reading, time: Time) {
+  constructor(
+    name: string,
+    pending: Iterable<[string, Iterable<PendingMutation>]>,
+    reading: Reading,
+    time: Time,
+  ) {
     this.#name = name
     this.#reading = reading
     this.#time = time
     let bytes = 0
-    for (const [path, ofKey] of jobs) {
+    for (const [path, ofKey] of pending) {
       if (bytes >= maxBatchBytes) break
       bytes += this.#planKey(path, ofKey)
     }
@@ -147,13 +153,13 @@ export class Plan {
   }
 
   /** Returns the size of the write. */
-  #planKey(path: string, jobs: Iterable<Job>): number {
+  #planKey(path: string, pending: Iterable<PendingMutation>): number {
     const before = this.#reading.znodes.get(path)
     let entry = decodeEntry(before)
     let data = before?.data
     let isStrict = false
     const answers: Answer[] = []
-    for (const { change, call } of jobs) {
+    for (const { change, call } of pending) {
       if (call?.isSettled === true) continue
       isStrict ||= change.isStrict
       try {
@@ -179,7 +185,7 @@ export class Plan {
     path: string,
     old: Uint8Array | undefined,
     entry: Entry | undefined,
-    { adds }: Change<unknown>,
+    { adds }: Mutation<unknown>,
   ): Uint8Array | undefined {
     const data = entry && adds && encodeEntry(adds.key, entry)
     const step = sumOf([sizeOf(path, data, 1), sizeOf(path, old, -1)])
@@ -188,7 +194,7 @@ export class Plan {
     const createdCount = (this.#createdCounts.get(bucket) ?? 0) + step.keyCount
     if (adds !== undefined) {
       const { size, buckets } = this.#reading
-      const { maxKeys, maxBytes, evicts = false } = adds.room
+      const { maxKeys, maxBytes, evicts = false } = adds.capacity
       const excessKeys = step.keyCount > 0 ? size.keyCount + growth.keyCount - maxKeys : 0
       const needsBytes = adds.isSmall === true ? step.keyCount > 0 : step.bytes > 0
       const excessBytes = needsBytes ? size.bytes + growth.bytes - maxBytes : 0

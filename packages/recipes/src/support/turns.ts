@@ -9,18 +9,18 @@
 import { TextDecoder } from 'node:util'
 import type { Session, Transaction } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { follow } from '../support/abort-signals.ts'
-import type { Clock } from '../support/clock.ts'
-import { codeOf } from '../support/error-codes.ts'
-import { Wakeup } from '../support/wakeup.ts'
+import { follow } from './abort-signals.ts'
+import type { Clock } from './clock.ts'
+import { codeOf } from './error-codes.ts'
+import { Wakeup } from './wakeup.ts'
 
 /** How long the others wait for the use of a ticket: a few times the last attempt of its writer, within these bounds. */
-const patience = { minMs: 250, maxMs: 600_000, attempts: 3 }
+const ticketTimeout = { minMs: 250, maxMs: 600_000, attempts: 3 }
 
 interface Ticket {
   readonly path: string
   readonly czxid: number
-  readonly patienceMs: number
+  readonly timeoutMs: number
 }
 
 /** The place of one write in the line. */
@@ -96,10 +96,10 @@ export class Turn {
   }
 
   async #take(signal: AbortSignal): Promise<void> {
-    const patienceMs = String(Math.ceil(patience.attempts * (this.#lostAfterMs ?? 0)))
+    const timeoutMs = String(Math.ceil(ticketTimeout.attempts * (this.#lostAfterMs ?? 0)))
     this.#ticket = 'unknown'
     try {
-      await this.#session.create(this.#path, patienceMs, { mode: 'ephemeral', signal })
+      await this.#session.create(this.#path, timeoutMs, { mode: 'ephemeral', signal })
     } catch (error) {
       if (codeOf(error) !== 'NODE_EXISTS') throw error
     }
@@ -118,13 +118,13 @@ export class Turn {
       const wakeOnChanges = async (): Promise<void> => {
         while ((await changes.next()).done !== true) wakeup.wake()
       }
-      // Without the watch, the patience still ends each wait.
+      // Without the watch, the timeout of each ticket still ends each wait.
       wakeOnChanges().catch(() => undefined)
-      let untilMs = this.#clock.now() + first.patienceMs
+      let untilMs = this.#clock.now() + first.timeoutMs
       for (;;) {
         const next = await this.#firstAhead(signal, upTo)
         if (next === undefined) return
-        if (next.czxid !== first.czxid) untilMs = this.#clock.now() + next.patienceMs
+        if (next.czxid !== first.czxid) untilMs = this.#clock.now() + next.timeoutMs
         else if (this.#clock.now() >= untilMs) await this.#remove(next, signal)
         first = next
         await wakeup.wait(untilMs)
@@ -148,8 +148,8 @@ export class Turn {
         if (znode?.stat.ephemeralOwner === undefined) return []
         if (znode.stat.czxid > (upTo ?? Infinity)) return []
         const askedMs = Number(new TextDecoder().decode(znode.data)) || 0
-        const patienceMs = Math.min(Math.max(askedMs, patience.minMs), patience.maxMs)
-        return [{ path, czxid: znode.stat.czxid, patienceMs }]
+        const timeoutMs = Math.min(Math.max(askedMs, ticketTimeout.minMs), ticketTimeout.maxMs)
+        return [{ path, czxid: znode.stat.czxid, timeoutMs }]
       })
       .sort((a, b) => a.czxid - b.czxid)
     return first?.path === this.#path ? undefined : first

@@ -3,10 +3,10 @@ import type { Session } from '@conclave/core'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { Gate } from '../support/gate.ts'
-import type { Patience } from '../support/patience.ts'
+import type { CallTimeouts } from '../support/call-timeouts.ts'
 import type { Sessions } from '../support/sessions.ts'
 import { WriteQueue } from '../support/write-queue.ts'
-import { Writer, type QueuedChange } from './writer.ts'
+import { Writer, type QueuedMutation } from './writer.ts'
 
 /** Each has a few hundred KiB at most, so a write of a lock never waits behind much. */
 const maxCommits = 4
@@ -17,13 +17,13 @@ export interface TableSessions extends Sessions {
   readonly onError: (error: unknown, work: string) => void
 }
 
-export class Host {
+export class TableContext {
   readonly sessions: TableSessions
   readonly clock: Clock
   readonly entropy: Entropy
-  readonly queue: WriteQueue<QueuedChange, unknown>
-  /** That of the queue, so that reads and changes know of the same outage. */
-  readonly patience: Patience
+  readonly queue: WriteQueue<QueuedMutation, unknown>
+  /** The timeouts of the queue. Reads use them too, so that reads and writes fail fast during the same outage. */
+  readonly timeouts: CallTimeouts
   readonly commits = new Gate(maxCommits)
 
   constructor(sessions: TableSessions) {
@@ -37,6 +37,6 @@ export class Host {
       maxCount: 100_000,
       maxBytes: 64 * 1024 * 1024,
     })
-    this.patience = this.queue.patience
+    this.timeouts = this.queue.timeouts
   }
 }
