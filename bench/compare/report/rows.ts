@@ -51,7 +51,7 @@ export function resultOf({ rounds }: Row, system: string): number | undefined {
 /** Returns a value with its unit and three digits. */
 export function format(value: number | undefined, unit: Unit): string {
   if (value === undefined || Number.isNaN(value)) return '–'
-  const digits = value >= 100 ? 0 : value >= 10 ? 1 : 2
+  const digits = value >= 100 ? 0 : value >= 10 ? 1 : value > 0 && value < 0.01 ? 3 : 2
   const number = value.toLocaleString('en', {
     minimumFractionDigits: digits,
     maximumFractionDigits: digits,
