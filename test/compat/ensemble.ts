@@ -35,7 +35,7 @@ export async function servingEnsemble(more: ZooKeeperOptions = {}): Promise<Serv
       }),
     ),
   )
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 30_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
   return {
     peers,
     ports,

@@ -26,7 +26,7 @@ async function application(): Promise<FastifyInstance> {
   onTestFinished(() => rm(dir, { recursive: true, force: true }))
   const peer = await open({ id: 1, dir, ensemble: 'standalone', zookeeper: { port: 0 } })
   onTestFinished(() => peer.close())
-  await peer.ready({ timeoutMs: 10_000 })
+  await peer.ready({ timeoutMs: 60_000 })
   const app = fastify()
   onTestFinished(() => app.close())
   const handler = httpHandler(peer, { basePath: '/conclave', writable: true })

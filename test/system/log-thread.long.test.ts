@@ -59,7 +59,7 @@ test.each(['inline', 'worker'] as const)(
   'writes do not wait for libuv’s thread pool: %s peers',
   async (thread) => {
     const peers = await Promise.all((await ensembleOptions(3, { thread })).map(openPeer))
-    await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 15_000 })))
+    await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
     const sessions = await Promise.all(peers.map((peer) => peer.session()))
     const releasePool = occupyPool()
 

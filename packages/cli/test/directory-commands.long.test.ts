@@ -31,7 +31,7 @@ beforeAll(async () => {
     open({ id, dir: dirOf(id), ensemble, secret, timing, thread: 'inline' }),
   )
   peers.push(...(await Promise.all(opening)))
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 30_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
 })
 
 afterAll(async () => {

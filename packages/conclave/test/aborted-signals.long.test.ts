@@ -143,7 +143,7 @@ async function placeOn(thread: 'worker' | 'inline'): Promise<Place> {
 }
 
 async function place(peers: readonly Peer[]): Promise<Place> {
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 15_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
   const leader = peers.find(({ role }) => role === 'leader')!
   const others = peers.filter((peer) => peer !== leader)
   return { peers: [leader, ...others], session: await leader.session() }

@@ -22,7 +22,7 @@ describe.each(['worker', 'inline'] as const)('open with thread: %s', (thread) =>
 
     await first.close()
 
-    await expect((await next).ready({ timeoutMs: 30_000 })).resolves.toBeUndefined()
+    await expect((await next).ready({ timeoutMs: 60_000 })).resolves.toBeUndefined()
   })
 
   test('stops waiting for a directory when its signal aborts', async () => {

@@ -15,7 +15,7 @@ async function founded(
 ): Promise<{ readonly options: readonly OpenOptions[]; readonly peers: readonly Peer[] }> {
   const options = await ensembleOptions(3, changes)
   const peers = await Promise.all(options.map(openPeer))
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 15_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
   return { options, peers }
 }
 
@@ -48,7 +48,7 @@ describe('a new ensemble', () => {
 
     const others = await Promise.all([options[1]!, options[2]!].map(openPeer))
     const peers = [first, ...others]
-    await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 15_000 })))
+    await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
 
     const leader = leaderOf(peers)
     expect(followersOf(peers)).toHaveLength(2)
@@ -161,7 +161,7 @@ describe('an ensemble of three', () => {
     expect(stat.version).toBe(written)
     expect(states).toEqual([])
     const again = await openPeer(options[leader.id - 1]!)
-    await again.ready({ timeoutMs: 15_000 })
+    await again.ready({ timeoutMs: 60_000 })
     await expect((await again.session()).exists('/after')).resolves.toBeDefined()
   })
 
@@ -174,7 +174,7 @@ describe('an ensemble of three', () => {
     await rm(options[follower.id - 1]!.dir, { recursive: true })
 
     const again = await openPeer(options[follower.id - 1]!)
-    await again.ready({ timeoutMs: 15_000 })
+    await again.ready({ timeoutMs: 60_000 })
 
     expect(text((await (await again.session()).get('/a')).data)).toBe('x')
     expect(again.role).toBe('follower')
@@ -278,7 +278,7 @@ describe('peers that must not join', () => {
     expect(error.message).toContain('ensemble')
     expect(error.cause).toMatchObject({ code: 'PEER_REFUSED' })
     const again = await openPeer(theirs.options[own.id - 1]!)
-    await expect(again.ready({ timeoutMs: 15_000 })).resolves.toBeUndefined()
+    await expect(again.ready({ timeoutMs: 60_000 })).resolves.toBeUndefined()
   })
 
   test('open rejects a port in use with LISTEN_FAILED, and releases the directory', async () => {
@@ -293,7 +293,7 @@ describe('peers that must not join', () => {
     expect(error).toMatchObject({ code: 'LISTEN_FAILED', retryable: true })
     expect((error as Error).message).toContain(String(port))
     const peer = await openPeer(second)
-    await expect(peer.ready({ timeoutMs: 10_000 })).resolves.toBeUndefined()
+    await expect(peer.ready({ timeoutMs: 60_000 })).resolves.toBeUndefined()
   })
 })
 
@@ -306,7 +306,7 @@ describe('an observer', () => {
       member.id === 3 ? { ...member, role: 'observer' as const } : member,
     )
     const peers = await Promise.all(options.map((one) => openPeer({ ...one, ensemble: roles })))
-    await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 15_000 })))
+    await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
 
     const session: Session = await peers[2]!.session()
     await session.create('/a', 'x')

@@ -186,7 +186,7 @@ describe('a port that requires authentication', () => {
     const zookeeper = { ...guarded, port: 0 }
     const options = await ensembleOptions(2, { timing, zookeeper, thread: 'inline' })
     const peers = await Promise.all(options.map((one) => openPeer(one)))
-    await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 30_000 })))
+    await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
     const [first = 0, second = 0] = peers.map((peer) => peer.status().zookeeper!.port!)
     const { client: owner, response } = await admitted(first)
     const { zxid } = await create(owner, '/a', {

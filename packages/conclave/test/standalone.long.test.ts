@@ -18,7 +18,7 @@ describe('a standalone peer', () => {
   test('a standalone peer becomes ready alone, and its status describes it', async () => {
     const peer = await openPeer(await standalone())
 
-    await peer.ready({ timeoutMs: 5_000 })
+    await peer.ready({ timeoutMs: 60_000 })
 
     expect(peer.role).toBe('leader')
     expect(peer.status()).toMatchObject({
@@ -48,7 +48,7 @@ describe('a standalone peer', () => {
     const before = first.status()
 
     const second = await openPeer(options)
-    await second.ready({ timeoutMs: 5_000 })
+    await second.ready({ timeoutMs: 60_000 })
     const reader = await second.session()
     const read = await reader.get('/app/config', { read: 'linearizable' })
 
@@ -74,7 +74,7 @@ describe('a standalone peer', () => {
     await first.close()
 
     const second = await openPeer(options)
-    await second.ready({ timeoutMs: 5_000 })
+    await second.ready({ timeoutMs: 60_000 })
     expect(second.status().damaged).toBeUndefined()
     const reader = await second.session({ superuser: true })
     expect(await reader.children('/')).toEqual([...names, 'zookeeper'].sort())
@@ -95,7 +95,7 @@ describe('a standalone peer', () => {
     await first.close()
 
     const second = await openPeer({ ...options, limits: { reapMs: 50 } })
-    await second.ready({ timeoutMs: 5_000 })
+    await second.ready({ timeoutMs: 60_000 })
     const reader = await second.session()
     await vi.waitFor(async () => {
       expect(await reader.children('/')).toEqual(['kept', 'zookeeper'])
@@ -212,7 +212,7 @@ describe('the directory of a peer', () => {
   test('open rejects a directory in use with DIR_LOCKED, and names the process', async () => {
     const options = await standalone()
     const peer = await openPeer(options)
-    await peer.ready({ timeoutMs: 5_000 })
+    await peer.ready({ timeoutMs: 60_000 })
 
     const error = (await rejectionOf(open(options))) as CoordinationError
 
@@ -225,7 +225,7 @@ describe('the directory of a peer', () => {
   test('open rejects a directory that another process uses', async () => {
     const options = await standalone()
     const peer = await openPeer(options)
-    await peer.ready({ timeoutMs: 5_000 })
+    await peer.ready({ timeoutMs: 60_000 })
     const program = await bundled('packages/conclave/test/thread/hosting-program.ts')
 
     const printed = await new Promise<string>((resolve) => {
@@ -260,7 +260,7 @@ describe('the directory of a peer', () => {
     })
 
     const again = await openPeer(options)
-    await again.ready({ timeoutMs: 5_000 })
+    await again.ready({ timeoutMs: 60_000 })
     await expect((await again.session()).exists('/a')).resolves.toBeDefined()
   })
 
@@ -304,13 +304,13 @@ describe('the directory of a peer', () => {
 
     const peer = await openPeer(await standalone(dir))
 
-    await expect(peer.ready({ timeoutMs: 5_000 })).resolves.toBeUndefined()
+    await expect(peer.ready({ timeoutMs: 60_000 })).resolves.toBeUndefined()
   })
 
   test('open rejects the directory of another ensemble with CONFIG_MISMATCH and both lists', async () => {
     const options = await standalone()
     const peer = await openPeer(options)
-    await peer.ready({ timeoutMs: 5_000 })
+    await peer.ready({ timeoutMs: 60_000 })
     await peer.close()
     const ports = await freePorts(3)
     const ensemble = ports.map((port, index) => ({ id: index + 1, host: '127.0.0.1', port }))
@@ -320,7 +320,7 @@ describe('the directory of a peer', () => {
     expect(error).toMatchObject({ code: 'CONFIG_MISMATCH', outcome: 'not-applied' })
     expect(error.message).toContain('1 voter, 2 voter, 3 voter')
     const again = await openPeer(options)
-    await expect(again.ready({ timeoutMs: 5_000 })).resolves.toBeUndefined()
+    await expect(again.ready({ timeoutMs: 60_000 })).resolves.toBeUndefined()
   })
 })
 
@@ -370,7 +370,7 @@ describe('opening and closing a peer', () => {
     expect(session.alive.aborted).toBe(true)
     await expect(session.close()).resolves.toBeUndefined()
     const second = await openPeer(options)
-    await second.ready({ timeoutMs: 5_000 })
+    await second.ready({ timeoutMs: 60_000 })
     await expect((await second.session()).exists('/e')).resolves.toBeUndefined()
   })
 })

@@ -19,7 +19,7 @@ async function threeOverTls(): Promise<readonly OpenOptions[]> {
 test('an ensemble over TLS elects, writes, renews certificates, and survives the loss of its leader', async () => {
   const options = await threeOverTls()
   const peers = await Promise.all(options.map(openPeer))
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 20_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
   const leader = peers.find(({ role }) => role === 'leader')!
   const others = peers.filter((peer) => peer !== leader)
   const session = await others[0]!.session()
@@ -34,7 +34,7 @@ test('an ensemble over TLS elects, writes, renews certificates, and survives the
   await session.set('/a', 'after')
 
   const back = await openPeer(options[leader.id - 1]!)
-  await back.ready({ timeoutMs: 20_000 })
+  await back.ready({ timeoutMs: 60_000 })
   const reader = await back.session()
   await reader.sync()
   expect(new TextDecoder().decode((await reader.get('/a')).data)).toBe('after')

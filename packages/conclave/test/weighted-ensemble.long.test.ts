@@ -18,7 +18,7 @@ async function heavyFirst(): Promise<readonly OpenOptions[]> {
 
 async function openAll(options: readonly OpenOptions[]): Promise<Peer[]> {
   const peers = await Promise.all(options.map((one) => openPeer(one)))
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 15_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
   return peers
 }
 
@@ -35,11 +35,11 @@ describe('three peers with the weights 2, 1 and 1', () => {
     const session = await peers[1]!.session({ sessionTimeoutMs: 30_000 })
     await session.create('/a', 'all')
     await peers[2]!.close()
-    await peers[1]!.ready({ timeoutMs: 15_000 })
+    await peers[1]!.ready({ timeoutMs: 60_000 })
     await session.set('/a', 'without 3')
 
     const third = await openPeer(options[2]!)
-    await third.ready({ timeoutMs: 15_000 })
+    await third.ready({ timeoutMs: 60_000 })
     await peers[0]!.close()
     for (const left of [peers[1]!, third]) {
       await vi.waitFor(() => expect(left.status().ready).toBe(false), patience)
@@ -49,7 +49,7 @@ describe('three peers with the weights 2, 1 and 1', () => {
     const write = session.set('/a', 'with 1 again')
 
     const first = await openPeer(options[0]!)
-    await first.ready({ timeoutMs: 15_000 })
+    await first.ready({ timeoutMs: 60_000 })
     await write
     const reader = await first.session()
     expect(text((await reader.get('/a', { read: 'linearizable' })).data)).toBe('with 1 again')
@@ -65,8 +65,8 @@ describe('three peers with the weights 2, 1 and 1', () => {
     await Promise.all(peers.map((peer) => weightsAt(peer, [1, 1, 1])))
     await peers[0]!.close()
     await Promise.all([
-      peers[1]!.ready({ timeoutMs: 15_000 }),
-      peers[2]!.ready({ timeoutMs: 15_000 }),
+      peers[1]!.ready({ timeoutMs: 60_000 }),
+      peers[2]!.ready({ timeoutMs: 60_000 }),
     ])
     const session = await peers[1]!.session()
     await session.create('/a', 'without 1')

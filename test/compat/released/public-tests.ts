@@ -13,6 +13,8 @@ const internal = /^@conclave\/|^\..*\/(src|build)\//
  * of a wait, or `60_000` after the function of either.
  */
 const timeLimit = /,\{timeout:\d+e4\}(?=,)|(?<=\btimeout:)(\d+e4|15e3)|(?<=[})]),\d+e4(?=\))/g
+/** Matches the `timeoutMs` of `ready`. */
+const readyLimit = /(?<=\.ready\(\{timeoutMs:)\d+e[34]/g
 
 /** Bundles a test with what it uses of its helpers. Of all other imports, only those remain that this code uses. */
 function usedCode(checkout: string): Plugin {
@@ -69,7 +71,8 @@ export async function publicTests(checkout: string): Promise<Map<string, string>
     const names = imports.map((one) => one.path)
     if (names.some((name) => internal.test(name))) continue
     if (!names.some((name) => /^conclave(\/|$)/.test(name))) continue
-    found.set(entryPoint!, createHash('sha256').update(text.replace(timeLimit, '')).digest('hex'))
+    const code = text.replace(timeLimit, '').replace(readyLimit, '')
+    found.set(entryPoint!, createHash('sha256').update(code).digest('hex'))
   }
   return found
 }

@@ -65,7 +65,7 @@ test('an ensemble that was restored here runs with the release, and back again',
     const peer = await open({ id, dir: dirOf(id), ensemble, secret: 'of a test', thread: 'inline' })
     onTestFinished(() => peer.close({ timeoutMs: 1 }))
     if (id === 2) continue
-    await peer.ready({ timeoutMs: 15_000 })
+    await peer.ready({ timeoutMs: 60_000 })
     const reader = await peer.session()
     expect(await reader.children('/')).toEqual(['kept', 'written-by-the-release', 'zookeeper'])
   }

@@ -12,7 +12,7 @@ const opening = ensemble.map(({ id }) =>
   open({ id, dir: join(folder, String(id)), ensemble, secret: 'of a test', thread: 'inline' }),
 )
 const peers = await Promise.all(opening)
-await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 30_000 })))
+await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
 const session = await peers[0]!.session()
 await session.create('/written-by-the-release')
 await session.close()

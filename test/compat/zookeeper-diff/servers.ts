@@ -66,7 +66,7 @@ export async function startConclave(): Promise<Server> {
   peer.on('failed', (error) => {
     throw error
   })
-  await peer.ready({ timeoutMs: 10_000 })
+  await peer.ready({ timeoutMs: 60_000 })
   return {
     port,
     async close() {

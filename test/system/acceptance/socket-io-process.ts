@@ -22,7 +22,7 @@ const answers = {
   status: () => peer.status().peer,
   sockets: async () => (await io.fetchSockets()).length,
   send: () => {
-    sending = setInterval(() => io.emit('number', process.pid, (sentCount += 1)), 15)
+    sending = setInterval(() => io.emit('number', process.pid, (sentCount += 1)), 5)
   },
   stop: () => {
     clearInterval(sending)

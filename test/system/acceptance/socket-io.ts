@@ -73,7 +73,7 @@ async function untilSteady(sites: readonly Site[]): Promise<Site> {
   const counts = (): number[] =>
     sites.flatMap(({ last }) => sites.map(({ replica }) => last.get(replica.pid) ?? 0))
   const before = counts()
-  await until('broadcasts flow', () => counts().every((count, at) => count > before[at]! + 30))
+  await until('broadcasts flow', () => counts().every((count, at) => count > before[at]! + 100))
   let leader: Site | undefined
   await until('three replicas vote', async () => {
     const statuses = await Promise.all(sites.map(({ replica }) => replica.ask<Status>('status')))

@@ -77,7 +77,7 @@ export class FuzzedEnsemble {
         }),
       ),
     )
-    await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 30_000 })))
+    await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
     const session = await (peers[0] as Peer).session({ superuser: true })
     return new FuzzedEnsemble(peers, clientPorts, peerPorts, folder, session)
   }

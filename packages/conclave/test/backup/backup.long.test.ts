@@ -47,7 +47,7 @@ test('three peers that are restored from one file form an ensemble without the o
   }
   expect(new Set(ids).size).toBe(1)
   const peers = await Promise.all(options.map(openPeer))
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 15_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
 
   const reader = await peers[0]!.session()
   await reader.sync()

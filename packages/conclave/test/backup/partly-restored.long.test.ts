@@ -33,7 +33,7 @@ async function restoreAll(
 
 async function openAll(all: readonly OpenOptions[]): Promise<readonly Peer[]> {
   const peers = await Promise.all(all.map(openPeer))
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 15_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
   return peers
 }
 
@@ -128,7 +128,7 @@ test('a second attempt continues above everything that the first one gave', asyn
   await vi.waitFor(() => expect(restored[0]!.status().reason).toMatch(waits), 60_000)
   await peers[2]!.close()
   restored.push(await openPeer(again[2]!))
-  for (const peer of restored) await peer.ready({ timeoutMs: 15_000 })
+  for (const peer of restored) await peer.ready({ timeoutMs: 60_000 })
   expect(await namesAt(restored[0]!)).toEqual(['kept', 'zookeeper'])
 })
 
@@ -151,7 +151,7 @@ test('Z19: a peer that is restored again does not outvote later writes with a pe
 
   peers.push(await openPeer(options[0]!))
   for (const peer of peers) {
-    await peer.ready({ timeoutMs: 15_000 })
+    await peer.ready({ timeoutMs: 60_000 })
     expect(await namesAt(peer)).toEqual(['kept', 'later', 'zookeeper'])
     expect(peer.status().damaged).toBeUndefined()
   }

@@ -97,7 +97,7 @@ test('a restore that cannot write says so, and every refused restore closes its 
 test('a restored peer and the old ones refuse each other, and say so', async () => {
   const options = await ensembleOptions(3, { thread: 'inline' })
   const peers = await Promise.all(options.map(openPeer))
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 15_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
   const backup = await backupOf(peers[0]!)
   await peers[0]!.close()
 

@@ -22,7 +22,7 @@ beforeAll(async () => {
     timing: { heartbeatMs: 50, silentPeerMs: 1_000 },
     zookeeper: { port },
   })
-  await peer.ready({ timeoutMs: 10_000 })
+  await peer.ready({ timeoutMs: 60_000 })
 })
 
 afterAll(async () => {

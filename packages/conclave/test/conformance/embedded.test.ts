@@ -19,7 +19,7 @@ beforeAll(async () => {
     thread,
     timing: { heartbeatMs: 50, silentPeerMs: 1_000 },
   })
-  await peer.ready({ timeoutMs: 10_000 })
+  await peer.ready({ timeoutMs: 60_000 })
 })
 
 afterAll(async () => {

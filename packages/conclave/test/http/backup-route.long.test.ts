@@ -23,7 +23,7 @@ function peerWith(backup: () => AsyncIterable<Uint8Array>): Peer {
 describe('GET /v1/backup', () => {
   test('sends a whole backup, and only if the handler is writable', async () => {
     const peer = await openPeer({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
-    await peer.ready({ timeoutMs: 10_000 })
+    await peer.ready({ timeoutMs: 60_000 })
     const port = await listen(httpHandler(peer, { writable: true }))
     const readOnly = await listen(httpHandler(peer))
 

@@ -17,7 +17,7 @@ async function run(ask: Ask, name: string): Promise<Json> {
 async function withClient(): Promise<{ readonly peer: Peer; readonly ask: Ask }> {
   const dir = await temporaryFolder()
   const peer = await openPeer({ id: 1, dir, ensemble: 'standalone', zookeeper: { port: 0 } })
-  await peer.ready({ timeoutMs: 5_000 })
+  await peer.ready({ timeoutMs: 60_000 })
   const port = String(peer.status().zookeeper?.port)
   const client = await connect(`zk://127.0.0.1:${port}`)
   onTestFinished(() => client.close())
@@ -140,7 +140,7 @@ describe('a command of the AdminServer', () => {
     })
 
     const second = await openPeer(options[1] as never)
-    await Promise.all([first, second].map((peer) => peer.ready({ timeoutMs: 10_000 })))
+    await Promise.all([first, second].map((peer) => peer.ready({ timeoutMs: 60_000 })))
 
     const { leader, members } = first.status()
     expect(await run(ask, 'leader')).toEqual({

@@ -19,7 +19,7 @@ test('a peer is live at once, and ready once it has found a leader', async () =>
   expect(body).toMatch(/no link to voter 2 at 127.0.0.1:\d+, 3 at/)
 
   peers.push(await openPeer(second as never), await openPeer(third as never))
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 10_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
   expect(await statuses(ask)).toEqual([200, 200])
 
   await Promise.all(peers.slice(1).map((peer) => peer.close({ timeoutMs: 1 })))

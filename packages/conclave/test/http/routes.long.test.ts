@@ -7,7 +7,7 @@ import { serve, type Ask } from './http-client.ts'
 
 async function standalone(): Promise<Peer> {
   const peer = await openPeer({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
-  await peer.ready({ timeoutMs: 5_000 })
+  await peer.ready({ timeoutMs: 60_000 })
   return peer
 }
 

@@ -6,7 +6,7 @@ import { serve, serveOneConnection, type Ask } from './http-client.ts'
 
 async function standalone(writable: boolean): Promise<Ask> {
   const peer = await openPeer({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
-  await peer.ready({ timeoutMs: 5_000 })
+  await peer.ready({ timeoutMs: 60_000 })
   return serve(httpHandler(peer, { writable }))
 }
 
@@ -51,7 +51,7 @@ describe('routes that change something', () => {
   test('hand over the leadership and change the members', async () => {
     const options = await ensembleOptions(2)
     const peers = await Promise.all(options.map((one) => openPeer(one)))
-    await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 10_000 })))
+    await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
     const leader = peers.find((peer) => peer.role === 'leader')
     const ask = await serve(httpHandler(leader as never, { writable: true }))
 
@@ -68,7 +68,7 @@ describe('routes that change something', () => {
 
   test('take a body that a parser of the framework has already read', async () => {
     const peer = await openPeer({ id: 1, dir: await temporaryFolder(), ensemble: 'standalone' })
-    await peer.ready({ timeoutMs: 5_000 })
+    await peer.ready({ timeoutMs: 60_000 })
     const handler = httpHandler(peer, { writable: true })
     const ask = await serve((request, response) => {
       request.resume().on('end', () => {

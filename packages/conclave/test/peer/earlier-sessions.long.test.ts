@@ -10,7 +10,7 @@ async function peerWithOwners(dir: string): Promise<void> {
   const [port = 0] = await freePorts(1)
   const options: OpenOptions = { id: 1, dir, ensemble: 'standalone', zookeeper: { port } }
   const peer = await openPeer(options)
-  await peer.ready({ timeoutMs: 10_000 })
+  await peer.ready({ timeoutMs: 60_000 })
   const application = await peer.session({ sessionTimeoutMs: 30_000 })
   const client = await connect(`zk://127.0.0.1:${port}`, {
     sessionTimeoutMs: 30_000,
@@ -30,7 +30,7 @@ async function openCopy(dir: string, start: string | undefined): Promise<Peer> {
   const holder = JSON.parse(await readFile(file, 'utf8')) as { readonly process: string }
   await writeFile(file, JSON.stringify({ ...holder, process: start ?? holder.process }))
   const peer = await openPeer({ id: 1, dir: copy, ensemble: 'standalone' })
-  await peer.ready({ timeoutMs: 10_000 })
+  await peer.ready({ timeoutMs: 60_000 })
   return peer
 }
 

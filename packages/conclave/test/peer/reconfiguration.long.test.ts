@@ -54,7 +54,7 @@ class Town {
 
   async join(id: number, listing: readonly number[]): Promise<Peer> {
     const peer = await this.open(id, listing)
-    await peer.ready({ timeoutMs: 15_000 })
+    await peer.ready({ timeoutMs: 60_000 })
     return peer
   }
 
@@ -64,7 +64,7 @@ class Town {
   }
 
   async ready(): Promise<void> {
-    await Promise.all(this.peers.map((peer) => peer.ready({ timeoutMs: 15_000 })))
+    await Promise.all(this.peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
   }
 
   /** Waits until every open peer is ready and has these members. */

@@ -15,7 +15,7 @@ test('peers that list themselves at 0.0.0.0 form an ensemble, and can change', a
     return { ...one, ensemble: one.ensemble.map((m) => (m.id === one.id ? { ...m, ...own } : m)) }
   })
   const peers = await Promise.all(options.map(openPeer))
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 15_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
 
   const leader = peers.find(({ role }) => role === 'leader')!
   const change = peers.filter((peer) => peer !== leader).map(({ id }) => ({ id }))

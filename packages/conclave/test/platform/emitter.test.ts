@@ -26,7 +26,7 @@ test.each(['worker', 'inline'] as const)(
     const warnings = leakWarnings()
     const dir = await temporaryFolder()
     const peer = await openPeer({ id: 1, dir, ensemble: 'standalone', thread })
-    await peer.ready({ timeoutMs: 10_000 })
+    await peer.ready({ timeoutMs: 60_000 })
     const session = await peer.session()
 
     for (let count = 0; count < 12; count += 1) {

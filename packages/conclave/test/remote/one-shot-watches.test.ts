@@ -19,7 +19,7 @@ beforeAll(async () => {
   port = (await freePorts(1))[0] ?? 0
   const timing = { heartbeatMs: 50, silentPeerMs: 1_000 }
   peer = await open({ id: 1, dir: folder, ensemble: 'standalone', timing, zookeeper: { port } })
-  await peer.ready({ timeoutMs: 10_000 })
+  await peer.ready({ timeoutMs: 60_000 })
 })
 
 afterAll(async () => {

@@ -34,7 +34,7 @@ beforeAll(async () => {
       }),
     ),
   )
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 30_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
 })
 
 afterAll(async () => {

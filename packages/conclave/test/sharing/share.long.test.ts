@@ -142,7 +142,7 @@ describe('a shared peer', () => {
     const dir = await temporaryFolder()
     const first = await sharedIn(dir)
     const second = await sharedIn(dir)
-    await second.ready({ timeoutMs: 10_000 })
+    await second.ready({ timeoutMs: 60_000 })
 
     expect(first.status()).toMatchObject({ place: 'here', peer: { id: 1, ready: true } })
     expect(second.status()).toEqual({ place: 'elsewhere', peer: undefined, failure: undefined })

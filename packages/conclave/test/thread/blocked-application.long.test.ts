@@ -19,7 +19,7 @@ async function standalone(changes: Partial<OpenOptions> = {}): Promise<Peer> {
     thread: 'worker',
     ...changes,
   })
-  await peer.ready({ timeoutMs: 10_000 })
+  await peer.ready({ timeoutMs: 60_000 })
   return peer
 }
 

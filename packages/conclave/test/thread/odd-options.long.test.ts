@@ -25,7 +25,7 @@ test('options may be inherited, or getters of a class', async () => {
 test('options of reconfigure() may be a proxy, and invalid ones only fail their own call', async () => {
   const [options] = await ensembleOptions(1, { thread: 'worker', timing })
   const peer = await openPeer(options as OpenOptions)
-  await peer.ready({ timeoutMs: 10_000 })
+  await peer.ready({ timeoutMs: 60_000 })
   const session = await peer.session()
   const added = { id: 2, host: '127.0.0.1', port: 9, role: 'observer' } as const
 

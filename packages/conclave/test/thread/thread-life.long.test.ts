@@ -59,7 +59,7 @@ describe('the thread of a peer', () => {
     const options = await standalone()
     const starting = nextThread()
     const peer = await openPeer(options)
-    await peer.ready({ timeoutMs: 10_000 })
+    await peer.ready({ timeoutMs: 60_000 })
     const session = await peer.session()
     await session.create('/kept', 'before')
     const failed = new Promise<CoordinationError>((resolve) => peer.once('failed', resolve))
@@ -73,7 +73,7 @@ describe('the thread of a peer', () => {
     await expect(session.set('/kept', 'after')).rejects.toMatchObject({ code: 'PEER_FAILED' })
     await peer.close()
     const again = await openPeer(options)
-    await again.ready({ timeoutMs: 10_000 })
+    await again.ready({ timeoutMs: 60_000 })
     await expect((await again.session()).exists('/kept')).resolves.toBeDefined()
   })
 

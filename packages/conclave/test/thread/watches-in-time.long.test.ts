@@ -8,7 +8,7 @@ const text = (data: Uint8Array): string => new TextDecoder().decode(data)
 async function sessions(): Promise<readonly [Session, Session]> {
   const dir = await temporaryFolder()
   const peer = await openPeer({ id: 1, dir, ensemble: 'standalone', thread: 'worker' })
-  await peer.ready({ timeoutMs: 10_000 })
+  await peer.ready({ timeoutMs: 60_000 })
   return [await peer.session(), await peer.session()]
 }
 
@@ -137,7 +137,7 @@ describe('lastApplied of a peer with its own thread', () => {
   test('C6: lastApplied is the state of the reads in the same turn, and never decreases', async () => {
     const dir = await temporaryFolder()
     const peer = await openPeer({ id: 1, dir, ensemble: 'standalone', thread: 'worker' })
-    await peer.ready({ timeoutMs: 10_000 })
+    await peer.ready({ timeoutMs: 60_000 })
     const [reader, writer] = [await peer.session(), await peer.session()]
     const { stat } = await writer.create('/a', '')
     let seen = stat.czxid

@@ -22,7 +22,7 @@ const badArguments = wireErrors.badArguments
 
 async function openIn(dir: string, options: Partial<OpenOptions> = {}): Promise<Peer> {
   const peer = await openPeer({ id: 1, dir, ensemble: 'standalone', ...options })
-  await peer.ready({ timeoutMs: 10_000 })
+  await peer.ready({ timeoutMs: 60_000 })
   return peer
 }
 

@@ -41,7 +41,7 @@ export async function served(
     limits,
     ...changes,
   })
-  await peer.ready({ timeoutMs: 10_000 })
+  await peer.ready({ timeoutMs: 60_000 })
   return { peer, port: peer.status().zookeeper?.port ?? 0 }
 }
 

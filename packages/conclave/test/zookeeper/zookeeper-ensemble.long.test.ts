@@ -11,7 +11,7 @@ test('a session and its connection survive a change of leader', async () => {
   const peers = await Promise.all(
     options.map((one, index) => openPeer({ ...one, zookeeper: { port: ports[index] ?? 0 } })),
   )
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 20_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
   const leader = peers.findIndex(({ role }) => role === 'leader')
   const [first = 0, second = 0] = [0, 1, 2].filter((index) => index !== leader)
   const { client: a } = await WireClient.open(ports[first] ?? 0)

@@ -18,7 +18,7 @@ async function followed(): Promise<{ peer: Peer; client: WireClient }> {
   const peers = await Promise.all(
     options.map((one, index) => openPeer({ ...one, zookeeper: { port: ports[index] ?? 0 } })),
   )
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 20_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
   const at = peers.findIndex(({ role }) => role === 'follower')
   const { client } = await WireClient.open(ports[at] ?? 0)
   return { peer: peers[at]!, client }

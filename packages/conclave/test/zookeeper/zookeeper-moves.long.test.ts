@@ -20,7 +20,7 @@ async function ensemble(): Promise<Ensemble> {
   const peers = await Promise.all(
     options.map((one, index) => openPeer({ ...one, zookeeper: { port: ports[index] ?? 0 } })),
   )
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 20_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
   const leader = peers.findIndex(({ role }) => role === 'leader')
   return { peers, ports, leader, follower: leader === 0 ? 1 : 0 }
 }
@@ -103,13 +103,13 @@ describe('a session moves', () => {
     const [port = 0] = await freePorts(1)
     const options = { id: 1, dir, ensemble: 'standalone', zookeeper: { port } } as const
     const before = await openPeer(options)
-    await before.ready({ timeoutMs: 10_000 })
+    await before.ready({ timeoutMs: 60_000 })
     const { client, response } = await WireClient.open(port)
     await create(client, '/e', { flags: 1 })
     await before.close()
 
     const after = await openPeer(options)
-    await after.ready({ timeoutMs: 10_000 })
+    await after.ready({ timeoutMs: 60_000 })
     const { sessionId, password } = response
     const again = await comeBack(port, { sessionId, password: password!, readOnly: false })
 

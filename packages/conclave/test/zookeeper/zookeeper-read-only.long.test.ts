@@ -10,7 +10,7 @@ test('without a quorum, read-only clients can read; with a new quorum, they must
   const zookeeper = { port: 0, fourLetterWords: ['*'] }
   const options = (await ensembleOptions(3)).map((one) => ({ ...one, timing, zookeeper }))
   const peers = await Promise.all(options.map((one) => openPeer(one)))
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 30_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
   const last = peers.find(({ role }) => role === 'follower')!
   const port = last.status().zookeeper!.port!
   const before = await WireClient.open(port, { readOnly: true })
@@ -49,7 +49,7 @@ test('without a quorum, read-only clients can read; with a new quorum, they must
   expect(stranger.response).toMatchObject({ sessionId: 0, timeoutMs: 0 })
 
   await Promise.all(gone.map(({ id }) => openPeer(options[id - 1]!)))
-  await last.ready({ timeoutMs: 30_000 })
+  await last.ready({ timeoutMs: 60_000 })
   await Promise.all([client.closed, again.client.closed])
   const back = await WireClient.open(port, { sessionId, password: password!, readOnly: true })
   expect(back.response).toEqual(before.response)

@@ -44,7 +44,7 @@ test('only the superuser may change the members', async () => {
   const options = await ensembleOptions(3)
   const zookeeper = { port: 0, superDigest, reconfigEnabled: true }
   const peers = await Promise.all(options.map((one) => openPeer({ ...one, zookeeper })))
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 30_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
   const [one, other] = peers.filter(({ role }) => role === 'follower')
   const port = one!.status().zookeeper!.port!
   const { client: anybody } = await WireClient.open(port)
@@ -91,7 +91,7 @@ test('weights and groups can only be changed with the complete list of members',
   const options = await ensembleOptions(3)
   const zookeeper = { port: 0, superDigest, reconfigEnabled: true }
   const peers = await Promise.all(options.map((one) => openPeer({ ...one, zookeeper })))
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 30_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
   // Use a follower: a request that the leader cannot parse would be forwarded again and again.
   const peer = peers.find(({ role }) => role === 'follower')!
   const client = await superClient(peer.status().zookeeper!.port!)

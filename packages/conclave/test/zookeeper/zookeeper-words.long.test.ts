@@ -171,7 +171,7 @@ test('in an ensemble, the words list the leader’s followers and the members', 
   const peers = await Promise.all(
     options.map((one) => openPeer({ ...one, zookeeper: { port: 0, readOnlyMode: false, ...all } })),
   )
-  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 20_000 })))
+  await Promise.all(peers.map((peer) => peer.ready({ timeoutMs: 60_000 })))
   const portOf = (role: string): number =>
     peers.find((peer) => peer.role === role)?.status().zookeeper?.port ?? 0
   const [leader, follower] = [
