@@ -14,7 +14,7 @@ const maxTtlMs = 2 ** 40 - 1
 
 /** Options of the stores for sessions, beside those of `app.map`. */
 export interface SessionStoreOptions extends MapOptions {
-  /** How long a session lasts after its last use if its cookie has no `maxAge` or `expires`, in ms. Default: 86,400,000, a day. */
+  /** How long a session lasts after it was last saved or renewed, if its cookie has no `maxAge` or `expires`, in ms. Default: 86,400,000, a day. */
   readonly ttlMs?: number | undefined
   /** The limit of each read and write, in ms. Default: 4 s without an answer of the ensemble, and 50 ms during a known outage. */
   readonly timeoutMs?: number | undefined
@@ -195,9 +195,15 @@ class Sessions {
     }
   }
 
-  /** Renews the expiry alone: another request may have changed the data. */
+  /**
+   * Renews the cookie and the expiry, and keeps the data, which another request may have changed. A later `save()` takes the
+   * expiry from the stored cookie.
+   */
   async touch(id: string, session: Session): Promise<void> {
-    await this.#change(id, session, (old) => old)
+    const { cookie } = session
+    await this.#change(id, session, (old) =>
+      old === undefined ? undefined : JSON.stringify({ ...(JSON.parse(old) as object), cookie }),
+    )
   }
 
   async remove(id: string): Promise<void> {

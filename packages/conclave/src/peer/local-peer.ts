@@ -151,6 +151,8 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     const tolerated = failuresTolerated(listed, new Set(alive.map(({ id }) => id)))
     const ready = !isOver && isReady(status)
     const reason = this.#over?.message ?? status.reason
+    // Every listed address answers during the countdown of a restart, so nobody should be told to start a lost voter.
+    const isReplaced = (view.formation?.restart ?? null) !== null
     const isSilent = ({ id, role }: Member): boolean =>
       role === 'voter' && id !== this.id && !this.#others.isLinked(id)
     return {
@@ -184,7 +186,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
       silentVoters: members.filter(isSilent).map(({ id }) => id),
       peers: this.#others.reports(members, this.#report()),
       lostSessions: lostSessionsIn(this.#parts?.core),
-      refusals: this.#refusedLinks.reasons((peer) => this.#others.isLinked(peer)),
+      refusals: this.#refusedLinks.reasons((peer) => isReplaced || this.#others.isLinked(peer)),
       zookeeper: this.#parts?.driver.clients.ports,
       socketFailure: this.#parts?.driver.clients.socketFailure,
     }

@@ -9,10 +9,10 @@ export class RefusedLinks {
   /** The last refusal for each peer, code and refusing side. */
   readonly #refusals = new Map<string, LinkRefusal>()
 
-  /** Returns the reasons. A peer that has a link now, as `isLinked` says, can be reached again. */
-  reasons(isLinked: (peer: number) => boolean): readonly string[] {
+  /** Returns the reasons. That a peer could not be reached is left out if `isOutdated` says so. */
+  reasons(isOutdated: (peer: number) => boolean): readonly string[] {
     return [...this.#refusals.values()].flatMap(({ code, peer, reason }) =>
-      code === 'UNREACHABLE' && isLinked(peer) ? [] : [reason],
+      code === 'UNREACHABLE' && isOutdated(peer) ? [] : [reason],
     )
   }
 

@@ -151,7 +151,7 @@ export class StoreReplacement {
   #seed(cause: string, seeding: Seeding): Change<Recovered> {
     const { ensembleId, lastLogged } = this.#started.core.inspect()
     const restart = noteOf(
-      `this replica has started ensemble ${String(ensembleId)} again from its own data, because ${cause}. Writes after zxid ${formatZxid(lastLogged)} may be lost, also acknowledged ones, and all sessions and locks have ended`,
+      `this replica has started ensemble ${String(ensembleId)} again from its own data, because ${cause}. Writes after zxid ${formatZxid(lastLogged)} may be lost, also acknowledged ones, and every lock and leadership has ended with the session of its owner`,
     )
     return async ({ path, identity }) => {
       const recovered = await seedFrom(new StoppedStore(path, identity), { ...seeding, restart })

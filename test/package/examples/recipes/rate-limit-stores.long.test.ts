@@ -235,6 +235,45 @@ test('a new limiter and a new store begin with what another store has counted', 
   expect(await next.increment('k')).toMatchObject({ totalHits: 6 })
 })
 
+test('a replica that is slow to join holds requests from then on, and none without a quorum', async () => {
+  await using group = await ensemble()
+  const storeOf = (app: App) => {
+    const store = expressRateLimitStore(app, 'requests')
+    store.init({ limit: '2', windowMs: hourMs })
+    return store
+  }
+  const first = storeOf(await appOf(group))
+  for (let count = 0; count < 2; count += 1) await first.increment('k')
+  await group.advance(100)
+  group.partition([2])
+  await group.advance(10_000)
+  const options = { clock: group.clock, waitForSession: false, onWait: () => undefined }
+  const late = storeOf(await join(group.peer(2), '/shop', options))
+  await group.advance(5_000)
+  const beforeMs = group.clock.now()
+  expect(await late.increment('other')).toMatchObject({ totalHits: 1 })
+  expect(group.clock.now()).toBe(beforeMs)
+
+  group.heal()
+  await group.peer(2).ready()
+  await group.advance(0)
+  expect(await late.increment('k')).toMatchObject({ totalHits: 3 })
+})
+
+test('two limits of @fastify/rate-limit without a route count separately', async () => {
+  await using group = await ensemble({ peers: 1, realTime: true })
+  const server = Fastify()
+  const store = fastifyRateLimitStore(await appOf(group), 'api')
+  await server.register(fastifyRateLimit, { global: false, store })
+  for (const max of [1, 10]) {
+    server.get(`/${max}`, { preHandler: server.rateLimit({ max }) }, () => 'ok')
+  }
+
+  const statuses: number[] = []
+  for (const url of ['/10', '/10', '/1', '/1']) statuses.push((await server.inject(url)).statusCode)
+  expect(statuses).toEqual([200, 200, 200, 429])
+})
+
 test('options that a store cannot keep are refused', async () => {
   await using group = await ensemble({ peers: 1 })
   const app = await appOf(group)

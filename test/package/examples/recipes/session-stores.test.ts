@@ -135,6 +135,18 @@ test('a session expires with its cookie, or after ttlMs, and a touch renews only
   expect(await call('ids')).toEqual([])
 })
 
+test('a touch stores the renewed cookie, from which a later save takes its expiry', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  const call = callerOf(expressSessionStore(session, app, 'sessions'))
+  const cookieFor = (ms: number) => ({ expires: new Date(Date.now() + ms).toISOString() })
+  const renewed = cookieFor(600_000)
+  await call('set', 'id', { cookie: cookieFor(60_000), user: 'ada' })
+  await call('touch', 'id', { cookie: renewed, user: 'stale' })
+
+  expect(await call('get', 'id')).toEqual({ cookie: renewed, user: 'ada' })
+})
+
 test('a replica that is cut off fails instead of trusting its copy', async () => {
   await using group = await ensemble()
   const app = await join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })

@@ -39,7 +39,11 @@ export function expressRateLimitStore(
   const hits = new Hits('expressRateLimitStore', app, name, options)
   let given: Parameters<ExpressRateLimitStore['init']>[0] | undefined
   const rate = (): Rate => {
-    if (typeof given?.limit === 'number') return { limit: given.limit, perMs: given.windowMs }
+    // As from an environment variable. The package's own store accepts that too.
+    const limit = typeof given?.limit === 'string' ? Number(given.limit) : given?.limit
+    if (typeof limit === 'number' && !Number.isNaN(limit)) {
+      return { limit, perMs: Number(given?.windowMs) }
+    }
     const message = `the limit of the rateLimit with the store ${name} is ${show(given?.limit)}: expected a number, because a store is not told the limit of a request; mount one rateLimit for each limit`
     throw new CoordinationError('BAD_OPTION', message)
   }

@@ -27,6 +27,7 @@ export interface FastifyRateLimitStore {
 interface PluginOptions {
   readonly continueExceeding?: boolean
   readonly exponentialBackoff?: boolean
+  readonly max?: unknown
   readonly timeWindow?: unknown
   readonly routeInfo?: { readonly method?: string | string[]; readonly url?: string }
 }
@@ -74,9 +75,9 @@ export function fastifyRateLimitStore(
   }
 }
 
-/** Each route counts for itself. Limits of `createRateLimit` have no route, so those with one window count together. */
-function prefixOf({ routeInfo, timeWindow }: PluginOptions): string {
+/** Each route counts for itself. Limits of `rateLimit()` and `createRateLimit()` have no route, so equal ones count together. */
+function prefixOf({ routeInfo, max, timeWindow }: PluginOptions): string {
   if (routeInfo === undefined) return ''
   const { method = '', url } = routeInfo
-  return `${String(method)}${url ?? (typeof timeWindow === 'number' ? timeWindow : '')}@`
+  return `${String(method)}${url ?? [max, timeWindow].filter(Number.isFinite).join('/')}@`
 }

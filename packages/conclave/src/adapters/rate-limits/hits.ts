@@ -9,12 +9,11 @@ import { CoordinationError, showType } from '@conclave/core/internal'
 import { systemClock, type App, type Limiter } from '@conclave/recipes'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
 import { isApp } from '../job-metrics.ts'
+import { FirstRequests } from './first-requests.ts'
 
 const maxRefusedKeys = 10_000
 /** express-rate-limit gives a hit back only before its reset time. A refusal is kept a little longer than that. */
 const spareMs = 100
-/** For so long after its start, a store holds requests until it knows what the others have counted. */
-const catchUpMs = 1_000
 const maxRates = 1_000
 /** A longer key is hashed, so that a client cannot make the store fail, or keep much memory. */
 const maxKeyLength = 256
@@ -50,7 +49,7 @@ export class Hits {
   readonly #limiters = new Map<string, Limiter>()
   /** The refusals of each key, until it has room again. The oldest first. */
   readonly #refused = new Map<string, { count: number; untilMs: number }>()
-  #catchingUp: Promise<void> | undefined
+  readonly #firstRequests: FirstRequests
 
   /** `what` is the function that the application has called. */
   constructor(what: string, app: App, name: string, options: RateLimitStoreOptions = {}) {
@@ -66,17 +65,14 @@ export class Hits {
     this.#call = timeoutMs === undefined ? undefined : { timeoutMs }
     checkCallOptions(this.#call)
     // This also checks the options.
-    this.#catchingUp = this.#limiterOf({ limit: 1, perMs: 1 })
-      .ready({ timeoutMs: catchUpMs })
-      .catch(() => undefined)
-      .finally(() => (this.#catchingUp = undefined))
+    this.#firstRequests = new FirstRequests(app, this.#limiterOf({ limit: 1, perMs: 1 }))
   }
 
   async add(given: string, rate: Rate): Promise<Count> {
     if (rate.limit < 1) return { hits: 1, resetMs: rate.perMs }
     const key = shortKey(given)
     const limit = limitOf(rate)
-    if (this.#catchingUp !== undefined) await this.#catchingUp
+    while (this.#firstRequests.held !== undefined) await this.#firstRequests.held
     const taken = await this.#limiterOf(rate).takeWithReset(key, this.#call)
     if (taken.isAllowed) return { hits: limit - taken.remaining, resetMs: taken.resetMs }
     const count = this.#refusedCount(key) + 1
@@ -92,7 +88,7 @@ export class Hits {
     if (rate.limit < 1) return { hits: 0, resetMs: 0 }
     const key = shortKey(given)
     const limit = limitOf(rate)
-    if (this.#catchingUp !== undefined) await this.#catchingUp
+    while (this.#firstRequests.held !== undefined) await this.#firstRequests.held
     const usage = await this.#limiterOf(rate).peek(key, this.#call)
     if (usage.isAllowed) return { hits: limit - usage.remaining, resetMs: usage.resetMs }
     return { hits: limit + this.#refusedCount(key), resetMs: usage.retryAfterMs }

@@ -34,7 +34,9 @@ export function nestThrottlerStorage(
 ): NestThrottlerStorage {
   const hits = new Hits('nestThrottlerStorage', app, name, options)
   return {
-    async increment(given, perMs, limit, blockMs, throttlerName) {
+    async increment(given, ttl, givenLimit, blockDuration, throttlerName) {
+      // `ConfigService` returns the variables of the environment as text, whatever its type says.
+      const [perMs = 0, limit = 0, blockMs = 0] = [ttl, givenLimit, blockDuration].map(Number)
       const key = `${throttlerName}:${given}`
       const rate = { limit, perMs }
       // A block is stored as a second key with a limit of 1, whose window is the duration of the block.

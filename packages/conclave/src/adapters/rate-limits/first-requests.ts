@@ -1,0 +1,45 @@
+/**
+ * Holds the first requests of a store until it knows what the other replicas have counted. Otherwise each deploy would give
+ * every key its whole limit again.
+ *
+ * Requests wait in the store's first second, and again from the moment at which the ensemble can be reached: that is when a
+ * probe lets a load balancer send them. In between there is no quorum, and nothing waits.
+ */
+import type { App, Limiter } from '@conclave/recipes'
+import type { Peer } from '../../peer/peer.ts'
+
+const holdMs = { atStart: 1_000, onceReachable: 3_000 }
+
+export class FirstRequests {
+  /** What a request must wait for; `undefined` if it need not wait. Never rejects. */
+  held: Promise<void> | undefined
+  readonly #limiter: Limiter
+
+  constructor(app: App, limiter: Limiter) {
+    this.#limiter = limiter
+    this.#hold(holdMs.atStart)
+    void this.#holdOnceReachable(app)
+  }
+
+  #hold(timeoutMs: number): void {
+    const release = (): void => {
+      if (this.held === held) this.held = undefined
+    }
+    const held = this.#limiter.ready({ timeoutMs }).then(release, release)
+    this.held = held
+  }
+
+  async #holdOnceReachable(app: App): Promise<void> {
+    const over = new AbortController()
+    const { signal } = over
+    const peer = app.peer as Partial<Pick<Peer, 'ready'>> | undefined
+    // The peer is ready a moment before the app has a session. The app reports why it waits.
+    const ready = peer?.ready?.({ signal, onWait: () => undefined })
+    await Promise.race([app.session({ signal }), ...(ready ? [ready] : [])]).then(
+      () => this.#hold(holdMs.onceReachable),
+      // The app or its peer has closed.
+      () => undefined,
+    )
+    over.abort()
+  }
+}
