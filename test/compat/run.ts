@@ -1,5 +1,5 @@
 /**
- * `npm run test:compat -- [names] [--apache]`: runs existing clients of ZooKeeper, each on three
+ * `npm run test:compat -- [names] [--short] [--apache]`: runs existing clients of ZooKeeper, each on three
  * peers of its own. `session` and `session-3.5` run our own sessions on Apache ZooKeeper. The
  * clients are installed first; a client that cannot be installed is a failure.
  *
@@ -7,6 +7,7 @@
  * three times or as often as `--kills` says. `--survive` runs only these.
  *
  * The programs of authentication.ts start their own servers. `kafka` and `sasl-upgrade` run only if they are named.
+ * `--short` leaves out `session-3.5`.
  *
  * `--apache` runs everything on a server of Apache ZooKeeper, without kills. This shows that the
  * programs expect the right answers.
@@ -23,6 +24,7 @@ import { survivors, type StartSurvivor } from './survivors.ts'
 const { values, positionals } = parseArgs({
   options: {
     apache: { type: 'boolean', default: false },
+    short: { type: 'boolean', default: false },
     survive: { type: 'boolean', default: false },
     kills: { type: 'string', default: '3' },
   },
@@ -37,7 +39,9 @@ if (values.survive) positionals.push(...Object.keys(survivors))
 
 /** Returns the clients that were selected on the command line. */
 function asked<Client>(clients: Readonly<Record<string, Client>>): [string, Client][] {
-  const isAsked = (name: string): boolean => positionals.length === 0 || positionals.includes(name)
+  const isUsual = (name: string): boolean => !values.short || name !== 'session-3.5'
+  const isAsked = (name: string): boolean =>
+    positionals.length === 0 ? isUsual(name) : positionals.includes(name)
   return Object.entries(clients).filter(([name]) => isAsked(name))
 }
 

@@ -1,5 +1,5 @@
 /**
- * `npm run test:dashboard`: the pages of `conclave/dashboard` in Chromium, on three peers with a service. Prints how long
+ * `npm run test:dashboard`: the pages of `conclave/dashboard` in Chromium, on three peers with a service. With `--measure` it prints how long
  * the first screen takes with 10,000 znodes and 1,000 sessions. With `--screenshot FILE` it also takes the picture of the
  * manual, and with `--job-screenshot FILE` one of a job's page. Needs Debian's `chromium`.
  */
@@ -155,7 +155,7 @@ try {
   await checkJobs(browser, { peer: first, address }, (one) => checkPage(browser, one), say)
   await fill(peers)
   say(`with ${znodeCount} znodes and ${sessionCount} sessions:`)
-  await measure(browser, address, session)
+  if (process.argv.includes('--measure')) await measure(browser, address, session)
   for (const query of [
     '',
     '?find=worker-77',

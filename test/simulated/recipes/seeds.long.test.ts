@@ -3,19 +3,23 @@ import { loadRecipe, recipeNames } from './all-recipes.ts'
 import type { Recipe } from './recipe.ts'
 import { runSeed, sessionKinds } from './run-seed.ts'
 
+/** In one process; through a socket, with a lease; through ports, without one. `npm run sim:recipes` has all five kinds. */
+const usualKinds = ['embedded', 'socket', 'older-port'] as const
+
 /** `npm run mutants` sets this. A planted bug must not depend on the first seeds, so a workload tries more for this long. */
 const searchMs = Number(process.env['CONCLAVE_SEARCH_MS'] ?? 0)
+const kinds = searchMs > 0 ? sessionKinds : usualKinds
 const limit = searchMs > 0 ? { timeout: 2 * searchMs } : {}
 
 describe('recipes under random faults', () => {
   test.each(recipeNames())(
-    '%s keeps its invariant with every kind of session',
+    '%s keeps its invariant, embedded and over the wire',
     limit,
     async (name) => {
       const recipe = await loadRecipe(name)
       const endMs = performance.now() + searchMs
-      for (let seed = 1; seed <= sessionKinds.length || performance.now() < endMs; seed += 1) {
-        const kind = sessionKinds[(seed - 1) % sessionKinds.length]
+      for (let seed = 1; seed <= kinds.length || performance.now() < endMs; seed += 1) {
+        const kind = kinds[(seed - 1) % kinds.length]
         const { failure } = await runSeed(recipe, seed, kind)
         expect(failure, `${kind}, seed ${seed}`).toBeUndefined()
       }

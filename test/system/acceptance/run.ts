@@ -51,13 +51,16 @@ const all: Readonly<Record<string, programs.Program>> = {
   import: zooKeeperImport,
 }
 const runner = new Runner(all, programs.fullExtent, programs.shortExtent)
-/** Only in full runs, because they take minutes. packages/conclave/test/sharing has the same without PM2. */
+/** Only in full runs, because they take a minute or more. The test files have the same cases in one process. */
 const longOnly = [
+  'cut-off-owners',
   'expiring-keys',
+  'import',
   'job-retries',
   'large-value',
   'large-value-apache',
   'pm2',
+  'reconfiguration',
   'shared-monitoring',
   'topic-flood',
 ]

@@ -53,7 +53,9 @@ const runner = new Runner({ ...waiting, ...busy, ...withoutVolumes }, fullExtent
 const longOnly = [
   'deployment',
   'bootstrap',
+  'scaling',
   'start-first',
+  'stop-first',
   'blue-green',
   'down-to-one',
   'killed-beside-new',
