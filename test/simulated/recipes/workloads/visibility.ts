@@ -42,7 +42,12 @@ export const recipe: Recipe = (run) => {
     else if (kind === 'semaphore')
       await app.semaphore('s', 1, (held) => own(member, 'the permit', held), limit)
     else {
-      await app.once(key, (owner) => own(member, key, owner), limit)
+      let endedMs = Infinity
+      const fn = (owner: Owner): Promise<void> =>
+        own(member, key, owner).finally(() => (endedMs = run.clock.now()))
+      await app.once(key, fn, limit)
+      // The call that has run the function may return without a quorum, `timeoutMs` after its end.
+      if (run.clock.now() >= endedMs + limit.timeoutMs) return
       const certain = (await app.session(limit)).certain()
       await requireSeen(run, replica, `a caller of ${key}`, completed.get(key) ?? 0, certain)
     }
