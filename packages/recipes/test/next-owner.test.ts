@@ -57,3 +57,18 @@ test.each<[string, Own]>([
 
   expect(seen).toBe(1)
 })
+
+test('a lock begins only when a cache has taken in a backlog of changes', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await join(group.peer(1), '/shop', { clock: group.clock })
+  const other = await group.peer(1).session()
+  await other.create('/orders')
+  const cache = await app.cache('/orders')
+  await app.lock('a', () => undefined)
+  const txn = other.txn()
+  for (let order = 0; order < 500; order += 1) txn.create(`/orders/${order}`)
+
+  // Both writes are committed together, so the events and the grant arrive in one step.
+  const [, size] = await Promise.all([txn.commit(), app.lock('a', () => cache.znodes.size)])
+  expect(size).toBe(501)
+})

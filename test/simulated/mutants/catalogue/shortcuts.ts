@@ -62,7 +62,7 @@ export const shortcutMutants: readonly Mutant[] = [
       from: ' || this.#following.isAwaited === false',
       to: '',
     },
-    failing('test/simulated/recipes/seeds.long.test.ts', 'visibility keeps its invariant'),
+    failing('packages/recipes/test/next-owner.test.ts', 'taken in a backlog of changes'),
   ),
   mutant(
     'X355',
