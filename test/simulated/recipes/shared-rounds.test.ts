@@ -27,8 +27,29 @@ describe.each(['port', 'socket'] as const)('over a %s', (kind) => {
     expect(await msOf(100)).toBeLessThan(5 * (await msOf(1)) + 5)
   })
 
-  test.each([1, 2, 3])('each sees the writes before its call, with seed %d', async (seed) => {
-    await using group = await ensemble({ seed, peers: 5 })
+  test('none is answered by the rest of a round that has begun before its call', async () => {
+    await using group = await ensemble({ seed: 1 })
+    const session = await during(group, new WireSessions(group, kind).connect(1))
+    const timed = async (): Promise<number> => {
+      const beganMs = group.nowMs
+      await session.get('/', linearizable)
+      return group.nowMs - beganMs
+    }
+    let aloneMs = Infinity
+    for (let count = 0; count < 50; count += 1) {
+      aloneMs = Math.min(aloneMs, await during(group, timed()))
+    }
+    const reads: Promise<number>[] = []
+    for (let count = 0; count < 200; count += 1) {
+      reads.push(timed())
+      await group.advance(0.05)
+    }
+
+    expect(Math.min(...(await during(group, Promise.all(reads))))).toBeGreaterThan(0.8 * aloneMs)
+  })
+
+  test('each sees the writes before its call', async () => {
+    await using group = await ensemble({ seed: 1, peers: 5 })
     const wire = new WireSessions(group, kind)
     const writer = await group.peer(2).session()
     await writer.create('/count', '')

@@ -111,6 +111,6 @@ export const shortcutMutants: readonly Mutant[] = [
       from: 'Math.max(this.#syncedUpTo, request.coversUpTo)',
       to: 'this.#receivedCount',
     },
-    failing('test/simulated/recipes/shared-rounds.test.ts', 'each sees the writes before its call'),
+    failing('test/simulated/recipes/shared-rounds.test.ts', 'the rest of a round'),
   ),
 ]

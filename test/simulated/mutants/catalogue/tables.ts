@@ -93,11 +93,7 @@ export const tableMutants: readonly Mutant[] = [
   mutant(
     'X391',
     'an evicting map acknowledges a write that lacks room, and keeps the old value',
-    [
-      'table/write-set.ts',
-      'if (this.lack !== undefined) return bytes',
-      'if (this.lack !== undefined) return this.unwritten.push({ path, before, data, answers })',
-    ],
+    ['table/write-set.ts', 'this.#onLack(path, excessKeys, excessBytes)', 'return old'],
     inEvictingMaps,
   ),
   mutant(
