@@ -86,7 +86,7 @@ describe('free locks', () => {
     expect(Math.max(...sizes) * 1_000).toBeLessThan(2 ** 19)
   })
 
-  test('are free for a try right after a release that nobody awaits', async () => {
+  test('have no holder, and are free for a try, right after a release that nobody awaits', async () => {
     await using group = await ensemble()
     const { app } = await lockerOf(group)
     const held = await app.acquire('a')
@@ -94,7 +94,8 @@ describe('free locks', () => {
     await group.advance(0)
     void held.release()
 
-    expect(await app.tryLock('a', () => 'ran')).toEqual({ result: 'ran' })
+    const [holder, tried] = await Promise.all([app.holder('a'), app.tryLock('a', () => 'ran')])
+    expect([holder, tried]).toEqual([undefined, { result: 'ran' }])
     await before
   })
 })

@@ -237,6 +237,9 @@ describe.each(Object.entries(calls))('%s', (_, call) => {
   test(`that nobody awaits is ${isFlushed ? 'written' : 'cancelled'} by close()`, async () => {
     await using group = await ensemble()
     const { app, write, other } = await setUp(group, call)
+    // The call must wait for this one, so it is not sent yet when the close begins.
+    void errorOf(write('warm'))
+    await group.advance(0)
     const ended = errorOf(write('x'))
     await app.close()
 

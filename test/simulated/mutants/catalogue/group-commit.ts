@@ -52,9 +52,9 @@ export const groupCommitMutants: readonly Mutant[] = [
   ),
   mutant(
     'X445',
-    'a try overtakes the release before it',
+    'a read of the queue overtakes the release before it',
     ['lock/queue.ts', 'if (queued !== undefined) await', 'if (false) await'],
-    inTest('are free for a try right after a release'),
+    inTest('are free for a try, right after a release'),
   ),
   mutant(
     'X446',
