@@ -19,7 +19,7 @@ import type { Clock } from '../support/clock.ts'
 import { Cuts } from '../support/cuts.ts'
 import { Deadline } from '../support/deadline.ts'
 import type { Entropy } from '../support/entropy.ts'
-import { isEnding } from '../support/error-codes.ts'
+import { codeOf, isEnding } from '../support/error-codes.ts'
 import { Grace } from '../support/grace.ts'
 import { LongWaits } from '../support/long-waits.ts'
 import type { Sessions } from '../support/sessions.ts'
@@ -80,6 +80,7 @@ export class ReconnectingSession implements ClosingApp {
   /** By their names. */
   readonly #works = new Map<string, Set<RepeatedWork>>()
   #closed: Promise<void> | undefined
+  #isLeftUnanswered = false
 
   /** Keeps `first`, and replaces it when it ends. Opens the first session itself if there is none yet. */
   constructor(first: Session | undefined, options: KeepingOptions) {
@@ -245,6 +246,8 @@ export class ReconnectingSession implements ClosingApp {
   }
 
   leaveUnanswered(awaited: string, why = this.#whySilent()): void {
+    if (this.#isLeftUnanswered) return
+    this.#isLeftUnanswered = true
     this.drained.abort(closedError())
     this.#present?.close().catch(() => undefined)
     const message = `the app has closed without an answer for ${awaited}: ${why}; others take over when its session expires`
@@ -258,8 +261,10 @@ export class ReconnectingSession implements ClosingApp {
     while (this.#running.size > 0) await Promise.allSettled(this.#running.keys())
     this.drained.abort(closedError())
     await this.#present?.close().catch((error: unknown) => {
-      // The peer has ended meanwhile, and the session with it.
-      if (!isEnding(error)) throw error
+      // A session over the wire waits no longer than its own timeout, which can be over before that of the app.
+      if (codeOf(error) === 'TIMEOUT') this.leaveUnanswered('the end of its session')
+      // Otherwise the peer may have ended meanwhile, and the session with it.
+      else if (!isEnding(error)) throw error
     })
   }
 
