@@ -8,7 +8,8 @@
  * also consists of frames.
  *
  * The length of a frame is checked against the limit of its type before any byte of the body is stored. A
- * splitter stores at most one frame and the rest of one read.
+ * splitter stores at most one frame and the rest of one read. No checksum covers the length, so a
+ * corrupt one makes the splitter wait for bytes that belong to later frames: `tcp/link.ts` detects that.
  */
 import { assert } from '@conclave/core/internal'
 import { crc32 } from 'node:zlib'
@@ -36,6 +37,12 @@ export interface Frame {
   readonly name: FrameName
   /** May be a view of a larger buffer: see `detach`. */
   readonly body: Uint8Array
+}
+
+/** Where a frame lies among the bytes of its connection. `end` is the offset after its last byte. */
+export interface FrameSpan {
+  readonly start: number
+  readonly end: number
 }
 
 /** The frames that a connection accepts now, with the maximum length of each body. */
@@ -110,6 +117,8 @@ export class FrameSplitter {
   /** The current read, and how many of its bytes are taken. */
   #chunk: Uint8Array = nothing
   #taken = 0
+  /** The offset of the current frame: the bytes of all earlier ones. */
+  #start = 0
   /** The header of the current frame. It may arrive in several reads. */
   readonly #header = new Uint8Array(frameHeaderBytes)
   #headerFilled = 0
@@ -133,6 +142,12 @@ export class FrameSplitter {
   /** True if only a part of a frame has arrived. */
   get partial(): boolean {
     return this.#headerFilled > 0 || this.#taken < this.#chunk.length
+  }
+
+  /** The frame whose header has arrived and whose body is still incomplete. */
+  get incomplete(): FrameSpan | null {
+    if (this.#name === null) return null
+    return { start: this.#start, end: this.#start + frameHeaderBytes + this.#length }
   }
 
   /** Adds a read. All frames of the previous read must be taken. */
@@ -228,6 +243,7 @@ export class FrameSplitter {
           'corrupted in transit; check the network, or use TLS',
       )
     }
+    this.#start += frameHeaderBytes + body.length
     this.#name = null
     this.#headerFilled = 0
     this.#body = null

@@ -33,7 +33,10 @@ export interface TransportLimits {
    * follow the first.
    */
   readonly helloDeadlineMs: number
-  /** Time without a byte in the middle of a frame, after which the link breaks. */
+  /**
+   * Time without a byte in the middle of a frame of data, after which the link breaks. A frame on the
+   * liveness lane must arrive whole within this time, or within the silent-peer deadline if that is longer.
+   */
   readonly frameStallMs: number
   /**
    * Time to deliver what was written to a link that is being closed, before its sockets are destroyed.

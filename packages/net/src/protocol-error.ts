@@ -11,7 +11,7 @@ export type ProtocolErrorCode =
   | 'FRAME_CORRUPT'
   /** The connection ended in the middle of a frame. */
   | 'FRAME_TRUNCATED'
-  /** A frame was begun, but not continued. */
+  /** A frame was begun, but not completed in time. */
   | 'FRAME_STALLED'
   /** A complete frame is not a message of this version. */
   | 'MESSAGE_MALFORMED'

@@ -9,7 +9,7 @@
 import type { Socket } from 'node:net'
 import { formatAddress } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
-import { FrameSplitter, type Frame, type FrameLimits } from '../frame.ts'
+import { FrameSplitter, type Frame, type FrameLimits, type FrameSpan } from '../frame.ts'
 import { ProtocolError } from '../protocol-error.ts'
 
 /** Receives the frames of a connection. */
@@ -92,6 +92,11 @@ export class Connection {
   /** True if only a part of a frame has arrived. */
   get partial(): boolean {
     return this.#splitter.partial
+  }
+
+  /** The frame whose header has arrived and whose body is still incomplete. */
+  get incomplete(): FrameSpan | null {
+    return this.#splitter.incomplete
   }
 
   /** Returns the next frame. Throws `ProtocolError`. */

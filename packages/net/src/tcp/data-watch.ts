@@ -8,6 +8,7 @@
  * so that our own pause is not mistaken for a fault of the network.
  */
 import type { DataCount } from '../codec/codec.ts'
+import type { FrameSpan } from '../frame.ts'
 import { ProtocolError } from '../protocol-error.ts'
 
 /** Number of ticks in a silent-peer deadline. */
@@ -38,6 +39,20 @@ export class DataWatch {
     this.#claimed = Math.max(this.#claimed, theirs.sent)
     this.#reported = Math.max(this.#reported, theirs.received)
     this.#fresh = true
+  }
+
+  /**
+   * Throws if the length of the frame that is arriving is corrupt. The other side writes whole frames,
+   * so its count of sent bytes never lies inside one.
+   */
+  checkLength({ start, end }: FrameSpan): void {
+    if (this.#claimed <= start || this.#claimed >= end) return
+    throw new ProtocolError(
+      'FRAME_CORRUPT',
+      `a frame of the data connection claims ${end - start} bytes, but its sender has begun ` +
+        `another within ${this.#claimed - start}: it was corrupted in transit; check the network, ` +
+        'or use TLS',
+    )
   }
 
   /** Returns true if no bytes are known to be on their way, in either direction. */

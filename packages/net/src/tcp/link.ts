@@ -4,7 +4,8 @@
  * a full queue, lost bytes), both connections break, once.
  *
  * The core decides whether a silent peer is gone. Here only the connections are watched: sent bytes must
- * arrive (`data-watch.ts`), and a frame that was begun must continue.
+ * arrive (`data-watch.ts`), and a frame that was begun must end. A frame with a corrupt length would
+ * otherwise swallow the following ones, up to its limit of megabytes, on a link that looks alive.
  */
 import { laneOf, type Message, type PeerId } from '@conclave/core/internal'
 import type { CancelTimer, Clock } from '@conclave/runtime'
@@ -63,7 +64,7 @@ export class Link {
   #broken = false
   /** Set while the connections are watched: as long as bytes are on their way. */
   #cancelTick: CancelTimer | undefined
-  /** For each connection, the ticks without a byte in the middle of a frame. */
+  /** For each connection, the ticks without progress in the middle of a frame. */
   readonly #stalls = { liveness: new Stall(), data: new Stall() }
 
   constructor(options: LinkOptions) {
@@ -205,6 +206,8 @@ export class Link {
         for (const message of decoded.messages) messages.push(message)
       }
     }
+    const { incomplete } = data
+    if (incomplete !== null) this.#watch.checkLength(incomplete)
     this.#beginTicks()
     if (messages.length > 0) owner.onMessages(this, messages)
     if (farewell !== null) this.break(`peer ${this.peer} broke the link: ${farewell}`)
@@ -238,31 +241,33 @@ export class Link {
       const error = new ProtocolError('DATA_LOST', message)
       return this.break(describeFault(error, `the link to ${this.remote.address}`))
     }
-    for (const [lane, connection] of [
-      ['data', data],
-      ['liveness', liveness],
+    // A large frame of data may take any time, as long as bytes arrive. A heartbeat must arrive whole.
+    const { frameStallMs } = limits
+    for (const [lane, position, limitMs] of [
+      ['data', data.partial ? data.receivedBytes : null, frameStallMs],
+      ['liveness', progressOfHeartbeat(liveness), Math.max(frameStallMs, silentPeerMs)],
     ] as const) {
-      if (this.#stalls[lane].tick(connection) * tickMs > limits.frameStallMs) {
-        const message = `a frame was started and not continued for ${limits.frameStallMs} ms`
-        return this.break(
-          describeFault(
-            new ProtocolError('FRAME_STALLED', message),
-            `the ${lane} connection from ${this.remote.address}`,
-          ),
-        )
-      }
+      if (this.#stalls[lane].tick(position) * tickMs <= limitMs) continue
+      const message = `a frame was started and is still incomplete after ${limitMs} ms`
+      const where = `the ${lane} connection from ${this.remote.address}`
+      return this.break(describeFault(new ProtocolError('FRAME_STALLED', message), where))
     }
   }
 }
 
-/** Counts the ticks without a byte in the middle of a frame. */
+/** Returns a number that changes when a frame ends, or when its header grows; `null` between frames. */
+function progressOfHeartbeat({ partial, incomplete, receivedBytes }: Connection): number | null {
+  return partial ? (incomplete?.start ?? receivedBytes) : null
+}
+
+/** Counts the ticks at which a connection is at the same position in the middle of a frame. */
 class Stall {
-  #receivedBytes = -1
+  #position: number | null = null
   #ticks = 0
 
-  tick({ partial, receivedBytes }: Connection): number {
-    this.#ticks = partial && receivedBytes === this.#receivedBytes ? this.#ticks + 1 : 0
-    this.#receivedBytes = receivedBytes
+  tick(position: number | null): number {
+    this.#ticks = position !== null && position === this.#position ? this.#ticks + 1 : 0
+    this.#position = position
     return this.#ticks
   }
 }

@@ -377,6 +377,46 @@ describe('bytes that do not arrive', () => {
   })
 })
 
+describe('a corrupt length of a frame', () => {
+  /** Opens a pair. The next frame from peer 2 on this lane claims a mebibyte more than it has. */
+  async function openWithFlippedBit(lane: 'data' | 'liveness') {
+    const clock = new FakeClock()
+    const harness = openHarness()
+    const [one, two] = await openPair(harness, { clock }, { clock: new FakeClock() })
+    const { passages } = await harness.proxy(2, 1)
+    const passage = passages.find(({ purpose }) => purpose === lane)
+    passage?.dialling.prependOnceListener('data', (chunk: Buffer) => {
+      chunk.writeUInt32BE(chunk.readUInt32BE(0) ^ (2 ** 20), 0)
+    })
+    return { one, two, clock }
+  }
+
+  test('on the data connection breaks the link with the next heartbeat', async () => {
+    const { one, two } = await openWithFlippedBit('data')
+
+    two.transport.send(1, [ack, ping])
+
+    await one.heard.until(() => one.heard.downReasons(2).length > 0)
+    expect(one.heard.downReasons(2).join()).toMatch(/^FRAME_CORRUPT .* claims 10485\d\d bytes/)
+  })
+
+  test('on the liveness connection breaks the link, although bytes keep arriving', async () => {
+    const { one, two, clock } = await openWithFlippedBit('liveness')
+    const isBroken = (): boolean => one.heard.downReasons(2).length > 0
+
+    // Ten seconds are 80 ticks. Each waits for a message, so that the heartbeat has time to arrive.
+    for (let tick = 0; tick < 200 && !isBroken(); tick += 1) {
+      two.transport.send(1, [ping])
+      await new Promise(setImmediate)
+      two.transport.send(1, [ack])
+      await one.heard.until(() => isBroken() || one.heard.received(2).length > tick)
+      clock.advance(125)
+    }
+
+    expect(one.heard.downReasons(2).join()).toMatch(/^FRAME_STALLED on the liveness connection/)
+  })
+})
+
 test('peers with different lists of secrets meet at one that both know', async () => {
   const [old, shared, fresh] = ['old', 'shared', 'new'].map((text) => Buffer.from(text)) as [
     Buffer,
