@@ -106,6 +106,20 @@ test('a new process hears what one that has closed took last, whatever its clock
   expect(await allowedOf(old, 5), 'requests that outlast close() are still limited').toBe(2)
 })
 
+test('close() tells the takes that were too few to be told before', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const app = await appOf(group)
+  const [closing, other] = [await limiterOf(app, 100), await limiterOf(await appOf(group), 100)]
+  await allowedOf(closing, 4)
+  await group.advance(100)
+  expect((await other.peek('k')).remaining).toBe(100)
+
+  await app.close()
+  await group.advance(100)
+
+  expect((await other.peek('k')).remaining).toBe(96)
+})
+
 test('a scan writes nothing and is forgotten, while a heavy key stays limited', async () => {
   await using group = await ensemble({ peers: 1 })
   const app = await appOf(group)

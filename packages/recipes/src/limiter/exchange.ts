@@ -36,6 +36,8 @@ type Message = [sender: string, number: number, sentMs: number, competingMs: num
 /** The limiter, as its exchange sees it. */
 export interface Party {
   readonly hasNews: () => boolean
+  /** Makes news of all that it has kept to itself, for the last message. */
+  readonly onClosing: () => void
   /** Returns the news for the message with this number. */
   readonly tell: (number: number) => News[]
   /** Gets each message, also those of this process. `sentMs` is a time of `nowMs`. */
@@ -133,6 +135,7 @@ export class Exchange {
       this.#repeat(() => this.#listen(signal), signal),
       this.#repeat(() => this.#speak(signal), signal),
     ])
+    this.#party.onClosing()
     const { present } = this.#sessions
     if (present?.state !== 'connected' || !this.#party.hasNews()) return
     if (this.#leaderClock.isKnown(present)) await this.#publish(limits.flushMs).published

@@ -40,6 +40,7 @@ export class LocalCounts implements Counts {
     this.#tallies = new Tallies(maxKeys)
     this.#exchange = new Exchange(sessions, place, {
       hasNews: () => this.#tallies.hasDue,
+      onClosing: () => this.#tallies.markAllDue(),
       tell: (number) => this.#tell(number),
       onMessage: (sender, sentMs, news) => this.#onMessage(sender, sentMs, news),
     })

@@ -54,6 +54,11 @@ export class Tallies {
     }
   }
 
+  /** Keeps every key with untold takes for `due`. */
+  markAllDue(): void {
+    for (const tally of this.#all.values()) if (tally.untold > 0) this.markDue(tally)
+  }
+
   /** Returns the keys to tell, and takes each from the list. */
   *due(): Generator<Tally> {
     for (const tallies of [this.#due.first, this.#due.later]) {

@@ -4,12 +4,13 @@
  *
  * - Always: no process is allowed more than the limit in a window.
  * - Under steady overload with an exchange that works, a window has at most 1.25 times the limit, and at least half of it.
+ * - While faults delay the exchange for up to 2 s, each process can add one share or one take to the limit.
  */
 import { join, type App } from 'conclave/recipes'
 import { entropyOf, type Member, type Recipe, type Run } from '../recipe.ts'
 
 const perMs = 10_000
-/** The bound is promised while no process is out of touch for longer, which covers an election. */
+/** The bounds are promised while no process is out of touch for longer, which covers an election. */
 const delayMs = 2_000
 /** The flood lasts this long after the faults: time to recover, to outlast a burst, and for a window to be judged. */
 const calmMs = 25_000
@@ -88,13 +89,20 @@ class Flood {
     const limit = this.#limit
     // Every process may begin with a burst, because it has not refused the key yet.
     const steadyFromMs = (this.#allowed[0]?.atMs ?? 0) + perMs / 2
-    const sums = this.#allowed
-      .filter(({ atMs }) => atMs - perMs > steadyFromMs && !this.#isTroubled(atMs - perMs, atMs))
-      .map(({ atMs }) => this.#within(atMs).length)
-    const most = Math.max(...sums)
-    this.#run.note(`${sums.length} windows are judged: at most ${most / limit} times the limit`)
-    this.#run.require(sums.length > 0, 'the flood is allowed something after the faults')
-    this.#run.require(most <= 1.25 * limit, `${most} in a window is within 1.25 times ${limit}`)
+    const judged = this.#allowed.filter(
+      ({ atMs }) => atMs - perMs > steadyFromMs && !this.#isTroubled(atMs - perMs, atMs),
+    )
+    const calmFromMs = this.#endMs - calmMs + delayMs
+    const most = this.#mostUpTo(judged)
+    const mostInCalm = this.#mostUpTo(judged.filter(({ atMs }) => atMs - perMs > calmFromMs))
+    const delayedBound = limit + Math.max(limit / 2, this.processCount)
+    this.#run.note(`${judged.length} windows are judged: at most ${most / limit} times the limit`)
+    this.#run.require(judged.length > 0, 'the flood is allowed something after the faults')
+    this.#run.require(most <= delayedBound, `${most} in a window is within ${delayedBound}`)
+    this.#run.require(
+      mostInCalm <= 1.25 * limit,
+      `${mostInCalm} in a window without faults is within 1.25 times ${limit}`,
+    )
     this.#run.require(most >= limit / 2, `${most} in a window is half of ${limit} or more`)
   }
 
@@ -104,6 +112,11 @@ class Flood {
     const window = this.#within(atMs)
     const own = window.filter((one) => one.process === process).length
     this.#run.require(own <= this.#limit, `${own} of process ${process} is within the limit`)
+  }
+
+  /** Returns the most takes in one of the windows that end with these takes. */
+  #mostUpTo(ends: readonly Allowed[]): number {
+    return Math.max(0, ...ends.map(({ atMs }) => this.#within(atMs).length))
   }
 
   #within(upToMs: number): Allowed[] {
