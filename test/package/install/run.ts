@@ -20,7 +20,7 @@ import { checkReportJob } from './report-job.ts'
 import { checkStacks } from './stacks.ts'
 
 const scratch = mkdtempSync(join(tmpdir(), 'conclave-install-'))
-/** With `--short`, only the tarball is installed: the other ways build the package again. */
+/** With `--short`, the tarball is installed into one project: without the oldest hosts, other tools, and the other ways to install. */
 const isShort = process.argv.includes('--short')
 const begunMs = nowMs()
 /** By their names in the npm registry, which has Node for Linux as packages. */
@@ -156,18 +156,19 @@ async function checkInstalled(name: string, what: string, nodes: readonly string
 try {
   mkdirSync(scratch, { recursive: true })
   const [tarball, nodes] = await Promise.all([pack(), getNodes()])
-  const checks = await Promise.allSettled([
-    checkTarball(tarball, nodes)
-      .then(checkBuiltPackages)
-      .then(() => checkKeyv(tarball)),
-    checkWithTools(tarball, nodes),
-    // One after the other: the git URL needs as much of the machine as all else.
+  const installed = checkTarball(tarball, nodes).then(checkBuiltPackages)
+  const checks = await Promise.allSettled(
     isShort
-      ? undefined
-      : checkInstalled('git', `git+file://${root}`, nodes).then(() =>
-          checkInstalled('folder', root, nodes),
-        ),
-  ])
+      ? [installed]
+      : [
+          installed.then(() => checkKeyv(tarball)),
+          checkWithTools(tarball, nodes),
+          // One after the other: the git URL needs as much of the machine as all else.
+          checkInstalled('git', `git+file://${root}`, nodes).then(() =>
+            checkInstalled('folder', root, nodes),
+          ),
+        ],
+  )
   for (const check of checks) if (check.status === 'rejected') throw check.reason
 } finally {
   rmSync(scratch, { recursive: true, force: true, maxRetries: 5 })

@@ -62,6 +62,7 @@ const longOnly = [
   'pm2',
   'reconfiguration',
   'shared-monitoring',
+  'socket-io',
   'topic-flood',
 ]
 const usual = Object.keys(all).filter((name) => !runner.isShort || !longOnly.includes(name))
