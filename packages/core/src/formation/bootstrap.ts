@@ -96,7 +96,9 @@ export function bestEnsembles(
   discovered: DiscoveredPeers,
 ): readonly EnsembleId[] {
   const known = [own, ...discovered.introduced]
-  const superseded = new Set(known.flatMap(({ configuration }) => configuration?.supersedes ?? []))
+  // Without volumes, an ancestor continues if only empty members are left of its successor (F17).
+  const heirs = own.healing === undefined ? known : known.filter(({ hasData }) => hasData)
+  const superseded = new Set(heirs.flatMap(({ configuration }) => configuration?.supersedes ?? []))
   const all = known.filter(({ ensembleId }) => ensembleId !== 0 && !superseded.has(ensembleId))
   // The stale discovery of another service may list this peer. What its own discovery says comes first.
   const listed = all.filter(

@@ -328,6 +328,29 @@ describe('two ensembles', () => {
     expect(reopeningsIn(service)).toEqual(['recover', 'set-aside', 'take-back', 'recover'])
     expect(has(majority[0]!, '/aside')).toBe(true)
   })
+
+  test('F17: empty members of a successor that is lost join its ancestor', async () => {
+    const service = await deployed()
+    const { world } = service
+    const [survivor, ...majority] = three(service)
+    const { ensembleId } = viewOf(survivor.replica)
+    for (const pod of majority) {
+      service.crash(pod)
+      service.unlist(pod)
+    }
+    await service.addMany(2)
+    const isEmptyHeir = ({ replica }: Pod): boolean => {
+      const { configuration, hasData } = replica.inside.started.core.announce()
+      return !hasData && configuration?.supersedes?.includes(ensembleId) === true
+    }
+    await world.until('a newcomer is a member', () => service.running.some(isEmptyHeir), 45_000)
+
+    service.lose(survivor)
+    for (const pod of majority) await service.start(pod)
+
+    await world.settle()
+    expect(viewOf(world.leader!).ensembleId).toBe(ensembleId)
+  })
 })
 
 test.each([1, 2, 3])('the service heals after the disasters of seed %i', async (seed) => {

@@ -257,4 +257,18 @@ export const healingMutants: readonly Mutant[] = [
     ],
     found: failing(restarts, 'a clock in the next century'),
   },
+  {
+    id: 'X419',
+    bug: 'an empty member of a lost successor keeps newcomers from its ancestor',
+    origin: '',
+    expects: ['F17'],
+    edits: [
+      {
+        file: `${formation}/bootstrap.ts`,
+        from: 'own.healing === undefined ? known :',
+        to: 'own.healing !== null ? known :',
+      },
+    ],
+    found: failing(restarts, 'empty members of a successor'),
+  },
 ]
