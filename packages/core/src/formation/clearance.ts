@@ -5,10 +5,16 @@
  * Invariant F16: such a peer votes only after a member that votes has answered, or every listed address.
  */
 import type { Announcement } from '../step/announcement.ts'
-import type { DiscoveredPeers } from './discovered-peers.ts'
+import type { DiscoveredPeers, Heard } from './discovered-peers.ts'
 import type { Doubt } from './obstacle.ts'
 import { freshProbeMs } from './timing.ts'
 import { beats } from './lineage.ts'
+
+/** Returns the peers that are introduced, or may be soon: an introduction takes a lookup and a probe. */
+export function possibleRivals(discovered: DiscoveredPeers, nowMs: number): readonly Heard[] {
+  const { heard, introduced } = discovered
+  return heard.filter((one) => introduced.includes(one) || nowMs - one.firstMs < freshProbeMs)
+}
 
 /** Returns `null` if what the peer has heard after `sinceMs` lets it vote. */
 export function doubtOf(
@@ -17,13 +23,11 @@ export function doubtOf(
   sinceMs: number,
   nowMs: number,
 ): Doubt | null {
-  const { heard, introduced } = discovered
-  // An introduction takes a lookup and a probe.
-  const rival = heard
-    .filter((one) => introduced.includes(one) || nowMs - one.firstMs < freshProbeMs)
-    .find((one) => beats(one, own) || (beats(own, one) && one.id !== 0 && !!one.healing))
+  const rival = possibleRivals(discovered, nowMs).find(
+    (one) => beats(one, own) || (beats(own, one) && one.id !== 0 && !!one.healing),
+  )
   if (rival !== undefined) return { type: 'rival', address: rival.address }
-  const isVouchedFor = heard.some(
+  const isVouchedFor = discovered.heard.some(
     ({ ensembleId, id, atMs }) => ensembleId === own.ensembleId && id !== 0 && atMs > sinceMs,
   )
   if (isVouchedFor) return null

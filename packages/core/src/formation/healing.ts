@@ -19,7 +19,7 @@ import { foundersAmong, renewalCause } from './bootstrap.ts'
 import type { Heard } from './discovered-peers.ts'
 import type { Doubt, Obstacle, RestartBlock } from './obstacle.ts'
 import { leaderlessMs, takeBackMs } from './timing.ts'
-import { doubtOf } from './clearance.ts'
+import { doubtOf, possibleRivals } from './clearance.ts'
 import { bootstrapEpoch, clockEpochOf, epochsSkippedByRestart, recoveredIdOf } from './epochs.ts'
 import { Hold, type HoldParts, type Pending } from './restart-hold.ts'
 import { beats } from './lineage.ts'
@@ -135,7 +135,11 @@ export class Healing {
   #decideVote(own: Announcement): void {
     const { state, zab, discovered, options } = this.#parts
     const { nowMs } = state
-    if (this.#successor !== undefined || this.pending?.inMs === 0 || options.isSuperseded) {
+    // A successor that starts at the same moment may have seen this peer without its number, and taken its own (F16).
+    const isBeaten =
+      this.#successor !== undefined ||
+      (own.leader === 0 && possibleRivals(discovered, nowMs).some((one) => beats(one, own)))
+    if (isBeaten || this.pending?.inMs === 0 || options.isSuperseded) {
       this.#withheld = { sinceMs: nowMs, doubt: null }
       zab.resign()
     } else if (this.#withheld !== null) {

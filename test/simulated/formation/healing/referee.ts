@@ -111,7 +111,10 @@ export class Referee {
       this.#service.world.covered.push('renewal')
       this.#checkQuiet('a bootstrap')
     }
-    const holder = this.#witnesses.find((pod) => factsOf(pod).hasData || pod.disk.hasSetAside)
+    // The new ensemble may have begun its first epoch since the last look.
+    const hasOlderData = (one: Announcement): boolean =>
+      one.hasData && one.ensembleId !== ensembleId
+    const holder = this.#witnesses.find((pod) => hasOlderData(factsOf(pod)) || pod.disk.hasSetAside)
     if (holder !== undefined) this.fail(`F15: a bootstrap beside the data of port ${holder.port}`)
     this.onBootstrap()
   }

@@ -353,6 +353,7 @@ describe('two ensembles', () => {
   })
 })
 
-test.each([1, 2, 3])('the service heals after the disasters of seed %i', async (seed) => {
+// In seed 32101, a recovered peer and the voters of its ancestor start within one millisecond (F16).
+test.each([1, 2, 32101])('the service heals after the disasters of seed %i', async (seed) => {
   expect((await runSeed(seed, 'healing')).failure).toBeUndefined()
 })
