@@ -30,6 +30,8 @@ export class Referee {
   /** Since when a listed address has not answered, and when that last was so for long. */
   #troubledMs = Infinity
   #blockedMs = -Infinity
+  /** When a partition has last hidden its sides from each other's discovery. */
+  #apartMs = -Infinity
   #highestEpoch = 0
   #failure: string | undefined
 
@@ -52,6 +54,7 @@ export class Referee {
     const { world, running, listed, dns } = this.#service
     const { nowMs } = world
     if (dns.apart.length > 0 || dns.maxRecords < listed.length) this.isDiscoveryWhole = false
+    if (dns.apart.length > 0) this.#apartMs = nowMs
     const isSilent = ({ replica }: Pod): boolean => !replica.isRunning || replica.isPaused
     const isTroubled =
       dns.isFailing || (dns.apart.length === 0 && (listed.some(isSilent) || this.isPartitioned()))
@@ -143,6 +146,7 @@ export class Referee {
     const knownMs = this.isDiscoveryWhole ? noticedMs : quietMs.blocked
     const isKnown = (pod: Pod): boolean =>
       world.nowMs - (this.#runningMs.get(pod) ?? Infinity) > knownMs
-    return dns.apart.length > 0 ? [] : running.filter(isKnown)
+    const wereApart = dns.apart.length > 0 || world.nowMs - this.#apartMs <= noticedMs
+    return wereApart ? [] : running.filter(isKnown)
   }
 }
