@@ -2,6 +2,7 @@ import { CoordinationError } from 'conclave'
 import { join } from 'conclave/recipes'
 import { ensemble } from 'conclave/testing'
 import { describe, expect, test, vi } from 'vitest'
+import { maxSentBytes } from '../../src/topic/limits.ts'
 import { memberOf } from '../members-of.ts'
 import { messagesOf, numbers, take } from './events-of.ts'
 
@@ -106,6 +107,31 @@ describe('a topic', () => {
 
     const subscription = await topic.subscribe({ since: 'oldest' })
     expect(await messagesOf(subscription, 3)).toEqual(['first', 'once', 'last'])
+  })
+
+  test('never sends a message that has timed out behind the batch of another topic', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const session = await group.peer(1).session()
+    const app = await join(() => Promise.resolve(session), '/shop', { clock: group.clock })
+    const [files, orders] = [app.topic<Uint8Array>('files'), app.topic<string>('orders')]
+    await Promise.all([files.publish(new Uint8Array(1)), orders.publish('first')])
+    const slow = session.txn()
+    const commit = slow.commit.bind(slow)
+    const sent = new Promise<() => void>((onSent) => {
+      slow.commit = () => new Promise<void>(onSent).then(() => commit())
+    })
+    vi.spyOn(session, 'txn').mockReturnValueOnce(slow)
+    const large = files.publish(new Uint8Array(maxSentBytes))
+    const arrive = await sent
+
+    const late = orders.publish('late', { timeoutMs: 100 }).catch((error: unknown) => error)
+    await group.advance(200)
+    expect(await late).toMatchObject({ code: 'TIMEOUT', outcome: 'not-applied' })
+    arrive()
+    await large
+    await orders.publish('last')
+    const subscription = await orders.subscribe({ since: 'oldest' })
+    expect(await messagesOf(subscription, 2)).toEqual(['first', 'last'])
   })
 
   test('gives a gap for a foreign offset, for a deleted topic and for a damaged batch', async () => {

@@ -80,6 +80,6 @@ export const topicMutants: readonly Mutant[] = [
     'X329',
     'a message that has timed out before it was sent is published',
     { file: 'publisher.ts', from: 'taken.filter(({ call }) => !call.isSettled)', to: 'taken' },
-    workload,
+    failing(`${tests}/topic.test.ts`, 'never sends a message that has timed out'),
   ),
 ]
