@@ -87,7 +87,7 @@ export const endingMutants: readonly Mutant[] = [
     'X306',
     'close() frees a handle at once',
     { file: 'app/app-locks.ts', from: 'after(clock, handleMs,', to: 'after(clock, 0,' },
-    row('returns after close() has aborted its signal'),
+    row('returns during close(), and has never read its signal'),
   ),
   mutant(
     'X307',
