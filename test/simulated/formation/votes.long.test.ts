@@ -229,6 +229,32 @@ describe('rollouts', () => {
     },
   )
 
+  test.each([0, 1_500, 3_000])(
+    'F11: a slow successor is awaited at an address that was unlisted for 2.5 s, after a rollout at %i ms',
+    async (atMs) => {
+      const world = newWorld()
+      const platform = new Platform(world, { ...plainHabits, reusesAddresses: true })
+      const first = platform.create(0, { bootstrap: 1 })
+      await platform.idle()
+      await world.settle()
+      const second = platform.create(0, { bootstrap: false })
+      await platform.idle()
+      await world.settle()
+      await world.advance(atMs)
+      platform.stop(first)
+      await platform.idle()
+      await world.advance(2_500)
+
+      const third = platform.create(9_000, { bootstrap: false })
+      platform.stop(second)
+      await platform.idle()
+
+      expect(third.port).toBe(first.port)
+      await world.until('the new replica leads', () => world.leader !== undefined, 1_000)
+      await world.settle()
+    },
+  )
+
   test.each([
     { timeoutMs: 20_000, shrink: true, seconds: 18, warnings: [] },
     { timeoutMs: undefined, shrink: true, seconds: 25, warnings: ['CONCLAVE_WAITING'] },

@@ -92,6 +92,14 @@ export class DiscoveredPeers {
     return [...new Map(all.map((one) => [formatAddress(one), one])).values()]
   }
 
+  /**
+   * True after a departure, while all answers have been the same. The record of the leaver may vanish only briefly, until a
+   * successor gets its address. A peer that misses this takes the records for static ones, and waits less for that successor (F11).
+   */
+  get awaitsFirstChange(): boolean {
+    return this.isUnchanged && this.heard.some(({ isLeaving }) => isLeaving)
+  }
+
   /** Why there is no current answer of discovery, or `null`. */
   get trouble(): string | null {
     const isSlow = this.#isLookingUp && this.#nowMs - this.#lookedUpMs > slowLookupMs

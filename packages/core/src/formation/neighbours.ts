@@ -90,7 +90,8 @@ export class Neighbours {
   }: ProbeTargets): void {
     const { id, nowMs } = this.#state
     const discovered = this.#discovered
-    discovered.lookUp(nowMs, isSearching ? lookupMs.searching : lookupMs.settled)
+    const isOften = isSearching || discovered.awaitsFirstChange
+    discovered.lookUp(nowMs, isOften ? lookupMs.searching : lookupMs.settled)
     for (const address of urgent) discovered.probe(address, nowMs, probeMs.urgent)
     for (const address of doubtful) discovered.probe(address, nowMs, probeMs.searching)
     const { recent } = discovered

@@ -7,7 +7,7 @@
 
 /** Time between two rounds of decisions, unless something happens. */
 export const decideMs = 100
-/** Time between two lookups: while a peer has no leader or leaves, and otherwise. */
+/** Time between two lookups: while a peer has no leader, leaves or expects a change, and otherwise. */
 export const lookupMs = { searching: 1_000, settled: 5_000 }
 /** Time between two probes of an address: while something is asked of that peer, during a search or a doubt, and otherwise. */
 export const probeMs = {

@@ -292,6 +292,20 @@ export const formationMutants: readonly Mutant[] = [
     found: failing('packages/core/test/formation/neighbours.test.ts', 'a probe from before'),
   },
   {
+    id: 'X420',
+    bug: 'a record that vanishes between two lookups is taken for a static one',
+    origin: '',
+    expects: ['F11'],
+    edits: [
+      {
+        file: `${core}/formation/neighbours.ts`,
+        from: 'isSearching || discovered.awaitsFirstChange',
+        to: 'isSearching',
+      },
+    ],
+    found: failing(votes, 'a slow successor is awaited'),
+  },
+  {
     id: 'X246',
     bug: 'a voter whose address is vacant keeps its vote',
     origin: '',
