@@ -157,8 +157,11 @@ async function operate(ledger: Ledger, member: Member): Promise<void> {
     }
   }
   const zxid = (): Promise<number> => repeat(async () => (await app.session()).sync())
-  const last = (): Promise<JobRecord | undefined> =>
-    repeat((control) => control.lastRun({ read: 'linearizable' }))
+  // By name: two attempts can begin in the same millisecond, by the clocks of their members.
+  const last = async (): Promise<string | undefined> => {
+    const record = await repeat((control) => control.lastRun({ read: 'linearizable' }))
+    return record && nameOf(record)
+  }
   const requestRate = random.pick([0, 0.5, 1])
   while (!member.quiet.aborted) {
     await clock.sleep(random.integer(1_000, 8_000))
@@ -168,10 +171,10 @@ async function operate(ledger: Ledger, member: Member): Promise<void> {
     const from = await zxid()
     ledger.run.note(`paused at ${from}`)
     if (random.chance(requestRate)) {
-      const beforeMs = (await last())?.startedAt.getTime()
+      const before = await last()
       await repeat((control) => ((ledger.requestCount += 1), control.runNow()))
       ledger.run.note('requested')
-      while ((await last())?.startedAt.getTime() === beforeMs) await clock.sleep(200)
+      while ((await last()) === before) await clock.sleep(200)
     }
     await clock.sleep(random.integer(1, 4_000))
     ledger.pauses.push([from, await zxid()])
