@@ -39,6 +39,22 @@ describe('a run that returns during close()', () => {
       'interrupted',
       (app) => new Promise((resolve) => void app.lead('a', (own) => serve(own).then(resolve))),
     ],
+    [
+      'has left a subscription',
+      'done',
+      (app, _, work) =>
+        app
+          .topic('a')
+          .subscribe()
+          .then((one) => one.return())
+          .then(work),
+    ],
+    ['has stopped a task', 'done', (app, _, work) => app.lead('a', serve).stop().then(work)],
+    [
+      'wakes the loop of another subscription',
+      'done',
+      (app, _, work) => app.topic('b').publish(1).then(work),
+    ],
     ['has a subscription ended', 'interrupted', (app) => app.topic('a').subscribe().then(loop)],
   ])('and %s is %s', async (_, state, body) => {
     await using group = await ensemble({ peers: 1 })
@@ -53,6 +69,23 @@ describe('a run that returns during close()', () => {
 
     expect(await other.app.schedule('a', at, ignore).lastRun()).toMatchObject({ state })
   })
+
+  test.each([0, 3_000])(
+    'is interrupted if it reads an older subscription after %i ms',
+    async (ms) => {
+      await using group = await ensemble({ peers: 1 })
+      const [{ app }, other] = [await memberOf(group), await memberOf(group)]
+      const results = await app.topic('results').subscribe()
+      const at = soon(group)
+      app.schedule('a', at, () => group.clock.sleep(ms).then(() => loop(results)))
+      await group.advance(2_000)
+      await app.close()
+
+      expect(await other.app.schedule('a', at, ignore).lastRun()).toMatchObject({
+        state: 'interrupted',
+      })
+    },
+  )
 
   test('is done for a stored schedule too, and after stop()', async () => {
     await using group = await ensemble({ peers: 1 })

@@ -135,7 +135,7 @@ export class RepeatedWork {
   /** Returns what the application gets. */
   handle(): Work {
     const stop = (): Promise<void> => this.stop()
-    this.#dependencies.cuts.onLasting()
+    this.#dependencies.cuts.onBackgroundStarted(this.#stopping)
     this.supervisor.trace(true)
     unreachable.register(stop, this.supervisor)
     return { name: this.name, stop, [Symbol.asyncDispose]: stop }

@@ -13,6 +13,7 @@ import {
   type Abortable,
   type FollowingSignal,
 } from './abort-signals.ts'
+import type { CutWatch } from './cuts.ts'
 import { codeOf, isCausedBy, isEnding } from './error-codes.ts'
 import type { Supervisor } from './supervisor.ts'
 
@@ -90,7 +91,7 @@ export async function attempt<T>(
   const current = new Attempt(supervisor, task)
   const letGo = task.session?.keepOpen?.()
   try {
-    const running = supervisor.begin(current, fn)
+    const running = current.call(fn)
     const { abandoned } = current
     return current.returned(await (abandoned ? Promise.race([running, abandoned]) : running))
   } catch (error) {
@@ -116,7 +117,7 @@ export class Attempt {
   /** Rejects when the function is abandoned; `undefined` if it never is. */
   readonly abandoned: Promise<never> | undefined
   readonly #supervisor: Supervisor
-  readonly #isReachedByClose: (() => boolean) | undefined
+  readonly #cutWatch: CutWatch | undefined
   #abort: Abort | undefined
   #abandon: ((error: Error) => void) | undefined
   #abandonment: CoordinationError | undefined
@@ -125,7 +126,7 @@ export class Attempt {
     this.#supervisor = supervisor
     this.task = task
     const { kind, rerun, signal, stopping, limits } = task
-    if (kind === 'run' || rerun !== undefined) this.#isReachedByClose = supervisor.cuts?.watch()
+    if (kind === 'run' || rerun !== undefined) this.#cutWatch = supervisor.cuts?.watch()
     if (limits?.abandonAfterMs !== undefined) {
       this.abandoned = new Promise((_, reject) => (this.#abandon = reject))
     }
@@ -134,6 +135,12 @@ export class Attempt {
     const maxRunMs = limits?.maxRunMs
     if (maxRunMs !== undefined)
       after(supervisor.clock, maxRunMs, this.over, () => this.#onTimeout(maxRunMs))
+  }
+
+  call<T>(fn: () => T | PromiseLike<T>): T | PromiseLike<T> {
+    const [supervisor, watch] = [this.#supervisor, this.#cutWatch]
+    if (watch === undefined || supervisor.cuts === undefined) return supervisor.begin(this, fn)
+    return supervisor.cuts.call(watch, this.over, () => supervisor.begin(this, fn))
   }
 
   /** Notes that the function itself is about to abort its signal. */
@@ -152,7 +159,7 @@ export class Attempt {
       )
     }
     // Nobody knows how much of its work a function has done that returns after it was told to stop.
-    const wasTold = abort === 'stopped' && (signal.isExposed || this.#isReachedByClose?.() === true)
+    const wasTold = abort === 'stopped' && (signal.isExposed || this.#isReachedByClose())
     if (wasTold && kind === 'call' && rerun !== undefined) {
       const message = `${name} has returned after its signal aborted, so it counts as finished; if it has stopped early, ${rerun}, and let it throw when its signal aborts`
       this.#report(new CoordinationError('ABORTED', message, { cause: signal.reason }))
@@ -182,6 +189,12 @@ export class Attempt {
     const { rerun } = this.task
     if (rerun === undefined) return ''
     return `. A function that returns counts as finished; if it has stopped early, ${rerun}`
+  }
+
+  #isReachedByClose(): boolean {
+    return (
+      this.#cutWatch !== undefined && this.#supervisor.cuts?.hasReached(this.#cutWatch) === true
+    )
   }
 
   #isCausedByAbort(error: unknown): boolean {

@@ -1,17 +1,31 @@
 /**
- * What the close of an app has cut short. A function that never reads its signal can still learn of the close from a call
- * that rejects, or from something that it has started and that ends. If nothing of that kind has happened, a function that returns has done all its work.
+ * Records what the shutdown of an app has cut short. A callback that never reads its signal can still notice the shutdown:
+ * a call rejects, or a subscription or a task ends. If none of this has happened, a callback that returns has finished its work.
  *
- * It does not know which function has made a call, so each call counts for all of them.
+ * Calls are not attributed to callbacks, so a rejected call counts for all of them: a repeated run is better than a lost one.
  */
 import type { Abortable, FollowingSignal } from './abort-signals.ts'
+import { CallerValue } from './caller.ts'
+
+/** What the shutdown has done to one callback. */
+export interface CutWatch {
+  /** The number of subscriptions and tasks that were started before the callback. */
+  readonly startedCount: number
+  /** True if the callback has read the end of a subscription that the shutdown has ended. */
+  hasReadEnd: boolean
+}
 
 export class Cuts {
   readonly #closing: Abortable
-  /** The signals of locks and `once` that the close has aborted. */
+  /** The watches of the calling callback, and of the callbacks around it. */
+  readonly #callers = new CallerValue<readonly CutWatch[]>()
+  /** The signals of locks and `once` that the shutdown has aborted. */
   readonly #signals: FollowingSignal[] = []
   #hasCutCall = false
-  #lastingCount = 0
+  /** Subscriptions and tasks are numbered from 1. */
+  #startedCount = 0
+  #newestCut = 0
+  #subscriptionCount = 0
 
   constructor(closing: Abortable) {
     this.#closing = closing
@@ -22,23 +36,51 @@ export class Cuts {
     this.#hasCutCall ||= this.#closing.aborted
   }
 
-  /** Notes that the signal of a call's function was aborted. */
+  /** Notes that the signal of a call's callback was aborted. */
   onAborted(signal: FollowingSignal): void {
     if (this.#closing.aborted) this.#signals.push(signal)
   }
 
-  /** Notes the start of something that a close ends without an error: a subscription, or a task such as that of `lead`. */
-  onLasting(): void {
-    this.#lastingCount += 1
+  /** Notes the start of background work that a shutdown ends without an error. It runs until `over` aborts or is released. */
+  onBackgroundStarted(over: FollowingSignal): void {
+    const number = (this.#startedCount += 1)
+    over.onRelease(() => {
+      if (this.#closing.aborted) this.#newestCut = Math.max(this.#newestCut, number)
+    })
   }
 
-  /** Call it when a function begins. The result tells later whether the close may have reached that function. */
-  watch(): () => boolean {
-    const lastingCount = this.#lastingCount
-    return () =>
-      this.#closing.aborted &&
-      (this.#hasCutCall ||
-        this.#lastingCount > lastingCount ||
-        this.#signals.some(({ isExposed }) => isExposed))
+  /** The same for a subscription, which a callback that starts later can read. */
+  onSubscribed(over: FollowingSignal): void {
+    this.onBackgroundStarted(over)
+    this.#subscriptionCount += 1
+    over.onRelease(() => (this.#subscriptionCount -= 1))
+  }
+
+  /** Notes that `next()` of a subscription reports the end to its caller. `reason` is what has ended the subscription. */
+  onEndRead(reason: unknown): void {
+    if (!this.#closing.aborted || reason !== this.#closing.reason) return
+    for (const watch of this.#callers.get() ?? []) watch.hasReadEnd = true
+  }
+
+  /** Begins to watch a callback. Invoke it with `call`. */
+  watch(): CutWatch {
+    return { startedCount: this.#startedCount, hasReadEnd: false }
+  }
+
+  /** Invokes the callback, which runs until `over` aborts. Only an app with open subscriptions pays for tracing it. */
+  call<T>(watch: CutWatch, over: FollowingSignal, fn: () => T): T {
+    if (this.#subscriptionCount === 0) return fn()
+    over.onRelease(() => this.#callers.end())
+    return this.#callers.begin([...(this.#callers.get() ?? []), watch], fn)
+  }
+
+  /** Returns true if the callback may have noticed the shutdown. */
+  hasReached({ startedCount, hasReadEnd }: CutWatch): boolean {
+    return (
+      hasReadEnd ||
+      this.#hasCutCall ||
+      this.#newestCut > startedCount ||
+      this.#signals.some(({ isExposed }) => isExposed)
+    )
   }
 }

@@ -110,6 +110,7 @@ export class Subscriber<T> implements Subscription<T> {
       }
       await (this.#filling ??= this.#fill().finally(() => (this.#filling = undefined)))
     }
+    this.#shared.sessions.cuts?.onEndRead(this.#over.reason)
     return { done: true, value: undefined }
   }
 

@@ -80,10 +80,10 @@ export class Topics {
     if (!this.#hasBegun) this.#begin()
     const { header, end } = await this.#open(path, retention, call)
     this.#sweeper.onOpened(header.maxAgeMs)
-    this.#shared.sessions.cuts?.onLasting()
     const from = since === 'oldest' ? startOf(header, header.first) : (since ?? end)
-    const { closing } = this.#shared.sessions
+    const { closing, cuts } = this.#shared.sessions
     const over = call.signal === undefined ? follow(closing) : follow(closing, call.signal)
+    cuts?.onSubscribed(over)
     over.throwIfAborted()
     const tail = this.#tails.get(path) ?? new Tail(path, retention, this.#shared)
     this.#tails.set(path, tail)
