@@ -5,6 +5,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { benchDirectory } from '../harness.ts'
+import { backlogLines, compareBacklogs } from './backlog/compare-backlogs.ts'
 import { chartOf } from './report/chart.ts'
 import { conclave } from './systems/conclave.ts'
 import { withContenders } from './lines/contenders.ts'
@@ -91,6 +92,7 @@ const earlier =
 const results = { ...earlier }
 for (const [kind, lines, measure] of [
   [options.zones ? 'zones' : 'recipes', recipeLines, compareRecipes],
+  ['backlogs', backlogLines, compareBacklogs],
   ['requests', groups.flatMap((group) => group.lines), compare],
 ] as const) {
   if (!lines.some(({ name }) => options.names.includes(name))) continue

@@ -1,5 +1,6 @@
 /** Reads the command line: `npm run bench:compare -- [lines] [options]`. */
 import { parseArgs } from 'node:util'
+import { backlogLines } from './backlog/compare-backlogs.ts'
 import { groups, type LineOptions } from './lines/all-lines.ts'
 import { recipeLines } from './recipes/recipe-lines.ts'
 
@@ -50,6 +51,7 @@ export function compareOptions(): CompareOptions {
   const ofRecipes = recipeLines.map(({ name }) => name)
   const lines = [
     ...ofRecipes.map((name) => ({ name, isSlow: false })),
+    ...backlogLines.map(({ name }) => ({ name, isSlow: true })),
     ...groups.flatMap(({ lines, isSlow }) => lines.map(({ name }) => ({ name, isSlow }))),
   ]
   const named = positionals.flatMap((name) => (name === 'recipes' ? ofRecipes : [name]))

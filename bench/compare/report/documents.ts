@@ -8,12 +8,14 @@ import { markdownOf } from './table.ts'
 const docs = fileURLToPath(new URL('../../../docs/', import.meta.url))
 const end = '\n<!-- Until here -->'
 
-export function writeDocuments({ requests, recipes, zones }: Results): void {
+export function writeDocuments({ requests, recipes, backlogs, zones }: Results): void {
   if (requests !== undefined) {
     writeFileSync(`${docs}comparison.svg`, chartOf(requests))
     replaceTable('<!-- Written by bench:compare -->\n\n', requests)
   }
   if (recipes !== undefined) replaceTable('<!-- Written by bench:compare: recipes -->\n\n', recipes)
+  if (backlogs !== undefined)
+    replaceTable('<!-- Written by bench:compare: backlogs -->\n\n', backlogs)
   if (zones !== undefined) replaceTable('<!-- Written by bench:compare: zones -->\n\n', zones)
   console.log('written to docs')
 }

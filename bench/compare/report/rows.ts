@@ -28,6 +28,7 @@ export interface Comparison {
 export interface Results {
   requests?: Comparison
   recipes?: Comparison
+  backlogs?: Comparison
   /** The recipes with `--zones`. */
   zones?: Comparison
 }

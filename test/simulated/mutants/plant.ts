@@ -64,6 +64,7 @@ export async function buildProgram(
       'level',
       'msgpackr',
       'pg',
+      'bullmq',
       'ioredis',
       'redlock',
       'socket.io',

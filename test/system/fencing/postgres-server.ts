@@ -22,8 +22,8 @@ interface User {
   readonly gid?: number
 }
 
-/** Resolves once the server answers. */
-export async function startPostgres(): Promise<PostgresServer> {
+/** Resolves once the server answers. It calls fsync only if `isDurable`. */
+export async function startPostgres({ isDurable = false } = {}): Promise<PostgresServer> {
   const programs = newestPrograms()
   const user = await serverUser()
   const folder = mkdtempSync(join(tmpdir(), 'conclave-postgres-'))
@@ -33,7 +33,8 @@ export async function startPostgres(): Promise<PostgresServer> {
   const options = { ...user, cwd: folder }
   const initial = ['-D', data, '-U', 'postgres', '--auth=trust', '--no-locale', '--no-sync']
   await promisify(execFile)(join(programs, 'initdb'), initial, options)
-  const settings = ['-D', data, '-h', '127.0.0.1', '-p', String(port), '-k', folder, '-F']
+  const settings = ['-D', data, '-h', '127.0.0.1', '-p', String(port), '-k', folder]
+  if (!isDurable) settings.push('-F')
   const server = spawn(join(programs, 'postgres'), settings, { ...options, stdio: 'ignore' })
   const ended = once(server, 'exit')
   const kill = (): boolean => server.kill('SIGQUIT')
