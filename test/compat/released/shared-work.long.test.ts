@@ -92,3 +92,20 @@ test('both get the result of once, and pass a barrier together', async () => {
 
   await expect(Promise.all(apps.map((app) => app.barrier('a', 2)))).resolves.toHaveLength(2)
 })
+
+test('no retry of a stored plan waits for an older app, which takes no offers', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const done: string[] = []
+  const [plans] = (await appsOf(group)).map((app) =>
+    app.schedules(
+      'a',
+      ({ key, attempt }) => (attempt === 1 ? Promise.reject(new Error('busy')) : done.push(key)),
+      { retry: { attempts: 2, backoffMs: 100 } },
+    ),
+  )
+  await group.advance(1_000)
+  for (const key of 'abcdefghijkl') await plans!.set(key, new Date(group.clock.now()))
+  await group.advance(1_000)
+
+  expect(done.sort().join('')).toBe('abcdefghijkl')
+})

@@ -11,8 +11,9 @@ import {
 } from '../jobs/plans/plan-list.ts'
 import { PlanMember } from '../jobs/plans/plan-member.ts'
 import { PlanMonitor } from '../jobs/plans/plan-monitor.ts'
-import { RunningPlans, type PlanRun, type PlansDefinition } from '../jobs/plans/plan-runs.ts'
+import type { PlanRun, PlansDefinition } from '../jobs/plans/plan-runs.ts'
 import { checkTiming } from '../jobs/plans/plan-times.ts'
+import { PlanWorker } from '../jobs/plans/plan-worker.ts'
 import { deletePlan, setPlan } from '../jobs/plans/plan-writes.ts'
 import { planPath } from '../jobs/plans/plan-znodes.ts'
 import type { JobRecord } from '../jobs/runs/history.ts'
@@ -204,7 +205,7 @@ function beginRuns(
     monitor,
     nameOf,
     fn,
-    running: new RunningPlans(),
+    worker: new PlanWorker(entropy.id()),
   }
   return reconnecting
     .eachSession(

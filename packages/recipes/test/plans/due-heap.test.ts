@@ -22,3 +22,15 @@ test('the first plan of the heap is the earliest, after any changes', () => {
 
   expect(wrong).toEqual([])
 })
+
+test('the oldest plans are those that leave the heap next, up to the first that is not due', () => {
+  const heap = new DueHeap()
+  for (let at = 0; at < 100; at += 1) heap.set(String(at), (at * 7) % 10)
+  expect(heap.oldest(100, 2)).toHaveLength(31)
+
+  for (const { path } of heap.oldest(45, Infinity)) {
+    expect(heap.first?.path).toBe(path)
+    heap.delete(path)
+  }
+  expect(heap.oldest(100, Infinity)).toHaveLength(55)
+})

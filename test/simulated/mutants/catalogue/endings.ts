@@ -103,7 +103,7 @@ export const endingMutants: readonly Mutant[] = [
     'X308',
     'a member that takes over a backlog skips it as too late',
     {
-      file: 'jobs/plans/attendance.ts',
+      file: 'jobs/plans/availability.ts',
       from: 'Math.min(this.sinceMs, backlog.sinceMs)',
       to: 'this.sinceMs',
     },

@@ -7,6 +7,11 @@ const checkpoints = failing(
   'checkpoints keeps its invariant',
 )
 const plans = failing('test/simulated/recipes/seeds.long.test.ts', 'plans keeps its invariant')
+const offers = failing('test/simulated/recipes/seeds.long.test.ts', 'offers keeps its invariant')
+
+function sharing(test: string): InTests {
+  return failing('packages/recipes/test/plans/sharing.test.ts', test)
+}
 
 function unit(test: string): InTests {
   return failing('packages/recipes/test/plans/schedules.test.ts', test)
@@ -105,7 +110,7 @@ export const planMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/jobs/plans/plan-member.ts`,
-        from: 'concurrency - this.#running.size)',
+        from: 'concurrency - worker.slots.size)',
         to: 'concurrency)',
       },
     ],
@@ -119,8 +124,8 @@ export const planMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/jobs/plans/plan-member.ts`,
-        from: '    else if (this.#has(path)) this.#stale.add(path)\n',
-        to: '',
+        from: 'failure.error) : onChanged(plan)',
+        to: 'failure.error) : undefined',
       },
     ],
     found: plans,
@@ -132,7 +137,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-member.ts`,
+        file: `${sources}/jobs/plans/plan-watches.ts`,
         from: '      await list()\n      for await',
         to: '      for await',
       },
@@ -160,7 +165,7 @@ export const planMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/jobs/plans/plan-member.ts`,
+        file: `${sources}/jobs/plans/plan-watches.ts`,
         from: '        else onChanged(change.path)\n',
         to: '',
       },
@@ -222,5 +227,89 @@ export const planMutants: readonly Mutant[] = [
       },
     ],
     found: unit('are listed in pages'),
+  },
+  {
+    id: 'X600',
+    bug: 'a claim does not check that the record is as it was read',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/jobs/plans/plan-runs.ts`,
+        from: 'znode.begin(fields, version,',
+        to: 'znode.begin(fields, -1,',
+      },
+    ],
+    found: offers,
+  },
+  {
+    id: 'X601',
+    bug: 'a member without a free slot offers nothing',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/jobs/plans/plan-sharing.ts`,
+        from: 'if (hasBacklog && (',
+        to: 'if (false && (',
+      },
+    ],
+    found: offers,
+  },
+  {
+    id: 'X602',
+    bug: 'the owner misses the end of a run that another member has claimed',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/jobs/plans/plan-member.ts`,
+        from: "=== 'running') this.#watches.watchRecord(",
+        to: "=== 'running') this.#watches.unwatchRecord(",
+      },
+    ],
+    found: sharing('visits each process'),
+  },
+  {
+    id: 'X603',
+    bug: 'a retry returns to a process in which it has failed before the last attempt',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/jobs/plans/plan-worker.ts`,
+        from: 'slice(0, record.attempt)',
+        to: 'slice(0, 1)',
+      },
+    ],
+    found: sharing('visits each process'),
+  },
+  {
+    id: 'X604',
+    bug: 'a process in which everything fails claims the backlog of the others',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/jobs/plans/circuit-breaker.ts`,
+        from: 'const tripCount = 3',
+        to: 'const tripCount = 3_000',
+      },
+    ],
+    found: sharing('does not go to a broken process'),
+  },
+  {
+    id: 'X605',
+    bug: 'run.delete() deletes a plan that was set again after the claim',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${sources}/jobs/plans/plan-writes.ts`,
+        from: 'txn.delete(path, only.stat.version)',
+        to: 'txn.delete(path)',
+      },
+    ],
+    found: failing('packages/recipes/test/plans/plans-as-jobs.test.ts', 'and no newer one'),
   },
 ]

@@ -1,26 +1,52 @@
 /** The plans of one member in the order in which they are due: a binary heap whose entries can be changed by path. */
 
-interface Entry {
+/** A plan, and when it is due. */
+export interface DuePlan {
   readonly path: string
+  readonly dueMs: number
+}
+
+interface Entry extends DuePlan {
   dueMs: number
   index: number
+  /** Orders plans that are due together, so that `oldest` predicts `first`. */
+  readonly serial: number
+}
+
+function isBefore(a: Entry, b: Entry): boolean {
+  return a.dueMs === b.dueMs ? a.serial < b.serial : a.dueMs < b.dueMs
 }
 
 /** At most one entry for each plan. */
 export class DueHeap {
   readonly #entries: Entry[] = []
   readonly #byPath = new Map<string, Entry>()
+  #addedCount = 0
 
   /** The plan that is due first. */
-  get first(): { readonly path: string; readonly dueMs: number } | undefined {
+  get first(): DuePlan | undefined {
     return this.#entries[0]
+  }
+
+  /** Returns the first `count` plans in order, but only one that is due after `upToMs`. */
+  oldest(count: number, upToMs: number): DuePlan[] {
+    const found: Entry[] = []
+    // The children of the found entries, the oldest last.
+    const frontier = this.#entries.slice(0, 1)
+    for (let entry = frontier.pop(); entry !== undefined; entry = frontier.pop()) {
+      if (found.push(entry) === count || entry.dueMs > upToMs) break
+      for (const child of this.#entries.slice(2 * entry.index + 1, 2 * entry.index + 3)) {
+        frontier.splice(frontier.findLastIndex((one) => isBefore(child, one)) + 1, 0, child)
+      }
+    }
+    return found
   }
 
   /** Adds a plan, or changes when it is due. */
   set(path: string, dueMs: number): void {
     let entry = this.#byPath.get(path)
     if (entry === undefined) {
-      entry = { path, dueMs, index: this.#entries.length }
+      entry = { path, dueMs, index: this.#entries.length, serial: (this.#addedCount += 1) }
       this.#entries.push(entry)
       this.#byPath.set(path, entry)
     }
@@ -46,9 +72,9 @@ export class DueHeap {
       const parent = entry.index === 0 ? undefined : entries[(entry.index - 1) >> 1]
       const left = entries[2 * entry.index + 1]
       const right = entries[2 * entry.index + 2]
-      const child = left && right && right.dueMs < left.dueMs ? right : left
-      if (parent !== undefined && parent.dueMs > entry.dueMs) this.#swap(entry, parent)
-      else if (child !== undefined && child.dueMs < entry.dueMs) this.#swap(entry, child)
+      const child = left && right && isBefore(right, left) ? right : left
+      if (parent !== undefined && isBefore(entry, parent)) this.#swap(entry, parent)
+      else if (child !== undefined && isBefore(child, entry)) this.#swap(entry, child)
       else return
     }
   }

@@ -10,7 +10,6 @@ import { retryMsOf } from '../runs/run-record.ts'
 import { RunZnode } from '../runs/run-znode.ts'
 import { excusedMs } from '../schedule/next-step.ts'
 import type { When } from '../times/scheduled-times.ts'
-import type { PlanState } from './plan-runs.ts'
 import { progressOf, timesOf } from './plan-times.ts'
 import {
   bucketCount,
@@ -22,6 +21,7 @@ import {
   readPlan,
   type PlanReading,
   type PlanRecord,
+  type PlanState,
 } from './plan-znodes.ts'
 
 /** A plan of `schedules`, and its last run. */

@@ -1,24 +1,28 @@
 /**
- * One member's part in the stored schedules of a function, in one session. A partitioner gives it buckets, and it watches each
- * of them. For a plan it keeps only the path and when it is due, in one heap with one timer.
+ * One member's part in the stored schedules of a function, in one session. It tracks the plans of the buckets that a partitioner
+ * assigns to it, and those that other members offer, and starts the due ones. plan-runs.ts has the claim, which alone decides who runs.
  *
- * Invariant: each plan of its buckets is stale, in the heap, running, or has no more times. A change of a plan and the end
- * of its run make it stale, and a stale plan is read again. The heap is only a hint: plan-runs.ts reads before it runs.
+ * Invariant: each plan of its buckets is stale, queued, in progress here, watched while it runs elsewhere, or has no more times.
+ * A change of a plan and the end of its run make it stale, and a stale plan is read again.
  */
 import { CoordinationError, type Session } from '@conclave/core'
-import { childPath, parentOf } from '@conclave/core/internal'
+import { childPath } from '@conclave/core/internal'
 import { Partitioner } from '../../partitions/partitioner.ts'
 import { follow, whenAborted } from '../../support/abort-signals.ts'
 import { isEnding } from '../../support/error-codes.ts'
-import { confirmEnding, ensureZnode, retry } from '../../support/retry.ts'
+import { ensureZnode, retry } from '../../support/retry.ts'
 import type { Supervisor } from '../../support/supervisor.ts'
 import { Wakeup } from '../../support/wakeup.ts'
 import { clockErrorOf } from '../runs/perform-run.ts'
-import { Attendance } from './attendance.ts'
-import { DueHeap } from './due-heap.ts'
-import { PlanRuns, type PlansDefinition, type RunningPlans } from './plan-runs.ts'
-import { planStep } from './plan-step.ts'
-import { bucketCount, bucketPath, childrenOf } from './plan-znodes.ts'
+import { Availability } from './availability.ts'
+import { OfferBoard } from './offer-board.ts'
+import { headStartMs, ownLanes, PlanQueue, type Lane } from './plan-queue.ts'
+import { PlanRuns, type PlansDefinition } from './plan-runs.ts'
+import { PlanSharing } from './plan-sharing.ts'
+import { planStep, type PlanStep } from './plan-step.ts'
+import { PlanWatches } from './plan-watches.ts'
+import { isRunOf } from './plan-worker.ts'
+import { bucketCount, bucketPath, type PlanState } from './plan-znodes.ts'
 
 /** The number of plans that are read together, and of runs that begin in one turn of the event loop. */
 const readCount = 64
@@ -31,6 +35,8 @@ const maxSleepMs = 10_000
 const refusedMs = 5_000
 /** The time between two comparisons of the clock with that of the ensemble's leader. */
 const clockCheckMs = 300_000
+/** An offer is queued later by a random part of this, so that members claim offers in different orders. */
+const jitterMs = 50
 
 export class PlanMember {
   readonly #session: Session
@@ -38,12 +44,14 @@ export class PlanMember {
   readonly #signal: AbortSignal
   readonly #runs: PlanRuns
   readonly #wakeup: Wakeup
-  /** The paths of the plans in each bucket of this member. */
-  readonly #buckets = new Map<string, Set<string>>()
   readonly #stale = new Set<string>()
-  readonly #heap = new DueHeap()
-  readonly #running: RunningPlans['byPath']
-  readonly #attendance: Attendance
+  readonly #queue = new PlanQueue()
+  readonly #watches: PlanWatches
+  readonly #board: OfferBoard
+  readonly #sharing: PlanSharing
+  readonly #availability: Availability
+  #hasLeft = false
+  #lastStartMs = -Infinity
   #clockCheckedMs = -Infinity
 
   /** `signal` must abort when the session ends. */
@@ -57,20 +65,38 @@ export class PlanMember {
     this.#plans = plans
     this.#signal = signal
     this.#runs = new PlanRuns(session, plans, supervisor, signal)
-    this.#running = plans.running.byPath
-    this.#attendance = new Attendance(
-      session,
-      plans.path,
-      plans.runner.clock,
-      plans.rules.maxLateMs,
-    )
-    plans.running.onEnded = (path, failure) => this.#onEnded(path, failure)
-    this.#wakeup = new Wakeup(plans.runner.clock)
+    const { path, runner, rules, worker } = plans
+    this.#availability = new Availability(session, path, runner.clock, rules.maxLateMs)
+    this.#wakeup = new Wakeup(runner.clock)
+    const onChanged = (plan: string): void => this.#onChanged(plan)
+    this.#watches = new PlanWatches(session, {
+      onChanged,
+      onRefused: (plan, error) => this.#onRefused(plan, error),
+    })
+    this.#board = new OfferBoard({ ...runner, session }, path, worker.id, {
+      onOffer: onChanged,
+      onChange: () => {
+        this.#sharing.onBoardChanged()
+        this.#wakeup.wake()
+      },
+    })
+    this.#sharing = new PlanSharing({
+      worker,
+      queue: this.#queue,
+      board: this.#board,
+      watches: this.#watches,
+      onWithdrawn: onChanged,
+    })
+    worker.listener = {
+      onSlotFree: () => this.#startDue(),
+      onEnded: (plan, failure) =>
+        failure ? this.#onRefused(plan, failure.error) : onChanged(plan),
+    }
   }
 
   /** Takes part until the signal aborts, or rejects with what prevents that. Settles after all runs have ended, or the session has. */
   async run(): Promise<void> {
-    const { path, runner, grace, monitor } = this.#plans
+    const { path, runner, grace, monitor, worker } = this.#plans
     const { clock, entropy } = runner
     await this.#checkClock()
     const partitioner = new Partitioner(this.#session, childPath(path, 'buckets'), {
@@ -81,79 +107,109 @@ export class PlanMember {
     })
     const leaving = follow(this.#signal)
     leaving.onAbort(this.#wakeup.wake)
-    const sharing = partitioner.run(
-      ({ partition, signal }) => this.#followBucket(bucketPath(path, partition), signal),
+    const buckets = partitioner.run(
+      ({ partition, signal }) => this.#watches.followBucket(bucketPath(path, partition), signal),
       leaving.signal,
     )
-    sharing.catch((error: unknown) => leaving.abort(error))
+    const offers = this.#board.follow(leaving.signal)
+    const following = Promise.all([buckets, offers])
+    following.catch((error: unknown) => leaving.abort(error))
     try {
       // During the grace time the other members get the buckets.
       while (!leaving.aborted && !grace.hasBegun) await this.#step()
     } finally {
+      this.#hasLeft = true
       const sessionEnd = follow(this.#session.alive)
       leaving.abort(new CoordinationError('ABORTED', `this member leaves the plans at ${path}`))
       // One long run must not keep the other plans from the next session.
-      const runs = Promise.race([Promise.all(this.#running.values()), whenAborted(sessionEnd)])
-      await Promise.allSettled([sharing, runs])
+      const runs = Promise.race([Promise.all(worker.inProgress.values()), whenAborted(sessionEnd)])
+      await Promise.allSettled([buckets, offers, this.#board.leave(), runs])
       sessionEnd.abort(undefined)
       monitor.flush()
     }
-    await sharing
+    await following
     await whenAborted(this.#signal)
   }
 
   async #step(): Promise<void> {
-    const { runner, concurrency, monitor } = this.#plans
+    const { runner, concurrency, monitor, worker } = this.#plans
     const { clock } = runner
     await this.#checkClock()
-    await this.#attendance.update(this.#signal)
+    await this.#availability.update(this.#signal)
     this.#startDue()
-    await this.#readStale()
-    const { first } = this.#heap
-    const isFull = this.#running.size >= concurrency
-    this.#attendance.onWaiting(first?.dueMs ?? Infinity)
-    monitor.check(isFull ? first : undefined)
-    const dueMs = isFull ? Infinity : (first?.dueMs ?? Infinity)
-    if (this.#stale.size === 0) await this.#wakeup.wait(Math.min(dueMs, clock.now() + maxSleepMs))
+    await this.#readSome()
+    const nowMs = clock.now()
+    const isFull = worker.slots.size >= concurrency
+    const served = this.#sharing.servedLanes(nowMs)
+    const blocked = ownLanes.filter((lane) => isFull || !served.includes(lane))
+    this.#availability.onWaiting(this.#queue.next(ownLanes, nowMs)?.startMs ?? Infinity)
+    monitor.check(this.#queue.oldest(blocked, 1, nowMs)[0], isFull)
+    const offerMs = this.#sharing.update(isFull ? this.#lastStartMs : undefined, nowMs)
+    const startMs = isFull ? Infinity : (this.#queue.next(served, nowMs)?.startMs ?? Infinity)
+    if (this.#stale.size === 0)
+      await this.#wakeup.wait(Math.min(startMs, offerMs, nowMs + maxSleepMs))
     // Reads of an embedded peer can resolve without a turn of the event loop.
     await clock.sleep(0)
   }
 
+  get #mayStart(): boolean {
+    const isLeaving = this.#hasLeft || this.#signal.aborted || this.#plans.grace.hasBegun
+    return !isLeaving && this.#availability.isCurrent
+  }
+
   #startDue(): void {
-    const { runner, concurrency } = this.#plans
+    const { runner, concurrency, worker } = this.#plans
+    if (!this.#mayStart) return
     const nowMs = runner.clock.now()
-    for (let left = Math.min(startCount, concurrency - this.#running.size); left > 0; left -= 1) {
-      const { first } = this.#heap
-      if (first === undefined || first.dueMs > nowMs) return
-      this.#heap.delete(first.path)
-      this.#running.set(first.path, this.#perform(first.path))
+    for (let left = Math.min(startCount, concurrency - worker.slots.size); left > 0; left -= 1) {
+      const head = this.#queue.next(this.#sharing.servedLanes(nowMs), nowMs)
+      if (head === undefined || head.startMs > nowMs) return
+      const { path, lane } = head
+      if (lane !== 'first') worker.breaker.onTrial(path, nowMs)
+      this.#lastStartMs = nowMs
+      worker.slots.add(path)
+      this.#track(path, this.#claim(path, this.#queue.take(path)))
     }
   }
 
-  async #perform(path: string): Promise<void> {
-    const failure = await this.#runs.perform(path, this.#attendance.sinceMs).then(
-      () => undefined,
-      (error: unknown) => (this.#session.alive.aborted ? undefined : { error }),
+  /** Runs the plan if it is still due for this member. Any other step follows from the read after this. */
+  async #claim(path: string, prefetched: PlanState | undefined): Promise<void> {
+    const state = prefetched ?? (await this.#runs.read(path))
+    if (state === undefined || !this.#mayStart) return
+    const step = this.#stepOf(state)
+    if (step.type !== 'run') return
+    const isYielded = this.#sharing.laneOf(state, step) === 'yielded'
+    if (isYielded && this.#plans.runner.clock.now() < step.dueMs + headStartMs) return
+    await this.#runs.perform(path, state, step)
+  }
+
+  /** Marks the plan as in progress until `step` settles, which can be in a later session. */
+  #track(path: string, step: Promise<void>): void {
+    const { worker } = this.#plans
+    const end = (failure?: { readonly error: unknown }): void => {
+      worker.inProgress.delete(path)
+      worker.slots.delete(path)
+      worker.breaker.onEnded(path)
+      worker.listener?.onEnded(path, this.#session.alive.aborted ? undefined : failure)
+    }
+    worker.inProgress.set(
+      path,
+      step.then(
+        () => end(),
+        (error: unknown) => end({ error }),
+      ),
     )
-    this.#running.delete(path)
-    this.#plans.running.onEnded(path, failure)
   }
 
-  #onEnded(path: string, failure: { readonly error: unknown } | undefined): void {
-    if (failure !== undefined) this.#onRefused(path, failure.error)
-    else if (this.#has(path)) this.#stale.add(path)
-    else this.#forget(path)
-    this.#wakeup.wake()
-  }
-
-  /** Reads some of the stale plans, and puts them into the heap. */
-  async #readStale(): Promise<void> {
-    const { rules, runner } = this.#plans
-    const { clock } = runner
-    const paths: string[] = []
+  /** Reads the plans that start next and some of the stale ones, and queues them. */
+  async #readSome(): Promise<void> {
+    const { clock } = this.#plans.runner
+    const paths = this.#queue.toPrefetch(clock.now())
+    const headCount = paths.length
+    for (const path of paths) this.#stale.delete(path)
     for (const path of this.#stale) {
       this.#stale.delete(path)
-      if (paths.push(path) === readCount) break
+      if (paths.push(path) === headCount + readCount) break
     }
     const results = await Promise.allSettled(paths.map((path) => this.#runs.read(path)))
     let sliceEndMs = clock.now() + sliceMs
@@ -161,12 +217,7 @@ export class PlanMember {
       const path = paths[at] ?? ''
       try {
         if (result.status === 'rejected') throw result.reason
-        const { reading, record } = result.value ?? {}
-        const step =
-          reading &&
-          record &&
-          planStep(rules, reading, record, this.#attendance.sinceMs, clock.now())
-        this.#expect(path, step?.dueMs ?? Infinity)
+        this.#onRead(path, result.value, at < headCount)
       } catch (error) {
         this.#onRefused(path, error)
       }
@@ -176,63 +227,67 @@ export class PlanMember {
     }
   }
 
-  #expect(path: string, dueMs: number): void {
-    if (dueMs === Infinity || this.#running.has(path) || !this.#has(path)) this.#heap.delete(path)
-    else this.#heap.set(path, dueMs)
+  #onRead(path: string, state: PlanState | undefined, isHead: boolean): void {
+    const { runner, worker } = this.#plans
+    if (state === undefined || worker.inProgress.has(path)) return void this.#queue.take(path)
+    const step = this.#stepOf(state)
+    const lane = this.#sharing.laneOf(state, step)
+    // Only the owner records and reports a loss, so that it is reported once. That needs no slot.
+    const isLoss = step.type === 'skip' || step.type === 'report'
+    if (!this.#watches.owns(path)) {
+      const delayMs = (lane === 'yielded' ? headStartMs : 0) + runner.entropy.fraction() * jitterMs
+      return this.#enqueue(path, 'foreign', isLoss ? Infinity : step.dueMs + delayMs)
+    }
+    this.#followOthers(path, state)
+    if (isLoss && this.#mayStart) this.#track(path, this.#runs.perform(path, state, step))
+    this.#enqueue(path, lane, step.dueMs)
+    if (step.type === 'run' && !this.#stale.has(path)) this.#queue.keep(path, state, isHead)
+  }
+
+  /** Watches the record of an owned plan for as long as another process may write it. */
+  #followOthers(path: string, { record }: PlanState): void {
+    const { monitor, worker } = this.#plans
+    if (this.#watches.isWatchingRecord(path) && !isRunOf(worker.id, record)) {
+      monitor.onEndedElsewhere(path, record)
+    }
+    if (record.state === 'running') this.#watches.watchRecord(path)
+    else if (!this.#sharing.isOffered(path)) this.#watches.unwatchRecord(path)
+  }
+
+  #stepOf(state: PlanState): PlanStep {
+    const { rules, runner } = this.#plans
+    return planStep(rules, state, this.#availability.sinceMs, runner.clock.now())
+  }
+
+  #enqueue(path: string, lane: Lane, dueMs: number): void {
+    const isWaiting = this.#tracks(path) && !this.#plans.worker.inProgress.has(path)
+    if (isWaiting && dueMs !== Infinity) this.#queue.set(path, lane, dueMs)
+    else this.#queue.take(path)
+  }
+
+  #tracks(path: string): boolean {
+    return this.#watches.owns(path) || this.#board.has(path)
+  }
+
+  #onChanged(path: string): void {
+    if (this.#watches.owns(path)) this.#queue.invalidate(path)
+    else {
+      this.#queue.take(path)
+      this.#plans.monitor.forget(path)
+    }
+    if (this.#tracks(path)) this.#stale.add(path)
+    else this.#stale.delete(path)
+    this.#wakeup.wake()
   }
 
   #onRefused(path: string, error: unknown): void {
     const { runner, monitor } = this.#plans
+    const isOwn = this.#watches.owns(path)
     if (!this.#signal.aborted && !isEnding(error)) monitor.onRefused(path, error)
-    this.#expect(path, runner.clock.now() + refusedMs)
-  }
-
-  #has(path: string): boolean {
-    return this.#buckets.get(parentOf(path))?.has(path) === true
-  }
-
-  #forget(path: string): void {
+    if (!isOwn) monitor.forget(path)
     this.#stale.delete(path)
-    this.#heap.delete(path)
-    this.#plans.monitor.forget(path)
-  }
-
-  /** Follows the plans of a bucket until the signal aborts. */
-  async #followBucket(bucket: string, signal: AbortSignal): Promise<void> {
-    const paths = new Set<string>()
-    const onChanged = (path: string): void => {
-      paths.add(path)
-      this.#stale.add(path)
-      this.#wakeup.wake()
-    }
-    const onDeleted = (path: string): void => {
-      paths.delete(path)
-      this.#forget(path)
-    }
-    const list = async (): Promise<void> => {
-      const names = await childrenOf(this.#session, bucket, { signal })
-      for (const path of paths) onDeleted(path)
-      for (const name of names) onChanged(childPath(bucket, name))
-    }
-    this.#buckets.set(bucket, paths)
-    // The watch comes first, so that no change is between the list and the watch.
-    const changes = this.#session.watch(bucket, { depth: 'children', signal })
-    try {
-      await list()
-      for await (const change of changes) {
-        if (change.type === 'gap') await list()
-        else if (change.path === bucket) continue
-        else if (change.type === 'deleted') onDeleted(change.path)
-        else onChanged(change.path)
-      }
-    } catch (error) {
-      await confirmEnding(error, signal)
-      throw error
-    } finally {
-      this.#buckets.delete(bucket)
-      for (const path of paths) this.#forget(path)
-      await changes.return()
-    }
+    this.#enqueue(path, isOwn ? 'first' : 'foreign', runner.clock.now() + refusedMs)
+    this.#wakeup.wake()
   }
 
   /** Rejects if the clock is wrong, so that this member gives up its buckets. One that is behind would never run them. */

@@ -10,7 +10,8 @@ import type { Problem } from '../../support/problem.ts'
 import { iso } from '../runs/history.ts'
 import { lossError } from '../runs/perform-run.ts'
 import { overdueMs, RareReports, RunCounts, type JobFigures } from '../runs/reports.ts'
-import type { StoredRun } from '../runs/run-record.ts'
+import { describeFailure, isLost, type StoredRun } from '../runs/run-record.ts'
+import type { DuePlan } from './due-heap.ts'
 import { keyAt } from './plan-znodes.ts'
 
 const overdueKinds = ['skipped', 'refused', 'waiting', 'blocked'] as const
@@ -22,7 +23,7 @@ export class PlanMonitor {
   readonly #rare: RareReports<Kind>
   readonly #counts = new RunCounts()
   #lastDoneMs: number | undefined
-  /** The plans of this member whose last attempt has failed here, or was lost. */
+  /** The plans of this member whose last attempt has failed, or was lost. */
   readonly #failing = new Set<string>()
   #failure: unknown
   /** The next scheduled time of each plan that runs here. */
@@ -67,6 +68,14 @@ export class PlanMonitor {
     this.#rare.note('interrupted', error)
   }
 
+  /** Notes how an attempt of this member's plan has ended in another process, which has reported any error. */
+  onEndedElsewhere(path: string, stored: StoredRun): void {
+    if (stored.state === 'done') this.forget(path)
+    if (stored.state !== 'failed' && !isLost(stored)) return
+    this.#failing.add(path)
+    this.#failure = new Error(`the plan at ${path} ${describeFailure(stored)}`)
+  }
+
   /** Reports an error of the function. */
   onFailure(path: string, error: unknown): void {
     this.#failing.add(path)
@@ -91,8 +100,8 @@ export class PlanMonitor {
     this.#rare.note('refused', new CoordinationError(code, message, { path, cause }))
   }
 
-  /** Reports what is overdue, and what was held back. `waiting` is the first plan that waits for a run to end. */
-  check(waiting: { readonly path: string; readonly dueMs: number } | undefined): void {
+  /** Reports what is overdue, and what was held back. `waiting` is the first plan that waits: for a slot here if `isFull`. */
+  check(waiting: DuePlan | undefined, isFull: boolean): void {
     const beforeMs = this.#clock.now() - overdueMs
     this.#rare.flush()
     const overdue = (kind: Kind, path: string, dueMs: number, reason: string): void => {
@@ -101,8 +110,9 @@ export class PlanMonitor {
       this.#rare.note(kind, new CoordinationError('TIMEOUT', message, { path }))
     }
     if (waiting !== undefined) {
-      const reason =
-        'this process has as many runs as concurrency allows; raise that, or add processes'
+      const reason = isFull
+        ? 'this process has as many runs as concurrency allows; raise that, or add processes'
+        : 'its retry waits for another process, because all runs fail in this one; repair it, or add processes'
       overdue('waiting', waiting.path, waiting.dueMs, reason)
     }
     for (const [path, nextMs] of this.#running) {

@@ -1,9 +1,9 @@
 /**
  * Reads and runs single stored schedules in one session. plan-member.ts decides which, and when.
  *
- * Invariant: a scheduled time has each attempt at most once, and no two overlap. A run begins by replacing the record with
- * the version that was read, and checks the version of the plan in the same transaction. That holds whoever believes to
- * have the bucket, so a run can continue while its bucket moves.
+ * Invariant: a scheduled time has each attempt at most once, and no two overlap. A process claims a run by replacing the
+ * record at the version that it has read, and checks the plan's version in the same transaction. So any process may claim any
+ * plan, however old its reading is, and a run can continue while its bucket moves.
  */
 import type { Session } from '@conclave/core'
 import { codeOf } from '../../support/error-codes.ts'
@@ -18,8 +18,9 @@ import type { StoredRun } from '../runs/run-record.ts'
 import { isTooLarge, RunZnode, type Run, type Runner } from '../runs/run-znode.ts'
 import { readWithRecord } from './plan-list.ts'
 import type { PlanMonitor } from './plan-monitor.ts'
-import { planStep, type PlanRules, type PlanStep } from './plan-step.ts'
+import type { PlanRules, PlanStep } from './plan-step.ts'
 import { timesOf } from './plan-times.ts'
+import type { PlanWorker } from './plan-worker.ts'
 import { deletePlan } from './plan-writes.ts'
 import {
   idleRecord,
@@ -28,6 +29,7 @@ import {
   withRequests,
   type PlanReading,
   type PlanRecord,
+  type PlanState,
 } from './plan-znodes.ts'
 
 /** Each peer keeps the records of all plans in memory. */
@@ -63,23 +65,7 @@ export interface PlansDefinition {
   /** Returns the name of a plan for reports, such as `plan acme of report`. */
   readonly nameOf: (key: string) => string
   readonly fn: (run: PlanRun) => unknown
-  readonly running: RunningPlans
-}
-
-/** The plans that run in this process, at most `concurrency`. A run can outlast its session, and keeps its place then. */
-export class RunningPlans {
-  /** The promises never reject. */
-  readonly byPath = new Map<string, Promise<void>>()
-  /** Tells the member of the current session that a plan is free again. `error` is why it could not be read or written. */
-  onEnded: (path: string, failure?: { readonly error: unknown }) => void = () => undefined
-}
-
-/** A plan with its record. */
-export interface PlanState {
-  readonly reading: PlanReading
-  readonly record: PlanRecord
-  /** The version of the record; `undefined` if somebody has deleted it. */
-  readonly version: number | undefined
+  readonly worker: PlanWorker
 }
 
 export class PlanRuns {
@@ -106,15 +92,12 @@ export class PlanRuns {
     return readWithRecord(this.#session, path, { signal: this.#signal })
   }
 
-  /** Takes the next step of the plan if that is due, and if no other member is faster. */
-  async perform(path: string, attendedMs: number): Promise<void> {
+  /** Takes a step that is due, unless the plan has changed since `state` was read. */
+  async perform(path: string, state: PlanState, step: PlanStep): Promise<void> {
     const { rules, runner, monitor, grace } = this.#plans
-    const certain = this.#session.certain()
-    const state = await this.read(path)
-    if (state === undefined || certain.aborted || grace.hasBegun) return
     const { reading, record, version } = state
-    const step = planStep(rules, reading, record, attendedMs, runner.clock.now())
-    if (step.type === 'wait') return
+    const certain = this.#session.certain()
+    if (certain.aborted) return
     if (version === undefined) return this.#createRecord(reading)
     if (step.type === 'run') {
       return grace.during(() => this.#run(path, { ...state, version }, step, certain))
@@ -141,16 +124,15 @@ export class PlanRuns {
     { planned, missed }: PlanStep & { readonly type: 'run' },
     certain: AbortSignal,
   ): Promise<void> {
-    const { rules, runner, monitor, nameOf, fn } = this.#plans
+    const { rules, runner, monitor, nameOf, fn, worker } = this.#plans
     const { entropy } = runner
     const { plan, sinceMs, stat } = reading
     const znode = this.#znodeOf(reading, {
       ...runner,
-      // `overview` takes a znode for a job if the name of its run has the usual form.
-      entropy: { fraction: () => entropy.fraction(), id: () => `plan-${entropy.id()}` },
+      entropy: { fraction: () => entropy.fraction(), id: () => worker.nextRunId() },
     })
     const skipped = missed && skippedRecord(missed, { ...rules, times: timesOf(reading) }, runner)
-    if (skipped !== undefined) monitor.onSkipped(path, skipped)
+    const reportSkipped = (): void => skipped && monitor.onSkipped(path, skipped)
     const skippedMs = planned.plannedMs === record.plannedMs ? record.skippedMs : undefined
     const run = await this.#withHistory(record, skipped, (history) => {
       const fields = { ...planned, sinceMs, skippedMs, history }
@@ -159,10 +141,15 @@ export class PlanRuns {
           ? txn.check(path, reading.stat.version)
           : txn.set(path, withRequests(reading, { requestedMs: undefined }), stat.version),
       )
+    }).catch((error: unknown) => {
+      // The claim may have been stored, and then nobody else reports these times.
+      reportSkipped()
+      throw error
     })
     if (run === undefined) return
+    reportSkipped()
     const key = keyAt(path)
-    const own = { key, data: plan.data, delete: () => this.#deleteOwn(path, reading, run) }
+    const own = { key, data: plan.data, delete: () => this.#deleteOwn(path, reading, znode, run) }
     monitor.onBegun(path, planned.nextMs)
     const wrongClock = await performRun(znode, run, (given) => fn(Object.assign(given, own)), {
       name: nameOf(key),
@@ -172,9 +159,18 @@ export class PlanRuns {
       stopping: this.#signal,
       before: { ...record, returnedMs: openRequestMs(plan, record) },
       onFailure: (error) => monitor.onFailure(path, error),
-      onEnded: (ended) => monitor.onEnded(path, ended),
+      onEnded: (ended) => this.#onCallbackEnded(path, ended),
     }).finally(() => monitor.onEnded(path, undefined))
     if (wrongClock !== undefined) throw wrongClock
+  }
+
+  #onCallbackEnded(path: string, ended: StoredRun): void {
+    const { runner, monitor, worker } = this.#plans
+    monitor.onEnded(path, ended)
+    if (ended.state === 'done') worker.breaker.onSuccess()
+    if (ended.state === 'failed') worker.breaker.onFailure(path, runner.clock.now())
+    // The next claim is sent right behind the write that ends this run, so that both share a round trip.
+    void Promise.resolve().then(() => worker.freeSlot(path))
   }
 
   /** Writes a record with the last one in its history, or without a history if there is no room for it. */
@@ -192,16 +188,21 @@ export class PlanRuns {
     })
   }
 
-  async #deleteOwn(path: string, running: PlanReading, { ownership }: Run): Promise<boolean> {
+  async #deleteOwn(
+    path: string,
+    running: PlanReading,
+    znode: RunZnode,
+    { ownership }: Run,
+  ): Promise<boolean> {
     const session = this.#session
-    const isDeleted = await deletePlan(
-      { ...this.#plans.runner, session },
-      path,
-      session.alive,
-      running,
-    )
-    if (isDeleted) ownership.finish(`the plan at ${path} was deleted by its function`)
-    return isDeleted
+    const isDeleted = await deletePlan({ ...this.#plans.runner, session }, path, session.alive, {
+      ...running,
+      runPath: ownership.proof.path,
+    })
+    if (!isDeleted) return false
+    znode.onDeleted()
+    ownership.finish(`the plan at ${path} was deleted by its function`)
+    return true
   }
 
   /** Without the znodes above it: they would bring back a plan that was deleted meanwhile. */

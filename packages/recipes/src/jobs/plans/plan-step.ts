@@ -4,36 +4,33 @@ import { isLost } from '../runs/run-record.ts'
 import { allowsAnother, type RunRules } from '../runs/run-rules.ts'
 import { nextAttempt, type NextAttempt } from '../schedule/next-step.ts'
 import type { Plan } from '../times/next-run.ts'
-import { progressOf, timesOf } from './plan-times.ts'
-import type { PlanReading, PlanRecord } from './plan-znodes.ts'
-
-/** How often a member looks at a run of the member that had the bucket before. A plan has no watch of its own. */
-const pollMs = 1_000
+import { backdatedTimes, progressOf, timesOf } from './plan-times.ts'
+import type { PlanState } from './plan-znodes.ts'
 
 /** What holds for all plans of one function. */
 export type PlanRules = RunRules & Omit<Plan, 'times'>
 
 /**
- * What to do, and since when or until when. `dueMs` is `Infinity` if the plan has no more times. `report`: its last run was
+ * What to do, and since when or until when. `dueMs` is `Infinity` if only a write can make the plan due. `report`: its last run was
  * interrupted for good, and nobody has said so.
  */
-export type PlanStep =
+export type PlanStep = { readonly isRetry?: boolean } & (
   | (NextAttempt & { readonly type: 'run' })
   | { readonly type: 'skip'; readonly dueMs: number; readonly missed: MissedTimes }
   | { readonly type: 'report' | 'wait'; readonly dueMs: number }
+)
 
 /**
- * Decides the next step. Since `attendedMs`, members have been there to run the plans. Throws if this process cannot follow
+ * Decides the next step. Since `availableMs`, processes have been available to run the plans. Throws if this process cannot follow
  * the plan.
  */
 export function planStep(
   rules: PlanRules,
-  reading: PlanReading,
-  record: PlanRecord,
-  attendedMs: number,
+  { reading, record }: PlanState,
+  availableMs: number,
   nowMs: number,
 ): PlanStep {
-  if (record.state === 'running') return { type: 'wait', dueMs: nowMs + pollMs }
+  if (record.state === 'running') return { type: 'wait', dueMs: Infinity }
   const times = timesOf(reading)
   const progress = progressOf(reading, record, times)
   // Its attempts can also have ended with a `set`, or with the option `retry`.
@@ -43,7 +40,7 @@ export function planStep(
   }
   // From then on the plan could have run, and has only waited for Conclave. That is not being late.
   const readyMs = Math.max(
-    attendedMs,
+    availableMs,
     reading.sinceMs,
     record.endedMs ?? 0,
     reading.plan.resumedMs ?? 0,
@@ -51,9 +48,12 @@ export function planStep(
   const isSkipped = progress.skippedMs !== undefined && progress.skippedMs === times.upTo(nowMs)
   const maxLateMs = rules.maxLateMs + (isSkipped ? 0 : Math.max(0, nowMs - readyMs))
   const next = nextAttempt({ times, missed: rules.missed, maxLateMs }, rules, progress, nowMs)
-  if (next.type === 'run') return next
   if (next.type === 'paused') return { type: 'wait', dueMs: Infinity }
-  if (next.type === 'backoff' || next.missed === undefined)
-    return { type: 'wait', dueMs: next.untilMs }
+  if (next.type === 'backoff') return { type: 'wait', dueMs: next.untilMs, isRetry: true }
+  if (next.type === 'run' && (next.planned.attempt ?? 1) > 1) return { ...next, isRetry: true }
+  const backdated = backdatedTimes(reading, record, times, progress.skippedMs)
+  if (backdated !== undefined) return { type: 'skip', dueMs: nowMs, missed: backdated }
+  if (next.type === 'run') return next
+  if (next.missed === undefined) return { type: 'wait', dueMs: next.untilMs }
   return { type: 'skip', dueMs: next.missed.lastMs, missed: next.missed }
 }

@@ -1,5 +1,6 @@
 /** The scheduled times of stored schedules. */
 import { badOption } from '@conclave/runtime'
+import type { MissedTimes } from '../runs/history.ts'
 import { retryMsOf } from '../runs/run-record.ts'
 import type { Progress } from '../schedule/next-step.ts'
 import { checkTexts, isDate, isDateText, timeOf } from '../times/date-text.ts'
@@ -30,10 +31,28 @@ export function timesOf({ plan: { when, timeZone }, sinceMs }: PlanReading): Sch
   }
 }
 
-/** Returns the time after which those of a plan are still to run. A single date counts also if it had passed at `set`. */
-function coveredMs({ plan: { when }, sinceMs }: PlanReading, record: PlanRecord): number {
-  const isSingle = typeof when === 'string' ? isDateText(when) : 'atMs' in when
-  return Math.max(record.plannedMs ?? -Infinity, isSingle ? -Infinity : sinceMs)
+function isSingleDate({ plan: { when } }: PlanReading): boolean {
+  return typeof when === 'string' ? isDateText(when) : 'atMs' in when
+}
+
+/** Returns the time after which a plan's times count. A single date counts even if it had passed at `set`. */
+function startMs(reading: PlanReading): number {
+  return isSingleDate(reading) ? -Infinity : reading.sinceMs
+}
+
+/** Returns the times after `skippedMs` that never run, because `set` has put them before the time of the last run. */
+export function backdatedTimes(
+  reading: PlanReading,
+  { plannedMs: lastRunMs, sinceMs = reading.sinceMs }: PlanRecord,
+  times: ScheduledTimes,
+  skippedMs = -Infinity,
+): MissedTimes | undefined {
+  if (lastRunMs === undefined) return undefined
+  // The last run was for one of these repeating times, so the earlier ones are accounted for.
+  if (!isSingleDate(reading) && sinceMs === reading.sinceMs) return undefined
+  const firstMs = times.after(Math.max(startMs(reading), skippedMs)) ?? Infinity
+  if (firstMs >= lastRunMs) return undefined
+  return { firstMs, lastMs: times.upTo(lastRunMs - 1) ?? firstMs, lateMs: undefined, lastRunMs }
 }
 
 /**
@@ -56,7 +75,7 @@ export function progressOf(
   return {
     stored: retryMsOf(record) !== undefined && isReplaced() ? { ...record, attempts: 0 } : record,
     details: reading.plan,
-    coveredMs: coveredMs(reading, record),
+    coveredMs: Math.max(record.plannedMs ?? -Infinity, startMs(reading)),
     skippedMs: skippedMs !== undefined && isOwnTime(skippedMs) ? skippedMs : undefined,
   }
 }

@@ -3,7 +3,7 @@ import { CoordinationError, type ReadOptions } from '@conclave/core'
 import { childPath, messageOf, parentOf } from '@conclave/core/internal'
 import { orAborted } from '../../support/abort-signals.ts'
 import { codeOf } from '../../support/error-codes.ts'
-import { ensureZnode, retry, type Dependencies } from '../../support/retry.ts'
+import { ensureZnode, isConflict, retry, type Dependencies } from '../../support/retry.ts'
 import type { Requests } from '../runs/requests.ts'
 import { parseRun } from '../runs/run-record.ts'
 import {
@@ -59,18 +59,28 @@ export function setPlan(
 
 /**
  * Deletes the plan at `path`, if there is one. In one transaction: a plan without its record could repeat a run. With
- * `only`, it returns false and deletes nothing if `set` has changed that plan.
+ * `only`, it returns false and deletes nothing if `set` has changed that plan. `runPath` is the znode of its run.
  */
 export function deletePlan(
   dependencies: Dependencies,
   path: string,
   signal: AbortSignal,
-  only?: PlanReading,
+  only?: PlanReading & { readonly runPath: string },
 ): Promise<boolean> {
   const { session } = dependencies
   const contentOf = ({ plan: { id, when, timeZone, data }, sinceMs }: PlanReading): string =>
     JSON.stringify([id, when, timeZone, data, sinceMs])
   return untilWritten(dependencies, `deleting ${path}`, signal, async () => {
+    if (only !== undefined) {
+      // Usually nothing has changed since the claim, and no read is needed.
+      const txn = session.txn().delete(only.runPath).delete(only.recordPath)
+      try {
+        await txn.delete(path, only.stat.version).commit({ signal })
+        return true
+      } catch (error) {
+        if (!isConflict(error)) throw error
+      }
+    }
     const znode = await session.find(path, { read: 'linearizable', signal })
     if (znode === undefined) return true
     const txn = session.txn()

@@ -4,7 +4,8 @@
  * - `plans/<bucket>/<key>`: the plan, as JSON, with what operators have asked for.
  * - `plans/<bucket>/<key>/<id>`: the record of its last run, see run-znode.ts. The id is random and stays until the plan is
  *   deleted. So a member that has read a deleted plan cannot begin a run of a new one with the same key.
- * - `backlog`: since when members have been there without a break, while plans wait: see attendance.ts.
+ * - `backlog`: since when processes have been available, while plans wait: see availability.ts.
+ * - `offers/<member>`: the due plans that a member leaves to the others; ephemeral. See offer-board.ts.
  * - `members`, `assignment`, `owners` below `buckets`: the partitioner that spreads the buckets over the members.
  *
  * Buckets keep each list of children below ZooKeeper's 1 MB: with the longest keys, up to 300,000 plans.
@@ -62,6 +63,14 @@ export interface PlanReading {
   /** Since when the plan has its times, by the clock of the ensemble's leader. Earlier ones were not missed. */
   readonly sinceMs: number
   readonly recordPath: string
+}
+
+/** A plan with its record. */
+export interface PlanState {
+  readonly reading: PlanReading
+  readonly record: PlanRecord
+  /** The version of the record; `undefined` if somebody has deleted it. */
+  readonly version: number | undefined
 }
 
 /** The record before the first run. `overview` takes a znode for a job if `state` comes first. */

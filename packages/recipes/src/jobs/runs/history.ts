@@ -26,11 +26,14 @@ export interface JobRecord extends RunRecord {
     | undefined
 }
 
-/** Scheduled times that will not run. `lateMs` is set if the last of them is too late; otherwise a later time runs. */
+/** Scheduled times that will not run. Without `lateMs` and `lastRunMs`, the reason is that a later time runs. */
 export interface MissedTimes {
   readonly firstMs: number
   readonly lastMs: number
+  /** Set if the last of them is too late. */
   readonly lateMs: number | undefined
+  /** The scheduled time of the last run, if they are before it. */
+  readonly lastRunMs?: number
 }
 
 /** To find a time of a cron expression takes up to a millisecond. */
@@ -38,10 +41,11 @@ const maxCounted = 100
 
 /** Returns the record for the history that says why these times have not run. */
 export function skippedRecord(
-  { firstMs, lastMs, lateMs }: MissedTimes,
+  missed: MissedTimes,
   { times, maxLateMs }: Plan,
   { id: by, clock }: Runner,
 ): StoredRun {
+  const { firstMs, lastMs, lateMs, lastRunMs } = missed
   let count = 1
   for (let ms = firstMs; ms < lastMs && count < maxCounted; count += 1)
     ms = times.after(ms) ?? lastMs
@@ -49,10 +53,7 @@ export function skippedRecord(
     count === 1
       ? iso(lastMs)
       : `${count === maxCounted ? 'at least ' : ''}${String(count)} times from ${iso(firstMs)} to ${iso(lastMs)}`
-  const reason =
-    lateMs === undefined
-      ? "the next time came first, because no process was there or had room for it, or there was no quorum; set missed to 'all' if each time must run"
-      : `it is ${String(Math.round(lateMs))} ms late, more than ${String(maxLateMs)} (maxLateMs); call runNow(), raise that, or set missed to 'once'`
+  const reason = reasonOf(missed, maxLateMs)
   const error = { name: 'Skipped', message: `did not run for ${which}: ${reason}` }
   const nowMs = clock.now()
   return {
@@ -63,9 +64,18 @@ export function skippedRecord(
     plannedMs: lastMs,
     attempt: 0,
     attempts: 0,
-    skipped: { firstMs, count, isLate: lateMs !== undefined },
+    skipped: { firstMs, count, isLate: (lateMs ?? lastRunMs) !== undefined },
     error,
   }
+}
+
+function reasonOf({ lateMs, lastRunMs }: MissedTimes, maxLateMs: number): string {
+  if (lastRunMs !== undefined) {
+    return `its last run was for the later time ${iso(lastRunMs)}; call runNow() or set a later time, and compare the clocks of the processes`
+  }
+  return lateMs === undefined
+    ? "the next time came first, because no process was there or had room for it, or there was no quorum; set missed to 'all' if each time must run"
+    : `it is ${String(Math.round(lateMs))} ms late, more than ${String(maxLateMs)} (maxLateMs); call runNow(), raise that, or set missed to 'once'`
 }
 
 /** Returns the record `last` and the history before it, the newest first. */

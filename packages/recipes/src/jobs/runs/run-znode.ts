@@ -64,6 +64,7 @@ export class RunZnode {
   readonly path: string
   readonly session: Session
   readonly #runner: Runner
+  #isDeleted = false
 
   constructor(session: Session, path: string, runner: Runner) {
     this.session = session
@@ -92,9 +93,14 @@ export class RunZnode {
     }
   }
 
+  /** Notes that the znode is deleted and its path is never used again, so that the end of its run needs no request. */
+  onDeleted(): void {
+    this.#isDeleted = true
+  }
+
   /** Returns false if somebody has deleted the znode. */
   async exists(): Promise<boolean> {
-    return (await this.session.exists(this.path)) !== undefined
+    return !this.#isDeleted && (await this.session.exists(this.path)) !== undefined
   }
 
   /** Reads the znode. Returns `undefined` if it does not exist. `running` means that the run really lasts. */
@@ -149,6 +155,7 @@ export class RunZnode {
    */
   async end(run: Run, stored: StoredRun): Promise<boolean> {
     run.ownership.finish(`the run at ${this.path} has ended`)
+    if (this.#isDeleted) return true
     try {
       return await this.#store(run, stored)
     } catch (error) {

@@ -1,9 +1,9 @@
 /**
- * Since when members have been there to run the plans of a function. A plan that became due since then is not late,
- * however long it waits for its turn.
+ * Since when processes have been available to run the plans of a function. A plan that became due since then is not late,
+ * however long it waits for a slot.
  *
- * For a member that is since its session has been certain. While it has a backlog, it writes that time to a znode, so that
- * a member that takes the backlog over, as in a deploy, does not skip it.
+ * A process counts as available since its session last became connected. While it has a backlog, it stores that time in a
+ * znode, so that a process that takes the backlog over, as in a deploy, does not skip it.
  */
 import { TextDecoder } from 'node:util'
 import type { Session } from '@conclave/core'
@@ -20,7 +20,7 @@ interface Backlog {
   readonly seenMs: number
 }
 
-export class Attendance {
+export class Availability {
   sinceMs: number
   readonly #session: Session
   readonly #path: string
@@ -38,13 +38,18 @@ export class Attendance {
     this.sinceMs = clock.now()
   }
 
-  /** Waits until the session is certain. At the start and after a break, finds out since when members have been there. */
+  /** False at the start and after the session was suspended, until `update` has finished. */
+  get isCurrent(): boolean {
+    return this.#certain?.aborted === false
+  }
+
+  /** Waits until the session is connected, and brings `sinceMs` up to date. */
   async update(signal: AbortSignal): Promise<void> {
-    if (this.#certain?.aborted === false) return
+    if (this.isCurrent) return
     const certain = await certainty(this.#session, signal)
     if (this.#certain !== undefined) this.sinceMs = this.#clock.now()
-    this.#certain = certain
     const backlog = parseBacklog((await this.#session.find(this.#path, { signal }))?.data)
+    this.#certain = certain
     if (backlog === undefined || this.sinceMs - backlog.seenMs > this.#maxLateMs + 2 * writeMs)
       return
     this.sinceMs = Math.min(this.sinceMs, backlog.sinceMs)

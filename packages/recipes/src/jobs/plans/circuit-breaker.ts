@@ -1,0 +1,41 @@
+/**
+ * Detects that the callback fails in this process whichever plan it runs for. Such a process fails fast and always has free
+ * slots, so without a breaker it would take the backlog of the healthy ones and use up its attempts.
+ */
+
+/** The breaker trips when this many different plans fail in a row. One plan with bad data says nothing about the process. */
+const tripCount = 3
+/** How long a tripped breaker stays open after a failure, or after the start of a trial run. */
+const openMs = 30_000
+
+export class CircuitBreaker {
+  /** The plans that have failed since the last success, at most `tripCount`. */
+  readonly #failed = new Set<string>()
+  #failedMs = -Infinity
+  #trial: { readonly path: string; readonly startedMs: number } | undefined
+
+  /** Until when the breaker is open. After that it admits one trial run. */
+  get openUntilMs(): number {
+    if (this.#failed.size < tripCount) return -Infinity
+    return Math.max(this.#failedMs, this.#trial?.startedMs ?? -Infinity) + openMs
+  }
+
+  onSuccess(): void {
+    this.#failed.clear()
+  }
+
+  onFailure(path: string, nowMs: number): void {
+    if (this.#failed.size < tripCount) this.#failed.add(path)
+    this.#failedMs = nowMs
+  }
+
+  /** Notes the claim of a run that an open breaker leaves to other processes. */
+  onTrial(path: string, startedMs: number): void {
+    this.#trial = { path, startedMs }
+  }
+
+  /** Notes the end of a claim. If another process has won it, the next trial need not wait. */
+  onEnded(path: string): void {
+    if (this.#trial?.path === path) this.#trial = undefined
+  }
+}

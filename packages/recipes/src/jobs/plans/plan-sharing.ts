@@ -1,0 +1,93 @@
+/** Decides which due plans a member offers to the others, and which lanes of its queue it serves itself (ADR 0057). */
+import type { OfferBoard } from './offer-board.ts'
+import { ownLanes, type Lane, type PlanQueue } from './plan-queue.ts'
+import type { PlanStep } from './plan-step.ts'
+import type { PlanWatches } from './plan-watches.ts'
+import type { PlanWorker } from './plan-worker.ts'
+import type { PlanState } from './plan-znodes.ts'
+
+const maxOfferCount = 128
+/** A member that has had no free slot for this long offers its backlog even to members with a backlog of their own. */
+const stalledMs = 5_000
+const allLanes: readonly Lane[] = [...ownLanes, 'foreign']
+
+/** The parts of a member that the decisions depend on. */
+export interface SharingParts {
+  readonly worker: PlanWorker
+  readonly queue: PlanQueue
+  readonly board: OfferBoard
+  readonly watches: PlanWatches
+  /** Called for a plan that is no longer offered. */
+  readonly onWithdrawn: (path: string) => void
+}
+
+export class PlanSharing {
+  readonly #parts: SharingParts
+  #offered = new Map<string, number>()
+  #takerIds = ''
+
+  constructor(parts: SharingParts) {
+    this.#parts = parts
+  }
+
+  /** Has due retries read again if the takers have changed, because their lanes depend on those. */
+  onBoardChanged(): void {
+    const { board, queue } = this.#parts
+    const takerIds = board.takers.map(({ worker }) => worker).join()
+    if (takerIds !== this.#takerIds) queue.invalidateAll()
+    this.#takerIds = takerIds
+  }
+
+  isOffered(path: string): boolean {
+    return this.#offered.has(path)
+  }
+
+  /** Returns the lane for the next step of a plan, as if this member owned it. */
+  laneOf(state: PlanState, step: PlanStep): Lane {
+    const { worker, board } = this.#parts
+    if (step.isRetry !== true) return 'first'
+    const others = board.takers.map((one) => one.worker)
+    return worker.shouldYield(state, others) ? 'yielded' : 'retry'
+  }
+
+  /** Returns the lanes from which this member starts runs. With an open breaker it retries only if nobody else would. */
+  servedLanes(nowMs: number): readonly Lane[] {
+    const { worker, board } = this.#parts
+    if (worker.breaker.openUntilMs <= nowMs) return allLanes
+    return board.takers.length > 0 ? ['first'] : ownLanes
+  }
+
+  /**
+   * Publishes the offers, and returns when the passing of time alone changes a decision. `fullSinceMs` is when the last slot
+   * was taken; `undefined` if one is free.
+   */
+  update(fullSinceMs: number | undefined, nowMs: number): number {
+    const { worker, queue, board, watches, onWithdrawn } = this.#parts
+    const { openUntilMs } = worker.breaker
+    const stalledAtMs = (fullSinceMs ?? Infinity) + stalledMs
+    const times = [openUntilMs]
+    if (board.isWritable) {
+      const isFailing = !board.isAlone && openUntilMs > nowMs
+      const firstMs = queue.next(ownLanes, nowMs)?.startMs ?? Infinity
+      const hasBacklog = !board.isAlone && fullSinceMs !== undefined && firstMs <= nowMs
+      const lanes = this.#offeredLanes(hasBacklog, stalledAtMs <= nowMs, isFailing)
+      const before = this.#offered
+      this.#offered = new Map()
+      for (const { path, dueMs } of queue.oldest(lanes, maxOfferCount, nowMs)) {
+        if (dueMs > nowMs) times.push(dueMs)
+        else this.#offered.set(path, watches.watchRecord(path))
+      }
+      for (const path of before.keys()) if (!this.#offered.has(path)) onWithdrawn(path)
+      board.publish({ hasBacklog, isFailing, offers: [...this.#offered] })
+      times.push(firstMs, hasBacklog ? stalledAtMs : Infinity)
+    }
+    return Math.min(...times.filter((ms) => ms > nowMs))
+  }
+
+  #offeredLanes(hasBacklog: boolean, isStalled: boolean, isFailing: boolean): readonly Lane[] {
+    const { takers } = this.#parts.board
+    if (takers.length === 0) return ['yielded']
+    if (hasBacklog && (isStalled || takers.some((one) => !one.hasBacklog))) return ownLanes
+    return isFailing ? ['retry', 'yielded'] : ['yielded']
+  }
+}

@@ -1,0 +1,57 @@
+/** The state of one process's runs that outlasts its sessions, and which process a retry prefers. */
+import { openRequestMs } from '../runs/requests.ts'
+import type { StoredRun } from '../runs/run-record.ts'
+import { CircuitBreaker } from './circuit-breaker.ts'
+import { runsOf, type PlanState } from './plan-znodes.ts'
+
+/** The member of the current session. */
+export interface WorkerListener {
+  onSlotFree(): void
+  /** `failure` is why the plan could not be read or written. */
+  onEnded(path: string, failure: { readonly error: unknown } | undefined): void
+}
+
+export class PlanWorker {
+  /** Random, because processes can share the `id` of `join`. */
+  readonly id: string
+  readonly breaker = new CircuitBreaker()
+  /** The plans with a step in progress, until its last write is acknowledged. The promises never reject. */
+  readonly inProgress = new Map<string, Promise<void>>()
+  /** The plans that count for `concurrency`: from the claim until the callback has ended. */
+  readonly slots = new Set<string>()
+  listener: WorkerListener | undefined
+  #runCount = 0
+
+  constructor(id: string) {
+    this.id = id
+  }
+
+  freeSlot(path: string): void {
+    if (this.slots.delete(path)) this.listener?.onSlotFree()
+  }
+
+  /** Returns a unique id for a run, which names this worker. Without the prefix, `overview` would take the record for a job. */
+  nextRunId(): string {
+    return `plan-${this.id}-${(this.#runCount += 1).toString(36)}`
+  }
+
+  /**
+   * Returns true if one of the workers `others` is a better place for the pending retry: the run has not failed there, or
+   * longer ago than here. A retry that `runNow()` has brought forward waits for nobody.
+   */
+  shouldYield({ reading, record }: PlanState, others: readonly string[]): boolean {
+    if (openRequestMs(reading.plan, record) !== undefined) return false
+    const attempts = runsOf(record).slice(0, record.attempt)
+    const ageOfFailure = (id: string): number => {
+      const at = attempts.findIndex((one) => one.state === 'failed' && isRunOf(id, one))
+      return at < 0 ? Infinity : at
+    }
+    const ownAge = ageOfFailure(this.id)
+    return others.some((id) => ageOfFailure(id) > ownAge)
+  }
+}
+
+/** Returns true if the worker with this id has made the attempt. */
+export function isRunOf(id: string, { run }: StoredRun): boolean {
+  return run?.startsWith(`run-plan-${id}-`) === true
+}
