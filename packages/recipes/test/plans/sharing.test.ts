@@ -192,6 +192,20 @@ describe('the backlog of a process', () => {
   })
 })
 
+test('a backlog runs with the data of the last set(), and not after delete() or pause()', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const [{ plans, runs }] = await workersOf(group, [() => group.clock.sleep(500)], {
+    concurrency: 1,
+  })
+  const at = new Date(group.clock.now())
+  for (const key of 'abcd') await plans.set(key, at, { data: 'old' })
+  await group.advance(200)
+  await Promise.all([plans.set('b', at, { data: 'new' }), plans.delete('c'), plans.pause('d')])
+  await group.advance(2_000)
+
+  expect(runs).toMatchObject([{ key: 'a' }, { key: 'b', data: 'new' }])
+})
+
 describe('a time before the last run', () => {
   test('is recorded and reported once, and runNow() makes up for it', async () => {
     await using group = await ensemble({ peers: 1 })

@@ -39,9 +39,9 @@ export interface StoredPlan<Data = unknown> {
    * `undefined` if there is none, or the plan is paused.
    */
   readonly nextAt: Date | undefined
-  /** The last run, which may still last; `undefined` if there was none. */
+  /** The last run, which may be in progress; `undefined` if there was none. */
   readonly lastRun: JobRecord | undefined
-  /** The last scheduled time that was skipped because it was too late; `undefined` if there was a run since. */
+  /** The last scheduled time that was skipped because it was too late or before the last run; `undefined` if there was a run since. */
   readonly skippedAt: Date | undefined
   /** Whether `pause` keeps it from running. */
   readonly isPaused: boolean

@@ -205,11 +205,11 @@ export class PlanMember {
   async #readSome(): Promise<void> {
     const { clock } = this.#plans.runner
     const paths = this.#queue.toPrefetch(clock.now())
-    const headCount = paths.length
+    const nextCount = paths.length
     for (const path of paths) this.#stale.delete(path)
     for (const path of this.#stale) {
       this.#stale.delete(path)
-      if (paths.push(path) === headCount + readCount) break
+      if (paths.push(path) === nextCount + readCount) break
     }
     const results = await Promise.allSettled(paths.map((path) => this.#runs.read(path)))
     let sliceEndMs = clock.now() + sliceMs
@@ -217,7 +217,7 @@ export class PlanMember {
       const path = paths[at] ?? ''
       try {
         if (result.status === 'rejected') throw result.reason
-        this.#onRead(path, result.value, at < headCount)
+        this.#onRead(path, result.value, at < nextCount)
       } catch (error) {
         this.#onRefused(path, error)
       }
@@ -227,7 +227,7 @@ export class PlanMember {
     }
   }
 
-  #onRead(path: string, state: PlanState | undefined, isHead: boolean): void {
+  #onRead(path: string, state: PlanState | undefined, isNext: boolean): void {
     const { runner, worker } = this.#plans
     if (state === undefined || worker.inProgress.has(path)) return void this.#queue.take(path)
     const step = this.#stepOf(state)
@@ -241,7 +241,8 @@ export class PlanMember {
     this.#followOthers(path, state)
     if (isLoss && this.#mayStart) this.#track(path, this.#runs.perform(path, state, step))
     this.#enqueue(path, lane, step.dueMs)
-    if (step.type === 'run' && !this.#stale.has(path)) this.#queue.keep(path, state, isHead)
+    if (step.type === 'run' && !this.#stale.has(path))
+      this.#queue.prefetched.keep(path, state, isNext)
   }
 
   /** Watches the record of an owned plan for as long as another process may write it. */
@@ -270,7 +271,7 @@ export class PlanMember {
   }
 
   #onChanged(path: string): void {
-    if (this.#watches.owns(path)) this.#queue.invalidate(path)
+    if (this.#watches.owns(path)) this.#queue.prefetched.take(path)
     else {
       this.#queue.take(path)
       this.#plans.monitor.forget(path)

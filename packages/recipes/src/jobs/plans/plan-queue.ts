@@ -1,6 +1,7 @@
 /** The plans that a member may run, in the order in which it starts them. An entry is a hint: only a claim begins a run. */
 import { DueHeap, type DuePlan } from './due-heap.ts'
 import type { PlanState } from './plan-znodes.ts'
+import { PrefetchedPlans } from './prefetched-plans.ts'
 
 /**
  * - `first`: the first attempt of a plan in this member's buckets.
@@ -15,10 +16,9 @@ export const ownLanes: readonly Lane[] = ['first', 'retry', 'yielded']
 export const headStartMs = 2_000
 /** An offer goes before a member's own due plans only if it is older by this much, because its claim can collide. */
 const foreignPenaltyMs = 1_000
-/** The number of due plans of a lane that are read ahead. */
-const prefetchCount = 64
-/** The limit for prefetched states, each of up to 24 KiB. Half of it is reserved for the heads of the lanes. */
-const maxPrefetchedCount = 512
+/** If one of the first 24 due plans of a lane is unread, the first 128 are read together. */
+const lookaheadCount = 24
+const prefetchCount = 128
 
 /** The first plan of a lane, and when this member may start it. */
 export interface QueueHead {
@@ -34,21 +34,19 @@ export class PlanQueue {
     yielded: new DueHeap(),
     foreign: new DueHeap(),
   }
-  readonly #prefetched = new Map<string, PlanState>()
+  readonly prefetched = new PrefetchedPlans()
 
   /** Adds a plan, or moves it. */
   set(path: string, lane: Lane, dueMs: number): void {
     for (const heap of Object.values(this.#lanes)) if (heap !== this.#lanes[lane]) heap.delete(path)
     this.#lanes[lane].set(path, dueMs)
-    this.invalidate(path)
+    this.prefetched.take(path)
   }
 
   /** Removes a plan. Returns its state if that was prefetched. */
   take(path: string): PlanState | undefined {
-    const state = this.#prefetched.get(path)
     for (const heap of Object.values(this.#lanes)) heap.delete(path)
-    this.invalidate(path)
-    return state
+    return this.prefetched.take(path)
   }
 
   /** Returns the plan to start now, or else the one that can start soonest. */
@@ -76,24 +74,13 @@ export class PlanQueue {
 
   /** Returns the due plans that start next and have not been read. Offers are never prefetched: others claim them too. */
   toPrefetch(nowMs: number): string[] {
-    if (this.#prefetched.size >= maxPrefetchedCount) this.invalidateAll()
-    return ownLanes
-      .flatMap((lane) => this.#lanes[lane].oldest(prefetchCount, nowMs))
-      .filter(({ path, dueMs }) => dueMs <= nowMs && !this.#prefetched.has(path))
-      .map(({ path }) => path)
-  }
-
-  /** Keeps the state of a due plan for its claim: always if `toPrefetch` has named the plan, and otherwise if there is room. */
-  keep(path: string, state: PlanState, isHead: boolean): void {
-    if (isHead || this.#prefetched.size < maxPrefetchedCount / 2) this.#prefetched.set(path, state)
-  }
-
-  /** Drops the prefetched state of a plan that has changed. */
-  invalidate(path: string): void {
-    this.#prefetched.delete(path)
-  }
-
-  invalidateAll(): void {
-    this.#prefetched.clear()
+    const unread = (lane: Lane, count: number): string[] =>
+      this.#lanes[lane]
+        .oldest(count, nowMs)
+        .filter(({ path, dueMs }) => dueMs <= nowMs && !this.prefetched.has(path))
+        .map(({ path }) => path)
+    return ownLanes.flatMap((lane) =>
+      unread(lane, lookaheadCount).length > 0 ? unread(lane, prefetchCount) : [],
+    )
   }
 }

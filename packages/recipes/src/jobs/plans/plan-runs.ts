@@ -25,15 +25,13 @@ import { deletePlan } from './plan-writes.ts'
 import {
   idleRecord,
   keyAt,
+  maxHistoryBytes,
   runsOf,
   withRequests,
   type PlanReading,
   type PlanRecord,
   type PlanState,
 } from './plan-znodes.ts'
-
-/** Each peer keeps the records of all plans in memory. */
-const maxHistoryBytes = 8_192
 
 /** What the function of stored schedules gets: the proof that it owns this run, and the plan that it runs for. */
 export interface PlanRun<Data = unknown> extends Owner {

@@ -1,4 +1,5 @@
 /** Decides which due plans a member offers to the others, and which lanes of its queue it serves itself (ADR 0057). */
+import { retryMsOf } from '../runs/run-record.ts'
 import type { OfferBoard } from './offer-board.ts'
 import { ownLanes, type Lane, type PlanQueue } from './plan-queue.ts'
 import type { PlanStep } from './plan-step.ts'
@@ -34,7 +35,8 @@ export class PlanSharing {
   onBoardChanged(): void {
     const { board, queue } = this.#parts
     const takerIds = board.takers.map(({ worker }) => worker).join()
-    if (takerIds !== this.#takerIds) queue.invalidateAll()
+    if (takerIds !== this.#takerIds)
+      queue.prefetched.dropWhere(({ record }) => retryMsOf(record) !== undefined)
     this.#takerIds = takerIds
   }
 

@@ -30,6 +30,8 @@ import type { When } from '../times/scheduled-times.ts'
 /** Part of the stored format, like `bucketOf`. */
 export const bucketCount = 64
 const maxKeyBytes = 200
+/** Each peer keeps the records of all plans in memory. */
+export const maxHistoryBytes = 8_192
 
 /** The times of a plan, as JSON. */
 export interface PlanTiming {
