@@ -92,7 +92,8 @@ export async function openWith(
     if (resolved.discovery === null) return openOne()
     // If another process that shares the peer is faster, the peer stays there.
     const openNext = sharing === undefined ? () => whenFree(openOne) : openOne
-    const reopening = { open: openNext, clock: systemClock, onWait: resolved.onWait }
+    const handsOverData = resolved.discovery.volumes === false
+    const reopening = { open: openNext, handsOverData, clock: systemClock, onWait: resolved.onWait }
     return new ReopeningPeer(await openOne(), reopening)
   }
   return new Promise((resolve, reject: (error: Error) => void) => {

@@ -65,10 +65,13 @@ export {
 } from './step/announcement.ts'
 export { renewalCause } from './formation/bootstrap.ts'
 export { defaultVoterCount } from './formation/policy.ts'
+export { defaultMaxSilentPeerMs } from './zab/silence-deadline.ts'
+export { epochsSkippedByRestart } from './formation/epochs.ts'
 export { defaultCloseMs, defaultOvertimeMs } from './formation/timing.ts'
 export type { FormationView } from './formation/formation.ts'
 export {
   maxSuperseded,
+  recoveryCause,
   recoveryRefusal,
   silentAnnouncement,
   type Survivor,

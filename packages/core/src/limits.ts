@@ -180,7 +180,8 @@ export interface Timing {
   readonly heartbeatMs: number
   /**
    * Time without a message until a peer counts as gone, in ms. A leader that hears no quorum for this long
-   * steps down. At least three times `heartbeatMs`. Default: 1,000; 3,000 for an inline peer.
+   * steps down. At least three times `heartbeatMs`. Default: 1,000, or 3,000 for an inline peer, backing off to
+   * 4,000 on a starved machine.
    */
   readonly silentPeerMs: number
   /** Time that a write to the leader's disk may take until the leader steps down, in ms. Default: 2,000. */

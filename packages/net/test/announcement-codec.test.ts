@@ -9,7 +9,7 @@ const full: Announcement = {
   name: 'shop',
   sightings: [sighting],
   reached: [2 ** 52],
-  isPressed: true,
+  isNearDeadline: true,
   healing: {
     ...{ view: 2 ** 48, holdMs: 62_000, hasAgreed: true, isDamaged: false, isSuperseded: true },
     ...{ heardEpoch: 2 ** 21 - 1, clockEpoch: 52_000 },
@@ -20,12 +20,18 @@ test('an announcement is read as it was written', () => {
   expect(decodeAnnouncement(encodeAnnouncement(full))).toEqual(full)
 })
 
+test.each([null, 0, 30_000])('the hold is read as it was written, with %s ms left', (leftMs) => {
+  const one = { ...full, healing: { ...full.healing!, dataView: 2 ** 48, leftMs, isEmpty: true } }
+
+  expect(decodeAnnouncement(encodeAnnouncement(one))).toEqual(one)
+})
+
 test('the announcement of an older version is read without the fields that it lacks', () => {
   const older = encodeAnnouncement({ ...full, sightings: undefined })
 
   expect(decodeAnnouncement(older)).toEqual({
     ...full,
-    ...{ name: undefined, sightings: undefined, reached: undefined, isPressed: undefined },
+    ...{ name: undefined, sightings: undefined, reached: undefined, isNearDeadline: undefined },
     healing: undefined,
   })
 })

@@ -11,6 +11,8 @@ const spellMs = 2_000
 export class Delays {
   /** The most that a connection falls behind. One of three connections lags at any time. */
   maxLagMs = 0
+  /** What every data connection lags besides. */
+  dataLagMs = 0
   readonly #seed: number
   readonly #random: Random
 
@@ -21,7 +23,8 @@ export class Delays {
 
   /** Returns the time in ms until a task of the network runs. */
   draw(nowMs: number, route: Route | undefined): number {
-    const usualMs = this.#random.integer(50, 3_000) / 1_000
+    const usualMs =
+      this.#random.integer(50, 3_000) / 1_000 + (route?.lane === 'data' ? this.dataLagMs : 0)
     if (route === undefined || this.maxLagMs === 0) return usualMs
     const connection = (route.from * 1_024 + route.to) * 2 + Number(route.lane === 'data')
     const drawn =

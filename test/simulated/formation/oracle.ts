@@ -28,6 +28,7 @@ export class Oracle {
   /** What must be the same on every replica, by what it is about. */
   readonly #facts = new Map<string, unknown>()
   readonly #directories = new Map<string, string | undefined>()
+  readonly #checked = new WeakSet<Configuration>()
   readonly #begun = new Set<number>()
   readonly #discovered = new Map<Replica, readonly number[]>()
   /** Since when each replica has belonged to an ensemble, at its present port. */
@@ -139,6 +140,8 @@ export class Oracle {
   }
 
   #checkConfiguration(configuration: Configuration): void {
+    if (this.#checked.has(configuration)) return
+    this.#checked.add(configuration)
     const { ensembleId, version, members, cause = '' } = configuration
     const about = (one: number): string => `Z18: version ${one} of ${ensembleId}`
     const isNew = !this.#facts.has(about(version))

@@ -2,7 +2,7 @@
  * Replicas with discovery in virtual time: real peers on the network and disks of conclave/testing, and a DNS that a
  * scenario can make partial, stale, slow or failing. Each running replica writes; `oracle.ts` watches.
  */
-import type { MemberAddress } from '@conclave/core/internal'
+import type { MemberAddress, Timing } from '@conclave/core/internal'
 import { MemoryNetwork } from '@conclave/net'
 import { Random } from '@conclave/sim'
 import type { CoordinationError, EnsembleDiscovery, Session, Status } from 'conclave'
@@ -29,10 +29,9 @@ export interface Policy extends Omit<EnsembleDiscovery, 'discover'> {
 }
 
 /** Fewer heartbeats than by default, which makes a run faster. */
-const timing = { heartbeatMs: 300, silentPeerMs: 1_000 }
+const fastTiming = { heartbeatMs: 300, silentPeerMs: 1_000 }
 export const replaceAfterMs = 3_000
 const lookMs = 50
-const writeMs = 400
 
 export class World {
   readonly random: Random
@@ -47,6 +46,10 @@ export class World {
   readonly covered: string[] = []
   /** The replicas whose disks exist. */
   replicas: readonly Replica[] = []
+  /** The option `timing` of the replicas that are added from now on. */
+  timing: Partial<Timing> = fastTiming
+  /** The time between two calls of a replica. */
+  writeMs = 400
   /** Returns the ports that discovery returns to a replica. */
   dns: (asker: Replica) => readonly number[] | Promise<readonly number[]> = () => this.ports
   readonly #seed: number
@@ -133,7 +136,7 @@ export class World {
   ): Promise<Replica> {
     const recorder = this.#recorders.get(service) ?? new Recorder(this.#time)
     this.#recorders.set(service, recorder)
-    const options = replicaOptions({ replaceAfterMs, ...policy }, { timing })
+    const options = replicaOptions({ replaceAfterMs, ...policy }, { timing: this.timing })
     const discovery = options.discovery && { ...options.discovery, maxId: this.#maxId }
     const parts = {
       seed: this.#seed,
@@ -315,10 +318,10 @@ export class World {
           const session = await peer.session({ sessionTimeoutMs: 3_000 })
           for (;;) {
             if (this.#isWriting) await this.#call(replica, session)
-            await this.sleep(writeMs)
+            await this.sleep(this.writeMs)
           }
         } catch {
-          await this.sleep(writeMs)
+          await this.sleep(this.writeMs)
         }
       }
     } catch {

@@ -2,6 +2,7 @@
 import { resolve } from 'node:path'
 import {
   defaultLimits,
+  defaultMaxSilentPeerMs,
   defaultTiming,
   type Limits,
   type Member,
@@ -126,6 +127,8 @@ export interface PeerOptions {
   readonly network: NetworkOptions | null
   readonly thread: 'worker' | 'inline'
   readonly timing: Timing
+  /** `undefined` if `timing.silentPeerMs` is given: an explicit value never backs off. */
+  readonly maxSilentPeerMs: number | undefined
   readonly limits: Limits
   /** `null` without a port for ZooKeeper clients. */
   readonly zookeeper: ZooKeeperPort | null
@@ -171,7 +174,19 @@ export function resolveOptions(given: unknown): PeerOptions {
   const zookeeper = zooKeeperOption(options.zookeeper, timing)
   const onWait = onWaitOption(options.onWait) ?? warnOfWait
   const minEpoch = minEpochOption(options.minToken)
-  const rest = { dir, thread, timing, limits, zookeeper, onWait, minEpoch, call: given as Call }
+  const isFixed = (options.timing as OpenOptions['timing'])?.silentPeerMs !== undefined
+  const maxSilentPeerMs = isFixed ? undefined : defaultMaxSilentPeerMs
+  const rest = {
+    dir,
+    thread,
+    timing,
+    maxSilentPeerMs,
+    limits,
+    zookeeper,
+    onWait,
+    minEpoch,
+    call: given as Call,
+  }
   const membership = membershipOptions(bag)
   // A peer that lists only itself sends its writes to nobody, like a standalone one.
   const sendable = membership.members.length === 1 ? limits : sendableLimitsOf(limits)

@@ -68,6 +68,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   /** Called when the peer has another id. */
   onRenumbered: () => void = () => undefined
   lastRestart: Restart | undefined
+  #isReplaced = false
   readonly closed: Promise<CoordinationError | undefined>
   readonly #options: PeerOptions
   readonly #clock: Clock
@@ -255,11 +256,11 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
 
   /**
    * Stops at once, as a crash does, and lets `replaceStore` close the store. `closed` resolves with `ending` after that, even if
-   * it fails. Throws if the peer is closing already.
+   * it fails. A `close()` that is handing over resolves then too. Throws if the peer has stopped already.
    */
   async endFor<T>(ending: CoordinationError, replaceStore: () => Promise<T>): Promise<T> {
-    const tooLate = this.#tooLate()
-    if (tooLate !== undefined) throw tooLate
+    if (this.#over !== undefined) throw this.#over
+    this.#isReplaced = true
     const { driver, transport } = this.#started()
     driver.stop(ending)
     this.#end(ending)
@@ -370,6 +371,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     if (peerChannel.hasSubscribers) peerChannel.publish({ type: 'closing', id: this.id })
     const { driver } = this.#started()
     await this.#handOver(budget)
+    if (this.#isReplaced) return this.closed.then(() => undefined)
     const over = closedError(this.id)
     driver.stop(over)
     this.#end(over)

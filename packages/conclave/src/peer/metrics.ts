@@ -101,6 +101,12 @@ const ofEnsemble: readonly ReadMetric[] = [
     ({ status }) => (status.lastRestart?.atMs ?? 0) / 1_000,
   ),
   gauge(
+    'conclave.bootstrap.time',
+    's',
+    'When this replica helped to begin an ensemble without data, since 1970; 0 if not since its start.',
+    ({ driver }) => (driver.core.inspect().formation?.bootstrappedAtMs ?? 0) / 1_000,
+  ),
+  gauge(
     'conclave.discovery.failing',
     '',
     '1 while the lookup of the replicas fails.',

@@ -3,7 +3,7 @@
  * the next one in the same directory. The application keeps one object: its listeners stay, and calls that wait for a
  * leader continue to wait. Sessions end with the peer that they were opened on.
  */
-import { CoordinationError } from '@conclave/core/internal'
+import { CoordinationError, defaultCloseMs, defaultOvertimeMs } from '@conclave/core/internal'
 import type { Call, Session, Zxid } from '@conclave/core'
 import type { Clock } from '@conclave/runtime'
 import { resolveCall } from '../options/options.ts'
@@ -13,7 +13,7 @@ import type { WaitOptions } from '../options/wait-options.ts'
 import { cancellationError, cancelledBefore, onCancelled } from '../platform/cancellation.ts'
 import { createEmitter } from '../platform/emitter.ts'
 import { WaitReports, type WaitHandler } from '../platform/wait-reports.ts'
-import { CloseBudget } from './close-budget.ts'
+import { CloseBudget, closeBudgetOf } from './close-budget.ts'
 import { brokenPeer, closedError } from './driver/failures.ts'
 import type { HandOverOptions } from './hand-over.ts'
 import {
@@ -33,6 +33,8 @@ export type OpenedPeer = Peer & InspectedPeer
 export interface Reopening {
   /** Rejects like `open`. */
   readonly open: () => Promise<OpenedPeer>
+  /** With `volumes: false`: the peer opens again even during `close()`, to hand its recovered data over (F19). */
+  readonly handsOverData: boolean
   readonly clock: Clock
   readonly onWait: WaitHandler | null
 }
@@ -53,6 +55,8 @@ export class ReopeningPeer implements Peer, InspectedPeer {
   /** Set if the last peer has failed, or has no successor. Later calls throw this. */
   #over: CoordinationError | undefined
   #closeCall: Call | undefined
+  /** When the time of `close()` ends, including its overtime. */
+  #closeEndMs = Infinity
   #closing: Promise<void> | undefined
 
   constructor(first: OpenedPeer, reopening: Reopening) {
@@ -117,7 +121,12 @@ export class ReopeningPeer implements Peer, InspectedPeer {
 
   async close(call?: Call): Promise<void> {
     const checked = call instanceof CloseBudget ? call : resolveCall(call)
-    this.#closeCall ??= checked
+    if (this.#closeCall === undefined) {
+      const { clock } = this.#reopening
+      const { timeoutMs, overtimeMs } = closeBudgetOf(checked, defaultCloseMs, clock)
+      this.#closeCall = checked
+      this.#closeEndMs = clock.nowMs() + timeoutMs + overtimeMs
+    }
     this.#closing ??= this.#closePresent().finally(() => this.closed)
     this.#wake()
     return this.#closing
@@ -147,7 +156,8 @@ export class ReopeningPeer implements Peer, InspectedPeer {
     for (;;) {
       const ending = await this.#peer.closed
       if (!isPeerClosed(ending)) return this.#end(ending)
-      if (this.#isClosing()) return this.#end(undefined, closedError(this.id))
+      const mayHandOver = this.#reopening.handsOverData && this.#closeLeftMs() > 0
+      if (this.#isClosing() && !mayHandOver) return this.#end(undefined, closedError(this.id))
       try {
         await this.#openNext()
       } catch (cause) {
@@ -162,12 +172,15 @@ export class ReopeningPeer implements Peer, InspectedPeer {
     const before = this.#peer.status()
     this.#emitSoon('role', 'looking', before.epoch)
     this.#peer = await this.#reopening.open()
-    if (this.#isClosing()) return this.#closePresent()
     try {
       if (this.#renewed !== undefined) this.#peer.renewCertificates(this.#renewed)
     } catch (error) {
       await this.#peer.close({ timeoutMs: 1 })
       throw error
+    }
+    if (this.#isClosing()) {
+      const timeoutMs = Math.max(1, this.#closeLeftMs())
+      return this.#closePresent({ signal: this.#closeCall?.signal, timeoutMs })
     }
     this.#relayEvents()
     // The only voter can lead before `open` has resolved.
@@ -190,9 +203,15 @@ export class ReopeningPeer implements Peer, InspectedPeer {
     return this.#closeCall !== undefined
   }
 
+  #closeLeftMs(): number {
+    if (this.#closeCall?.signal?.aborted === true) return 0
+    const leftMs = Math.round(this.#closeEndMs - this.#reopening.clock.nowMs())
+    return Math.min(leftMs, defaultCloseMs + defaultOvertimeMs)
+  }
+
   /** A peer that has ended for its new store is closed already. */
-  async #closePresent(): Promise<void> {
-    await this.#peer.close(this.#closeCall).catch((error: unknown) => {
+  async #closePresent(call = this.#closeCall): Promise<void> {
+    await this.#peer.close(call).catch((error: unknown) => {
       if (!isPeerClosed(error)) throw error
     })
   }

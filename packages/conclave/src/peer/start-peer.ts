@@ -75,7 +75,7 @@ export async function startPeer<S extends Store<Replica>>(
   options: PeerOptions,
   dependencies: Dependencies<S>,
 ): Promise<StartedPeer<S>> {
-  const { id, members, limits, timing, minEpoch, discovery } = options
+  const { id, members, limits, timing, maxSilentPeerMs, minEpoch, discovery } = options
   const { clock, entropy } = dependencies
   const peer = new LocalPeer(options, clock, entropy)
   const driver = new Driver(clock, limits, timing, peer, dependencies.guests)
@@ -87,8 +87,9 @@ export async function startPeer<S extends Store<Replica>>(
     refuseSuperseded(store, options)
     refuseOtherMembers(configuration, options)
     const formation = formationOptions(options, store)
+    const settings = { limits, timing, maxSilentPeerMs, minEpoch, formation }
     const core = new PeerCore(
-      { id, members, seed: entropy.seed(), codec: pageCodec, limits, timing, minEpoch, formation },
+      { id, members, seed: entropy.seed(), codec: pageCodec, ...settings },
       recovered,
     )
     const identity = { id, ensembleId, configuration, directoryId: formation?.directoryId }

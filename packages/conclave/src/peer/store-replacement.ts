@@ -83,6 +83,8 @@ export class StoreReplacement {
     const silent = force ? [] : await askOthers(survivor, options, lookup())
     // Again, because a quorum may have returned during the questions.
     this.#survivor()
+    const { peer } = this.#started
+    if (peer.isClosing) throw closedError(peer.id)
     const seeding = { minEpoch: Math.max(minEpoch, options.minEpoch), check: () => silent }
     return this.#replace('it is being recovered', this.#seed('`conclave recover` was run', seeding))
   }
@@ -90,8 +92,8 @@ export class StoreReplacement {
   /** Does what the core has decided. If that fails, the peer opens its former store, and the core decides again. */
   perform(reopening: Reopening): void {
     const { peer, driver } = this.#started
-    // The core decides nothing more, so `close()` would wait for it in vain.
-    if (peer.isClosing) return driver.stop(closedError(peer.id))
+    // Only a recovery is worth the time of a closing peer (F19). The core has stopped, so `close()` must not wait for it.
+    if (peer.isClosing && reopening.type !== 'recover') return driver.stop(closedError(peer.id))
     const [why, change] = this.#changeFor(reopening)
     this.#replace(why, async (directory) => {
       if (reopening.type !== 'take-back') await pruneKeptStores(directory, maxKeptCount - 1)

@@ -4,7 +4,7 @@ import { cp, mkdir, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
 import { systemClock } from '@conclave/runtime'
-import { setStoreAside, StoppedStore } from '@conclave/storage'
+import { readIdentity, setStoreAside, StoppedStore } from '@conclave/storage'
 import { share, type EnsembleDiscovery, type Peer } from 'conclave'
 import { readDirectory, recover } from 'conclave/backup'
 import { join } from 'conclave/recipes'
@@ -238,4 +238,20 @@ test('without volumes, a replica takes its files back if their successor is gone
     patience,
   )
   expect(empty.status().lastRestart).toBeUndefined()
+})
+
+test('without volumes, a peer that is closed during its recovery opens again, and hands its data over', async () => {
+  const replicas = new Replicas()
+  const { peer, options } = await loneSurvivor(thread, replicas, { volumes: false })
+  const heir = await openReplica(await replicas.next({ volumes: false }))
+  const session = await peer.session({ readOnly: true })
+  const stopped = new Promise((resolve) => session.alive.addEventListener('abort', resolve))
+  const recovering = recover({ dir: options.dir, force: true })
+  await stopped
+
+  await Promise.all([peer.close(), recovering])
+
+  expect(await peer.closed).toBeUndefined()
+  expect(await textAt(heir, '/a')).toBe('kept')
+  expect((await readIdentity(options.dir))?.ledAtMs).toBeGreaterThan(0)
 })

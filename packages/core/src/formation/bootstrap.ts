@@ -24,10 +24,38 @@ export function hasOtherName(own: string | undefined, { name }: Announcement): b
   return own !== undefined && name !== undefined && name !== own
 }
 
-/**
- * Returns the peers that discovery has listed lately, each once and ordered by directory; or why some are unknown. Only
- * the addresses of the last lookup must answer.
- */
+/** The results of probing the addresses that discovery has listed lately. */
+export interface Roll {
+  /** The peers that answer, each once and ordered by directory. */
+  readonly answers: Answer[]
+  /** The addresses without a usable answer. Only those of the last lookup must answer. */
+  readonly gaps: readonly { readonly address: MemberAddress; readonly gap: Gap }[]
+}
+
+export function rollCall(own: Announcement, discovered: DiscoveredPeers, nowMs: number): Roll {
+  const answers = new Map<string, Answer>()
+  const gaps: Roll['gaps'][number][] = []
+  for (const address of discovered.recent) {
+    const mustAnswer = discovered.isDiscovered(address)
+    const last = discovered.contactAt(address)?.last ?? null
+    if (last !== null && 'failure' in last.result) {
+      if (mustAnswer) gaps.push({ address, gap: { type: 'probe-failed', ...last.result } })
+    } else if (last === null || 'failure' in last.result || nowMs - last.askedMs > freshProbeMs) {
+      if (mustAnswer) gaps.push({ address, gap: { type: 'no-answer', address } })
+    } else if (mustAnswer || discovered.isListed(last.result.announcement.directoryId)) {
+      const { announcement } = last.result
+      const answer = { ...announcement, address: announcement.address ?? address }
+      if (!hasOtherName(own.name, answer)) answers.set(answer.directoryId, answer)
+      else if (answer.hasData) {
+        gaps.push({ address, gap: { type: 'other-name', address, name: answer.name ?? '' } })
+      }
+    }
+  }
+  const sorted = [...answers.values()].sort((a, b) => (a.directoryId < b.directoryId ? -1 : 1))
+  return { answers: sorted, gaps }
+}
+
+/** Returns all peers that discovery has listed lately, or why some are unknown. */
 export function survey(
   own: Announcement,
   discovered: DiscoveredPeers,
@@ -35,22 +63,8 @@ export function survey(
 ): Answer[] | Gap {
   if (discovered.failure !== null) return { type: 'lookup-failed', failure: discovered.failure }
   if (discovered.answerCount === 0) return { type: 'no-lookup' }
-  const answers = new Map<string, Answer>()
-  for (const address of discovered.recent) {
-    const mustAnswer = discovered.isDiscovered(address)
-    const last = discovered.contactAt(address)?.last ?? null
-    if (last !== null && 'failure' in last.result) {
-      if (mustAnswer) return { type: 'probe-failed', ...last.result }
-    } else if (last === null || 'failure' in last.result || nowMs - last.askedMs > freshProbeMs) {
-      if (mustAnswer) return { type: 'no-answer', address }
-    } else if (mustAnswer || discovered.isListed(last.result.announcement.directoryId)) {
-      const { announcement } = last.result
-      const answer = { ...announcement, address: announcement.address ?? address }
-      if (!hasOtherName(own.name, answer)) answers.set(answer.directoryId, answer)
-      else if (answer.hasData) return { type: 'other-name', address, name: answer.name ?? '' }
-    }
-  }
-  return [...answers.values()].sort((a, b) => (a.directoryId < b.directoryId ? -1 : 1))
+  const { answers, gaps } = rollCall(own, discovered, nowMs)
+  return gaps[0]?.gap ?? answers
 }
 
 /** Returns a hash of the directories, which is never 0. Their ids are random, so a sum of their digits is enough. */

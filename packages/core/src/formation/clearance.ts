@@ -1,14 +1,24 @@
 /**
- * Whether a peer without volumes may use its number. Its ensemble may have been recovered while it was stopped, or after it
- * has agreed to that. With others like it, it would then be a second ensemble.
+ * Decides whether a peer without volumes may vote again under its server id. Its ensemble may have been recovered while the
+ * peer was stopped, or after the peer agreed to a recovery. A quorum of such peers would be a second ensemble.
  *
- * Invariant F16: such a peer votes only after a member that votes has answered, or every listed address.
+ * Invariant F16: the peer votes only after a voting member has answered, or every listed address that can hide a successor.
  */
+import { sameAddress } from '../ensemble/configuration.ts'
 import type { Announcement } from '../step/announcement.ts'
 import type { DiscoveredPeers, Heard } from './discovered-peers.ts'
-import type { Doubt } from './obstacle.ts'
+import type { VoteBlocker } from './obstacle.ts'
 import { freshProbeMs } from './timing.ts'
 import { beats } from './lineage.ts'
+import { isManualSeed } from './recovery.ts'
+
+/** A time in which a peer does not vote. */
+export interface Abstention {
+  /** Only later lookups and probes count. */
+  readonly sinceMs: number
+  /** True if the peer has restarted in less time than an automatic recovery needs. */
+  readonly followsBriefStop: boolean
+}
 
 /** Returns the peers that are introduced, or may be soon: an introduction takes a lookup and a probe. */
 export function possibleRivals(discovered: DiscoveredPeers, nowMs: number): readonly Heard[] {
@@ -16,13 +26,13 @@ export function possibleRivals(discovered: DiscoveredPeers, nowMs: number): read
   return heard.filter((one) => introduced.includes(one) || nowMs - one.firstMs < freshProbeMs)
 }
 
-/** Returns `null` if what the peer has heard after `sinceMs` lets it vote. */
-export function doubtOf(
+/** Returns why the peer must not vote yet, or `null`. */
+export function voteBlockerOf(
   own: Announcement,
   discovered: DiscoveredPeers,
-  sinceMs: number,
+  { sinceMs, followsBriefStop }: Abstention,
   nowMs: number,
-): Doubt | null {
+): VoteBlocker | null {
   const rival = possibleRivals(discovered, nowMs).find(
     (one) => beats(one, own) || (beats(own, one) && one.id !== 0 && !!one.healing),
   )
@@ -31,15 +41,21 @@ export function doubtOf(
     ({ ensembleId, id, atMs }) => ensembleId === own.ensembleId && id !== 0 && atMs > sinceMs,
   )
   if (isVouchedFor) return null
-  if (discovered.failure !== null) return { type: 'lookup-failed', failure: discovered.failure }
+  // The operator has declared that the replicas which do not answer are stopped.
+  const isFinal = isManualSeed(own.configuration)
+  const { failure } = discovered
+  if (failure !== null) return isFinal ? null : { type: 'lookup-failed', failure }
+  const members = own.configuration?.members ?? []
   if (discovered.discoveredMs < sinceMs) return { type: 'no-lookup' }
   for (const address of discovered.recent) {
     const last = discovered.contactAt(address)?.last ?? null
     if (last === null || last.askedMs < sinceMs) return { type: 'no-answer', address }
     const { result } = last
-    if ('failure' in result && !result.isVacant && discovered.isDiscovered(address)) {
-      return { type: 'probe-failed', ...result }
-    }
+    if (!('failure' in result) || result.isVacant || !discovered.isDiscovered(address)) continue
+    // An operator can recover a member at any moment.
+    const isMember = members.some((one) => sameAddress(one.address, address))
+    const mayHideSuccessor = !isFinal && (isMember || !followsBriefStop)
+    if (mayHideSuccessor) return { type: 'probe-failed', ...result }
   }
   return null
 }

@@ -18,7 +18,8 @@ import { afterSuccessorMs, defaultCloseMs, maxReserveMs } from './timing.ts'
 export type DepartureResult = 'released' | 'last' | 'unconfirmed'
 
 export class Departure {
-  readonly #pressedMs: number
+  readonly sinceMs: number
+  readonly #nearDeadlineMs: number
   readonly #regularUntilMs: number
   readonly #overtimeMs: number
   #untilMs: number
@@ -27,8 +28,9 @@ export class Departure {
 
   constructor(nowMs: number, withinMs = defaultCloseMs, overtimeMs = 0) {
     const reserveMs = Math.min(withinMs / 5, maxReserveMs)
+    this.sinceMs = nowMs
     this.#untilMs = nowMs + withinMs - reserveMs
-    this.#pressedMs = this.#untilMs - reserveMs
+    this.#nearDeadlineMs = this.#untilMs - reserveMs
     this.#regularUntilMs = this.#untilMs
     this.#overtimeMs = overtimeMs
   }
@@ -39,12 +41,19 @@ export class Departure {
   }
 
   /** Returns true if the leader should wait no longer for something better than what it can do now. */
-  isPressed(nowMs: number): boolean {
-    return nowMs >= this.#pressedMs
+  isNearDeadline(nowMs: number): boolean {
+    return nowMs >= this.#nearDeadlineMs
   }
 
   isInOvertime(nowMs: number): boolean {
     return nowMs >= this.#regularUntilMs && this.#untilMs > this.#regularUntilMs
+  }
+
+  /** Takes overtime, because the data would end with this peer. Returns false if no time is left. */
+  extend(nowMs: number): boolean {
+    const lastMs = this.#regularUntilMs + this.#overtimeMs
+    this.#untilMs = Math.max(this.#untilMs, Math.min(nowMs + afterSuccessorMs, lastMs))
+    return nowMs < this.#untilMs
   }
 
   /** `announcements` are those of this ensemble, `own` included; `newest` is their newest configuration. */
@@ -60,10 +69,7 @@ export class Departure {
     this.#version = isOut ? Math.min(this.#version, newest.version) : Infinity
     const stays = (one: Announcement): boolean =>
       !one.isLeaving && memberWith(newest, one.directoryId)?.role === 'voter'
-    if (!isOut && member.role === 'voter' && !announcements.some(stays)) {
-      const lastMs = this.#regularUntilMs + this.#overtimeMs
-      this.#untilMs = Math.max(this.#untilMs, Math.min(nowMs + afterSuccessorMs, lastMs))
-    }
+    if (!isOut && member.role === 'voter' && !announcements.some(stays)) this.extend(nowMs)
     const knowing = announcements
       .filter((one) => one.isDurable && (one.configuration?.version ?? 0) >= this.#version)
       .flatMap(({ directoryId }) => memberWith(newest, directoryId)?.id ?? [])

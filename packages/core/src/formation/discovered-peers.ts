@@ -44,6 +44,8 @@ export class DiscoveredPeers {
   /** The last addresses that discovery has returned. They stay while it fails. */
   listed: readonly MemberAddress[] = []
   discoveredMs = -Infinity
+  /** When the lookup began that has returned `listed`. */
+  listedAsOfMs = -Infinity
   /** When the last lookup has ended, with an answer or without. */
   lookupEndedMs = -Infinity
   /** The number of lookups that were answered. */
@@ -154,6 +156,7 @@ export class DiscoveredPeers {
     this.isUnchanged &&= isSame || this.answerCount === 0
     this.listed = addresses
     this.discoveredMs = nowMs
+    this.listedAsOfMs = this.#lookedUpMs
     this.lookupEndedMs = nowMs
     this.answerCount += 1
     this.failure = null

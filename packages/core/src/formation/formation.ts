@@ -1,5 +1,5 @@
 /**
- * Formation: how a peer with discovery finds or begins its ensemble, gets its number, and leaves. It only chooses
+ * Formation: how a peer with discovery finds or begins its ensemble, gets its server id, and leaves. It only chooses
  * configurations; agreement (zab/) commits them like any other.
  *
  *   searching ──► joining ──► serving      it has data; then it is ready for the first time
@@ -16,7 +16,7 @@
  *   healing.ts           what replicas without volumes do besides
  *   timing.ts            every time that these use
  *
- * A peer's number is that of its directory in the committed configuration. Invariants F1 to F18: docs/internals/PROTOCOL.md.
+ * A peer's server id is that of its directory in the committed configuration. Invariants F1 to F19: docs/internals/PROTOCOL.md.
  */
 import {
   formatAddress,
@@ -82,6 +82,8 @@ export interface FormationView {
   }[]
   /** True once a closing voter has stayed beyond the time of `close()`, to wait for a successor. */
   readonly isInOvertime: boolean
+  /** When this peer has helped to bootstrap its ensemble, in ms since 1970; 0 if not since its start. */
+  readonly bootstrappedAtMs: number
   /** How the replicas will start the ensemble again, and when, unless something changes. */
   readonly restart: { readonly type: 'recover' | 'bootstrap'; readonly inMs: number } | null
 }
@@ -112,7 +114,7 @@ export class Formation {
   #nextDecisionMs = 0
   /** The committed configuration in the last round of decisions. */
   #known: Configuration | null
-  /** Where a copy of this directory would run. The peer takes its number only after it has looked there (F2). */
+  /** Where a copy of this directory would run. The peer takes its server id only after it has looked there (F2). */
   #unchecked: MemberAddress | undefined
   /** The ensemble that this peer belongs to or wants to, or 0. */
   #chosen: EnsembleId = 0
@@ -121,6 +123,7 @@ export class Formation {
   #synced = { is: false, sinceMs: Infinity }
   #reconciler: Reconciler | null = null
   #isInOvertime = false
+  #bootstrappedAtMs = 0
 
   constructor(options: FormationOptions, parts: FormationParts) {
     const { state, random } = parts
@@ -175,8 +178,8 @@ export class Formation {
       name,
       sightings: this.#discovered.sightings,
       reached: this.#reconciler?.reached ?? [],
-      isPressed: phase.type === 'leaving' && phase.departure.isPressed(nowMs),
-      healing: this.#healing?.claims,
+      isNearDeadline: phase.type === 'leaving' && phase.departure.isNearDeadline(nowMs),
+      healing: this.#healing?.claims(this.#hasData),
     }
   }
 
@@ -197,6 +200,7 @@ export class Formation {
       changes: this.#changes,
       otherEnsembles: [...new Map(others.map((one) => [one.ensembleId, one])).values()],
       isInOvertime: this.#isInOvertime,
+      bootstrappedAtMs: this.#bootstrappedAtMs,
       restart: pending && { type: pending.how, inMs: pending.inMs },
     }
   }
@@ -253,16 +257,17 @@ export class Formation {
     if (nowMs < this.#nextDecisionMs && configurations.committed === this.#known) return
     this.#nextDecisionMs = nowMs + decideMs
     this.#discovered.update(nowMs, this.#phase.type === 'searching')
-    this.#heed()
+    this.#recordEvidence()
     this.#heal()
     const phase = this.#phase
     if (phase.type === 'left' || phase.type === 'stopped') return
     if (phase.type === 'searching') this.#obstacle = this.#search(phase.search)
     else this.#obstacle = null
-    if (phase.type === 'joining' || phase.type === 'serving') this.#chosen = this.#state.ensembleId
+    if (phase.type !== 'searching' && this.#hasData) this.#chosen = this.#state.ensembleId
     this.#learn()
-    // A member that leaves keeps its number: the sessions of its clients move on, and must not end here.
-    if (phase.type !== 'leaving') this.#takeNumber()
+    // A member that leaves keeps its server id: the sessions of its clients move on, and must not end here.
+    if (phase.type !== 'leaving') this.#takeServerId()
+    else if (this.#state.id === 0 && this.#isLastCopy(phase.departure)) this.#takeServerId()
     const leading = this.#findLeader()
     this.#lead()
     this.#obstacle ??= this.#synced.is ? this.#join(leading) : this.#leaderObstacle()
@@ -314,7 +319,7 @@ export class Formation {
     const { id, ensembleId, nowMs } = this.#state
     if (other.boot === this.#boot) return
     if (other.directoryId === this.#options.directoryId) {
-      // The one that is a member stays. Otherwise the boots decide, the same way on both sides.
+      // Two processes have one directory id. The member survives, or else the process with the lower boot id.
       if ((Math.sign(id) - Math.sign(other.id) || other.boot - this.#boot) > 0) return
       return this.#fail('DIR_FOREIGN', copyDetail(other.address ?? reachedAt))
     }
@@ -326,7 +331,7 @@ export class Formation {
   }
 
   /** Writes down what introduced peers prove: that there is data (F3), or that this peer's ensemble is replaced (F13). */
-  #heed(): void {
+  #recordEvidence(): void {
     const { ensembleId } = this.#state
     for (const { hasData, configuration, address } of this.#discovered.introduced) {
       if (!this.#hasData) {
@@ -341,11 +346,11 @@ export class Formation {
   #heal(): void {
     const { type } = this.#phase
     if (this.#healing === null || type === 'left' || type === 'stopped') return
-    const remedy = this.#healing.step(this.announcement, this.#wallMs)
-    if (remedy === null) return
-    if (remedy.type === 'found') return this.#enter(remedy.configuration)
+    const action = this.#healing.step(this.announcement, this.#wallMs)
+    if (action === null) return
+    if (action.type === 'found') return this.#enter(action.configuration)
     this.#phase = { type: 'stopped', hasJoined: this.#hasJoined }
-    this.#state.outbox.add({ type: 'reopen', reopening: remedy })
+    this.#state.outbox.add({ type: 'reopen', reopening: action })
   }
 
   #fail(code: ErrorCode, detail: string): void {
@@ -368,7 +373,10 @@ export class Formation {
     if (this.#hasData) {
       this.#phase = { type: 'joining' }
       const isFounder = [bootstrapCause, renewalCause].includes(this.#known?.cause ?? '')
-      if (isFounder) outbox.add(bootstrapWarning(ensembleId, this.#options.volumes))
+      if (isFounder) {
+        this.#bootstrappedAtMs = this.#wallMs
+        outbox.add(bootstrapWarning(ensembleId, this.#options.volumes))
+      }
       return null
     }
     if (this.#parts.zab.role !== 'looking') return null
@@ -405,7 +413,7 @@ export class Formation {
     this.#state.append({ type: 'configuration', configuration })
   }
 
-  #takeNumber(): void {
+  #takeServerId(): void {
     const { ensembleId, configurations } = this.#state
     const { committed } = configurations
     if (this.#healing?.mayVote === false) return
@@ -433,8 +441,12 @@ export class Formation {
       return
     }
     if (this.#reconciler?.epoch !== this.#state.currentEpoch) {
-      const eyes = { discovered: this.#discovered, neighbours: this.#neighbours }
-      this.#reconciler = new Reconciler({ ...this.#parts, ...this.#options, ...eyes })
+      this.#reconciler = new Reconciler({
+        ...this.#parts,
+        ...this.#options,
+        discovered: this.#discovered,
+        neighbours: this.#neighbours,
+      })
     }
     this.#reconciler.step(this.announcement, learners)
   }
@@ -473,19 +485,28 @@ export class Formation {
     return leaderObstacle(this.#state, this.#neighbours, chosen, this.#synced.sinceMs)
   }
 
+  #isLastCopy({ sinceMs }: Departure): boolean {
+    return this.#healing?.isLastCopy(this.announcement, sinceMs) === true
+  }
+
+  #stay(departure: Departure): void {
+    const { nowMs, outbox } = this.#state
+    if (!this.#isInOvertime && departure.isInOvertime(nowMs)) outbox.add(overtimeWarning)
+    this.#isInOvertime = departure.isInOvertime(nowMs)
+  }
+
   #depart(departure: Departure): void {
-    const { id, nowMs, options, outbox } = this.#state
+    const { id, nowMs, silence, outbox } = this.#state
+    if (this.#isLastCopy(departure) && departure.extend(nowMs)) return this.#stay(departure)
     const own = this.announcement
     const newest = this.#newest
     if (id !== 0 && newest !== null && isBound(newest)) {
       // Links break in every election, and return slowly on a busy machine. To go then could cost the quorum.
-      const isAlone = nowMs - this.#quorumMs > 3 * options.timing.silentPeerMs
+      const isAlone = nowMs - this.#quorumMs > 3 * silence.ms
       const isGone = (member: Member): boolean => this.#neighbours.reachOf(member) === 'vacant'
       const announcements = [own, ...this.#otherMembers]
       if (!isAlone && !departure.isOver(own, announcements, newest, nowMs, isGone)) {
-        if (!this.#isInOvertime && departure.isInOvertime(nowMs)) outbox.add(overtimeWarning)
-        this.#isInOvertime = departure.isInOvertime(nowMs)
-        return
+        return this.#stay(departure)
       }
       const result = departureResultOf(own, newest)
       // Without `shrink` the replicas have volumes, and a full stop is nothing special.

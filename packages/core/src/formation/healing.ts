@@ -3,11 +3,12 @@
  *
  *   restart-plan.ts  whether the replicas may start again, and which of them does it
  *   restart-hold.ts  how long they have agreed on that
+ *   absences.ts      what a listed address that does not answer means for that time
  *   clearance.ts     when a peer may vote after a start, or after it has agreed
  *   lineage.ts       which of two ensembles continues
  *   epochs.ts        where the epochs of a new ensemble begin
  *
- * Invariants F14 to F18: docs/internals/PROTOCOL.md.
+ * Invariants F14 to F19: docs/internals/PROTOCOL.md.
  */
 import type { Configuration, MemberAddress } from '../ensemble/configuration.ts'
 import type { Random } from '../random.ts'
@@ -17,12 +18,13 @@ import type { Reopening } from '../step/reopening.ts'
 import type { Zab } from '../zab/zab.ts'
 import { foundersAmong, renewalCause } from './bootstrap.ts'
 import type { Heard } from './discovered-peers.ts'
-import type { Doubt, Obstacle, RestartBlock } from './obstacle.ts'
-import { leaderlessMs, takeBackMs } from './timing.ts'
-import { doubtOf, possibleRivals } from './clearance.ts'
+import type { VoteBlocker, Obstacle, RestartBlock } from './obstacle.ts'
+import { briefStopMs, fullStopMs, leaderlessMs, noteLedMs, takeBackMs } from './timing.ts'
+import { voteBlockerOf, possibleRivals, type Abstention } from './clearance.ts'
 import { bootstrapEpoch, clockEpochOf, epochsSkippedByRestart, recoveredIdOf } from './epochs.ts'
 import { Hold, type HoldParts, type Pending } from './restart-hold.ts'
 import { beats } from './lineage.ts'
+import { isSeed } from './recovery.ts'
 
 export interface HealingParts extends HoldParts {
   readonly zab: Zab
@@ -31,7 +33,9 @@ export interface HealingParts extends HoldParts {
 }
 
 /** What the peer must do now. */
-export type Remedy = Reopening | { readonly type: 'found'; readonly configuration: Configuration }
+export type RecoveryAction =
+  | Reopening
+  | { readonly type: 'found'; readonly configuration: Configuration }
 
 export class Healing {
   readonly #parts: HealingParts
@@ -40,22 +44,24 @@ export class Healing {
   #restart: Pending | RestartBlock | null = null
   /** A replica of an ensemble that beats this peer's; one with a leader, if there is one. */
   #successor: Heard | undefined
-  /** Since when the peer has had reason not to vote, and what keeps it from voting again; `null` while it may vote. */
-  #withheld: { readonly sinceMs: number; readonly doubt: Doubt | null } | null
+  /** `null` while the peer may vote. */
+  #abstention: (Abstention & { readonly blocker: VoteBlocker | null }) | null
   /** When a leader was last known. */
   #ledMs: number | undefined
+  #nextNoteMs = -Infinity
+  #isFirstStep = true
   #heardEpoch = 0
   #wallMs = 0
 
   constructor(parts: HealingParts) {
     this.#parts = parts
     this.#hold = new Hold(parts)
-    this.#withheld = parts.state.isBound
-      ? { sinceMs: -Number.MAX_VALUE, doubt: { type: 'no-lookup' } }
+    this.#abstention = parts.state.isBound
+      ? { sinceMs: -Number.MAX_VALUE, followsBriefStop: false, blocker: { type: 'no-lookup' } }
       : null
   }
 
-  get claims(): HealingClaims {
+  claims(hasData: boolean): HealingClaims {
     const { state, options } = this.#parts
     return {
       view: this.#hold.view,
@@ -65,11 +71,14 @@ export class Healing {
       isSuperseded: options.isSuperseded,
       heardEpoch: this.#heardEpoch,
       clockEpoch: clockEpochOf(this.#wallMs),
+      dataView: this.#hold.dataView,
+      leftMs: this.pending?.inMs ?? null,
+      isEmpty: !hasData && options.hasSetAside !== true,
     }
   }
 
   get mayVote(): boolean {
-    return this.#withheld === null
+    return this.#abstention === null
   }
 
   /** The restart whose time runs. */
@@ -82,9 +91,10 @@ export class Healing {
     return this.#hold.addresses
   }
 
-  step(own: Announcement, wallMs: number): Remedy | null {
+  step(own: Announcement, wallMs: number): RecoveryAction | null {
     const { introduced } = this.#parts.discovered
     this.#wallMs = wallMs
+    if (this.#isFirstStep) this.#measureStop()
     this.#raiseEpochs(own, introduced)
     const successors = introduced.filter((one) => beats(one, own))
     this.#successor = successors.find((one) => this.#isLed(one)) ?? successors[0]
@@ -92,16 +102,33 @@ export class Healing {
     if (own.leader !== 0 || keepsFiles) this.#hold.end()
     this.#restart = own.leader !== 0 || keepsFiles ? null : this.#hold.step(own)
     this.#decideVote(own)
-    if (own.isLeaving) return null
+    this.#maybeNoteLed(own)
+    if (own.isLeaving) return this.#maybeRestart(own)
     if (keepsFiles) return this.#maybeTakeBack(introduced)
     return this.#maybeSetAside(own) ?? this.#maybeRestart(own)
+  }
+
+  /** F19: returns true if the peer, closing since `closingMs`, has no leader and the only data that empty replicas can get. */
+  isLastCopy(own: Announcement, closingMs: number): boolean {
+    const { state, discovered } = this.#parts
+    if (own.leader !== 0 || !own.hasData || state.damaged !== null) return false
+    // A seed that has just reopened knows nobody yet.
+    if (isSeed(own.configuration) && this.#successor === undefined) return true
+    const staying = discovered.introduced.filter(
+      ({ isLeaving, atMs }) => !isLeaving && state.nowMs - atMs < leaderlessMs,
+    )
+    // Survivors that are stopped together must not rely on each other.
+    const keepsData = ({ hasData, leader, atMs }: Heard): boolean =>
+      leader !== 0 || (hasData && atMs > closingMs + fullStopMs)
+    if (staying.some(keepsData)) return false
+    return this.#hold.isRunning || staying.some(({ hasData }) => !hasData)
   }
 
   /** Returns what the peer waits for, given what it would wait for with volumes. */
   amend(obstacle: Obstacle | null): Obstacle | null {
     const { pending } = this
     const restart = this.#restart
-    const doubt = this.#withheld?.doubt ?? null
+    const blocker = this.#abstention?.blocker ?? null
     const isLost = obstacle?.type === 'leaderless' || obstacle?.type === 'seen-data'
     if (this.#successor?.leader) return { type: 'superseded', by: this.#successor.ensembleId }
     // A first bootstrap does not wait that long.
@@ -114,8 +141,8 @@ export class Healing {
       const missing = obstacle.type === 'leaderless' ? obstacle.missing : []
       return { type: 'restart-blocked', missing, block: restart }
     }
-    if (doubt !== null && (hasQuorum || obstacle?.type === 'joining')) {
-      return { type: 'doubting', doubt }
+    if (blocker !== null && (hasQuorum || obstacle?.type === 'joining')) {
+      return { type: 'abstaining', blocker }
     }
     return obstacle
   }
@@ -132,20 +159,34 @@ export class Healing {
     if (isOutbid && own.leader !== 0) zab.endEpoch()
   }
 
+  #measureStop(): void {
+    this.#isFirstStep = false
+    const stoppedMs = this.#wallMs - (this.#parts.options.ledAtMs ?? -Infinity)
+    const followsBriefStop = stoppedMs >= 0 && stoppedMs < briefStopMs
+    this.#abstention &&= { ...this.#abstention, followsBriefStop }
+  }
+
+  #maybeNoteLed(own: Announcement): void {
+    const { nowMs, outbox, checksSilence } = this.#parts.state
+    // In the first step after a pause, the leader may be long gone.
+    if (own.leader === 0 || !this.mayVote || !checksSilence || nowMs < this.#nextNoteMs) return
+    this.#nextNoteMs = nowMs + noteLedMs
+    outbox.add({ type: 'note-led', wallMs: this.#wallMs })
+  }
+
   #decideVote(own: Announcement): void {
     const { state, zab, discovered, options } = this.#parts
     const { nowMs } = state
-    // A successor that starts at the same moment may have seen this peer without its number, and taken its own (F16).
+    // A successor that starts at the same moment may have seen this peer without its server id, and taken its own (F16).
     const isBeaten =
       this.#successor !== undefined ||
       (own.leader === 0 && possibleRivals(discovered, nowMs).some((one) => beats(one, own)))
     if (isBeaten || this.pending?.inMs === 0 || options.isSuperseded) {
-      this.#withheld = { sinceMs: nowMs, doubt: null }
+      this.#abstention = { sinceMs: nowMs, followsBriefStop: false, blocker: null }
       zab.resign()
-    } else if (this.#withheld !== null) {
-      const { sinceMs } = this.#withheld
-      const doubt = doubtOf(own, discovered, sinceMs, nowMs)
-      this.#withheld = doubt === null ? null : { sinceMs, doubt }
+    } else if (this.#abstention !== null) {
+      const blocker = voteBlockerOf(own, discovered, this.#abstention, nowMs)
+      this.#abstention = blocker === null ? null : { ...this.#abstention, blocker }
     }
   }
 
@@ -157,7 +198,7 @@ export class Healing {
    * F17: the files stay in use until the successor serves above their epoch. A successor without `volumes=false` never raises
    * its epoch for that, so it is not waited for.
    */
-  #maybeSetAside(own: Announcement): Remedy | null {
+  #maybeSetAside(own: Announcement): RecoveryAction | null {
     const successor = this.#successor
     if (successor === undefined || !this.#isLed(successor)) return null
     if (successor.healing !== undefined && successor.epoch <= own.epoch) return null
@@ -165,13 +206,13 @@ export class Healing {
   }
 
   /** F15: files that are set aside may be the only data if the successor is lost before this peer has synced. */
-  #maybeTakeBack(introduced: readonly Heard[]): Remedy | null {
+  #maybeTakeBack(introduced: readonly Heard[]): RecoveryAction | null {
     const { nowMs } = this.#parts.state
     if (this.#ledMs === undefined || introduced.some((one) => this.#isLed(one))) this.#ledMs = nowMs
     return nowMs - this.#ledMs >= takeBackMs ? { type: 'take-back' } : null
   }
 
-  #maybeRestart(own: Announcement): Remedy | null {
+  #maybeRestart(own: Announcement): RecoveryAction | null {
     const { state, random, discovered, voterCount } = this.#parts
     const { pending } = this
     if (pending?.inMs !== 0 || !pending.isConfirmed || pending.actor.boot !== own.boot) return null

@@ -56,7 +56,7 @@ export class Neighbours {
     this.#discovered = discovered
   }
 
-  /** Tells the transport this peer's number and the members of all configurations that count, if they have changed. */
+  /** Tells the transport this peer's server id and the members of all configurations that count, if they have changed. */
   connect(): void {
     const { id, ensembleId, configuration, configurations } = this.#state
     const members = [...(configurations.before?.members ?? []), ...this.#state.members]

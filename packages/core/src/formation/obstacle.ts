@@ -37,12 +37,14 @@ export type RestartBlock =
     }
 
 /** Why a peer without volumes does not vote yet. `rival`: another line of its ensemble answers, and one must stop first. */
-export type Doubt = Gap | { readonly type: 'rival'; readonly address: MemberAddress | undefined }
+export type VoteBlocker =
+  | Gap
+  | { readonly type: 'rival'; readonly address: MemberAddress | undefined }
 
 /** What only a peer without volumes waits for. */
 export type HealingObstacle =
   | { readonly type: 'superseded'; readonly by: EnsembleId }
-  | { readonly type: 'doubting'; readonly doubt: Doubt }
+  | { readonly type: 'abstaining'; readonly blocker: VoteBlocker }
   | {
       readonly type: 'restart-blocked'
       readonly missing: readonly PeerId[]

@@ -40,7 +40,7 @@ export interface Condition {
   readonly reach: Reach
   readonly claims: Claims | undefined
   /** If it leaves: for how long this leader has known that, and whether its time is nearly over. */
-  readonly leaving: { readonly forMs: number; readonly isPressed: boolean } | null
+  readonly leaving: { readonly forMs: number; readonly isNearDeadline: boolean } | null
 }
 
 export interface Situation {
@@ -49,7 +49,7 @@ export interface Situation {
   readonly conditionOf: (member: Member) => Condition
   /** Peers that ask to join. */
   readonly applicants: readonly Claims[]
-  /** Returns true if sessions of a former member with this number are left. */
+  /** Returns true if sessions of a former member with this server id are left. */
   readonly hasSessions: (id: PeerId) => boolean
   /** How many voters there should be. */
   readonly voterCount: number
@@ -60,7 +60,7 @@ export interface Situation {
   /** Time since this leader has last moved a vote to another zone. */
   readonly sinceSpreadMs: number
   readonly replaceAfterMs: number
-  /** The highest number to give out. */
+  /** The highest server id to give out. */
   readonly maxId: PeerId
 }
 
@@ -159,7 +159,7 @@ class Plan {
 
   admitApplicants(): void {
     for (const { directoryId, address, zone, isLeaving } of this.#situation.applicants) {
-      const id = this.#freeNumber()
+      const id = this.#freeServerId()
       if (id === null || address === undefined || isLeaving) continue
       const member = placed({ id, role: 'observer', directoryId }, address, zone)
       this.#set(member, `peer ${String(id)} joins`)
@@ -191,19 +191,19 @@ class Plan {
     const { conditionOf } = this.#situation
     const present = this.#voters.filter(({ hasLeft }) => hasLeft === undefined)
     const departures = present.flatMap((voter) => conditionOf(voter).leaving ?? [])
-    const isPressed = departures.some((one) => one.isPressed)
-    if (departures.length === 0 || (this.#awaitsObserver && !isPressed)) return
+    const isNearDeadline = departures.some((one) => one.isNearDeadline)
+    if (departures.length === 0 || (this.#awaitsObserver && !isNearDeadline)) return
     const others = present.filter((voter) => conditionOf(voter).leaving === null)
     const staying = others.filter((voter) => conditionOf(voter).syncedMs !== null)
     const whoStays = this.#whoStays(staying, others)
     if (whoStays === 'a-minority') {
       const isStaggered = departures.every(({ forMs }) => forMs >= fullStopMs)
-      if (isStaggered || isPressed) this.#shrinkTo(staying)
+      if (isStaggered || isNearDeadline) this.#shrinkTo(staying)
       return
     }
     // If no voter stays, the leaving ones wait until their deadline: being marked as left would not free their votes.
-    if (whoStays === 'a-successor' && (!isPressed || staying.length === 0)) return
-    if (whoStays === 'perhaps-a-successor' && !isPressed) return
+    if (whoStays === 'a-successor' && (!isNearDeadline || staying.length === 0)) return
+    if (whoStays === 'perhaps-a-successor' && !isNearDeadline) return
     for (const voter of present.filter((one) => !others.includes(one))) {
       const cause = `voter ${String(voter.id)} has left without a successor`
       this.#set({ ...voter, hasLeft: true }, cause)
@@ -307,12 +307,12 @@ class Plan {
     this.#set({ ...spare, role: 'voter' }, `peer ${String(spare.id)} votes ${why}`)
   }
 
-  /** Returns a number that is free. The search begins at the version, so that a number rests long before its reuse. */
-  #freeNumber(): PeerId | null {
+  /** Returns a server id that is free. The search begins at the version, so that a server id rests long before its reuse. */
+  #freeServerId(): PeerId | null {
     const { configuration, hasSessions, maxId } = this.#situation
     for (let step = 0; step < maxId; step += 1) {
       const id = ((configuration.version + step) % maxId) + 1
-      // A number that this plan removes still counts in the configuration before.
+      // A server id that this plan removes still counts in the configuration before.
       const isTaken = this.#members.has(id) || configuration.members.some((one) => one.id === id)
       if (!isTaken && !hasSessions(id)) return id
     }

@@ -55,7 +55,7 @@ export function leaderObstacle(
   }
   if (nowMs - sinceMs < leaderlessMs) return id === 0 ? { type: 'joining', ensembleId } : null
   const members = id === 0 ? (newest?.members ?? []) : state.members
-  // Without volumes, a member runs without its number until it may vote (F16).
+  // Without volumes, a member runs without its server id until it may vote (F16).
   const withheld = [own, ...running]
     .filter(({ healing, ensembleId: its }) => healing !== undefined && its === ensembleId)
     .flatMap(({ directoryId }) => memberWith(newest, directoryId)?.id ?? [])

@@ -29,7 +29,7 @@ export function describe(obstacle: Obstacle): string {
       return `is synced, but the leader, peer ${String(obstacle.leader)}, has not reached it at ${at}: let the other replicas connect to that address, or correct ensemble.address`
     }
     case 'superseded':
-    case 'doubting':
+    case 'abstaining':
     case 'restarting':
     case 'restart-blocked':
       return describeHealing(obstacle)
@@ -103,12 +103,12 @@ function describeHealing(obstacle: HealingObstacle): string {
   switch (obstacle.type) {
     case 'superseded':
       return `ensemble ${String(obstacle.by)} has replaced this peer's: once it serves in a higher epoch, this peer sets its files aside and joins it`
-    case 'doubting': {
-      const { doubt } = obstacle
+    case 'abstaining': {
+      const { blocker } = obstacle
       const why =
-        doubt.type === 'rival'
-          ? `${nameOf(doubt.address)} belongs to another line of it`
-          : describeBlock(doubt)
+        blocker.type === 'rival'
+          ? `${nameOf(blocker.address)} belongs to another line of it`
+          : describeBlock(blocker)
       return `does not vote until it knows that its ensemble was not replaced: ${why}`
     }
     case 'restarting': {

@@ -13,7 +13,7 @@ import type { Announcement } from '../step/announcement.ts'
 import type { Neighbours } from './neighbours.ts'
 import { defaultVoterCount, planMembers, type Condition, type Situation } from './policy.ts'
 import type { Heard, DiscoveredPeers } from './discovered-peers.ts'
-import { freshRequestMs, lagMs, lingerMs, olderPressedMs, successorLookups } from './timing.ts'
+import { freshRequestMs, lagMs, lingerMs, olderNearDeadlineMs, successorLookups } from './timing.ts'
 
 export interface ReconcilerParts {
   readonly state: ZabState
@@ -153,7 +153,7 @@ export class Reconciler {
     const lingers =
       leaving !== null &&
       leaving.forMs < lingerMs &&
-      !leaving.isPressed &&
+      !leaving.isNearDeadline &&
       memberWith(configuration, own.directoryId)?.hasLeft === undefined &&
       configuration.members.some(({ role }) => role === 'observer')
     const well = { silentMs: 0, syncedMs: nowMs - this.#leadsSinceMs, isCaughtUp: true }
@@ -182,7 +182,7 @@ export class Reconciler {
     const sinceMs = this.#leaving.sinceMsOf(id)
     if (sinceMs === undefined) return null
     const forMs = this.#parts.state.nowMs - sinceMs
-    return { forMs, isPressed: claims?.isPressed ?? forMs >= olderPressedMs }
+    return { forMs, isNearDeadline: claims?.isNearDeadline ?? forMs >= olderNearDeadlineMs }
   }
 
   /** Returns whether a successor is on its way (F11). Begins lookups after a departure. */

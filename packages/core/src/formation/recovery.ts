@@ -10,17 +10,34 @@ import {
   type MemberAddress,
 } from '../ensemble/configuration.ts'
 import { quorumOf } from '../ensemble/quorum.ts'
-import type { DirectoryId, PeerId } from '../ids.ts'
+import type { DirectoryId, EnsembleId, PeerId } from '../ids.ts'
 import { formatZxid, zeroZxid, type Zxid } from '../zxid.ts'
 import type { Announcement } from '../step/announcement.ts'
 
 /** A configuration names this many of the ensembles that it was recovered from. */
 export const maxSuperseded = 16
 
+const manualSuffix = ', by an operator'
+
+/** Returns the cause of the first configuration of a recovered ensemble. */
+export function recoveryCause(formerId: EnsembleId, last: Zxid, isManual: boolean): string {
+  return `recovered from ensemble ${String(formerId)} at ${formatZxid(last)}${isManual ? manualSuffix : ''}`
+}
+
+/** Returns true for the first configuration of a recovered ensemble. Its only member is the seed. */
+export function isSeed(configuration: Configuration | null): boolean {
+  return configuration?.version === 1 && (configuration.supersedes?.length ?? 0) > 0
+}
+
+/** Returns true for the first configuration after `conclave recover`. */
+export function isManualSeed(configuration: Configuration | null): boolean {
+  return isSeed(configuration) && configuration?.cause?.endsWith(manualSuffix) === true
+}
+
 /** What is in the directory of the survivor. */
 export interface Survivor {
   readonly configuration: Configuration
-  /** Its number in that configuration, or 0. */
+  /** Its server id in that configuration, or 0. */
   readonly id: PeerId
   readonly epoch: number
   readonly last: Zxid
@@ -32,7 +49,7 @@ export function silentAnnouncement(directoryId: DirectoryId): Announcement {
   const store = { ensembleId: 0, configuration: null, isDurable: false, hasData: false, epoch: 0 }
   const intent = { leader: 0, isStable: false, joins: 0, isLeaving: false, mayBind: false }
   const bootstrap = { hasSeenData: false, founderCount: 0, view: 0 }
-  const findings = { name: undefined, sightings: [], reached: [], isPressed: false }
+  const findings = { name: undefined, sightings: [], reached: [], isNearDeadline: false }
   return { ...identity, ...store, last: zeroZxid, ...intent, ...bootstrap, ...findings }
 }
 

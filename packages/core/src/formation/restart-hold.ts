@@ -1,17 +1,18 @@
 /**
- * Gathers the replicas that answer, and measures how long all of them have agreed on a restart.
+ * The hold: the time for which all replicas must agree before they recover or bootstrap a lost ensemble.
  *
- * Invariant F14: the condition holds without a break, for the same starts of the same replicas. One lookup that fails, or
- * one listed address that does not answer, begins the time again.
+ * Invariant F14: the same processes with data agree without a break. A failed lookup resets the hold, and so does a silent
+ * address that may have data (absences.ts). Empty replicas may come and go: they only delay a recovery until they agree.
  */
-import { memberWith, type MemberAddress } from '../ensemble/configuration.ts'
+import { memberWith, sameAddress, type MemberAddress } from '../ensemble/configuration.ts'
 import type { Replica } from '../state/replica.ts'
 import type { Announcement } from '../step/announcement.ts'
 import type { ZabState } from '../zab/state.ts'
-import { survey, type Answer } from './bootstrap.ts'
+import { Absences } from './absences.ts'
+import { rollCall, type Answer } from './bootstrap.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
 import type { RestartBlock } from './obstacle.ts'
-import { freshProbeMs, restartHoldMs, sessionMarginMs } from './timing.ts'
+import { closingHoldMs, freshProbeMs, restartHoldMs, sessionMarginMs } from './timing.ts'
 import { planRestart, type RestartPlan } from './restart-plan.ts'
 
 export interface HoldParts {
@@ -32,25 +33,33 @@ export interface Pending extends RestartPlan {
 export class Hold {
   /** See `HealingClaims`. */
   view = 0
+  dataView = 0
   holdMs = restartHoldMs
   readonly #parts: HoldParts
+  readonly #absences: Absences
   /** The other replicas of the last round. */
   #others: readonly Announcement[] = []
   #sinceMs = Infinity
   #steppedMs = -Infinity
+  #sessionsMs = 0
 
   constructor(parts: HoldParts) {
     this.#parts = parts
+    this.#absences = new Absences(parts.discovered)
   }
 
-  /** Where those replicas are. They are probed even if the last answers of discovery were samples without them. */
+  /** The addresses of the other replicas. They are probed even if the last lookups were samples without them. */
   get addresses(): readonly MemberAddress[] {
     return this.#others.flatMap(({ address }) => address ?? [])
   }
 
-  /** Ends the agreement, because there is a leader. */
+  get isRunning(): boolean {
+    return this.#sinceMs < Infinity
+  }
+
+  /** Ends the hold, because there is a leader. */
   end(): void {
-    this.view = 0
+    this.#reset()
     this.#others = []
   }
 
@@ -58,26 +67,72 @@ export class Hold {
     const { state, discovered, voterCount } = this.#parts
     const { nowMs, quorum } = state
     // A peer that was paused has not seen what happened meanwhile.
-    const viewBefore = nowMs - this.#steppedMs > freshProbeMs ? 0 : this.view
+    if (nowMs - this.#steppedMs > freshProbeMs) this.#reset()
     this.#steppedMs = nowMs
-    this.view = 0
-    const { trouble } = discovered
-    if (trouble !== null) return { type: 'lookup-failed', failure: trouble }
-    const listed = survey(own, discovered, nowMs)
-    if (!Array.isArray(listed)) return listed
-    const others = this.#gather(own, listed)
+    const { trouble, answerCount } = discovered
+    if (trouble !== null) return this.#resetFor({ type: 'lookup-failed', failure: trouble })
+    if (answerCount === 0) return { type: 'no-lookup' }
+    const { answers: listed, gaps } = rollCall(own, discovered, nowMs)
+    const { restarting, delay, reset } = this.#absences.classify(gaps, isEmpty(own))
+    if (reset !== undefined) return this.#resetFor(reset)
+    const others = this.#gather(own, listed).filter(
+      (one) => !isEmpty(one) || !restarting.some((address) => sameAddress(address, one.address)),
+    )
     const replicas = [own, ...others]
-    const plan = planRestart({ own, replicas, listed, quorum, voterCount })
+    const isRecovery = replicas.some(({ hasData }) => hasData)
+    if (!isRecovery && gaps[0] !== undefined) return this.#resetFor(gaps[0].gap)
+    const restartingCount = restarting.length
+    const plan = planRestart({ own, replicas, restartingCount, listed, quorum, voterCount })
+    if (!('actor' in plan) && plan.type !== 'too-few-to-restart') {
+      return this.#resetFor(delay ?? plan)
+    }
+    // Before a bootstrap nobody has data, so every replica keeps the time.
+    const timekeepers = isRecovery ? replicas.filter((one) => !isEmpty(one)) : replicas
+    this.#adopt(viewOf(timekeepers), own.isLeaving && isRecovery)
+    this.view = gaps.length === 0 && 'actor' in plan ? viewOf(replicas) : 0
+    const dissenting = others.filter((one) => !this.#agrees(one))
+    if (dissenting.some((one) => timekeepers.includes(one))) this.#sinceMs = Infinity
+    if (delay !== undefined) return delay
     if (!('actor' in plan)) return plan
-    if (viewBefore === 0) this.holdMs = this.#neededHoldMs()
-    this.view = viewOf(replicas)
-    const apart = others.find(({ healing }) => healing?.view !== this.view)
-    if (apart !== undefined || this.view !== viewBefore) this.#sinceMs = nowMs
-    if (apart !== undefined) return { type: 'disagrees', address: apart.address }
-    const holdMs = Math.max(this.holdMs, ...others.map(({ healing }) => healing?.holdMs ?? 0))
-    const inMs = Math.max(0, this.#sinceMs + holdMs - nowMs)
-    const isConfirmed = others.every(({ healing }) => healing?.hasAgreed === true)
+    if (dissenting[0] !== undefined) return { type: 'disagrees', address: dissenting[0].address }
+    this.#sinceMs = Math.min(this.#sinceMs, nowMs)
+    const holds = timekeepers.map((one) => (one === own ? this : one.healing)?.holdMs ?? 0)
+    const endMs = this.#sinceMs + Math.max(...holds)
+    const told = timekeepers.includes(own) ? undefined : plan.actor.healing?.leftMs
+    if (told === null) return gaps[0]?.gap ?? { type: 'disagrees', address: plan.actor.address }
+    const inMs = told ?? Math.max(0, Math.ceil(endMs - nowMs))
+    // A member that returns within the hold relies on being found (F16), so the last lookup must be later.
+    const isCurrent = !isRecovery || discovered.listedAsOfMs >= endMs
+    if (inMs === 0 && plan.actor === own && !isCurrent) discovered.lookUp(nowMs, 0)
+    const isConfirmed = isCurrent && others.every(({ healing }) => healing?.hasAgreed === true)
     return { ...plan, inMs, listed, isConfirmed }
+  }
+
+  #reset(): void {
+    this.view = 0
+    this.dataView = 0
+    this.#sinceMs = Infinity
+    this.#absences.clear()
+  }
+
+  #resetFor(block: RestartBlock): RestartBlock {
+    this.#reset()
+    return block
+  }
+
+  #adopt(dataView: number, isClosing: boolean): void {
+    if (dataView !== this.dataView) {
+      this.#reset()
+      this.dataView = dataView
+      this.#sessionsMs = this.#sessionsEndMs()
+    }
+    this.holdMs = Math.max(isClosing ? closingHoldMs : restartHoldMs, this.#sessionsMs)
+    this.#absences.noteEmpty(dataView)
+  }
+
+  #agrees({ healing }: Announcement): boolean {
+    if (healing?.dataView !== undefined) return healing.dataView === this.dataView
+    return this.view !== 0 && healing?.view === this.view
   }
 
   /** Returns the others that answer: listed or introduced ones, members, and those that have counted so far. */
@@ -95,7 +150,7 @@ export class Hold {
   }
 
   /** Returns a time in which every session of the log has reached its deadline, so that nobody holds a lock any more. */
-  #neededHoldMs(): number {
+  #sessionsEndMs(): number {
     const { state, replica } = this.#parts
     let longestMs = 0
     for (const { timeoutMs } of replica().sessions.sessions()) {
@@ -106,11 +161,15 @@ export class Hold {
         if (txn.type === 'create-session') longestMs = Math.max(longestMs, txn.timeoutMs)
       }
     }
-    return Math.max(restartHoldMs, longestMs + sessionMarginMs)
+    return longestMs + sessionMarginMs
   }
 }
 
-/** Returns a hash of the starts and their ensembles, which is never 0. Boots are random, so a sum is enough. */
+function isEmpty({ healing }: Announcement): boolean {
+  return healing?.isEmpty === true
+}
+
+/** Returns a hash of the boot ids and their ensembles, which is never 0. Boots are random, so a sum is enough. */
 function viewOf(replicas: readonly Announcement[]): number {
   const span = 2 ** 48
   const add = (sum: number, { boot, ensembleId }: Announcement): number =>

@@ -21,6 +21,8 @@ export interface Gathering {
   readonly own: Announcement
   /** All that count, `own` included. */
   readonly replicas: readonly Announcement[]
+  /** The empty replicas that are listed, and between two starts. */
+  readonly restartingCount: number
   /** Those of `replicas` that discovery lists. */
   readonly listed: readonly Answer[]
   /** The quorum by this peer's log, and the number of voters that there should be. */
@@ -34,15 +36,13 @@ export function planRestart(gathering: Gathering): RestartPlan | RestartBlock {
   if (led !== undefined) return { type: 'led', address: led.address }
   const other = replicas.find(({ healing }) => healing === undefined)
   if (other !== undefined) return { type: 'has-volumes', address: other.address }
-  const leaving = replicas.find(({ isLeaving }) => isLeaving)
-  if (leaving !== undefined) return { type: 'closing', address: leaving.address }
   if (listed.length === 0) return { type: 'none-listed' }
   const holders = replicas.filter(({ hasData }) => hasData)
   return holders.length > 0 ? planRecovery(gathering, holders) : planBootstrap(gathering)
 }
 
 function planRecovery(
-  { own, replicas, quorum, voterCount }: Gathering,
+  { own, replicas, restartingCount, quorum, voterCount }: Gathering,
   holders: readonly Announcement[],
 ): RestartPlan | RestartBlock {
   const survivors = holders.filter(({ healing }) => healing?.isDamaged === false).sort(newestFirst)
@@ -61,12 +61,14 @@ function planRecovery(
   if (actor === own && quorum.includes(voting)) return { type: 'quorum' }
   const stayed = configuration.members.filter(({ hasLeft }) => hasLeft === undefined)
   const needed = Math.min(own.founderCount || voterCount, stayed.length)
-  if (replicas.length < needed)
-    return { type: 'too-few-to-restart', found: replicas.length, needed }
+  const found = replicas.length + restartingCount
+  if (found < needed) return { type: 'too-few-to-restart', found, needed }
   return { type: 'recover', actor }
 }
 
-function planBootstrap({ own, listed }: Gathering): RestartPlan | RestartBlock {
+function planBootstrap({ own, replicas, listed }: Gathering): RestartPlan | RestartBlock {
+  const leaving = replicas.find(({ isLeaving }) => isLeaving)
+  if (leaving !== undefined) return { type: 'closing', address: leaving.address }
   const { founderCount } = own
   const [actor] = listed
   if (founderCount === 0) return { type: 'bootstrap-off', gap: null }

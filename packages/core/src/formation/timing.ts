@@ -68,7 +68,7 @@ export const defaultOvertimeMs = 25_000 - (defaultCloseMs - maxReserveMs)
 /** The time that is left to a voter in overtime once a successor votes: it must still give its own vote away. */
 export const afterSuccessorMs = 2 * maxReserveMs
 /** An older version does not say when its time is nearly over. It has the default time. */
-export const olderPressedMs = defaultCloseMs - 2 * maxReserveMs
+export const olderNearDeadlineMs = defaultCloseMs - 2 * maxReserveMs
 /** Replicas that begin to close within this time of each other are a full stop, and no reason to shrink. */
 export const fullStopMs = 1_000
 /**
@@ -83,6 +83,12 @@ export const successorLookups = { forMs: 4 * decideMs, everyMs: decideMs }
 
 /** The replicas agree for this long before they start their ensemble again. It outlasts the DNS cache of Kubernetes. */
 export const restartHoldMs = 30_000
+/** The hold of a closing survivor. It leaves 5 s of the default time of `close()` for the recovery and the hand-over. */
+export const closingHoldMs = 20_000
+/** A peer that had a leader this recently was not away for a whole hold. The margin is for adjustments of the wall clock. */
+export const briefStopMs = closingHoldMs - 2_000
+/** While a peer has a leader, it stores the time this often. */
+export const noteLedMs = 3_000
 /** They agree this much longer than the longest session timeout, too. */
 export const sessionMarginMs = 2_000
 /** A peer that has not synced takes its files back when their successor has had no leader for two elections. */

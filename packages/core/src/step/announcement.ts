@@ -60,7 +60,7 @@ export interface Announcement {
   /** From a leader: the boots of the members that answer its probes at their addresses. */
   readonly reached: readonly number[] | undefined
   /** True if it leaves, and its time for that is nearly over. */
-  readonly isPressed: boolean | undefined
+  readonly isNearDeadline: boolean | undefined
   /** Only from a peer with `volumes=false`. */
   readonly healing?: HealingClaims | undefined
 }
@@ -81,6 +81,12 @@ export interface HealingClaims {
   readonly heardEpoch: number
   /** The epoch of its time of day; 0 if its clock must be wrong. */
   readonly clockEpoch: number
+  /** Like `view`, but without the empty replicas if any has data. Peers of 0.4.0 lack the fields from here on. */
+  readonly dataView?: number | undefined
+  /** The rest of its hold, which empty replicas adopt; `null` while something blocks it. */
+  readonly leftMs?: number | null | undefined
+  /** True if it has neither data nor files that are set aside. */
+  readonly isEmpty?: boolean | undefined
 }
 
 export type ProbeResult =

@@ -186,6 +186,8 @@ export type FormationEffect =
   | { readonly type: 'probe'; readonly address: MemberAddress }
   /** Set the mark durably. Answered by `directory-marked`. */
   | { readonly type: 'mark-directory'; readonly mark: DirectoryMark }
+  /** Store this time as `ledAtMs` of the directory, if possible. Not answered. */
+  | { readonly type: 'note-led'; readonly wallMs: number }
   /** Tell the operator of something that is no error. Not answered. */
   | { readonly type: 'warn'; readonly code: string; readonly message: string }
   /** Stop this peer in this step, replace its store, and start it again. Not answered. */

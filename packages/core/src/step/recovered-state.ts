@@ -44,6 +44,8 @@ export interface PeerCoreOptions {
   readonly codec: PageCodec
   readonly limits: Limits
   readonly timing: Timing
+  /** How far `timing.silentPeerMs` backs off on a starved machine. Default: not at all. */
+  readonly maxSilentPeerMs?: number | undefined
   /** This peer neither leads nor helps to found a lower epoch. Default: 0. */
   readonly minEpoch?: number
   /** For a peer with discovery. */
@@ -64,6 +66,8 @@ export interface FormationOptions extends Readonly<Record<DirectoryMark, boolean
   readonly volumes?: boolean | undefined
   /** True if this directory replaces files that were set aside, and these still exist. */
   readonly hasSetAside?: boolean | undefined
+  /** With `volumes: false`: when the peer of this directory last noted that it had a leader, in ms since 1970. */
+  readonly ledAtMs?: number | undefined
   readonly name: string | undefined
   /** True if discovery always returns the same addresses, whether replicas run there or not. */
   readonly isListFixed: boolean

@@ -173,11 +173,11 @@ export class Election {
 
   /** Disconnects silent peers. Otherwise this peer could rely on one that receives nothing. */
   #dropSilent(): void {
-    const { links, nowMs, options } = this.#state
+    const { links, nowMs, silence } = this.#state
     for (const peer of [...links]) {
       const heardMs = this.#heardMs.get(peer)
       if (heardMs === undefined) this.#heardMs.set(peer, nowMs)
-      else if (nowMs - heardMs > options.timing.silentPeerMs) {
+      else if (silence.hasPassed(heardMs, nowMs)) {
         this.#state.disconnect(peer, 'silent for longer than the silent-peer deadline')
         this.onLinkDown(peer)
       }

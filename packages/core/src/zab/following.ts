@@ -109,8 +109,8 @@ export class Following {
   }
 
   onTick(): void {
-    const { nowMs, options } = this.#state
-    if (nowMs - this.#lastHeardMs > options.timing.silentPeerMs) {
+    const { nowMs, silence } = this.#state
+    if (silence.hasPassed(this.#lastHeardMs, nowMs)) {
       this.#end(
         this.#phase === 'broadcast'
           ? 'the leader fell silent'

@@ -88,8 +88,8 @@ export class Heartbeat {
 
   /** Returns why the leader must step down, or `null`. */
   checkQuorum(established: boolean): string | null {
-    const { id, nowMs, options, quorum, voters } = this.#state
-    const { silentPeerMs } = options.timing
+    const { id, nowMs, silence, quorum, voters } = this.#state
+    const silentPeerMs = silence.ms
     const alive = countedIn(this.#learners.values(), 'acked', 'synced')
     if (!established) {
       const isWhole = voters.every((voter) => voter === id || this.#learners.has(voter))

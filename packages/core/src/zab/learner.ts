@@ -70,7 +70,7 @@ export function countedIn(
  */
 export function slownessOf({ lastHeardMs, sync }: Learner, state: ZabState): string | null {
   const { nowMs, options, history } = state
-  if (nowMs - lastHeardMs > options.timing.silentPeerMs) {
+  if (state.silence.hasPassed(lastHeardMs, nowMs)) {
     return 'silent for longer than the silent-peer deadline'
   }
   const pin = sync?.pinned ?? null

@@ -25,6 +25,7 @@ import type { Replica } from '../state/replica.ts'
 import { epochOf, formatZxid, type Zxid } from '../zxid.ts'
 import { hasFoundingPage } from './lost-stores.ts'
 import { History } from './history.ts'
+import { SilenceDeadline } from './silence-deadline.ts'
 import type { Message } from '../step/messages.ts'
 import type { Page } from '../state/page.ts'
 import type { StateMachine } from './state-machine.ts'
@@ -58,6 +59,7 @@ export class ZabState {
   readonly outbox: Outbox
   readonly machine: StateMachine
   readonly history: History
+  readonly silence: SilenceDeadline
   readonly configurations: Configurations
   /** This peer's number. With discovery it can change, and is 0 while the peer is no member. */
   id: PeerId
@@ -96,6 +98,7 @@ export class ZabState {
   ) {
     this.options = options
     this.id = options.id
+    this.silence = new SilenceDeadline(options.timing.silentPeerMs, options.maxSilentPeerMs)
     this.outbox = outbox
     this.machine = machine
     const { logStart, pageEnds, history, pageBytes } = recovered
@@ -133,7 +136,10 @@ export class ZabState {
    * no pause.
    */
   tick(nowMs: number, dueMs = -Infinity): void {
-    const paused = nowMs - Math.max(this.#nowMs, dueMs) > this.options.timing.heartbeatMs
+    const lateMs = nowMs - Math.max(this.#nowMs, dueMs)
+    // The first step is not late.
+    if (this.#nowMs > 0) this.silence.tick(nowMs, lateMs)
+    const paused = lateMs > this.options.timing.heartbeatMs
     this.#checksSilence = !(paused && this.#checksSilence)
     this.#nowMs = nowMs
     this.#appliedBytes = 0

@@ -38,6 +38,8 @@ export class Zab implements Agreement {
   readonly #infos = new Map<PeerId, FollowerInfo>()
   #phase: Phase
   #lastReason = 'starts'
+  /** When the last election has ended. */
+  #electedMs = 0
   /** The configuration in force when the links were last checked against it. */
   #checked: Configuration | null = null
   /** True if another peer is to lead: this one is no candidate in the next election. */
@@ -338,6 +340,7 @@ export class Zab implements Agreement {
     if (phase instanceof Election) {
       const elected = phase.elected
       if (elected === null || this.#closing) return
+      this.#electedMs = this.#state.nowMs
       if (elected.type === 'lead') this.#lead(elected.founding)
       else this.#follow(elected)
       this.#settle()
@@ -367,6 +370,9 @@ export class Zab implements Agreement {
   #startElection(reason: string): void {
     const phase = this.#phase
     this.#lastReason = reason
+    if (phase.phase === 'discovery' || phase.phase === 'synchronization') {
+      this.#state.silence.onFailedAttempt(this.#electedMs, this.#state.nowMs)
+    }
     if (phase instanceof Following) {
       if (phase.successor !== null) this.#standsAsideNext = phase.successor !== this.#state.id
       phase.close()

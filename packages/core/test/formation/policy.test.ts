@@ -12,7 +12,7 @@ const claimsOf = (id: number) => ({
 })
 const gone = { silentMs: 15_000, syncedMs: null, isCaughtUp: false, reach: 'failed' } as const
 const dead = { ...gone, silentMs: 1_000, reach: 'vacant' } as const
-const leaves = (forMs = 0, isPressed = false) => ({ leaving: { forMs, isPressed } })
+const leaves = (forMs = 0, isNearDeadline = false) => ({ leaving: { forMs, isNearDeadline } })
 
 /** Plans for three voters, led by 1, and these observers. Returns the members in short, or `null`. */
 function plan(

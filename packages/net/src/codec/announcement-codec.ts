@@ -38,16 +38,24 @@ export function encodeAnnouncement(one: Announcement): Uint8Array {
   )
 }
 
-function laterFields({ name, sightings, reached, isPressed, healing }: Announcement): unknown[] {
+function laterFields({
+  name,
+  sightings,
+  reached,
+  isNearDeadline,
+  healing,
+}: Announcement): unknown[] {
   if (sightings === undefined) return []
   const sighted = sightings.map((one) => [one.directoryId, ...addressFields(one.address)])
-  const fields = [name ?? null, sighted, reached ?? [], isPressed === true]
+  const fields = [name ?? null, sighted, reached ?? [], isNearDeadline === true]
   return healing === undefined ? fields : [...fields, healingFields(healing)]
 }
 
 function healingFields(one: HealingClaims): unknown[] {
   const restart = [one.view, one.holdMs, one.hasAgreed]
-  return [...restart, one.isDamaged, one.isSuperseded, one.heardEpoch, one.clockEpoch]
+  const later =
+    one.dataView === undefined ? [] : [one.dataView, one.leftMs ?? -1, one.isEmpty === true]
+  return [...restart, one.isDamaged, one.isSuperseded, one.heardEpoch, one.clockEpoch, ...later]
 }
 
 /** Throws `ProtocolError`. */
@@ -80,14 +88,14 @@ export function decodeAnnouncement(body: Uint8Array): Announcement {
 
 function readLaterFields(
   tuple: Tuple,
-): Pick<Announcement, 'name' | 'sightings' | 'reached' | 'isPressed'> {
+): Pick<Announcement, 'name' | 'sightings' | 'reached' | 'isNearDeadline'> {
   if (!tuple.more)
-    return { name: undefined, sightings: undefined, reached: undefined, isPressed: undefined }
+    return { name: undefined, sightings: undefined, reached: undefined, isNearDeadline: undefined }
   return {
     name: tuple.stringOrNull('name', maxNameLength) ?? undefined,
     sightings: tuple.each('sightings', (list) => readSighting(list.tuple('one')), maxSightings),
     reached: tuple.each('reached', (list) => list.count('a boot'), maxPeerId),
-    isPressed: tuple.boolean('isPressed'),
+    isNearDeadline: tuple.boolean('isNearDeadline'),
   }
 }
 
@@ -101,7 +109,14 @@ function readHealing(tuple: Tuple | null): HealingClaims | undefined {
     isSuperseded: tuple.boolean('isSuperseded'),
     heardEpoch: tuple.epoch('heardEpoch'),
     clockEpoch: tuple.epoch('clockEpoch'),
+    ...(tuple.more ? readHold(tuple) : {}),
   }
+}
+
+function readHold(tuple: Tuple): Pick<HealingClaims, 'dataView' | 'leftMs' | 'isEmpty'> {
+  const dataView = tuple.count('dataView')
+  const leftMs = tuple.integer('leftMs', -1, Number.MAX_SAFE_INTEGER)
+  return { dataView, leftMs: leftMs < 0 ? null : leftMs, isEmpty: tuple.boolean('isEmpty') }
 }
 
 function readSighting(tuple: Tuple): Sighting {

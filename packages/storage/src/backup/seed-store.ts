@@ -3,8 +3,8 @@
  * The former store stays in `recovered-<time>/`, as a directory that the commands for stopped peers can read.
  */
 import {
-  formatZxid,
   maxSuperseded,
+  recoveryCause,
   type Configuration,
   type DirectoryId,
 } from '@conclave/core/internal'
@@ -33,7 +33,7 @@ export async function seedStore(
   { former, directoryId, minEpoch, chosen, restart, clock }: SeedOptions,
 ): Promise<RestoredStore & { readonly keptIn: string }> {
   const lineage = {
-    cause: `recovered from ensemble ${former.ensembleId} at ${formatZxid(state.replica.end.last)}`,
+    cause: recoveryCause(former.ensembleId, state.replica.end.last, chosen === undefined),
     supersedes: [...(former.supersedes ?? []), former.ensembleId].slice(-maxSuperseded),
   }
   const members = [{ id: 1, role: 'voter', directoryId } as const]

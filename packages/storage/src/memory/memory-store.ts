@@ -62,6 +62,9 @@ export class MemoryStore<T> {
     return {
       identity: this.#identity,
       mark,
+      noteLed: (ledAtMs) => {
+        this.#identity &&= { ...this.#identity, ledAtMs }
+      },
       log,
       snapshot,
       recovered,

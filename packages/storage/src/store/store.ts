@@ -79,7 +79,7 @@ export interface StoreOptions<T> {
 /** What a directory knows of a peer with discovery. */
 export type StoredIdentity = Pick<
   FormationOptions,
-  'directoryId' | 'listedId' | 'hasSetAside' | DirectoryMark
+  'directoryId' | 'listedId' | 'hasSetAside' | 'ledAtMs' | DirectoryMark
 >
 
 export interface Store<T> {
@@ -87,6 +87,8 @@ export interface Store<T> {
   readonly identity: StoredIdentity | null
   /** Sets a mark durably. */
   mark(mark: DirectoryMark): Promise<void>
+  /** Stores `ledAtMs` in the background. A failure leaves an earlier time, which is safe. */
+  noteLed(wallMs: number): void
   readonly log: Log
   readonly snapshot: Snapshot<T>
   readonly recovered: RecoveredState<T>
@@ -279,7 +281,7 @@ class OpenStore<T> implements DiskStore<T> {
   }
 
   get identity(): StoredIdentity | null {
-    const { directoryId, peerId, hasSeenData, isSuperseded, formatVersion } =
+    const { directoryId, peerId, hasSeenData, isSuperseded, formatVersion, ledAtMs } =
       this.#directory.identity
     const mayBind = formatVersion === directoryFormats.bound
     return directoryId === null
@@ -290,6 +292,7 @@ class OpenStore<T> implements DiskStore<T> {
           hasSeenData,
           mayBind,
           isSuperseded,
+          ...(ledAtMs === undefined ? {} : { ledAtMs }),
           ...(this.#hasSetAside ? { hasSetAside: true } : {}),
         }
   }
@@ -297,6 +300,10 @@ class OpenStore<T> implements DiskStore<T> {
   mark(mark: DirectoryMark): Promise<void> {
     const formatVersion = directoryFormats.bound
     return this.#directory.change(mark === 'mayBind' ? { formatVersion } : { [mark]: true })
+  }
+
+  noteLed(wallMs: number): void {
+    this.#directory.noteLed(wallMs)
   }
 
   get restart(): RestartNote | null {

@@ -3,6 +3,7 @@
  * three replicas run and every listed address answers. Then all replicas must be one ensemble.
  */
 import type { World } from '../world.ts'
+import { factsOf } from './referee.ts'
 import { Service, type Pod } from './service.ts'
 
 /** The 30 s of agreement, after a probe has timed out and files were taken back, and before an election. */
@@ -26,6 +27,15 @@ export async function disasters(world: World): Promise<Healed> {
       world.pick([0, 3_000, 15_000, world.random.integer(29_000, 36_000), 42_000]),
     )
   }
+  return run.end()
+}
+
+/** A short run, in which probes, stops or an operator interrupt a recovery. */
+export async function interruptions(world: World): Promise<Healed> {
+  world.writeMs = 1_500
+  const run = new Run(world)
+  await run.deploy()
+  await run.interruption()
   return run.end()
 }
 
@@ -69,8 +79,22 @@ class Run {
       () => this.#crashLoop(),
       () => this.#failDns(),
       () => this.#drain(),
+      () => this.interruption(),
+      () => this.interruption(),
     ]
     await this.#world.pick(disasters)()
+  }
+
+  async interruption(): Promise<void> {
+    const interruptions = [
+      () => this.#loseMachines().then(() => this.#probeLiveness()),
+      () => this.#crashAndUnlist().then(() => this.#probeLiveness()),
+      () => this.#loseMachines().then(() => this.#stopSurvivors()),
+      () => this.#crashAndUnlist().then(() => this.#stopSurvivors()),
+      () => this.#recoverByHand(),
+      () => this.#restartBesideFormerMember(),
+    ]
+    await this.#world.pick(interruptions)()
   }
 
   async end(): Promise<Healed> {
@@ -179,7 +203,6 @@ class Run {
     const [world, service] = [this.#world, this.#service]
     const some = this.#victims()
     const others = service.running.filter((pod) => !some.includes(pod))
-    const runs = ({ replica }: Pod): boolean => replica.isRunning
     if (others.length === 0) return
     if (unlists) {
       service.dns.apart = some
@@ -193,11 +216,11 @@ class Run {
       }
     } else {
       world.cutOff(some.map(({ replica }) => replica))
-      service.referee.isPartitioned = () => some.some(runs) && others.some(runs)
+      service.referee.sides = [some, others]
       if (world.pick([true, false])) await this.#bringBackBehind(some)
     }
     await world.advance(world.pick([unlists ? 55_000 : 5_000, 33_000, 45_000]))
-    service.referee.isPartitioned = () => false
+    service.referee.sides = []
     service.dns.apart = []
     world.heal()
   }
@@ -242,7 +265,7 @@ class Run {
     const [world, service] = [this.#world, this.#service]
     const victims = this.#victims()
     for (const pod of victims) {
-      world.close(pod.replica).then(
+      service.close(pod).then(
         () => service.lose(pod),
         () => undefined,
       )
@@ -250,6 +273,79 @@ class Run {
     await world.advance(world.pick([2_000, 12_000]))
     await service.addMany(victims.length)
     await world.reaches(() => victims.every(({ replica }) => !replica.isRunning), 30_000)
+  }
+
+  /** A liveness probe restarts the empty pods again and again, each at its own pace. Old directories may return meanwhile. */
+  async #probeLiveness(): Promise<void> {
+    const [world, service] = [this.#world, this.#service]
+    const endMs = world.nowMs + 40_000
+    const probes = service.running.map((pod) => {
+      const pace = { upMs: world.random.integer(5_000, 25_000), downMs: world.pick([300, 10_000]) }
+      return service.probeLiveness(pod, pace, () => world.nowMs > endMs)
+    })
+    const returning = world.pick([true, false, false]) ? [this.#returnLate()] : []
+    await this.#watch([...probes, ...returning])
+  }
+
+  /** The replicas with data get SIGTERM while they wait for a recovery. */
+  async #stopSurvivors(): Promise<void> {
+    const [world, service] = [this.#world, this.#service]
+    await world.advance(world.random.integer(0, 33_000))
+    const survivors = service.running.filter((pod) => factsOf(pod).hasData)
+    const keepsDisks = world.pick([true, false, false])
+    const end = (pod: Pod): void => (keepsDisks ? service.unlist(pod) : service.lose(pod))
+    await this.#watch(survivors.map((pod) => service.close(pod).then(() => end(pod))))
+    await this.#replace()
+  }
+
+  /** Dead nodes stay listed. An operator deletes the stopped pods, and recovers a survivor, which must then serve. */
+  async #recoverByHand(): Promise<void> {
+    const [world, service] = [this.#world, this.#service]
+    const dead = this.#victims()
+    for (const pod of dead) world.vanish(pod.replica)
+    await this.#replace()
+    await world.advance(world.pick([4_000, 10_000]))
+    for (const pod of service.stopped) service.lose(pod)
+    const lines = new Set(service.running.map((pod) => factsOf(pod).ensembleId).filter(Boolean))
+    for (const pod of lines.size === 1 ? service.running : []) {
+      if (!(await service.recover(pod))) continue
+      await service.timeToWrite(10_000)
+      break
+    }
+    for (const pod of dead) service.lose(pod)
+    await this.#replace()
+  }
+
+  /** A member is cut off and removed. The others stop unlisted, at times for long enough that it recovers, and return. */
+  async #restartBesideFormerMember(): Promise<void> {
+    const [world, service] = [this.#world, this.#service]
+    const [former] = world.shuffled(service.running)
+    if (former === undefined) return
+    await service.add()
+    world.cutOff([former.replica])
+    await world.advance(7_000)
+    world.covered.push('restart beside a former member')
+    for (const pod of service.running.filter((one) => one !== former)) {
+      service.crash(pod)
+      service.unlist(pod)
+    }
+    await service.addMany(2)
+    const isClosing = world.pick([true, false])
+    await world.advance(1_000)
+    const closing = isClosing ? [service.close(former).then(() => service.lose(former))] : []
+    await world.advance(world.random.integer(0, 40_000))
+    await this.#bringBackBehind([])
+    await this.#watch([...closing, world.sleep(8_000)])
+    world.heal()
+  }
+
+  /** Checks the invariants until the tasks have ended. */
+  async #watch(tasks: readonly Promise<void>[]): Promise<void> {
+    let isOver = false
+    const all = Promise.all(tasks).finally(() => (isOver = true))
+    all.catch(() => undefined)
+    await this.#world.until('the end of a disaster', () => isOver, 150_000)
+    await all
   }
 
   /** A process may end before or after the switch of its stores. A winner may be lost while a loser joins it. */

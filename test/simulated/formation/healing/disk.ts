@@ -1,5 +1,6 @@
 /** The directory of a replica without volumes, in memory. It replaces its store as the host of a peer does on disk. */
 import {
+  recoveryCause,
   Replica,
   ReplicaBuilder,
   type Configuration,
@@ -12,9 +13,12 @@ import { endSessions } from '../../../../packages/storage/src/backup/restored-st
 const noObserver = { onApplying: () => false, onChanged() {}, onApplied() {} }
 const deaf: LogListener = { onSynced() {}, onFailed() {}, onPurged() {} }
 
+/** A decision of the core, or an operator's `recover`. */
+export type Order = Reopening & { readonly isManual?: boolean }
+
 export class Disk {
   /** What the next start does first. To drop it is a crash before the switch of the stores. */
-  order: Reopening | null = null
+  order: Order | null = null
   readonly #scheduleSync: (sync: () => void) => void
   #store: MemoryStore<Replica>
   #kept: MemoryStore<Replica> | null = null
@@ -36,7 +40,7 @@ export class Disk {
     const { order } = this
     this.order = null
     if (order?.type === 'recover') {
-      this.#store = await this.#seed(order.ensembleId, order.epoch, newId)
+      this.#store = await this.#seed(order, newId)
       this.#kept = null
     } else if (order?.type === 'set-aside') {
       this.#kept = this.#store
@@ -51,8 +55,7 @@ export class Disk {
   }
 
   async #seed(
-    ensembleId: number,
-    epoch: number,
+    { ensembleId, epoch, isManual = false }: Order & { readonly type: 'recover' },
     directoryId: DirectoryId,
   ): Promise<MemoryStore<Replica>> {
     const former = await this.#store.open(deaf)
@@ -65,7 +68,7 @@ export class Disk {
       ensembleId,
       version: 1,
       members: [{ id: 1, role: 'voter', directoryId }],
-      cause: 'recovered',
+      cause: recoveryCause(last!.ensembleId, replica.end.last, isManual),
       supersedes: [...(last!.supersedes ?? []), last!.ensembleId],
     }
     const seed = this.#newStore()

@@ -4,11 +4,13 @@ import type { Pod, Service } from './service.ts'
 
 /** After this time a peer has noticed that an address does not answer, or that a replica has started. */
 const noticedMs = 6_000
-/** The replicas agree for 30 s. A sample of DNS may miss a silent address for some of that time. */
-const quietMs = { led: 29_000, blocked: 15_000 }
+/** The replicas agree for 30 s, or 20 s if the survivor is closing. A sample of DNS may miss a silent address for some of that time. */
+const quietMs = { led: 29_000, ledIfClosing: 19_000, blocked: 15_000 }
 const skippedEpochs = 20
 
-const factsOf = ({ replica }: Pod): Announcement => replica.inside.started.core.announce()
+export const factsOf = ({ replica }: Pod): Announcement => replica.inside.started.core.announce()
+export const isClosing = ({ replica }: Pod): boolean => replica.inside.started.peer.isClosing
+const hasFiles = (pod: Pod): boolean => pod.disk.hasSetAside || factsOf(pod).hasData
 const lineageOf = (one: Announcement): number[] => [
   ...(one.configuration?.supersedes ?? []),
   one.ensembleId,
@@ -19,8 +21,8 @@ export class Referee {
   isDiscoveryWhole = true
   /** Is called when replicas without data have begun an ensemble. */
   onBootstrap: () => void = () => undefined
-  /** True while a partition separates listed replicas that run. */
-  isPartitioned: () => boolean = () => false
+  /** The sides of a partition whose replicas stay listed. */
+  sides: readonly (readonly Pod[])[] = []
   readonly #service: Service
   readonly #begun = new Set<number>()
   readonly #served = new Set<number>()
@@ -56,8 +58,13 @@ export class Referee {
     if (dns.apart.length > 0 || dns.maxRecords < listed.length) this.isDiscoveryWhole = false
     if (dns.apart.length > 0) this.#apartMs = nowMs
     const isSilent = ({ replica }: Pod): boolean => !replica.isRunning || replica.isPaused
-    const isTroubled =
-      dns.isFailing || (dns.apart.length === 0 && (listed.some(isSilent) || this.isPartitioned()))
+    // A recovery does not wait again for a replica without data. A bootstrap does.
+    const hasSurvivor = running.some(hasFiles)
+    const isMissed = (pod: Pod): boolean => !hasSurvivor || hasFiles(pod)
+    const sides = this.sides.map((side) => side.filter((pod) => !isSilent(pod) && isMissed(pod)))
+    const isPartitioned = sides.length > 0 && sides.every((side) => side.length > 0)
+    const isAnyMissed = isPartitioned || listed.filter(isSilent).some(isMissed)
+    const isTroubled = dns.isFailing || (dns.apart.length === 0 && isAnyMissed)
     this.#troubledMs = isTroubled ? Math.min(this.#troubledMs, nowMs) : Infinity
     if (nowMs - this.#troubledMs > noticedMs) this.#blockedMs = nowMs
     for (const pod of this.#runningMs.keys()) if (isSilent(pod)) this.#runningMs.delete(pod)
@@ -92,7 +99,10 @@ export class Referee {
   #onRecovery(pod: Pod, own: Announcement, epoch: number): void {
     const { nowMs } = this.#service.world
     this.#checkQuiet('a recovery')
-    if (nowMs - (this.#ledMs.get(pod) ?? -Infinity) < quietMs.led) {
+    if (
+      nowMs - (this.#ledMs.get(pod) ?? -Infinity) <
+      (isClosing(pod) ? quietMs.ledIfClosing : quietMs.led)
+    ) {
       this.fail('F14: a recovery within 30 s of a leader')
     }
     for (const other of this.#witnesses.map(factsOf)) {

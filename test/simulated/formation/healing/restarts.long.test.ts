@@ -3,38 +3,19 @@ import { describe, expect, test } from 'vitest'
 import { viewOf } from '../oracle.ts'
 import { runSeed } from '../random-runs.ts'
 import { ensemblesIn, newWorld, waitsIn } from '../steps.ts'
-import type { Policy } from '../world.ts'
 import { Service, type Pod } from './service.ts'
+import {
+  allWaitFor,
+  create,
+  deployed,
+  epochIn,
+  has,
+  loseMajority,
+  reopeningsIn,
+  three,
+} from './steps.ts'
 
 const dayMs = 86_400_000
-
-async function deployed(count = 3, policy?: Policy): Promise<Service> {
-  const service = new Service(newWorld(), policy)
-  await service.addMany(count)
-  await service.world.settle()
-  return service
-}
-
-const three = ({ running }: Service): [Pod, Pod, Pod] => [...running] as [Pod, Pod, Pod]
-const epochIn = ({ world }: Service): number => viewOf(world.leader!).currentEpoch
-const reopeningsIn = ({ reopenings }: Service): string[] => reopenings.map(({ type }) => type)
-const has = ({ replica }: Pod, path: string): boolean =>
-  replica.inside.started.core.replica.tree.get(path) !== undefined
-const allWaitFor = ({ world }: Service, text: string): void => {
-  for (const waitsFor of waitsIn(world)) expect(waitsFor).toContain(text)
-}
-
-async function create({ replica }: Pod, path: string, sessionTimeoutMs = 3_000): Promise<void> {
-  await (await replica.peer.session({ sessionTimeoutMs })).create(path)
-}
-
-/** Loses all but the first pod, and adds as many new ones. */
-async function loseMajority(service: Service, policy?: Policy): Promise<Pod> {
-  const [survivor, ...others] = service.running
-  for (const pod of others) service.lose(pod)
-  await service.addMany(others.length, policy)
-  return survivor!
-}
 
 /** Cuts two of three off, hides them from the third, and waits until that has recovered with two new ones. */
 async function split(service: Service): Promise<readonly Pod[]> {
@@ -254,6 +235,33 @@ describe('two ensembles', () => {
     expect(reopeningsIn(service)).toEqual(['recover', 'set-aside', 'set-aside'])
   })
 
+  test('F16: a seed and the voters of its ancestor that start together never both serve', async () => {
+    const service = await deployed()
+    const { world } = service
+    const [survivor, ...majority] = three(service)
+    for (const pod of majority) service.crash(pod)
+    for (const pod of majority) service.unlist(pod)
+    await service.addMany(2)
+    service.onReopening = (pod) => {
+      if (pod !== survivor) pod.disk.order = null
+      return false
+    }
+    await world.until('a recovery', () => !survivor.replica.isRunning)
+    for (const pod of service.running) service.lose(pod)
+
+    for (let round = 0; round < 30; round += 1) {
+      for (const pod of world.shuffled([survivor, ...majority])) {
+        await service.start(pod)
+        await world.sleep(world.random.integer(0, 3))
+      }
+      await world.advance(300)
+      for (const pod of service.running) service.crash(pod)
+      await world.advance(50)
+    }
+
+    expect(world.oracle.ensembles.size).toBe(2)
+  })
+
   test('F16: a voter that restarts beside a dead node votes, because a running member answers', async () => {
     const service = await deployed()
     const [, restarted, dead] = three(service)
@@ -343,7 +351,10 @@ describe('two ensembles', () => {
       const { configuration, hasData } = replica.inside.started.core.announce()
       return !hasData && configuration?.supersedes?.includes(ensembleId) === true
     }
-    await world.until('a newcomer is a member', () => service.running.some(isEmptyHeir), 45_000)
+    await world.until('a recovery', () => service.reopenings.length > 0)
+    // A new member is empty for only a few milliseconds.
+    for (let ms = 0; ms < 5_000 && !service.running.some(isEmptyHeir); ms += 1) await world.sleep(1)
+    expect(service.running.some(isEmptyHeir)).toBe(true)
 
     service.lose(survivor)
     for (const pod of majority) await service.start(pod)
@@ -353,7 +364,6 @@ describe('two ensembles', () => {
   })
 })
 
-// In seed 32101, a recovered peer and the voters of its ancestor start within one millisecond (F16).
-test.each([1, 2, 32101])('the service heals after the disasters of seed %i', async (seed) => {
+test.each([1, 2])('the service heals after the disasters of seed %i', async (seed) => {
   expect((await runSeed(seed, 'healing')).failure).toBeUndefined()
 })

@@ -2,11 +2,16 @@
  * A service with `volumes=false`: its pods, their directories and clocks, and its DNS. It is the host of each peer, and so
  * reopens it when the core asks. `referee.ts` judges each of these decisions.
  */
-import type { Reopening } from '@conclave/core/internal'
+import {
+  defaultCloseMs,
+  defaultOvertimeMs,
+  recoveryRefusal,
+  type Reopening,
+} from '@conclave/core/internal'
 import type { Dependencies } from '../../../../packages/conclave/src/peer/start-peer.ts'
 import type { Policy, Replica, World } from '../world.ts'
 import { Disk } from './disk.ts'
-import { Referee } from './referee.ts'
+import { factsOf, isClosing, Referee } from './referee.ts'
 
 export interface Pod {
   readonly port: number
@@ -40,6 +45,8 @@ export class Service {
   /** The time of day when the run began. */
   originMs = Date.UTC(2027, 0, 1)
   readonly #policy: Policy
+  /** The last start of each pod on a replaced store. */
+  readonly #reopened = new Map<Pod, Promise<void>>()
   #portCount = 0
 
   constructor(world: World, policy: Policy = {}) {
@@ -114,6 +121,56 @@ export class Service {
     await this.world.start(pod.replica)
   }
 
+  /** Sends SIGTERM. A peer that reopens meanwhile is closed again, with the time that is left. */
+  async close(pod: Pod): Promise<void> {
+    const { world } = this
+    const endMs = world.nowMs + defaultCloseMs + defaultOvertimeMs
+    for (let leftMs: number | undefined; pod.replica.isRunning;) {
+      const { peer } = pod.replica.inside.started
+      const before = this.#reopened.get(pod)
+      // The crash that stands for a reopening can leave this call pending.
+      world.close(pod.replica, leftMs).catch(() => undefined)
+      const runs = (): boolean => pod.replica.isRunning && pod.replica.inside.started.peer === peer
+      while (runs()) await world.sleep(10)
+      if (this.#reopened.get(pod) === before) return
+      await this.#reopened.get(pod)
+      leftMs = Math.max(1, Math.round(endMs - world.nowMs))
+    }
+  }
+
+  /** A liveness probe that needs a quorum: restarts the pod after each `upMs` until it has data, or `isOver`. */
+  async probeLiveness(
+    pod: Pod,
+    { upMs, downMs }: { readonly upMs: number; readonly downMs: number },
+    isOver = (): boolean => false,
+  ): Promise<void> {
+    for (;;) {
+      await this.world.sleep(upMs)
+      if (isOver() || !pod.replica.isRunning || factsOf(pod).hasData) return
+      this.world.covered.push('restart by a probe')
+      await this.close(pod)
+      await this.world.sleep(downMs)
+      if (this.stopped.includes(pod)) await this.start(pod)
+    }
+  }
+
+  /** Runs `conclave recover` in a running pod. Returns false if the command refuses. */
+  async recover(pod: Pod): Promise<boolean> {
+    const { configuration, ...own } = factsOf(pod)
+    if (configuration === null || own.epoch === 0 || own.leader !== 0) return false
+    const answers = this.running.map(
+      (one) => [{ host: 'memory', port: one.port }, factsOf(one)] as const,
+    )
+    if (recoveryRefusal({ ...own, configuration }, answers) !== null) return false
+    this.world.note(`an operator recovers ${this.world.nameOf(pod.replica)}`)
+    this.world.covered.push('manual recovery')
+    this.crash(pod)
+    const ensembleId = this.world.random.integer(1, 2 ** 30) * 2 ** 22
+    pod.disk.order = { type: 'recover', ensembleId, epoch: own.epoch + 10_000, isManual: true }
+    await this.world.start(pod.replica)
+    return true
+  }
+
   /** Returns how long it takes until a write succeeds. Throws if that is longer than `withinMs`. */
   async timeToWrite(withinMs: number): Promise<number> {
     const { world } = this
@@ -142,11 +199,12 @@ export class Service {
     const { world } = this
     world.note(`${world.nameOf(pod.replica)} reopens: ${JSON.stringify(reopening)}`)
     this.reopenings.push({ ...reopening, pod, atMs: world.nowMs })
-    world.covered.push(reopening.type)
+    world.covered.push(reopening.type + (isClosing(pod) ? ' while closing' : ''))
     this.referee.onReopening(pod, reopening)
     this.crash(pod)
     pod.disk.order = reopening
     if (!this.onReopening(pod, reopening)) return
-    world.start(pod.replica).catch((error: unknown) => this.referee.fail(String(error)))
+    const fail = (error: unknown): void => this.referee.fail(String(error))
+    this.#reopened.set(pod, world.start(pod.replica).catch(fail))
   }
 }

@@ -32,7 +32,7 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/bootstrap.ts`,
-        from: "if (mustAnswer) return { type: 'probe-failed', ...last.result }",
+        from: "if (mustAnswer) gaps.push({ address, gap: { type: 'probe-failed', ...last.result } })",
         to: 'continue',
       },
     ],
@@ -447,8 +447,8 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/bootstrap.ts`,
-        from: 'else if (answer.hasData) return',
-        to: 'else if (answer.isLeaving) return',
+        from: 'else if (answer.hasData) {',
+        to: 'else if (answer.isLeaving) {',
       },
     ],
     found: failing(introductions, 'a misspelt name'),

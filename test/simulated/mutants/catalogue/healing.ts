@@ -27,8 +27,8 @@ export const healingMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${formation}/restart-hold.ts`,
-        from: 'Math.max(restartHoldMs, longestMs + sessionMarginMs)',
-        to: 'restartHoldMs',
+        from: 'return longestMs + sessionMarginMs',
+        to: 'return 0',
       },
     ],
     found: failing(restarts, 'the replicas wait until the longest session'),
@@ -55,8 +55,8 @@ export const healingMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${formation}/restart-plan.ts`,
-        from: 'replicas.length < needed',
-        to: 'replicas.length < 1',
+        from: 'found < needed',
+        to: 'found < 1',
       },
     ],
     found: failing(restarts, 'a survivor that is alone'),
@@ -139,8 +139,8 @@ export const healingMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${formation}/healing.ts`,
-        from: 'this.#withheld = parts.state.isBound',
-        to: 'this.#withheld = parts.state.id > 0',
+        from: 'this.#abstention = parts.state.isBound',
+        to: 'this.#abstention = parts.state.id > 0',
       },
     ],
     found: failing(restarts, 'a majority that returns behind a partition'),

@@ -18,7 +18,7 @@ export type Warn = (code: string, message: string) => void
 
 export interface FormationParts {
   readonly transport: Transport | null
-  readonly store: Pick<Store<unknown>, 'identity' | 'mark'>
+  readonly store: Pick<Store<unknown>, 'identity' | 'mark' | 'noteLed'>
   readonly discover: () => Promise<readonly MemberAddress[]>
   readonly warn: Warn | undefined
   /** Stops the peer at once, and replaces its store. */
@@ -51,6 +51,9 @@ export function formationWork({
           throw storageError('conclave.json', error)
         })
         return { type: 'directory-marked', mark: effect.mark }
+      case 'note-led':
+        store.noteLed(effect.wallMs)
+        return null
       case 'warn':
         warn?.(effect.code, effect.message)
         return null

@@ -1,0 +1,74 @@
+/**
+ * Classifies the listed addresses that do not answer during the hold before a recovery (F14).
+ *
+ *   the address                  last seen in this hold    effect
+ *   refuses connections          as an empty replica       none: its container is restarting
+ *   is silent                    as an empty replica       delays the recovery
+ *   refuses, or is not probed    never                     delays it; resets the hold if it is unlisted before it answers
+ *   is silent                    never, or with data       resets the hold: a quorum may run there
+ */
+import { formatAddress, type MemberAddress } from '../ensemble/configuration.ts'
+import type { Roll } from './bootstrap.ts'
+import type { DiscoveredPeers } from './discovered-peers.ts'
+import type { Gap } from './obstacle.ts'
+
+export interface Absent {
+  /** The addresses of empty replicas that are restarting. */
+  readonly restarting: readonly MemberAddress[]
+  readonly delay: Gap | undefined
+  readonly reset: Gap | undefined
+}
+
+export class Absences {
+  readonly #discovered: DiscoveredPeers
+  /** The listed addresses at which an empty replica has agreed in this hold. */
+  #empty = new Set<string>()
+  /** The other listed addresses that did not answer in the last round. */
+  #unknown: readonly MemberAddress[] = []
+
+  constructor(discovered: DiscoveredPeers) {
+    this.#discovered = discovered
+  }
+
+  /** Forgets everything, because an empty replica may receive data between two holds. */
+  clear(): void {
+    this.#empty.clear()
+    this.#unknown = []
+  }
+
+  /** Records where empty replicas agree on this view. */
+  noteEmpty(dataView: number): void {
+    const isEmpty = (address: MemberAddress): boolean => {
+      const result = this.#discovered.contactAt(address)?.last?.result
+      const claims = result && 'announcement' in result ? result.announcement.healing : undefined
+      return this.#wasEmpty(address) || (claims?.isEmpty === true && claims.dataView === dataView)
+    }
+    this.#empty = new Set(this.#discovered.recent.filter(isEmpty).map(formatAddress))
+  }
+
+  /** An empty peer forgets the others at each restart, so it leaves refusing addresses to the replicas with data. */
+  classify(gaps: Roll['gaps'], isOwnEmpty: boolean): Absent {
+    const discovered = this.#discovered
+    const dropped = this.#unknown.find((address) => !discovered.isDiscovered(address))
+    const restarting: MemberAddress[] = []
+    const unknown: MemberAddress[] = []
+    let delay: Gap | undefined
+    let reset: Gap | undefined = dropped && { type: 'no-answer', address: dropped }
+    for (const { address, gap } of gaps) {
+      const isVacant = gap.type === 'probe-failed' && gap.isVacant
+      const wasEmpty = this.#wasEmpty(address)
+      if (isVacant && (wasEmpty || isOwnEmpty)) restarting.push(address)
+      else if (wasEmpty) delay ??= gap
+      else if (isVacant || discovered.contactAt(address)?.last === null) {
+        unknown.push(address)
+        delay ??= gap
+      } else reset ??= gap
+    }
+    this.#unknown = unknown
+    return { restarting, delay, reset }
+  }
+
+  #wasEmpty(address: MemberAddress): boolean {
+    return this.#empty.has(formatAddress(address))
+  }
+}
