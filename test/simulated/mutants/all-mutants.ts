@@ -7,6 +7,7 @@ import { formationMutants } from './catalogue/formation.ts'
 import { endingMutants } from './catalogue/endings.ts'
 import { groupCommitMutants } from './catalogue/group-commit.ts'
 import { healingMutants } from './catalogue/healing.ts'
+import { interruptionMutants } from './catalogue/interruptions.ts'
 import { jobMutants } from './catalogue/jobs.ts'
 import { memberMutants } from './catalogue/members.ts'
 import { moveMutants, returnMutants } from './catalogue/moves.ts'
@@ -42,6 +43,7 @@ export const allMutants: readonly Mutant[] = [
   ...recipeMutants,
   ...formationMutants,
   ...healingMutants,
+  ...interruptionMutants,
   ...jobMutants,
   ...sharedDataMutants,
   ...endingMutants,

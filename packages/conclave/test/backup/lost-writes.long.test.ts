@@ -46,3 +46,37 @@ test.each([0, 2, 3])(
     await write('new')
   },
 )
+
+test.each([1, 20])(
+  'each offset of %i lost writes gives a gap, and then all new messages',
+  async (count) => {
+    const former = await openPeer({ ...alone, dir: await temporaryFolder() })
+    let peer = former
+    await using app = await join((options) => peer.session(options), '/shop', { onError() {} })
+    // A segment has about ten writes.
+    const topic = app.topic<string>('news', { maxBytes: 40_000 })
+    const publish = async (text: string): Promise<string[]> => {
+      const offsets: string[] = []
+      while (offsets.length < 2 * count) {
+        offsets.push(...(await Promise.all([topic.publish(text), topic.publish(text)])))
+      }
+      return offsets
+    }
+    const kept = await topic.publish('kept')
+    const dir = await temporaryFolder()
+    await restore(streamOf(await backupOf(former)), { id: 1, ensemble: 'standalone', dir })
+    const lost = await publish('lost')
+    peer = await openPeer({ ...alone, dir })
+    await former.close()
+
+    const added = await publish('new')
+
+    expect(added.filter((offset) => lost.includes(offset))).toEqual([])
+    for (const since of [kept, ...lost]) {
+      await using events = await topic.subscribe({ since })
+      if (since !== kept)
+        expect((await events.next()).value).toMatchObject({ reason: 'unknown-offset' })
+      expect((await events.next()).value).toMatchObject({ message: 'new', offset: added[0] })
+    }
+  },
+)

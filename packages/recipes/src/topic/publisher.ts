@@ -27,7 +27,6 @@ import {
   offsetsIn,
   positionOf,
   segmentPath,
-  startOf,
   withBatch,
   type Position,
 } from './position.ts'
@@ -56,6 +55,8 @@ export class Publisher implements BatchWriter<Uint8Array, string> {
   #retention: Partial<Retention> | undefined
   /** The topic as this writer has last seen it. Its end is never after the real one. */
   #topic: OpenTopic | undefined
+  /** The session in which it has seen that. A recovery may lie between two sessions. */
+  #session: Session | undefined
   #isFull = false
   #trimming: Promise<void> | undefined
 
@@ -88,6 +89,8 @@ export class Publisher implements BatchWriter<Uint8Array, string> {
 
   /** Makes sure that there is a segment with room. */
   async #prepare(session: Session): Promise<void> {
+    if (session !== this.#session) this.#topic = undefined
+    this.#session = session
     if (this.#topic !== undefined && this.#isFull) await this.#roll(session, this.#topic)
     const retention = this.#retention
     const header = this.#topic?.header
@@ -167,10 +170,10 @@ export class Publisher implements BatchWriter<Uint8Array, string> {
     // A flood does not outrun its retention.
     await this.#trimming
     const dependencies = this.#with(session)
-    const hasSealed = await seal(dependencies, this.#path, end)
+    const next = await seal(dependencies, this.#path, end)
     this.#isFull = false
-    this.#topic = hasSealed ? { header, end: startOf(end, end.segment + 1) } : undefined
-    if (hasSealed) this.#trimming = this.#trim(dependencies)
+    this.#topic = next && { header, end: next }
+    if (next !== undefined) this.#trimming = this.#trim(dependencies)
   }
 
   async #trim(dependencies: Dependencies): Promise<void> {

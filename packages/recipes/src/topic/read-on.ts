@@ -1,7 +1,16 @@
 /** Finds what comes after a place in a topic, for a subscriber that the watch has not served. It is here that gaps are found. */
 import type { Session } from '@conclave/core'
-import { batchPath, isBefore, segmentPath, startOf, withBatch, type Position } from './position.ts'
+import {
+  batchPath,
+  isBefore,
+  segmentPath,
+  startOf,
+  withBatch,
+  type Cursor,
+  type Position,
+} from './position.ts'
 import type { RecentBatches } from './recent-batches.ts'
+import { isSkip } from './skips.ts'
 import { batchCountOf, isSealed, readRoot } from './topic-znodes.ts'
 
 /**
@@ -20,14 +29,14 @@ export type Step =
 export async function readOn(
   session: Session,
   path: string,
-  at: Position,
+  at: Cursor,
   aheadCount: number,
   recent: RecentBatches,
 ): Promise<Step> {
   const segment = await session.exists(segmentPath(path, at))
   if (segment === undefined) return afterMissingSegment(session, path, at)
   const count = batchCountOf(segment)
-  if (at.batch > count) return { type: 'move', to: withBatch(at, count), gap: 'unknown-offset' }
+  if (isBeyond(at, count)) return { type: 'move', to: withBatch(at, count), gap: 'unknown-offset' }
   if (at.batch === count) {
     return isSealed(segment) ? { type: 'move', to: startOf(at, at.segment + 1) } : { type: 'wait' }
   }
@@ -43,7 +52,12 @@ export async function readOn(
   return { type: 'move', to: withBatch(at, at.batch + 1), gap: 'expired' }
 }
 
-async function afterMissingSegment(session: Session, path: string, at: Position): Promise<Step> {
+/** Returns true if the cursor is after a message that a segment of `count` batches does not have. */
+function isBeyond({ batch, index }: Cursor, count: number): boolean {
+  return batch > count || (batch === count && index > 0)
+}
+
+async function afterMissingSegment(session: Session, path: string, at: Cursor): Promise<Step> {
   const { header, segments = [] } = (await readRoot(session, path)) ?? {}
   // The tail makes the topic again.
   if (header === undefined) return { type: 'wait' }
@@ -53,11 +67,23 @@ async function afterMissingSegment(session: Session, path: string, at: Position)
   if (at.segment < header.first) {
     const [segment, batch] = header.sweptTo
     const hasMissed = isBefore(at, { ...at, segment, batch })
+    if (!hasMissed && isBeyond(at, at.segment === segment ? batch : 0)) {
+      return { type: 'move', to: oldest, gap: 'unknown-offset' }
+    }
     return { type: 'move', to: oldest, gap: hasMissed ? 'expired' : undefined }
   }
-  // It was deleted by hand, or the ensemble was restored from a backup that does not have it yet.
+  // The segment was skipped, deleted by hand, or lost by the ensemble.
   const own = segments.filter(({ incarnation }) => incarnation === at.incarnation)
   const next = own.find(({ segment }) => segment > at.segment)
+  const before = own.findLast(({ segment }) => segment < at.segment)?.segment ?? header.first - 1
+  if (next !== undefined && isSkip(before, next.segment)) {
+    const isKnown = at.segment === before + 1 && !isBeyond(at, 0)
+    return {
+      type: 'move',
+      to: startOf(at, next.segment),
+      gap: isKnown ? undefined : 'unknown-offset',
+    }
+  }
   if (next !== undefined) return { type: 'move', to: startOf(at, next.segment), gap: 'expired' }
   const newest = own.at(-1)
   const stat = newest && (await session.exists(segmentPath(path, newest)))

@@ -8,6 +8,7 @@ import { ignoring } from '../support/error-codes.ts'
 import type { Dependencies } from '../support/retry.ts'
 import { unusedMs, znodeBytes } from './limits.ts'
 import { batchPath, segmentPath, withBatch, type SegmentId } from './position.ts'
+import { isSkip } from './skips.ts'
 import { batchCountOf, isSealed, readRoot, seal, type Header } from './topic-znodes.ts'
 
 /** A segment with its size. */
@@ -120,7 +121,7 @@ export async function retireTopic(
 function headerWithout(header: Header, { segment, stat }: Segment): Header {
   const count = batchCountOf(stat)
   // After a segment that was deleted by hand, nobody knows what a subscriber has missed.
-  const isComplete = count === 0 && segment === header.first
+  const isComplete = count === 0 && (segment === header.first || isSkip(header.first - 1, segment))
   return { ...header, first: segment + 1, sweptTo: isComplete ? header.sweptTo : [segment, count] }
 }
 

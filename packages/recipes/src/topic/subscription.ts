@@ -184,8 +184,9 @@ export class Subscriber<T> implements Subscription<T> {
     const { reads, recent } = this.#shared
     const { path } = this.#tail
     const count = this.#aheadCount
+    const at = { ...this.#at, index: this.#skipCount }
     return retry({ ...this.#shared, session }, () =>
-      reads.pass(count, () => readOn(session, path, this.#at, count, recent)),
+      reads.pass(count, () => readOn(session, path, at, count, recent)),
     )
   }
 

@@ -18,6 +18,7 @@ import {
   type Position,
   type SegmentId,
 } from './position.ts'
+import { drawSkip, mayHaveLostEnd } from './skips.ts'
 
 /** How much of a topic is kept. */
 export interface Retention {
@@ -94,20 +95,23 @@ export async function openTopic(
   }
 }
 
-/** Seals a segment and begins the next one. Returns false if it was sealed or deleted before. */
+/** Seals a segment and begins the next one. Returns the start of that, or `undefined` if it was sealed or deleted before. */
 export async function seal(
   dependencies: Dependencies,
   path: string,
   id: SegmentId,
-): Promise<boolean> {
-  const next = segmentPath(path, startOf(id, id.segment + 1))
+): Promise<Position | undefined> {
+  const stat = await retry(dependencies, () => dependencies.session.exists(segmentPath(path, id)))
+  const skips = stat !== undefined && (await mayHaveLostEnd(dependencies, stat))
+  const start = startOf(id, id.segment + (skips ? drawSkip(dependencies) : 1))
+  const next = segmentPath(path, start)
   try {
     await retry(dependencies, () =>
       dependencies.session.txn().set(segmentPath(path, id), '', 0).create(next).commit(),
     )
-    return true
+    return start
   } catch (error) {
-    if (isConflict(error)) return false
+    if (isConflict(error)) return undefined
     throw error
   }
 }
@@ -133,6 +137,10 @@ async function tryOpen(
     return isBroken ? begin(dependencies, path, root, initial) : undefined
   }
   await sealLoaded(session, path, own.slice(0, -1))
+  if (await mayHaveLostEnd(dependencies, segment)) {
+    await seal(dependencies, path, newest)
+    return undefined
+  }
   const header = { ...root.header, ...retention }
   const text = JSON.stringify(header)
   if (text !== JSON.stringify(root.header) || (isTouching && segment.numChildren === 0)) {

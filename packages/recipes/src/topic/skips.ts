@@ -1,0 +1,31 @@
+/**
+ * Keeps offsets unique across recoveries and restores. The ensemble may have lost the end of a topic then, so the topic
+ * skips the segment numbers that lost messages can have had. Decision record 51 has the reasons.
+ */
+import type { Session, Stat } from '@conclave/core'
+import { epochOf, epochsSkippedByRestart } from '@conclave/core/internal'
+import { retry, type Dependencies } from '../support/retry.ts'
+
+/** A skip has from one to nine times this many segments. The 12 digits of a segment outlast all epochs. */
+const minSkip = 1_000_000
+
+/** An epoch of each session's ensemble. One reading is enough, because no session survives a recovery. */
+const epochs = new WeakMap<Session, number>()
+
+/** Returns true if enough epochs for a recovery have passed since the last write to the newest segment. */
+export async function mayHaveLostEnd(dependencies: Dependencies, segment: Stat): Promise<boolean> {
+  const { session } = dependencies
+  const epoch = epochs.get(session) ?? epochOf(await retry(dependencies, () => session.sync()))
+  epochs.set(session, epoch)
+  return epoch - epochOf(segment.pzxid) >= epochsSkippedByRestart
+}
+
+/** Returns the distance to the next segment. It is random, so that two restores of one backup differ too. */
+export function drawSkip({ entropy }: Dependencies): number {
+  return minSkip + (Number.parseInt(entropy.id().slice(-12), 16) % (8 * minSkip))
+}
+
+/** Returns true if the segments between these two were skipped, not deleted. */
+export function isSkip(before: number, after: number): boolean {
+  return after - before >= minSkip
+}
