@@ -19,6 +19,8 @@ metadata:
   name: shop
 spec:
   maxUnavailable: 1
+  # Otherwise pods that crash at every start block a drain.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: { app: shop }
 ---
@@ -47,6 +49,8 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: { app: shop }
+          # Counts only the pods of one revision. Otherwise a rollout spreads the new pods around the old ones, which then go.
+          matchLabelKeys: [pod-template-hash]
       containers:
         - name: shop
           image: conclave:0.4.0

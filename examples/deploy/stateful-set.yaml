@@ -67,6 +67,8 @@ metadata:
   name: conclave
 spec:
   maxUnavailable: 1
+  # Otherwise pods that crash at every start block a drain.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: { app: conclave }
 ---

@@ -1,0 +1,34 @@
+/**
+ * `npx tsx test/system/kubernetes/run.ts [EVENT…]`: the manifests of examples/deploy on a real control plane. It needs root,
+ * and the programs that `.ci/run kubernetes` installs. The cluster has its own namespaces, without a route to anywhere else.
+ */
+import { spawnSync } from 'node:child_process'
+import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { events } from './events.ts'
+import { checkout, logFolder, shell } from './shell.ts'
+
+const wanted = process.argv.slice(2)
+if (!wanted.every((name) => name in events)) {
+  throw new Error(`the events are ${Object.keys(events).join(', ')}`)
+}
+rmSync(logFolder, { recursive: true, force: true })
+mkdirSync(logFolder, { recursive: true })
+console.log(`the logs are in ${logFolder}`)
+const project = mkdtempSync(join(tmpdir(), 'conclave-kubernetes-'))
+try {
+  chmodSync(project, 0o755)
+  const steps = `
+    cp '${checkout}'examples/deploy/* .
+    npm init --yes
+    npm pack '${checkout}' --quiet
+    npm install --no-audit ./conclave-*.tgz`
+  await shell(steps, project)
+  const isolation = ['--net', '--mount', '--pid', '--mount-proc', '--kill-child']
+  const program = ['--import', 'tsx', 'test/system/kubernetes/cluster-process.ts', project]
+  const words = [...isolation, process.execPath, ...program, ...wanted]
+  process.exitCode = spawnSync('unshare', words, { cwd: checkout, stdio: 'inherit' }).status ?? 1
+} finally {
+  rmSync(project, { recursive: true })
+}
