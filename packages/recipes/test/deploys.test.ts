@@ -157,6 +157,25 @@ describe('the grace', () => {
     expect((await calls).map(({ status }) => status)).toEqual(Array(3).fill('rejected'))
   })
 
+  test.each(['lock', 'once'] as const)(
+    'covers a call of %s that waits with its own timeoutMs',
+    async (method) => {
+      await using group = await ensemble({ peers: 1 })
+      const [{ app }, other] = [await memberOf(group), await memberOf(group)]
+      const book = (): Promise<string> => group.clock.sleep(2_000).then(() => 'booked')
+      const ask = (one: App) =>
+        method === 'lock'
+          ? one.lock('a', book, { timeoutMs: 5_000 })
+          : one.once('a', book, { timeoutMs: 5_000 })
+      void ask(other.app)
+      await group.advance(100)
+      const call = ask(app)
+      await app.close({ graceMs: 20_000 })
+
+      expect(await call).toBe('booked')
+    },
+  )
+
   test('covers calls for a free lock, and those behind a function of this process', async () => {
     await using group = await ensemble()
     const { app } = await memberOf(group)

@@ -172,3 +172,23 @@ describe('partitions', () => {
     expect([...served.values()]).toEqual([0, 0, 0, 0])
   })
 })
+
+test('a handle that has refused tries for a minute shows in health(), until it is released', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const [{ app, errors }, other] = [
+    await memberOf(group),
+    await memberOf(group, { id: 'forgetful' }),
+  ]
+  const held = await other.app.acquire('a')
+  for (let second = 0; second < 80; second += 10) {
+    if (second < 60) expect(app.health().works).toEqual([])
+    expect(await app.tryAcquire('a')).toBeUndefined()
+    await group.advance(10_000)
+  }
+
+  expect(app.health()).toMatchObject({ ok: true, works: [{ name: 'lock a', problem: 'stuck' }] })
+  expect(String(app.health().works[0]?.error)).toMatch(/forgetful has kept .* look at that process/)
+  await held.release()
+  await group.advance(6_000)
+  expect([app.health().works, errors]).toEqual([[], []])
+})

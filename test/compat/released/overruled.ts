@@ -108,4 +108,11 @@ export const overruled: readonly Overruled[] = [
     error: 'expected [] to deeply equal',
     why: 'It expects the loss of a run that has attempts left. 0.2.0 repeated that run.',
   },
+  {
+    releases: ['108b8216'],
+    file: 'packages/recipes/test/group-commit.test.ts',
+    test: 'that are taken together need two transactions',
+    error: 'to deeply equal [ 40, 40 ]',
+    why: 'It expects 20 locks in one transaction, which gives them one token. Up to 0.3.0, each owner had its own.',
+  },
 ]

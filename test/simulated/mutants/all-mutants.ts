@@ -5,7 +5,7 @@ import { mutantsBeyondSimulation } from './catalogue/beyond-simulation.ts'
 import { checkerMutants } from './catalogue/checkers.ts'
 import { formationMutants } from './catalogue/formation.ts'
 import { endingMutants } from './catalogue/endings.ts'
-import { groupCommitMutants } from './catalogue/group-commit.ts'
+import { freeLockMutants } from './catalogue/free-locks.ts'
 import { healingMutants } from './catalogue/healing.ts'
 import { interruptionMutants } from './catalogue/interruptions.ts'
 import { jobMutants } from './catalogue/jobs.ts'
@@ -50,7 +50,7 @@ export const allMutants: readonly Mutant[] = [
   ...shortcutMutants,
   ...planMutants,
   ...tableMutants,
-  ...groupCommitMutants,
+  ...freeLockMutants,
   ...accessMutants,
   ...topicMutants,
   ...checkerMutants,

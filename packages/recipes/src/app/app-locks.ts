@@ -14,7 +14,6 @@ import {
   type LockRequest,
 } from '../lock/contend.ts'
 import type { HeldLock, Holding } from '../lock/held-lock.ts'
-import type { Acquisition } from '../lock/lock-node.ts'
 import { publishTimedOut } from '../lock/lock-waits.ts'
 import { lockRequest } from '../lock/lock.ts'
 import { ContenderQueue, type Contender, type QueueOptions } from '../lock/queue.ts'
@@ -140,9 +139,7 @@ export class AppLocks {
     const { what } = wanted
     checkFunction(fn, what)
     return this.#reconnecting.owning(what, async () => {
-      const onUnseenLoss = (error: unknown): void => this.#reconnecting.onError(error, what)
-      const deadline = this.#deadline(what, call, mode)
-      const held = await this.#take(wanted, deadline, mode, { onUnseenLoss })
+      const held = await this.#take(wanted, this.#deadline(what, call, mode), mode)
       if (held === undefined) return undefined
       const ending = await this.#attempt(what, 'call', held.ending, call, () =>
         this.#ownWaits.hold(wanted, fn, held),
@@ -203,7 +200,7 @@ export class AppLocks {
       const locks = await takeAll(names, (name, lost) => {
         const entry = outer.get(name)
         if (entry?.isOver === false) return this.#enter(entry, deadline)
-        return this.#take(this.named(name), deadline, mode, { lost })
+        return this.#take(this.named(name), deadline, mode, lost)
       })
       if (locks === undefined) return undefined
       const signal = signalOfAll(locks)
@@ -236,24 +233,25 @@ export class AppLocks {
     wanted: Wanted,
     deadline: Deadline,
     mode: Mode,
-    { lost, onUnseenLoss }: { readonly lost?: Abortable } & Pick<Acquisition, 'onUnseenLoss'> = {},
+    lost?: Abortable,
   ): Promise<Holding | undefined> {
     const reconnecting = this.#reconnecting
     const { what, path, requestIn } = wanted
     let endQueued: (() => void) | undefined
-    const onQueued = (): void => void (endQueued ??= reconnecting.grace.beginWait())
-    const turn = { waits: mode === 'wait', timeoutMs: deadline.timeoutMs, onQueued, onUnseenLoss }
+    const onQueued = (): void =>
+      void (endQueued ??= reconnecting.grace.beginWait(deadline.timeoutMs))
+    const turn = { waits: mode === 'wait', timeoutMs: deadline.timeoutMs, onQueued }
     const taking = deadline.during((signal) => {
       if (lost?.aborted === true) signal.abort(lost.reason)
       else if (lost !== undefined) signal.onRelease(listen(lost, () => signal.abort(lost.reason)))
       return inSession(reconnecting, signal, (session) => contend(requestIn(session), signal, turn))
     })
-    const endWait = turn.waits
-      ? reconnecting.longWaits.begin(what, () => this.#holderOf(wanted))
-      : undefined
+    const findHolder = (): Promise<Holder | undefined> => this.#holderOf(wanted)
+    const endWait = turn.waits ? reconnecting.longWaits.begin(what, findHolder) : undefined
     try {
       const held = await (turn.waits ? this.#ownWaits.watch(wanted, taking) : taking)
       endWait?.(true)
+      if (held === undefined) reconnecting.longWaits.onRefused(what, findHolder)
       return held
     } catch (error) {
       endWait?.(false)

@@ -69,7 +69,7 @@ export async function runOnce<T>(
   const { clock, entropy } = reconnecting
   const { calls: supervisor, closing, longWaits, grace } = reconnecting
   const beginWait: BeginWait = (name, find) => {
-    const [endLongWait, endQueued] = [longWaits.begin(name, find), grace.beginWait()]
+    const [endLongWait, endQueued] = [longWaits.begin(name, find), grace.beginWait(call.timeoutMs)]
     return (hasPassed) => {
       endLongWait(hasPassed)
       endQueued()

@@ -73,12 +73,7 @@ const mistakenKeys = ['ttl', 'ttlMs', 'lockTimeout', 'maxHoldMs']
 export async function contend(
   request: LockRequest,
   signal: FollowingSignal,
-  {
-    waits,
-    timeoutMs,
-    onQueued,
-    onUnseenLoss,
-  }: Omit<Acquisition, 'what' | 'findBlocker' | 'isMarked'>,
+  { waits, timeoutMs, onQueued }: Omit<Acquisition, 'what' | 'findBlocker' | 'isMarked'>,
 ): Promise<Holding | undefined> {
   const { queue, kind, what, findBlocker, size, onEntering, onEntered } = request
   const acquisition: Acquisition = {
@@ -88,7 +83,6 @@ export async function contend(
     waits,
     timeoutMs,
     onQueued,
-    onUnseenLoss,
   }
   const sinceMs = queue.clock.now()
   let node: LockNode | undefined

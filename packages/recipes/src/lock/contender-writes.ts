@@ -2,17 +2,15 @@
  * The writes with which a contender enters a queue and leaves it.
  *
  * The first contender creates the queue's znode and its own in one transaction, whose success proves that nobody is
- * ahead. If nobody has come meanwhile, it deletes both in another. These two can be shared with other free locks: see
- * group-commit.ts. All other contenders create and delete only their own znode.
+ * ahead. If nobody has come meanwhile, it deletes both in another. All others create and delete only their own znode.
  *
  * Deviation: the queue's znode is a container, so that the ensemble deletes it after the last of several contenders. In
  * kazoo's layout it stays, because a lock of kazoo creates it only once.
  */
-import type { CreatedZnode, Transaction } from '@conclave/core'
+import type { CreatedZnode } from '@conclave/core'
 import { assert, childPath, parentOf } from '@conclave/core/internal'
 import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
 import { ensureZnode, retry } from '../support/retry.ts'
-import { GroupCommit } from './group-commit.ts'
 import { contenderName, type ContenderKind } from './layout.ts'
 import type { LocalQueue } from './local-queue.ts'
 import type { ContenderQueue } from './queue.ts'
@@ -58,51 +56,39 @@ export async function enter(
   }
 }
 
-/**
- * Deletes the znode of a contender. Resolves when it is deleted, or when the session has ended. Returns `gone` for a first
- * contender whose znode somebody else has deleted.
- */
+/** Deletes the znode of a contender. Resolves when it is deleted, or when the session has ended. */
 export async function leave(
   queue: ContenderQueue,
   local: LocalQueue,
   { path, isFirst }: Entered,
-): Promise<'gone' | undefined> {
+): Promise<void> {
   const { session } = queue
-  let mayBeDeleted = false
   // Only its creator knows that the queue's znode is not one of the application.
   if (isFirst && queue.layout === 'native' && local.isAlone) {
     local.hasZnode = false
     try {
-      const addTo = (txn: Transaction): Transaction => txn.delete(path).delete(queue.path)
-      await GroupCommit.of(queue).commit({ path: queue.path, data: '', addTo })
-      return undefined
+      await session.txn().delete(path).delete(queue.path).commit()
+      return
     } catch (error) {
       if (codeOf(error) === 'NOT_EMPTY') local.hasZnode = true
-      mayBeDeleted = isOutcomeUnknown(error)
     }
   }
-  const remove = (): Promise<void> =>
-    session.delete(path).catch((error: unknown) => {
-      mayBeDeleted ||= isOutcomeUnknown(error)
-      throw error
-    })
-  const failure = await retry(queue, remove).catch((error: unknown) => {
+  try {
+    await retry(queue, () => session.delete(path))
+  } catch (error) {
     if (!session.alive.aborted && codeOf(error) !== 'NO_NODE') throw error
-    return codeOf(error)
-  })
+  }
   local.listing?.remove(path)
-  return isFirst && failure === 'NO_NODE' && !mayBeDeleted ? 'gone' : undefined
 }
 
 /** Creates the queue's znode with its first contender. Returns `undefined` if the queue exists. */
 async function createQueue(queue: ContenderQueue, prefix: string): Promise<Entered | undefined> {
-  const { session, path, id, parentData } = queue
+  const { session, path } = queue
   const mode = queue.layout === 'kazoo' ? 'persistent' : 'container'
-  const addTo = (txn: Transaction): Transaction =>
-    txn.create(path, parentData, { mode }).create(prefix, id, contender)
   for (;;) {
     try {
-      const [, created] = await GroupCommit.of(queue).commit({ path, data: parentData + id, addTo })
+      const txn = session.txn().create(path, queue.parentData, { mode })
+      const [, created] = (await txn.create(prefix, queue.id, contender).commit()).results
       assert(created?.type === 'create', 'a transaction has the results of its operations')
       return { path: created.path, stat: created.stat, isFirst: true }
     } catch (error) {

@@ -1,5 +1,4 @@
 /** What a contender holds after its turn has come. contend.ts has the way there. */
-import { CoordinationError } from '@conclave/core'
 import { listen, type Abortable, type FollowingSignal } from '../support/abort-signals.ts'
 import { Deadline } from '../support/deadline.ts'
 import type { Owner, OwnershipProof } from '../support/owner.ts'
@@ -109,11 +108,8 @@ export class Holding implements HeldLock {
     this.#ownership.finish(`${this.#acquisition.what} was released`)
     this.#onRelease?.()
     const { session, clock } = this.#node.queue
-    const { what, timeoutMs, onUnseenLoss } = this.#acquisition
+    const { what, timeoutMs } = this.#acquisition
     const deadline = new Deadline({ timeoutMs }, clock, what, session.certain())
     await deadline.awaitAtMost(this.#node.leave())
-    if (!this.#node.wasDeleted || !this.#ownership.isUnwatched) return
-    const message = `${what} was lost before its release, so another owner may have run at the same time: somebody deleted its znode; stop when the signal aborts, and fence writes with the token`
-    onUnseenLoss?.(new CoordinationError('NO_NODE', message, { outcome: 'unknown' }))
   }
 }

@@ -27,9 +27,6 @@ const leavingMs = 1_000
 /** A caller waits only this long if the ensemble has not answered the creation of its znode, or if it has timed out for a known reason. */
 const briefLeavingMs = 100
 
-/** How long a function that does not read its signal can own a free lock without a watch of its znode. */
-const unwatchedMs = 50
-
 /** How a contender behaves in its queue. */
 export interface Acquisition {
   /** What it wants, for errors: `lock /a`. */
@@ -43,12 +40,6 @@ export interface Acquisition {
   readonly waits: boolean
   /** Is called when it has a place in a queue that others may be in. */
   readonly onQueued?: (() => void) | undefined
-  /**
-   * Set for a function, which usually ends within moments and never reads its signal. The znode of a free lock is then watched
-   * only once the function reads its signal, or has lasted 50 ms. This callback is told if the release finds the znode deleted
-   * before that.
-   */
-  readonly onUnseenLoss?: ((error: CoordinationError) => void) | undefined
 }
 
 /** One look at the queue. */
@@ -60,8 +51,6 @@ interface Look {
 
 export class LockNode {
   readonly queue: ContenderQueue
-  /** True once `leave` has found that somebody else had deleted the znode. */
-  wasDeleted = false
   readonly #local: LocalQueue
   readonly #entered: Promise<Entered>
   /** Set while the ownership can begin without a look at the queue: `certain()` from before the znode's creation. */
@@ -100,9 +89,7 @@ export class LockNode {
     if (entered.isFirst && certain !== undefined) await this.#catchUp(certain, signal)
     if (entered.isFirst && certain?.aborted === false) {
       const ownership = new Ownership(certain, entered.path, entered.stat)
-      const watch = (): void => void ownership.endWhenDeleted(this.queue.session, this.queue.path)
-      if (acquisition.onUnseenLoss === undefined) watch()
-      else ownership.deferWatch(this.queue.clock, unwatchedMs, watch)
+      void ownership.endWhenDeleted(this.queue.session, this.queue.path)
       return ownership
     }
     this.#hasWaited = true
@@ -253,8 +240,7 @@ export class LockNode {
   async #leave(): Promise<void> {
     try {
       const entered = this.#znode ?? (await this.#entered.catch(() => undefined))
-      if (entered === undefined) return
-      this.wasDeleted = (await leave(this.queue, this.#local, entered)) === 'gone'
+      if (entered !== undefined) await leave(this.queue, this.#local, entered)
     } finally {
       this.#local.release()
     }

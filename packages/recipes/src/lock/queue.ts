@@ -11,7 +11,6 @@ import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { codeOf, ignoring } from '../support/error-codes.ts'
 import { tokenOf } from '../support/ownership.ts'
 import { retry } from '../support/retry.ts'
-import { GroupCommit } from './group-commit.ts'
 import { isBefore, isUnordered, parseName, type Layout, type ParsedName } from './layout.ts'
 
 /** A contender's znode, from its name alone. */
@@ -70,8 +69,6 @@ export class ContenderQueue {
 
   /** Reads all contenders, in the order in which they entered. */
   async names(options?: ReadOptions): Promise<QueuedName[]> {
-    const queued = GroupCommit.queuedAt(this.session, this.path)
-    if (queued !== undefined) await orAborted(queued, options?.signal ?? this.session.alive)
     const names = this.#inOrder(await this.#children(options))
     return names.some(isUnordered) ? this.#byCreation(names) : names
   }

@@ -40,21 +40,25 @@ export class Grace {
     }
   }
 
-  /** Notes that a call of `during` waits for another owner, until the returned function is called. */
-  beginWait(): () => void {
+  /**
+   * Notes that a call of `during` is blocked on another owner, until the returned function is called. A call with its own
+   * `timeoutMs` has said how long it wants to wait, so it counts as running.
+   */
+  beginWait(timeoutMs = Infinity): () => void {
+    if (timeoutMs !== Infinity) return () => undefined
     this.#waitingCount += 1
     this.#changeCount += 1
     return () => (this.#waitingCount -= 1)
   }
 
-  /** Resolves when none lasts or all only wait, when `isInVain` says that the rest cannot finish, or `ms` after the first call. */
-  give(ms: number, isInVain: () => boolean): Promise<void> {
-    this.#over ??= this.#wait(this.#clock.now() + ms, isInVain)
+  /** Resolves when no call is running or all are blocked, when `cannotFinish` returns true, or `ms` after the first call. */
+  give(ms: number, cannotFinish: () => boolean): Promise<void> {
+    this.#over ??= this.#wait(this.#clock.now() + ms, cannotFinish)
     return this.#over
   }
 
-  async #wait(untilMs: number, isInVain: () => boolean): Promise<void> {
-    while (this.#runningCount > 0 && this.#clock.now() < untilMs && !isInVain()) {
+  async #wait(untilMs: number, cannotFinish: () => boolean): Promise<void> {
+    while (this.#runningCount > 0 && this.#clock.now() < untilMs && !cannotFinish()) {
       const changeCount = this.#changeCount
       await this.#wakeup.wait(Math.min(untilMs, this.#clock.now() + pollMs))
       if (this.#waitingCount === this.#runningCount && this.#changeCount === changeCount) return

@@ -11,6 +11,8 @@ import { stuckMs, type Problem } from './problem.ts'
 const pollMs = 5_000
 /** The number of names that one poll reads, the oldest first, and that are kept while no call waits for them. */
 const maxNames = 500
+/** Refused tries add names only below this number, so that they never displace those of waiting calls. */
+const maxTriedNames = 100
 
 /** Who is in the way. */
 export interface Holder {
@@ -30,7 +32,9 @@ interface Waited {
   count: number
   /** When a call gave up last. */
   leftMs: number
-  seen: { readonly key: string; readonly sinceMs: number } | undefined
+  /** When a try was refused last. */
+  refusedMs: number
+  seen: { readonly key: string; readonly sinceMs: number; isReported?: true } | undefined
   problem: Problem | undefined
 }
 
@@ -56,13 +60,8 @@ export class LongWaits {
   }
 
   readonly begin: BeginWait = (name, find) => {
-    let waited = this.#waited.get(name)
-    if (waited === undefined) {
-      waited = { find, count: 0, leftMs: 0, seen: undefined, problem: undefined }
-      this.#waited.set(name, waited)
-    }
+    const waited = this.#track(name, find)
     waited.count += 1
-    if (!this.#isLooking) void this.#keepLooking()
     return (hasPassed) => {
       waited.count -= 1
       if (hasPassed) waited.seen = waited.problem = undefined
@@ -70,6 +69,22 @@ export class LongWaits {
       if (waited.count === 0 && (hasPassed || this.#waited.size > maxNames))
         this.#waited.delete(name)
     }
+  }
+
+  /** Notes a try that has found the name taken. Callers expect that, so a stuck holder shows in `health()`, but not in `onError`. */
+  onRefused(name: string, find: Waited['find']): void {
+    if (this.#waited.size < maxTriedNames || this.#waited.has(name))
+      this.#track(name, find).refusedMs = this.#clock.now()
+  }
+
+  #track(name: string, find: Waited['find']): Waited {
+    let waited = this.#waited.get(name)
+    if (waited === undefined) {
+      waited = { find, count: 0, leftMs: 0, refusedMs: 0, seen: undefined, problem: undefined }
+      this.#waited.set(name, waited)
+    }
+    if (!this.#isLooking) void this.#keepLooking()
+    return waited
   }
 
   async #keepLooking(): Promise<void> {
@@ -89,15 +104,19 @@ export class LongWaits {
   }
 
   async #poll(name: string, waited: Waited): Promise<void> {
-    const wantedMs = waited.count > 0 ? this.#clock.now() : waited.leftMs
+    const waitedMs = waited.count > 0 ? this.#clock.now() : waited.leftMs
+    const wantedMs = Math.max(waitedMs, waited.refusedMs)
     if (this.#clock.now() - wantedMs > stuckMs) return void this.#waited.delete(name)
     const holder = await waited.find()
     if (holder === undefined || holder.key !== waited.seen?.key) {
       waited.seen = holder && { key: holder.key, sinceMs: this.#clock.now() }
       waited.problem = undefined
-    } else if (waited.problem === undefined && wantedMs - waited.seen.sinceMs >= stuckMs) {
-      const message = `${name} is stuck: ${holder.id} has kept this process waiting for ${String(stuckMs)} ms; poll at that process, and limit its function with maxRunMs and abandonAfterMs`
+      if (holder === undefined) waited.refusedMs = 0
+    } else if (waited.seen.isReported !== true && wantedMs - waited.seen.sinceMs >= stuckMs) {
+      const message = `${name} is stuck: ${holder.id} has kept this process waiting for ${String(stuckMs)} ms; look at that process, and limit its function with maxRunMs and abandonAfterMs`
       waited.problem = { type: 'stuck', error: new CoordinationError('TIMEOUT', message) }
+      if (waitedMs - waited.seen.sinceMs < stuckMs) return
+      waited.seen.isReported = true
       this.#onError(waited.problem.error, name)
     }
   }

@@ -3,8 +3,7 @@
  * the ownership to another member.
  */
 import { CoordinationError, type Session, type Stat, type Watch } from '@conclave/core'
-import { after, follow, orAborted, type Abortable, type FollowingSignal } from './abort-signals.ts'
-import type { Clock } from './clock.ts'
+import { follow, orAborted, type Abortable, type FollowingSignal } from './abort-signals.ts'
 import type { Owner, OwnershipProof } from './owner.ts'
 
 /** Returns the fencing token of a znode: its czxid, which rises with every creation in the ensemble. */
@@ -18,8 +17,6 @@ export class Ownership implements Owner {
   readonly proof: OwnershipProof
   readonly #following: FollowingSignal
   readonly #czxid: Stat['czxid']
-  /** Set while the watch of the znode is deferred. */
-  #watch: (() => void) | undefined
 
   /**
    * Begins the ownership that the znode at `path` proves. Read `certain` from `session.certain()` before the last look
@@ -33,13 +30,7 @@ export class Ownership implements Owner {
   }
 
   get signal(): AbortSignal {
-    this.#beginWatch()
     return this.#following.signal
-  }
-
-  /** True if a deletion of the znode would not have been noticed. */
-  get isUnwatched(): boolean {
-    return this.#watch !== undefined
   }
 
   /** The same, for `attempt`. */
@@ -90,12 +81,6 @@ export class Ownership implements Owner {
     }
   }
 
-  /** Calls `watch` when `signal` is first read, or after `ms`, unless the ownership has ended by then. */
-  deferWatch(clock: Clock, ms: number, watch: () => void): void {
-    this.#watch = watch
-    after(clock, ms, this.#following, () => this.#beginWatch())
-  }
-
   /** Ends the ownership for the application. The znode must still exist, so that no other member has it yet. */
   end(reason: unknown): void {
     this.#following.abort(reason)
@@ -104,13 +89,6 @@ export class Ownership implements Owner {
   /** Ends it in the usual way: with `ABORTED` and this message. */
   finish(message: string): void {
     this.#following.abortLazily(() => new CoordinationError('ABORTED', message), 'asked')
-  }
-
-  #beginWatch(): void {
-    const watch = this.#watch
-    if (watch === undefined || this.#following.aborted) return
-    this.#watch = undefined
-    watch()
   }
 }
 

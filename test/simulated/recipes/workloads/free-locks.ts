@@ -1,5 +1,5 @@
 /**
- * Members take many locks at once, so that these share transactions. Most names are new, and some are wanted by others or
+ * Members take many locks at once. Most names are new, and some are wanted by others or
  * twice by one member. Some calls are cancelled.
  *
  * Safety: each name has one owner at a time, with rising tokens, and its proof is a znode of that name.

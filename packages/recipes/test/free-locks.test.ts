@@ -1,4 +1,4 @@
-/** Free locks that share transactions, and the watch that their owners defer. Counted in the history of the test kit. */
+/** Locks that nobody else wants: their tokens, and how their owners learn of a forced release. */
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import { describe, expect, test } from 'vitest'
 import { memberOf, type Member } from './members-of.ts'
@@ -10,29 +10,17 @@ async function lockerOf(group: TestEnsemble): Promise<Member> {
   return member
 }
 
-/** Returns the number of operations of each transaction that `act` sends. */
-async function sizesOf(group: TestEnsemble, act: () => Promise<unknown>): Promise<number[]> {
-  const before = group.history.length
-  await act()
-  return group.history.slice(before).flatMap((entry) => {
-    const { operation } = entry as { operation?: { operations?: readonly unknown[] } }
-    return operation?.operations?.length ?? []
-  })
-}
-
-function names(length: number, prefix = 'n'): string[] {
-  return Array.from({ length }, (_, at) => `${prefix}${at}`)
+function names(length: number): string[] {
+  return Array.from({ length }, (_, at) => `n${at}`)
 }
 
 describe('free locks', () => {
-  test('that are taken together need two transactions, and leave nothing behind', async () => {
+  test('that are taken together have distinct tokens, and leave nothing behind', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await lockerOf(group)
-    const all = () =>
-      Promise.all(names(20).map((name) => app.lock(name, ({ proof }) => proof.path)))
+    const tokens = await Promise.all(names(20).map((name) => app.lock(name, ({ token }) => token)))
 
-    expect(await sizesOf(group, all)).toEqual([40, 40])
-    expect((await all()).map((path) => path.split('/')[3])).toEqual(names(20))
+    expect(new Set(tokens).size).toBe(20)
     expect(await (await app.session()).children('/shop/locks')).toEqual([])
   })
 
@@ -44,23 +32,6 @@ describe('free locks', () => {
     )
 
     expect(second).toBeGreaterThan(first!)
-  })
-
-  test('pay for taken names less and less often', async () => {
-    await using group = await ensemble({ peers: 1 })
-    const [{ app }, other] = [await lockerOf(group), await memberOf(group)]
-    const taken = names(40, 'taken')
-    for (const name of taken) await other.app.acquire(name)
-    const sizes = await sizesOf(group, async () => {
-      for (const name of taken) {
-        const refused = app.lock(name, () => 1, { timeoutMs: 10 }).catch(() => 'refused')
-        const free = names(7, `${name}-`).map((one) => app.lock(one, () => 1))
-        expect(await Promise.all([refused, ...free])).toEqual(['refused', 1, 1, 1, 1, 1, 1, 1])
-      }
-    })
-
-    expect(sizes.filter((size) => size === 16).length).toBeLessThan(10)
-    await other.app.close({ timeoutMs: 1 })
   })
 
   test('do not fail because one of them is aborted', async () => {
@@ -75,15 +46,6 @@ describe('free locks', () => {
     await expect(aborted).rejects.toMatchObject({ code: 'ABORTED' })
     expect(await other).toBe('b')
     expect(await app.holder('a')).toBeUndefined()
-  })
-
-  test('fit into a frame of Apache ZooKeeper', async () => {
-    await using group = await ensemble({ peers: 1 })
-    const { app } = await lockerOf(group)
-    const long = names(600, 'x'.repeat(1_000))
-    const sizes = await sizesOf(group, () => Promise.all(long.map((one) => app.lock(one, () => 1))))
-
-    expect(Math.max(...sizes) * 1_000).toBeLessThan(2 ** 19)
   })
 
   test('have no holder, and are free for a try, right after a release that nobody awaits', async () => {
@@ -112,6 +74,18 @@ describe('the znode of a free lock is deleted', () => {
     })
 
     expect(seen).toEqual({ isAborted: true, isEarly: true })
+  })
+
+  test('a function that reads its signal late finds it aborted', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const [{ app }, other] = [await lockerOf(group), await memberOf(group)]
+    const isAborted = await app.lock('a', async (held) => {
+      await other.app.forceRelease('a')
+      await group.advance(1)
+      return held.signal.aborted
+    })
+
+    expect(isAborted).toBe(true)
   })
 
   test.each([0, 100])(
