@@ -72,3 +72,24 @@ test('a lock begins only when a cache has taken in a backlog of changes', async 
   const [, size] = await Promise.all([txn.commit(), app.lock('a', () => cache.znodes.size)])
   expect(size).toBe(501)
 })
+
+test('a lock does not wait for the first reading of a cache, which then has all earlier writes', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { clock } = group
+  const app = await join(group.peer(1), '/shop', { clock })
+  const session = await app.session()
+  await session.create('/orders')
+  const scan = session.scan.bind(session)
+  session.scan = ((path, options) =>
+    (async function* () {
+      yield* scan(path, options)
+      await clock.sleep(5_000)
+    })()) as typeof scan
+  const loading = app.cache('/orders')
+  await group.advance(100)
+  const txn = session.txn()
+  for (let order = 0; order < 500; order += 1) txn.create(`/orders/${order}`)
+  await txn.commit()
+
+  expect(await app.lock('a', async () => (await loading).znodes.size, { timeoutMs: 100 })).toBe(501)
+})

@@ -29,6 +29,8 @@ export class Cache implements AsyncDisposable {
   readonly #depth: NonNullable<CacheOptions['depth']>
   readonly #sessions: Sessions
   readonly #closing = follow()
+  /** The last view that has read the subtree. */
+  #view: ZnodeView | undefined
   #znodes: ReadonlyMap<string, ReadResult> = new Map()
   /** The session whose watch keeps `#znodes` up to date now. */
   #watchedIn: Session | undefined
@@ -128,11 +130,13 @@ export class Cache implements AsyncDisposable {
     try {
       // A new session can be on a server that lags: the copy must not go back.
       await session.sync({ signal })
-      await view.followAsCopy(signal, (path) => {
+      const onChange = (path?: string): void => {
+        this.#view = view
         this.#znodes = view.znodes
         this.#watchedIn = session
         for (const listener of this.#listeners) listener.onChange(path)
-      })
+      }
+      await view.followAsCopy(signal, onChange, { isNew: this.#view === undefined })
     } catch (error) {
       if (!signal.aborted) for (const listener of this.#listeners) listener.onError?.(error)
       throw error
@@ -152,6 +156,9 @@ export class Cache implements AsyncDisposable {
     this.#listeners.add(listener)
     try {
       await orAborted(read, either.signal)
+      // An owner that began during the first reading must find its predecessor's writes, which may still be queued.
+      const lagging = this.isLive ? this.#view?.caughtUp() : undefined
+      if (lagging !== undefined) await orAborted(lagging, either.signal)
     } finally {
       this.#listeners.delete(listener)
       either.release()

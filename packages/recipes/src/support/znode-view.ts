@@ -15,6 +15,12 @@ import { keepCurrent, type Copy } from './copies.ts'
 import { codeOf } from './error-codes.ts'
 import { confirmEnding } from './retry.ts'
 
+interface CopyOptions {
+  readonly prepare?: (() => Promise<void>) | undefined
+  /** True if the application cannot use the copy before its first reading. No owner waits for that reading then. */
+  readonly isNew?: boolean
+}
+
 /** Follows a znode, its children or its subtree in one session. */
 export class ZnodeView implements Copy {
   readonly #session: Session
@@ -77,16 +83,14 @@ export class ZnodeView implements Copy {
     throw new CoordinationError('SESSION_CLOSED', message, { path: this.#path })
   }
 
-  /**
-   * Runs `prepare` and then `follow`, for a copy that the application reads. From the start, new owners in the session wait
-   * until it is current.
-   */
+  /** Runs `prepare` and then `follow`, for a copy that the application reads. New owners in the session wait until it is current. */
   async followAsCopy(
     signal: AbortSignal,
     onChange: (path?: string) => void,
-    prepare?: () => Promise<void>,
+    { prepare, isNew = false }: CopyOptions,
   ): Promise<void> {
-    const forget = keepCurrent(this.#session, this)
+    const caughtUp: Copy['caughtUp'] = () => (isNew && !this.#hasRead ? undefined : this.caughtUp())
+    const forget = keepCurrent(this.#session, { caughtUp })
     try {
       if (prepare !== undefined) await prepare()
       await this.follow(signal, onChange)

@@ -56,7 +56,7 @@ class Follower {
       const sync = (): Promise<void> => session.sync({ signal }).then(() => tell('synced'))
       const prepare = isFirst ? undefined : sync
       isFirst = false
-      return view.followAsCopy(signal, () => tell(view.znodes.get(path)), prepare)
+      return view.followAsCopy(signal, () => tell(view.znodes.get(path)), { prepare })
     })
   }
 
