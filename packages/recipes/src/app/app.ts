@@ -152,6 +152,16 @@ export class App<Peer = any> implements AsyncDisposable {
     return this.#host.peer
   }
 
+  /** Applications may attach a `peer` of their own. That does not change what `close()` closes. */
+  set peer(value: Peer) {
+    Object.defineProperty(this, 'peer', {
+      value,
+      writable: true,
+      enumerable: true,
+      configurable: true,
+    })
+  }
+
   /**
    * Runs `work` in the present session, and again in each later one, until it resolves or is stopped. After an error it
    * runs again, too, after a backoff. `name` is for errors and `health()`.

@@ -3,6 +3,7 @@ import type { Session } from '@conclave/core'
 import type { JobFigures } from '../jobs/runs/reports.ts'
 import { follow, type Abortable } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
+import { isTraceable } from '../support/call-stack.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Cuts } from '../support/cuts.ts'
 import { Deadline } from '../support/deadline.ts'
@@ -13,7 +14,7 @@ import { Supervisor } from '../support/supervisor.ts'
 
 /** The backoff after a failure doubles up to a minute. */
 const failureBackoff = { fromMs: 1_000, upToMs: 60_000 }
-/** How long `stop()` waits for a function that has made the call itself, and does not seem to await it. */
+/** How long `stop()` waits for a callback that may be awaiting it in a way that no stack trace shows (ADR 0049). */
 const ownStopMs = 1_000
 
 /**
@@ -155,7 +156,8 @@ export class RepeatedWork {
     const { supervisor } = this
     const own = supervisor.callingAttempt()
     own?.onAsked()
-    const maxWaitMs = supervisor.isOnStack() ? ownStopMs : stuckMs
+    const maxWaitMs =
+      own !== undefined && (supervisor.isOnStack() || !isTraceable()) ? ownStopMs : stuckMs
     this.#stopping.abort(new Error(`${this.name} was stopped`))
     // Callers begin to await after this call has returned; those that return its promise, a microtask later.
     await Promise.resolve()

@@ -5,7 +5,7 @@
 
 let frameCount = 0
 
-/** Gives a function a name that no other one has, and returns it. */
+/** Gives a function a unique name, and returns that name. */
 export function nameFrame(frame: (...args: never[]) => unknown): string {
   const value = `conclave_frame_${String((frameCount += 1))}`
   Object.defineProperty(frame, 'name', { value })
@@ -14,17 +14,38 @@ export function nameFrame(frame: (...args: never[]) => unknown): string {
 
 /** Returns true if a function of this name calls or awaits the caller, directly or through others. Takes some microseconds. */
 export function isOnStack(frameName: string): boolean {
+  return callSites().some((site) => site.getFunctionName() === frameName)
+}
+
+/**
+ * Returns false if a stack trace cannot show who awaits the caller: the engine does not report named frames, as on Bun, or
+ * the caller is an async function that was compiled to a generator and has been resumed after an `await`.
+ */
+export function isTraceable(): boolean {
+  const probe = (name: string): { isShown: boolean } => ({ isShown: isOnStack(name) })
+  if (!probe(nameFrame(probe)).isShown) return false
+  // Up to its first `await`, a compiled function runs inside `new Promise`, and its caller is still on the stack.
+  const outermost = callSites().findLast((site) => site.isConstructor() || resumesGenerator(site))
+  return outermost?.isConstructor() ?? true
+}
+
+/** For ES5, compilers replace generators with plain objects. */
+function resumesGenerator(site: NodeJS.CallSite): boolean {
+  return /^(Generator|Object)\.(next|throw)$/.test(
+    `${String(site.getTypeName())}.${String(site.getMethodName() ?? site.getFunctionName())}`,
+  )
+}
+
+function callSites(): readonly NodeJS.CallSite[] {
   const { stackTraceLimit } = Error
   const prepare: unknown = Reflect.get(Error, 'prepareStackTrace')
-  const hasFrame = (_: unknown, frames: readonly { getFunctionName(): unknown }[]): boolean =>
-    frames.some((frame) => frame.getFunctionName() === frameName)
   // To format the frames would take longer than to find them.
-  Reflect.set(Error, 'prepareStackTrace', hasFrame)
+  Reflect.set(Error, 'prepareStackTrace', (_: unknown, sites: unknown) => sites)
   Reflect.set(Error, 'stackTraceLimit', Infinity)
   try {
     const here: { stack?: unknown } = {}
     Error.captureStackTrace(here)
-    return here.stack === true
+    return Array.isArray(here.stack) ? (here.stack as NodeJS.CallSite[]) : []
   } finally {
     Reflect.set(Error, 'prepareStackTrace', prepare)
     Reflect.set(Error, 'stackTraceLimit', stackTraceLimit)

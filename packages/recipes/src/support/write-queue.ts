@@ -17,9 +17,11 @@ import {
 import { retry } from './retry.ts'
 import { inSession, type Sessions } from './sessions.ts'
 
-// Taken now, because a test environment may replace it later.
-const nextTick = process.nextTick.bind(process)
-const afterMicrotasks = (): Promise<void> => new Promise((resolve) => nextTick(resolve))
+/**
+ * The microtasks that woken callers get to make their next calls. A slower caller only joins a later batch.
+ * `process.nextTick` would wait for all of them, but fake timers replace it.
+ */
+const gatheringCount = 64
 
 /** One call. If it is settled before it is sent, it never will be sent. */
 export interface QueuedWrite<Item, Result> {
@@ -204,7 +206,8 @@ export class Lane<
         sessions.cuts?.onFailure()
       }
       // The callers that a batch has woken together make their next calls meanwhile, and share a batch again.
-      if (this.#wokenCount > 1) await afterMicrotasks()
+      if (this.#wokenCount > 1)
+        for (let count = 0; count < gatheringCount; count += 1) await Promise.resolve()
     } while (this.waiting.length > 0 || this.#sent !== undefined)
     this.isBusy = false
   }
