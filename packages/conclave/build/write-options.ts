@@ -100,9 +100,11 @@ const chapters: Record<string, Record<string, string>> = {
     CounterOptions: 'For `new Counter()`.',
   },
   Adapters: {
-    HostedAppOptions: 'For `ConclaveModule.forRoot()` of `conclave/nest`.',
+    AdapterOptions:
+      'For `ConclaveModule.forRoot()` of `conclave/nest`. Also named `HostedAppOptions`.',
     ConclaveModuleAsyncOptions: "For `ConclaveModule.forRootAsync()`, beside NestJS's `imports`.",
-    ConclavePluginOptions: 'For the plugin of `conclave/fastify`.',
+    FastifyAdapterOptions:
+      'For the plugin of `conclave/fastify`. Also named `ConclavePluginOptions`.',
     KeyvOptions: 'For `KeyvConclave` of `conclave/keyv`.',
     SessionStoreOptions: 'For the stores of sessions in `conclave/stores`.',
     SocketIoOptions: 'For `createAdapter()` of `conclave/socket.io`.',

@@ -3,5 +3,9 @@
  *
  * @module conclave/fastify
  */
-export { conclave, type ConclavePluginOptions } from './adapters/fastify-plugin.ts'
-export type { HostedAppOptions } from './adapters/hosted-app.ts'
+export {
+  conclave,
+  type ConclavePluginOptions,
+  type FastifyAdapterOptions,
+} from './adapters/fastify-plugin.ts'
+export type { AdapterOptions, HostedAppOptions } from './adapters/hosted-app.ts'

@@ -10,5 +10,5 @@ export {
   type ConclaveHealthResult,
   type ConclaveModuleAsyncOptions,
 } from './adapters/nest-module.ts'
-export type { HostedAppOptions } from './adapters/nest-parts.ts'
+export type { AdapterOptions, HostedAppOptions } from './adapters/nest-parts.ts'
 export { Once, type OnceJobOptions } from './adapters/once-jobs.ts'

@@ -4,13 +4,21 @@ import type { App } from '@conclave/recipes'
 import type { FastifyPluginAsync } from 'fastify'
 import type { Peer } from '../peer/peer.ts'
 import type { SharedPeer } from '../peer/shared-peer.ts'
-import { hostedAppKeys, startApp, type HostedAppOptions } from './hosted-app.ts'
+import {
+  hostedAppKeys,
+  startApp,
+  type AdapterOptions,
+  type HostedAppOptions,
+} from './hosted-app.ts'
 
 /** Options of the plugin. */
-export interface ConclavePluginOptions extends HostedAppOptions {
+export interface FastifyAdapterOptions extends AdapterOptions {
   /** The name of the decorator. Default: `conclave`. Another one lets an application join twice. */
   readonly name?: string | undefined
 }
+
+/** The same options, with `source` as in `HostedAppOptions`. */
+export type ConclavePluginOptions = FastifyAdapterOptions & HostedAppOptions
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -24,7 +32,7 @@ declare module 'fastify' {
  *
  * Closes after all requests, and after the plugins that were registered later.
  */
-export const conclave: FastifyPluginAsync<ConclavePluginOptions> = async (fastify, options) => {
+export const conclave: FastifyPluginAsync<FastifyAdapterOptions> = async (fastify, options) => {
   const { name = 'conclave' } = options
   if (fastify.hasDecorator(name)) {
     const message = `fastify.${name} exists already: set the option name to another value`
@@ -33,7 +41,7 @@ export const conclave: FastifyPluginAsync<ConclavePluginOptions> = async (fastif
   // Fastify adds options of its own, such as `prefix`.
   const given = Object.fromEntries(hostedAppKeys.map((key) => [key, options[key]]))
   const closing = new AbortController()
-  const starting = startApp(given as unknown as HostedAppOptions, closing.signal)
+  const starting = startApp(given as unknown as AdapterOptions, closing.signal)
   // Before the start has ended: Fastify gives up on it after its `pluginTimeout`.
   fastify.addHook('onClose', async () => {
     closing.abort()

@@ -10,7 +10,7 @@ import { ownedPeer } from '../join/owned-peer.ts'
 import { open } from '../open.ts'
 
 /** How an application joins the others. Give either `peer` or `source`. */
-export interface HostedAppOptions {
+export interface AdapterOptions {
   /** The path that all processes of the service join, such as `/billing`. */
   readonly path: string
   /**
@@ -31,6 +31,13 @@ export interface HostedAppOptions {
   /** The limits of `app.close()` at the shutdown, such as `{ graceMs: 20_000 }`. Default: those of `close()`. */
   readonly close?: Pick<CloseOptions, 'graceMs' | 'timeoutMs'> | undefined
 }
+
+/**
+ * The same options, for code that also reads `source` as a `SessionSource` or a string. What is written to `source` is still
+ * checked, because a value must match both parts of an intersection.
+ */
+// oxlint-disable-next-line typescript/no-explicit-any
+export type HostedAppOptions = AdapterOptions & { readonly source?: any }
 
 /** The options that `startApp` knows. */
 export const hostedAppKeys = ['path', 'peer', 'source', 'join', 'close'] as const
@@ -68,10 +75,7 @@ export class HostedApp {
  * Opens the peer if there are options for one, and joins. Rejects like `open` and `join`; then nothing stays open.
  * `closing` ends the wait for a session.
  */
-export async function startApp(
-  options: HostedAppOptions,
-  closing?: AbortSignal,
-): Promise<HostedApp> {
+export async function startApp(options: AdapterOptions, closing?: AbortSignal): Promise<HostedApp> {
   refuseUnknownKeys(requireBag(options, 'the options'), hostedAppKeys)
   const { path, peer: given, source, join: joining, close = {} } = options
   const limits = closeLimitsOf(close, 'close')

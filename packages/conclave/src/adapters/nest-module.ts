@@ -7,7 +7,7 @@ import {
   HostedApp,
   messageOf,
   startApp,
-  type HostedAppOptions,
+  type AdapterOptions,
   type Job,
 } from './nest-parts.ts'
 import { OnceJobs } from './once-jobs.ts'
@@ -19,7 +19,7 @@ export interface ConclaveModuleAsyncOptions extends Pick<DynamicModule, 'imports
   /** Returns the options of `forRoot`. */
   // The arguments are those of `inject`, which no type can express. NestJS has the same type.
   // oxlint-disable-next-line typescript/no-explicit-any
-  readonly useFactory: (...args: any[]) => HostedAppOptions | Promise<HostedAppOptions>
+  readonly useFactory: (...args: any[]) => AdapterOptions | Promise<AdapterOptions>
 }
 
 /** What a health check says about the `App`, in the form of `@nestjs/terminus`. */
@@ -84,7 +84,7 @@ const optionsToken = Symbol('options of ConclaveModule')
 // oxlint-disable-next-line typescript/no-extraneous-class
 export class ConclaveModule {
   /** Joins with these options. */
-  static forRoot(options: HostedAppOptions): DynamicModule {
+  static forRoot(options: AdapterOptions): DynamicModule {
     return ConclaveModule.forRootAsync({ useFactory: () => options })
   }
 

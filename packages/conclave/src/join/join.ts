@@ -72,6 +72,12 @@ const graceBounds = { min: 0, max: 2 ** 31 - 1, what: 'a time in ms' }
 /** How long a stop waits for a peer that is being opened, so that it can leave in order. */
 const openingMs = 5_000
 
+/** For a source of the type `any`, the only type that matches: nothing is known about its peer. */
+export function join(
+  source: string & { readonly isAny: true },
+  path: string,
+  options?: JoinOptions,
+): Promise<App>
 /**
  * Opens a peer as `share()` does, and joins the processes that coordinate at `path`, such as `/billing`. The app owns that
  * peer: `app.peer` has it, and `app.close()` closes both. If this rejects, nothing stays open.

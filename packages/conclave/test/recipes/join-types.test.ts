@@ -1,0 +1,30 @@
+/** Types of `join` and of the adapters that typed programs rely on. The type checker does the work. */
+import type { SharedPeer } from 'conclave'
+import type { ConclavePluginOptions, HostedAppOptions } from 'conclave/fastify'
+import { join, type App, type OpeningOptions, type SessionSource } from 'conclave/recipes'
+import { expectTypeOf, test } from 'vitest'
+
+const peer = { dir: 'data', ensemble: 'standalone' }
+
+test('join knows the type of the peer only if it knows that of its source', () => {
+  expectTypeOf(() => join(peer, '/shop')).returns.resolves.toEqualTypeOf<App<SharedPeer>>()
+  // oxlint-disable-next-line typescript/no-unsafe-argument
+  const untyped = () => join(JSON.parse('"zk://a"'), '/shop')
+  expectTypeOf<Promise<App<unknown>>>().toExtend<ReturnType<typeof untyped>>()
+})
+
+test('the source of an adapter takes the options of a peer, and reads as a source of sessions', () => {
+  type Read = { readonly source?: SessionSource | string | undefined }
+  expectTypeOf<Pick<HostedAppOptions, 'source'>>().toExtend<Read>()
+  expectTypeOf<Pick<ConclavePluginOptions, 'source'>>().toExtend<Read>()
+  expectTypeOf({ path: '/shop', source: peer }).toExtend<HostedAppOptions>()
+  expectTypeOf({ path: '/shop', source: 7 }).not.toExtend<HostedAppOptions>()
+  const options: HostedAppOptions = {
+    path: '/shop',
+    source: (given) => {
+      expectTypeOf(given).toEqualTypeOf<OpeningOptions>()
+      throw new Error('never called')
+    },
+  }
+  expectTypeOf(options.path).toBeString()
+})
