@@ -18,21 +18,26 @@ export function isOnStack(frameName: string): boolean {
 }
 
 /**
- * Returns false if a stack trace cannot show who awaits the caller: the engine does not report named frames, as on Bun, or
- * the caller is an async function that was compiled to a generator and has been resumed after an `await`.
+ * Returns false if a stack trace cannot show who awaits the caller: the caller is an async function that was compiled to a
+ * generator and has been resumed after an `await`, or the engine does not tell, as on Bun.
  */
 export function isTraceable(): boolean {
-  const probe = (name: string): { isShown: boolean } => ({ isShown: isOnStack(name) })
-  if (!probe(nameFrame(probe)).isShown) return false
+  if (showsGenerators().next().value !== true) return false
   // Up to its first `await`, a compiled function runs inside `new Promise`, and its caller is still on the stack.
   const outermost = callSites().findLast((site) => site.isConstructor() || resumesGenerator(site))
   return outermost?.isConstructor() ?? true
 }
 
-/** For ES5, compilers replace generators with plain objects. */
+function* showsGenerators(): Generator<boolean, undefined> {
+  yield callSites().some(resumesGenerator)
+}
+
+/** The methods of a generator are built in, and so have no file. For ES5, compilers replace generators with plain objects. */
 function resumesGenerator(site: NodeJS.CallSite): boolean {
-  return /^(Generator|Object)\.(next|throw)$/.test(
-    `${String(site.getTypeName())}.${String(site.getMethodName() ?? site.getFunctionName())}`,
+  const name = site.getMethodName() ?? site.getFunctionName()
+  return (
+    (name === 'next' || name === 'throw') &&
+    (!site.getFileName() || site.getTypeName() === 'Object')
   )
 }
 

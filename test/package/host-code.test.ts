@@ -3,7 +3,7 @@ import { runInThisContext } from 'node:vm'
 import { ensemble } from 'conclave/testing'
 import ts from 'typescript'
 import { describe, expect, test } from 'vitest'
-import { memberOf } from './members-of.ts'
+import { memberOf } from '../../packages/recipes/test/members-of.ts'
 
 describe.each(['es5', 'es2016', 'es2022'])('compiled for %s', (target) => {
   /** Runs the body of a leader's callback, and returns what it has pushed to `steps` within `ms`. */
