@@ -1,0 +1,150 @@
+/**
+ * The differences from a release that are intended. An entry needs one of two reasons: the release had a hang, a loss, an
+ * error or a wrong result; or two releases differ, and no rule serves the programs of both. docs/upgrading.md names each.
+ *
+ * Keep an entry narrow. What it excuses for one release is still compared with the other.
+ */
+import type { Release } from '../../../support/releases.ts'
+import type { Difference } from './compare.ts'
+import { isOneOf, tasks, type Action, type Actor } from './program.ts'
+
+interface Intended {
+  readonly release: Release
+  readonly why: string
+  readonly applies: (difference: Difference) => boolean
+}
+
+const does = (actor: Actor | undefined, ...actions: Action[]): boolean =>
+  actor?.steps.some(({ action }) => actions.includes(action)) === true
+const isTask = (actor: Actor | undefined): boolean => isOneOf(actor?.recipe ?? '', tasks)
+const awaitsStopUntraced = (actor: Actor): boolean =>
+  isTask(actor) && actor.isTranspiled && does(actor, 'awaitEnd')
+const hasGrace = ({ program }: Difference): boolean => (program.close?.graceMs ?? 0) > 0
+const isRecordOfRun = ({ aspect }: Difference): boolean =>
+  isOneOf(aspect, ['first attempt', 'successor'])
+
+/** Returns the outcomes of the same subject whose aspects match, with the candidate. */
+function outcomes({ key, seen }: Difference, aspect: RegExp): string[] {
+  const subject = key.slice(0, key.indexOf(':'))
+  return [...seen].flatMap(([one, { outcome }]) =>
+    one.startsWith(subject) && aspect.test(one) ? outcome : [],
+  )
+}
+
+/** Returns the actors that can cause this difference: its own, or all if the shutdown waits for them. */
+function causes(one: Difference): readonly Actor[] {
+  return one.actor === undefined || one.program.close !== undefined
+    ? one.program.actors
+    : [one.actor]
+}
+
+export const intended: readonly Intended[] = [
+  {
+    release: '75241d0f',
+    why: 'a run that cannot have noticed close() or stop() is done, and is not repeated',
+    applies: (one) =>
+      isRecordOfRun(one) &&
+      outcomes(one, /first attempt/).includes('done') &&
+      !does(one.actor, 'checkSignal', 'awaitSignal') &&
+      !outcomes(one, /read\w+Subscription/).includes('true') &&
+      !outcomes(one, /inner/).some((outcome) => /^[A-Z]/.test(outcome)),
+  },
+  {
+    release: '75241d0f',
+    why: 'onError is told of a callback of once that may have stopped early',
+    applies: ({ actor, aspect, after }) =>
+      actor?.recipe === 'once' && aspect === 'onError ABORTED' && after === 'called',
+  },
+  {
+    release: '75241d0f',
+    why: 'peer.close() leaves the session of a running callback open',
+    applies: ({ program, aspect }) =>
+      program.event === 'closePeer' && !isOneOf(aspect, ['peer.close', 'distinct tokens']),
+  },
+  {
+    release: '75241d0f',
+    why: 'a call that waits for another process without a timeoutMs uses up no grace',
+    applies: (one) =>
+      hasGrace(one) &&
+      one.program.actors.some(
+        ({ contendedMs, timeoutMs }) => contendedMs !== undefined && timeoutMs === undefined,
+      ),
+  },
+  {
+    release: '75241d0f',
+    why: 'stop() from a timer waits for the callback',
+    applies: ({ actor, aspect }) => isTask(actor) && aspect === 'timer',
+  },
+  {
+    release: '75241d0f',
+    why: 'a compiled callback that awaits its own stop() continues a second later',
+    applies: (one) => !one.aspect.endsWith('awaitEnd') && causes(one).some(awaitsStopUntraced),
+  },
+  {
+    release: '75241d0f',
+    why: 'topics work under fake timers',
+    applies: (one) =>
+      one.program.hasFakeTimers &&
+      causes(one).some((actor) =>
+        does(actor, 'publish', 'readSharedSubscription', 'readOwnSubscription'),
+      ),
+  },
+  {
+    release: '108b8216',
+    why: 'each owner has its own token',
+    applies: ({ aspect, after }) => aspect === 'distinct tokens' && after === 'true',
+  },
+  {
+    release: '108b8216',
+    why: 'app.peer can be assigned',
+    applies: ({ aspect, after }) => aspect === 'read-only properties' && after === '',
+  },
+  {
+    release: '108b8216',
+    why: 'a compiled callback that awaits its own stop() does not hang',
+    applies: (one) => causes(one).some(awaitsStopUntraced),
+  },
+  {
+    release: '108b8216',
+    why: 'a call that waits with its own timeoutMs keeps the grace open',
+    applies: (one) =>
+      hasGrace(one) &&
+      one.program.actors.some(
+        ({ contendedMs, timeoutMs }) => contendedMs !== undefined && timeoutMs !== undefined,
+      ),
+  },
+  {
+    release: '108b8216',
+    why: 'concurrent writes do not hang under fake timers',
+    applies: ({ program: { hasFakeTimers, actors } }) =>
+      hasFakeTimers && (actors.length > 1 || actors.some(({ count }) => count > 1)),
+  },
+  {
+    release: '108b8216',
+    why: 'the first look at the signal of a lock shows a forced release',
+    applies: ({ program, actor }) =>
+      program.event === 'forceRelease' &&
+      program.eventAtMs < 50 &&
+      !isTask(actor) &&
+      does(actor, 'checkSignal', 'awaitSignal'),
+  },
+  {
+    release: '108b8216',
+    why: 'a callback has noticed close() if that has ended an older subscription which it reads',
+    applies: (one) =>
+      (isRecordOfRun(one) || one.aspect === 'onError ABORTED') &&
+      outcomes(one, /readSharedSubscription/).includes('true'),
+  },
+  {
+    release: '108b8216',
+    why: 'a subscription or a task that has ended before close() interrupts no callback',
+    applies: (one) =>
+      isOneOf(`${one.aspect} ${one.after}`, [
+        'first attempt done',
+        'successor missing',
+        'onError ABORTED missing',
+      ]) &&
+      one.program.close !== undefined &&
+      one.program.actors.some((actor) => does(actor, 'subscribeBriefly', 'innerTask')),
+  },
+]
