@@ -17,6 +17,7 @@ export {
   checkCall,
   checkCallOptions,
   checkOptions,
+  durationOption,
   flagOption,
   hostOption,
   integerOption,
@@ -30,4 +31,13 @@ export {
 } from './option-checks.ts'
 export { MessagePackReader, type Dialect } from './message-pack-reader.ts'
 export { shortAscii } from './short-ascii.ts'
+export {
+  briefStepMs,
+  defaultWorkMs,
+  planPeerClose,
+  planPeerStep,
+  planShutdown,
+  voterWorkMs,
+  type ShutdownFacts,
+} from './shutdown-schedule.ts'
 export { Tuple, type TupleFormat } from './tuple.ts'

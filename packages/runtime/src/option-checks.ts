@@ -106,6 +106,11 @@ export function integerOption(
   throw badOption(key, value, `expected ${what}, an integer from ${String(min)} to ${String(max)}`)
 }
 
+/** Checks a time in ms. By default, the longest is that of a timer. */
+export function durationOption(value: unknown, key: string, min = 0, max = 2 ** 31 - 1): number {
+  return integerOption(value, key, { min, max, what: 'a time in ms' })
+}
+
 /** Returns one of the words, or `undefined` if the option is missing. */
 export function wordOption<W extends string>(value: string, key: string, words: readonly W[]): W
 export function wordOption<W extends string>(

@@ -1,6 +1,6 @@
 /** An `App` with its peer, which begin and end with a web framework. */
 import { CoordinationError } from '@conclave/core'
-import { totalCloseMs, type App, type CloseOptions } from '@conclave/recipes'
+import type { App, CloseOptions } from '@conclave/recipes'
 import { checkCall, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import type { Peer } from '../peer/peer.ts'
@@ -42,9 +42,6 @@ export type HostedAppOptions = AdapterOptions & { readonly source?: any }
 /** The options that `startApp` knows. */
 export const hostedAppKeys = ['path', 'peer', 'source', 'join', 'close'] as const
 
-/** With the option `peer`: the default time of functions, and the least that the peer gets after it. */
-const stepMs = 10_000
-
 /** An `App`, and the peer that closes with it. */
 export class HostedApp {
   readonly app: App
@@ -60,9 +57,7 @@ export class HostedApp {
   /** Ends all work of the app, then closes its peer. The peer also closes if a function does not end in time. */
   close(): Promise<void> {
     if (this.#peer === undefined) return this.app.close(this.#closing)
-    const { graceMs = 0, timeoutMs: workMs = stepMs } = this.#closing
-    const timeoutMs = Math.max(totalCloseMs({}), graceMs + workMs + stepMs)
-    return this.app.closeWith(ownedPeer(this.#peer, workMs), { graceMs, timeoutMs })
+    return this.app.closeWith(ownedPeer(this.#peer, 'timeoutMs'), this.#closing)
   }
 
   /** NestJS calls this after all requests have ended. */

@@ -21,8 +21,8 @@ import {
   badSecretOption,
   checkCall,
   checkOptions,
+  durationOption,
   flagOption,
-  integerOption,
   isBag,
   onAbort,
   refuseUnknownKeys,
@@ -68,7 +68,6 @@ export type JoinSource = OpenOptions | ReplicaOptions | SessionSource | string
 type Opener = (options: OpeningOptions) => Promise<Session>
 type Access = Pick<JoinOptions, 'auth' | 'sasl' | 'tls'>
 
-const graceBounds = { min: 0, max: 2 ** 31 - 1, what: 'a time in ms' }
 /** How long a stop waits for a peer that is being opened, so that it can leave in order. */
 const openingMs = 5_000
 
@@ -93,6 +92,8 @@ export function join(
  * `source` is a peer, the address of servers as for `connect`, or a function that returns a session. Rejects if the
  * first session cannot be opened.
  */
+// The order of the overloads decides which one `any` gets.
+// oxlint-disable-next-line typescript/unified-signatures
 export function join(source: JoinSource, path: string, options?: JoinOptions): Promise<App>
 export async function join(
   source: JoinSource,
@@ -127,7 +128,7 @@ function signalLimitsOf(given: unknown, source: JoinSource): CloseOptions | unde
 export function closeLimitsOf(given: unknown, key: string): CloseOptions {
   const bag = requireBag(given, `the option ${key}`)
   refuseUnknownKeys(bag, ['graceMs', 'timeoutMs'])
-  integerOption(bag['graceMs'] ?? 0, `${key}.graceMs`, graceBounds)
+  durationOption(bag['graceMs'] ?? 0, `${key}.graceMs`)
   checkCall(bag)
   return bag
 }

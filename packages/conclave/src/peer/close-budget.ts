@@ -1,7 +1,7 @@
 /** The time that the `close()` of a peer has. Each layer uses a part of it, and passes the same value on to the next one. */
 import type { Call } from '@conclave/core'
 import { defaultCloseMs, defaultOvertimeMs } from '@conclave/core/internal'
-import { checkCallOptions, type Clock } from '@conclave/runtime'
+import { checkCallOptions, planPeerStep, type Clock } from '@conclave/runtime'
 import type { PeerOptions } from '../options/options.ts'
 
 export interface CloseLimits {
@@ -28,6 +28,11 @@ export class CloseBudget implements Call {
   /** What is left of `withinMs`; at least 1. */
   get timeoutMs(): number {
     return Math.max(1, Math.round(this.#endMs - this.#clock.nowMs()))
+  }
+
+  /** The limit of a step before the hand-over that begins now. */
+  get stepMs(): number {
+    return planPeerStep(this.timeoutMs)
   }
 }
 

@@ -397,7 +397,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
       // Without a leader, sessions cannot be closed. They expire, as after a crash.
       const isSynced = this.#coreStatus?.ready === true
       const closing = (isSynced ? driver.sessions : []).map((session) =>
-        session.life.closeWithPeer(() => session.close(), timeoutMs / 2),
+        session.life.closeWithPeer(() => session.close(), budget.stepMs),
       )
       const handOver = async (): Promise<void> => {
         const stays = this.#options.discovery !== null && (await this.#isInherited())

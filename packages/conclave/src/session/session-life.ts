@@ -8,7 +8,12 @@
 import type { EventEmitter } from 'node:events'
 import { CoordinationError, type Outcome } from '@conclave/core/internal'
 import type { Call, SessionState } from '@conclave/core'
-import { createAskingController, createController, type Clock } from '@conclave/runtime'
+import {
+  briefStepMs,
+  createAskingController,
+  createController,
+  type Clock,
+} from '@conclave/runtime'
 import { createEmitter } from '../platform/emitter.ts'
 import { cancelledBefore, cancellationError } from '../platform/cancellation.ts'
 
@@ -40,9 +45,6 @@ export interface UnseenEvents {
   /** True once the ensemble has ended the session. */
   readonly hasEnded: boolean
 }
-
-/** The time that a closing peer gives to functions after it has aborted their signals. */
-const stoppingMs = 1_000
 
 export class SessionLife {
   readonly events: EventEmitter<SessionEvents> = createEmitter()
@@ -142,11 +144,11 @@ export class SessionLife {
    * Calls `close` for a peer that closes, but never while a function owns something: another process would get that at once.
    * The session is suspended, which aborts their signals. If they do not end within `withinMs`, this resolves, and the session lasts until they do or it expires.
    */
-  closeWithPeer(close: () => Promise<void>, withinMs = Infinity): Promise<void> {
+  closeWithPeer(close: () => Promise<void>, withinMs: number): Promise<void> {
     if (this.#ownerCount === 0 || this.isOver) return close()
     const { clock } = this.#source
     return new Promise((resolve) => {
-      const cancel = clock.after(Math.min(withinMs, stoppingMs), resolve)
+      const cancel = clock.after(Math.min(withinMs, briefStepMs), resolve)
       this.#onUnowned = () => {
         cancel()
         // After the writes with which the recipe ends the function, such as the record of a run.

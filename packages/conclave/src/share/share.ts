@@ -270,17 +270,16 @@ class KeptPeer implements SharedPeer, InspectedPeer {
 
   async #close(budget: CloseBudget): Promise<void> {
     const { signal } = budget
-    // Each step may use half of the remaining time, so that the later steps get their share.
-    const halfMs = (): number => Math.ceil(Math.min(budget.timeoutMs, 2 * defaultCloseMs) / 2)
     // While the peer is still there. If it is not, they expire.
-    const closing = Array.from(this.#sessions, (session) =>
-      session.backend.life.closeWithPeer(
-        () => session.close({ signal, timeoutMs: halfMs() }),
-        halfMs() / 2,
-      ),
-    )
+    const closing = Array.from(this.#sessions, (session) => {
+      const close = (): Promise<void> => session.close({ signal, timeoutMs: budget.stepMs })
+      // A callback can keep its session open, and another process would serve its heartbeats for ever.
+      const expire = (): void => void close().catch(() => undefined)
+      onAbort(session.alive, systemClock.after(session.timeoutMs, expire))
+      return session.backend.life.closeWithPeer(close, budget.stepMs)
+    })
     await Promise.allSettled(closing)
-    if (this.#options.discovery !== null) await this.#keeper.inherit(halfMs(), signal)
+    if (this.#options.discovery !== null) await this.#keeper.inherit(budget.stepMs, signal)
     await this.#keeper.close(budget)
   }
 }

@@ -4,7 +4,14 @@
  */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { assert, childPath } from '@conclave/core/internal'
-import { callKeys, checkCallOptions, checkOptions, isBag } from '@conclave/runtime'
+import {
+  callKeys,
+  checkCallOptions,
+  checkOptions,
+  defaultWorkMs,
+  durationOption,
+  isBag,
+} from '@conclave/runtime'
 import { Barrier } from '../barrier/barrier.ts'
 import { Cache, cacheKeys, type CacheOptions } from '../cache/cache.ts'
 import { Election } from '../election/election.ts'
@@ -54,13 +61,7 @@ import {
   type SchedulesOptions,
 } from './schedules.ts'
 import type { HeldLocks } from './several-locks.ts'
-import {
-  defaultWorkMs,
-  shutDown,
-  totalCloseMs,
-  type CloseOptions,
-  type OwnedPeer,
-} from './shutdown.ts'
+import { shutDown, type CloseOptions, type OwnedPeer } from './shutdown.ts'
 import type {
   JobStats,
   RepeatedWork,
@@ -575,11 +576,11 @@ export class App<Peer = any> implements AsyncDisposable {
     // A listener of a signal or an event passes something else.
     const given = isBag(call) ? call : {}
     const checked: CloseOptions = checkCallOptions(given, [...callKeys, 'graceMs'])
-    const { signal, graceMs, timeoutMs } = checked
+    const { signal, graceMs = 0, timeoutMs } = checked
+    durationOption(graceMs, 'graceMs')
     const { owned } = this.#host
     if (owned !== undefined) return this.closeWith(owned, { signal, graceMs, timeoutMs })
     const workMs = timeoutMs ?? ('timeoutMs' in given ? undefined : defaultWorkMs)
-    totalCloseMs(checked)
     return shutDown(this.#reconnecting, { signal, graceMs, timeoutMs: workMs }).finally(
       this.#onClosed,
     )
@@ -587,7 +588,6 @@ export class App<Peer = any> implements AsyncDisposable {
 
   /** @internal Closes the app and this peer under one deadline. Only the options of the first call count. */
   closeWith(peer: OwnedPeer, options: CloseOptions): Promise<void> {
-    totalCloseMs(options)
     return (this.#closedWithPeer ??= shutDown(this.#reconnecting, options, peer).finally(
       this.#onClosed,
     ))

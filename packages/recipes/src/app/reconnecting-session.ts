@@ -32,7 +32,6 @@ import {
   type WaitTimeout,
 } from '../support/wait-timeout.ts'
 import type { OpeningOptions } from './session-source.ts'
-import { defaultWorkMs, flushMs, type ClosingApp } from './shutdown.ts'
 import {
   RepeatedWork,
   type JobStats,
@@ -56,7 +55,7 @@ export interface KeepingOptions {
   readonly onError: (error: unknown, work: string) => void
 }
 
-export class ReconnectingSession implements ClosingApp {
+export class ReconnectingSession {
   readonly grace: Grace
   /** Supervises the functions of calls: locks and `once`. Each work has its own. */
   readonly calls: Supervisor
@@ -66,10 +65,10 @@ export class ReconnectingSession implements ClosingApp {
   /** Aborts after that, when all work has ended. Until then, functions can use the session to finish. */
   readonly drained = follow()
   readonly cuts = new Cuts(this.closing)
-  /** How long `close` waits for handles, from then on. */
-  handleMs = defaultWorkMs
+  /** How long `close` waits for handles. Set before `closing` aborts. */
+  handleMs = 0
   readonly #options: KeepingOptions
-  /** Aborts `flushMs` after `closing`. */
+  /** Aborts when the writes from before `closing` have had their time. */
   readonly #flushed = follow()
   /** The present session, or the next one. Rejects only when the app closes. */
   #session: Promise<Session>
@@ -121,10 +120,15 @@ export class ReconnectingSession implements ClosingApp {
   }
 
   get tasks(): Task[] {
-    const supervisors = [this.calls, ...this.#allWorks().map((work) => work.supervisor)]
-    return supervisors.flatMap(({ tasks }) => tasks)
+    return this.#supervisors().flatMap(({ tasks }) => tasks)
   }
 
+  /** The names of the running callbacks. */
+  get callbacks(): string[] {
+    return this.tasks.flatMap(({ kind, name }) => (kind === 'handle' ? [] : [name]))
+  }
+
+  /** The names of all calls and work that have not ended. */
   get pending(): Iterable<string> {
     return this.#running.values()
   }
@@ -239,12 +243,18 @@ export class ReconnectingSession implements ClosingApp {
     throw new CoordinationError('SESSION_CLOSED', `${name} failed: the app is closed; join again`)
   }
 
-  abort(handleMs: number): Promise<void> {
-    if (!this.isClosing) this.handleMs = handleMs
-    this.closing.abort(new CoordinationError('SESSION_CLOSED', 'the app is closing'))
-    return (this.#closed ??= this.#close())
+  callbacksEnded(): Promise<unknown> {
+    return Promise.all(this.#supervisors().map((one) => one.ended()))
   }
 
+  /** Aborts all work, and frees handles after `handleMs`. Resolves when all has ended, and the session is closed. */
+  abort(flushMs: number, handleMs: number): Promise<void> {
+    if (!this.isClosing) this.handleMs = handleMs
+    this.closing.abort(new CoordinationError('SESSION_CLOSED', 'the app is closing'))
+    return (this.#closed ??= this.#close(flushMs))
+  }
+
+  /** Ends the wait for the ensemble, and tells `onError` that there was no answer for `awaited`. */
   leaveUnanswered(awaited: string, why = this.#whySilent()): void {
     if (this.#isLeftUnanswered) return
     this.#isLeftUnanswered = true
@@ -254,7 +264,7 @@ export class ReconnectingSession implements ClosingApp {
     this.onError(new CoordinationError('TIMEOUT', message, { outcome: 'unknown' }), 'close()')
   }
 
-  async #close(): Promise<void> {
+  async #close(flushMs: number): Promise<void> {
     const endFlush = (): void => this.#flushed.abort(this.closing.reason)
     after(this.clock, flushMs, this.drained, endFlush)
     this.drained.onRelease(endFlush)
@@ -272,6 +282,10 @@ export class ReconnectingSession implements ClosingApp {
     const error = this.#openingError
     if (error !== undefined) return `no session can be opened (${messageOf(error)})`
     return `${this.#present === undefined ? 'there is no session' : 'the session is suspended'}, because ${noQuorum}`
+  }
+
+  #supervisors(): Supervisor[] {
+    return [this.calls, ...this.#allWorks().map((work) => work.supervisor)]
   }
 
   #allWorks(): RepeatedWork[] {

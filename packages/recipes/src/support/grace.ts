@@ -51,9 +51,9 @@ export class Grace {
     return () => (this.#waitingCount -= 1)
   }
 
-  /** Resolves when no call is running or all are blocked, when `cannotFinish` returns true, or `ms` after the first call. */
-  give(ms: number, cannotFinish: () => boolean): Promise<void> {
-    this.#over ??= this.#wait(this.#clock.now() + ms, cannotFinish)
+  /** Resolves when no call is running or all are blocked, when `cannotFinish` returns true, or at the `untilMs` of the first call. */
+  give(untilMs: number, cannotFinish: () => boolean): Promise<void> {
+    this.#over ??= this.#wait(untilMs, cannotFinish)
     return this.#over
   }
 

@@ -157,8 +157,8 @@ export const jobMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/support/grace.ts`,
-        from: 'this.#clock.now() + ms,',
-        to: 'this.#clock.now(),',
+        from: 'this.#wait(untilMs,',
+        to: 'this.#wait(0,',
       },
     ],
     found: simulated,

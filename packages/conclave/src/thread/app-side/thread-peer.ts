@@ -232,7 +232,7 @@ export class ThreadPeer implements Peer, InspectedPeer {
     return new Promise((resolve) => {
       const release = onCancelled(call, this.#clock, () => resolve())
       const closing = this.#host.sessions.map((session) =>
-        session.life.closeWithPeer(() => session.close(), call.timeoutMs / 2),
+        session.life.closeWithPeer(() => session.close(), call.stepMs),
       )
       void Promise.allSettled(closing).then(() => {
         release?.()
