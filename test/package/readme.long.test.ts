@@ -40,7 +40,7 @@ async function run(args: readonly string[], cwd: string): Promise<string> {
 }
 
 test('the examples of the README and the manual are the programs that run here', () => {
-  expect(readCode('README.md', 'ts')).toEqual([readText(reportJob)])
+  expect(readCode('README.md', 'ts')[0]).toBe(readText(reportJob))
   expect(readCode('docs/sessions.md', 'ts')[0]).toBe(readText(firstSteps))
   expect(readCode('docs/testing.md', 'ts')).toEqual([failoverTest, rolloutTest].map(readText))
 })

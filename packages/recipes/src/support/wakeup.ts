@@ -2,6 +2,9 @@
 import { follow } from './abort-signals.ts'
 import type { Clock } from './clock.ts'
 
+/** Without a reason, each abort makes a `DOMException` with its stack. */
+const woken = new Error('the loop was woken')
+
 /** One loop waits, anything wakes it. */
 export class Wakeup {
   readonly #clock: Clock
@@ -33,7 +36,7 @@ export class Wakeup {
         })
       })
     }
-    timer.abort(undefined)
+    timer.abort(woken)
     this.#isDue = false
   }
 }

@@ -9,12 +9,12 @@ const flat = (text: string): string => text.replace(/^ +/gm, '')
 test('every example in the guides is run by a test', () => {
   const files = listFiles()
   const tests = files.filter((path) => /^test\/package\/examples\/.+\.test\.ts$/.test(path))
-  // readme.long.test.ts runs this file.
-  const tested = [...tests, 'examples/first-steps.ts']
+  // readme.long.test.ts runs these files.
+  const tested = [...tests, 'examples/first-steps.ts', 'examples/report-job.ts']
     .map((path) => flat(readText(path)))
     .join('\n')
   const pages = files.filter((path) =>
-    /^docs\/(recipes\/|sessions|security|coming-from)/.test(path),
+    /^README|^docs\/(recipes\/|sessions|security|coming-from)/.test(path),
   )
   const examples = pages.flatMap((path) =>
     [...readText(path).matchAll(/^```ts\n(.*?)^```/gms)].map(([, code = '']) => ({ path, code })),
