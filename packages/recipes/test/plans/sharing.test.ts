@@ -60,9 +60,10 @@ describe('the retry of a stored schedule', () => {
 
   test('visits each process before it returns to one, and keeps its backoff', async () => {
     await using group = await ensemble({ peers: 1 })
-    const workers = await workersOf(group, [fail, fail, fail], { retry: { ...retry, attempts: 6 } })
+    const late = (): Promise<never> => group.clock.sleep(250).then(fail)
+    const workers = await workersOf(group, [late, late, late], { retry: { ...retry, attempts: 6 } })
     await setDue(group, workers[0], 1)
-    await group.advance(2_000)
+    await group.advance(3_500)
 
     expect(workers.map(({ runs }) => runs.map(({ attempt }) => attempt).join()).sort()).toEqual([
       '1,4',
