@@ -55,11 +55,11 @@ export interface PlanOptions<Data = unknown> extends Call {
 export interface Schedules<Data = unknown> extends Work {
   /**
    * Stores the plan `key`, or replaces it. Only times after now run, unless it had them already. Other times end the
-   * retries of an earlier run, unless that run's function sets them. A run that lasts continues. A key has at most 200 bytes.
+   * retries of an earlier run, unless that run's function sets them. A run in progress continues. A key has at most 200 bytes.
    * Rejects with `BAD_ARGUMENT` or `BAD_OPTION` if the plan is invalid.
    */
   set(key: string, when: When | Date, options?: PlanOptions<Data>): Promise<void>
-  /** Deletes the plan with its last run, if it exists. No run begins after that, and the signal of one that lasts aborts. */
+  /** Deletes the plan with its last run, if it exists. No run begins after that, and the signal of a run in progress aborts. */
   delete(key: string, call?: Call): Promise<void>
   /** Reads the plan with its last run. Returns `undefined` if there is none. */
   get(key: string, options?: ReadOptions): Promise<StoredPlan<Data> | undefined>

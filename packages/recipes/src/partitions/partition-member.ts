@@ -125,7 +125,7 @@ export class PartitionMember {
       session.off('state', wake)
       release()
       ending.abort(undefined)
-      // A write that is still on its way must not begin anything.
+      // A write that is still in flight must not begin anything.
       this.#isLeaving = true
       this.#stopAll('this member no longer takes part')
       await Promise.all([...this.#runs.values()].map((run) => run.ended))
@@ -239,7 +239,7 @@ export class PartitionMember {
 
   #begin(certain: AbortSignal, taken: readonly WrittenPartition[]): void {
     this.#note(taken)
-    // What was taken in vain is given back, or taken again, by the next step.
+    // The next step releases these partitions, or takes them again.
     if (this.#isLeaving || certain.aborted) return
     const { session, work, supervisor, nameOf, clock } = this.#options
     for (const { partition, path, znode } of taken) {

@@ -8,7 +8,7 @@
  * - `<root>%checkpoints/<partition>`: the last checkpoint, as JSON. It is beside the root, because all members watch
  *   everything below that. No encoded name ends like this.
  *
- * A partition without an owner stays as a znode, also when no member wants it any more: a new znode would begin with an
+ * A partition without an owner stays as a znode, even when no member wants it any more: a new znode would begin with an
  * old version. So there are as many as there were ever different partitions.
  */
 import { TextDecoder } from 'node:util'

@@ -100,7 +100,7 @@ export class PlanMonitor {
     this.#rare.note('refused', new CoordinationError(code, message, { path, cause }))
   }
 
-  /** Reports what is overdue, and what was held back. `waiting` is the first plan that waits: for a slot here if `isFull`. */
+  /** Reports what is overdue, and what was held back. `waiting` waits for a slot if `isFull`, and else for a healthy process. */
   check(waiting: DuePlan | undefined, isFull: boolean): void {
     const beforeMs = this.#clock.now() - overdueMs
     this.#rare.flush()

@@ -31,7 +31,7 @@ export class PlanSharing {
     this.#parts = parts
   }
 
-  /** Has due retries read again if the takers have changed, because their lanes depend on those. */
+  /** The lane of a retry depends on who takes offers. If that has changed, due retries are read and queued again. */
   onBoardChanged(): void {
     const { board, queue } = this.#parts
     const takerIds = board.takers.map(({ worker }) => worker).join()

@@ -11,8 +11,8 @@ import type { PlanState } from './plan-znodes.ts'
 export type PlanRules = RunRules & Omit<Plan, 'times'>
 
 /**
- * What to do, and since when or until when. `dueMs` is `Infinity` if only a write can make the plan due. `report`: its last run was
- * interrupted for good, and nobody has said so.
+ * The next step of a plan, and when it is due. `dueMs` is `Infinity` if only a write can make the plan due. `report`: its last run was
+ * interrupted for good, and no process has reported that.
  */
 export type PlanStep = { readonly isRetry?: boolean } & (
   | (NextAttempt & { readonly type: 'run' })

@@ -35,7 +35,7 @@ export interface RunRecord {
 /** The same as JSON in a znode. `idle`: there was no run yet. */
 export interface StoredRun {
   readonly state: RunState | 'idle'
-  /** The name of the child that exists as long as the run lasts. */
+  /** The name of the child that exists while the run is in progress. */
   readonly run?: string
   readonly by?: string
   readonly startedMs?: number

@@ -1,6 +1,6 @@
 /**
  * A znode that lets one member at a time run something. Its data names the run. A child of that name, which is
- * ephemeral, proves that the run lasts.
+ * ephemeral, proves that the run is in progress.
  *
  * - A run begins with one transaction: it replaces the data, if that has the version that was read, and creates the
  *   child. So of two members one is refused, and nobody begins on outdated data. A first run can create both.
@@ -44,7 +44,7 @@ export interface Run {
   readonly ownership: Ownership
   /** The name of the child. */
   readonly name: string
-  /** What the znode says as long as the run lasts. */
+  /** The record while the run is in progress. */
   readonly stored: StoredRun
   /** When it began, by the clock of the ensemble's leader, in ms since 1970. */
   readonly leaderMs: number
@@ -103,7 +103,7 @@ export class RunZnode {
     return !this.#isDeleted && (await this.session.exists(this.path)) !== undefined
   }
 
-  /** Reads the znode. Returns `undefined` if it does not exist. `running` means that the run really lasts. */
+  /** Reads the znode. Returns `undefined` if it does not exist. `running` means that the run's ephemeral child exists. */
   async read(options?: ReadOptions): Promise<RunReading | undefined> {
     for (;;) {
       const znode = await this.session.find(this.path, options)

@@ -41,14 +41,14 @@ export class JobControl {
   }
 
   /**
-   * Asks for a run, and resolves when the request is stored. One member begins it as soon as no other run lasts, also
+   * Asks for a run, and resolves when the request is stored. One member begins it as soon as no other run is in progress, even
    * in a paused job. Requests that wait together cause one run. Rejects with `NO_NODE` if there is no such job.
    */
   runNow(call?: Call): Promise<void> {
     return this.#request('runNow', call)
   }
 
-  /** Lets no member begin a scheduled time or another attempt. A run that lasts continues. Rejects like `runNow`. */
+  /** Lets no member begin a scheduled time or another attempt. A run in progress continues. Rejects like `runNow`. */
   pause(call?: Call): Promise<void> {
     return this.#request('pause', call)
   }
