@@ -1,5 +1,5 @@
 /**
- * For Keyv 5 and 6, and what is built on it, such as cache-manager: a store that all processes share.
+ * For Keyv 4 to 6, and what is built on it, such as cache-manager: a store that all processes share.
  *
  * @module conclave/keyv
  */

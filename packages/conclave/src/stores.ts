@@ -10,18 +10,20 @@ export {
 } from './adapters/rate-limits/express-store.ts'
 export {
   fastifyRateLimitStore,
+  type AnyFastifyRateLimitStore,
   type FastifyRateLimitCall,
   type FastifyRateLimitStore,
 } from './adapters/rate-limits/fastify-store.ts'
 export type { RateLimitStoreOptions } from './adapters/rate-limits/hits.ts'
 export {
   nestThrottlerStorage,
+  type AnyNestThrottlerStorage,
   type NestThrottlerStorage,
   type ThrottlerHits,
 } from './adapters/rate-limits/throttler-storage.ts'
 export {
   expressSessionStore,
-  fastifySessionStore,
-  type FastifySessionStore,
-  type SessionStoreOptions,
-} from './adapters/session-stores.ts'
+  type AwaitableSessionStore,
+} from './adapters/sessions/express-store.ts'
+export { fastifySessionStore, type FastifySessionStore } from './adapters/sessions/fastify-store.ts'
+export type { SessionStoreOptions } from './adapters/sessions/sessions.ts'

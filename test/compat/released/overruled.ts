@@ -115,4 +115,11 @@ export const overruled: readonly Overruled[] = [
     error: 'to deeply equal [ 40, 40 ]',
     why: 'It expects 20 locks in one transaction, which gives them one token. Up to 0.3.0, each owner had its own.',
   },
+  {
+    releases: ['108b8216'],
+    file: 'test/package/examples/recipes/rate-limit-stores.long.test.ts',
+    test: 'options that a store cannot keep are refused',
+    error: 'to throw an error',
+    why: 'It expects an error for a limit that is a function, and for continueExceeding. Both work.',
+  },
 ]

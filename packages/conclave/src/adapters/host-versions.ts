@@ -19,7 +19,25 @@ export const hostVersions = {
   'socket.io-adapter': ['2.5.5'],
 } as const
 
-type Host = keyof typeof hostVersions
+/** The same for the packages that take a store. They are no peer dependencies, since no store imports its host. */
+export const storeHostVersions = {
+  '@fastify/rate-limit': ['8.0.0', '9.0.0', '10.0.0', '11.0.0'],
+  '@fastify/session': ['10.0.0', '11.0.0'],
+  '@nestjs/throttler': ['4.0.0', '5.0.0', '6.0.0'],
+  'express-rate-limit': ['6.1.0', '7.0.0', '8.0.0'],
+  'express-session': ['1.17.0'],
+  keyv: ['4.5.0', '5.0.0', '6.1.0'],
+} as const
+
+type Host = keyof typeof hostVersions | keyof typeof storeHostVersions
+
+/** The guarantees that an adapter cannot keep with older versions of its host. */
+const shortcomings: Partial<Record<Host, { readonly before: string; readonly effect: string }>> = {
+  '@fastify/session': {
+    before: '11.2.0',
+    effect: 'saves a session without compareAndSet, so a request in flight can undo a logout',
+  },
+}
 
 const checked = new Set<Host>()
 
@@ -27,20 +45,36 @@ const checked = new Set<Host>()
 export function checkHostVersion(host: Host): void {
   if (checked.has(host)) return
   checked.add(host)
-  const message = untestedHost(host, [argv[1] ?? 'package.json', 'package.json'])
+  const message = untestedHost(host, ownImporters())
   if (message === undefined) return
   emitWarning(message, { type: 'ConclaveWarning', code: 'CONCLAVE_HOST_VERSION' })
+}
+
+/** Returns the major version that the service would load, or `undefined` if it has no manifest of the host. */
+export function installedMajor(host: Host): number | undefined {
+  const version = installedVersion(host, ownImporters())
+  return version === undefined ? undefined : parseInt(version)
 }
 
 /** Returns the warning about the version that the first of these files would load, if there is one. */
 export function untestedHost(host: Host, importers: readonly string[]): string | undefined {
   const version = installedVersion(host, importers)
-  const firsts: readonly string[] = hostVersions[host]
-  const covers = (first: string, given: string): boolean =>
-    parseInt(first) === parseInt(given) && given.localeCompare(first, 'en', { numeric: true }) >= 0
-  if (version === undefined || firsts.some((first) => covers(first, version))) return undefined
+  if (version === undefined) return undefined
+  const isFrom = (first: string): boolean =>
+    version.localeCompare(first, 'en', { numeric: true }) >= 0
+  const shortcoming = shortcomings[host]
+  if (shortcoming !== undefined && !isFrom(shortcoming.before)) {
+    return `${host} ${version} is installed, which ${shortcoming.effect}: install ${shortcoming.before} or later`
+  }
+  const firsts: readonly string[] = { ...hostVersions, ...storeHostVersions }[host]
+  if (firsts.some((first) => parseInt(first) === parseInt(version) && isFrom(first)))
+    return undefined
   const range = firsts.map((first) => `^${first}`).join(' || ')
   return `${host} ${version} is installed, and Conclave's adapter is tested with ${range}: if it fails, install one of these`
+}
+
+function ownImporters(): string[] {
+  return [argv[1] ?? 'package.json', 'package.json']
 }
 
 /** Looks for the manifest itself, since a package's `exports` can hide it. A bundled host has none. */

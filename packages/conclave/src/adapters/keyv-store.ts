@@ -1,16 +1,17 @@
 /** A store for Keyv on the maps of an app. Keyv only looks at the shape of a store, so nothing of it is imported. */
 import type { Call, ReadOptions } from '@conclave/core'
-import { CoordinationError, showType } from '@conclave/core/internal'
-import type { App, MapOptions, SharedMap } from '@conclave/recipes'
+import type { CoordinationError } from '@conclave/core/internal'
+import { systemClock, type App, type MapOptions, type SharedMap } from '@conclave/recipes'
 import { checkCallOptions, checkOptions, wordOption } from '@conclave/runtime'
-import { isApp } from './job-metrics.ts'
+import { checkHostVersion } from './host-versions.ts'
+import { PendingWrites } from './pending-writes.ts'
+import { requireApp } from './require-app.ts'
+import { RunningClear } from './running-clear.ts'
 
 const maxTtlMs = 2 ** 40 - 1
 const optionKeys = ['ttlMs', 'maxKeys', 'maxBytes', 'evict', 'read', 'timeoutMs']
 /** The errors with which a working ensemble turns a value down. */
 const refusals: readonly unknown[] = ['LIMIT_EXCEEDED', 'QUOTA_EXCEEDED', 'BAD_ARGUMENT', 'BUSY']
-/** Stands for all keys among the pending writes. */
-const allKeys = Symbol('all keys')
 
 /** Options of `KeyvConclave`, beside those of `app.map`. */
 export interface KeyvOptions extends MapOptions {
@@ -37,17 +38,16 @@ export class KeyvConclave {
   readonly #options: MapOptions
   readonly #call: Call
   readonly #reading: ReadOptions
-  /** The last write of each key that has not ended. The queue of the app bounds it. */
-  readonly #pending = new Map<string | symbol, Promise<unknown>>()
+  readonly #pending = new PendingWrites()
+  readonly #clears = new Set<RunningClear>()
+  #isKeyv6 = false
   readonly #listeners = new Set<(error: unknown) => void>()
   #current: { readonly namespace: string | undefined; readonly map: SharedMap }
 
   /** The maps are named `name`, or `name/namespace`. */
   constructor(app: App, name: string, options?: KeyvOptions) {
-    if (!isApp(app)) {
-      const message = `KeyvConclave got ${showType(app)}: expected the app that join() resolves with`
-      throw new CoordinationError('BAD_ARGUMENT', message)
-    }
+    requireApp(app, 'KeyvConclave')
+    checkHostVersion('keyv')
     checkOptions(options, optionKeys, 'KeyvConclave')
     const { read = 'linearizable', timeoutMs, ...ofMap } = options ?? {}
     checkCallOptions({ timeoutMs })
@@ -59,6 +59,12 @@ export class KeyvConclave {
     this.#name = name
     this.#options = ofMap
     this.#current = { namespace: undefined, map: app.map(name, ofMap) }
+  }
+
+  /** @internal Only Keyv 6 reads this. It then passes absolute expiry times, and expects a result for each key from `deleteMany`. */
+  get capabilities(): { readonly expires: true } {
+    this.#isKeyv6 = true
+    return { expires: true }
   }
 
   /** Returns what Keyv has stored, unless it has expired. */
@@ -89,69 +95,93 @@ export class KeyvConclave {
 
   /**
    * Stores a value for `ttl` ms. Keyv takes any number: 0 means no `ttl`, and a negative one has passed already. If the value
-   * is refused, the old one is deleted: Keyv does not throw, so its caller would go on reading that.
+   * is refused, the old one is deleted: Keyv does not throw, so its caller would go on reading that. Keyv 6 passes the time of
+   * expiry instead, in ms since 1970.
    */
   async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
-    const ttlMs = ttl ? Math.min(Math.ceil(ttl), maxTtlMs) : undefined
+    // No map takes so long a duration, and as a time it has passed in 2004.
+    const isTime = this.#isKeyv6 && ttl !== undefined && ttl > maxTtlMs
+    return this.#set(key, value, isTime ? ttl - systemClock.now() : ttl || undefined)
+  }
+
+  async #set(key: string, value: unknown, leftMs: number | undefined): Promise<boolean> {
+    const ttlMs = leftMs && Math.min(Math.ceil(leftMs), maxTtlMs)
     if (ttlMs !== undefined && ttlMs <= 0) return this.delete(key).then(() => true)
     const map = this.#map
-    const stored = this.#afterClear(() => map.set(key, value, { ...this.#call, ttlMs }))
-    const writing = stored.catch(async (error: unknown) => {
+    for (const clear of this.#clears) clear.beforeWrite(map, key)
+    const stored = map.set(key, value, { ...this.#call, ttlMs })
+    const writing: Promise<void> = stored.catch(async (error: unknown) => {
       // A later write of the key replaces the old value by itself.
-      if (refusals.includes(codeOf(error)) && this.#pending.get(key) === writing) {
+      if (refusals.includes(codeOf(error)) && this.#pending.isLast(key, writing)) {
         await map.delete(key, this.#call).catch((failure: unknown) => {
           if (codeOf(failure) !== codeOf(error)) this.#tell(failure)
         })
       }
       throw error
     })
-    await this.#track(key, writing)
+    await this.#pending.track(key, writing)
     return true
   }
 
   /** Stores several values. They share writes, but are no transaction. */
   async setMany(
-    entries: readonly Readonly<{ key: string; value: unknown; ttl?: number }>[],
+    entries: readonly Readonly<{ key: string; value: unknown; ttl?: number; expires?: number }>[],
   ): Promise<boolean[]> {
-    return Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)))
+    return Promise.all(
+      entries.map(({ key, value, ttl, expires }) =>
+        ttl === undefined && typeof expires === 'number'
+          ? this.#set(key, value, expires - systemClock.now())
+          : this.set(key, value, ttl),
+      ),
+    )
   }
 
   /** Removes a key. Returns false if it was absent. */
   async delete(key: string): Promise<boolean> {
     const map = this.#map
-    return this.#track(
-      key,
-      this.#afterClear(() => map.delete(key, this.#call)),
-    )
+    for (const clear of this.#clears) clear.beforeWrite(map, key)
+    return this.#pending.track(key, map.delete(key, this.#call))
   }
 
-  /** Removes several keys. Returns false if one of them was absent. */
+  /** Removes several keys. Returns false if one of them was absent. Keyv 6 gets one answer for each key. */
   async deleteMany(keys: readonly string[]): Promise<boolean> {
-    return (await Promise.all(keys.map((key) => this.delete(key)))).every(Boolean)
+    const results = await Promise.all(keys.map((key) => this.delete(key)))
+    // The declared type is that of Keyv 5.
+    return this.#isKeyv6 ? (results as never) : results.every(Boolean)
   }
 
-  /** Removes the keys of this namespace. */
+  /** Removes the keys of this namespace. For this store they are gone at once, and other calls do not wait. */
   async clear(): Promise<void> {
-    const map = this.#map
-    const earlier = Promise.allSettled(this.#pending.values())
-    await this.#track(
-      allKeys,
-      earlier.then(() => map.clear(this.#call)),
-    )
+    const clear = new RunningClear(this.#map, this.#call)
+    this.#clears.add(clear)
+    try {
+      await this.#pending.settled()
+      await clear.run()
+    } finally {
+      this.#clears.delete(clear)
+    }
   }
 
   /** Returns the keys of this namespace with their values. */
   async *iterator(): AsyncIterableIterator<[string, unknown]> {
-    await Promise.allSettled(this.#pending.values())
+    await this.#pending.settled()
+    const [map, clears] = [this.#map, [...this.#clears]]
     try {
-      yield* this.#map.entries(this.#reading)
+      for await (const entry of map.entries(this.#reading)) {
+        if (!clears.some((clear) => clear.hides(map, entry[0]))) yield entry
+      }
     } catch (error) {
       this.#emit(error)
     }
   }
 
   #read(method: 'get' | 'has', key: string, options = this.#reading): Promise<unknown> {
-    return this.#afterWrites(key, () => this.#map[method](key, options))
+    const map = this.#map
+    const reading = this.#pending.after(key, () => map[method](key, options))
+    // A hidden key is read all the same, because `#readMany` relies on the first read.
+    for (const clear of this.#clears)
+      if (clear.hides(map, key)) return reading.then(() => undefined)
+    return reading
   }
 
   /** Only the first read asks a quorum. The local reads after it see at least as much. */
@@ -159,32 +189,6 @@ export class KeyvConclave {
     if (first === undefined) return []
     const one = await this.#read(method, first)
     return [one, ...(await Promise.all(rest.map((key) => this.#read(method, key, this.#call))))]
-  }
-
-  /** Reads after the pending writes of the key, as on one connection to Redis. It times out with them, not once more. */
-  #afterWrites<T>(key: string, read: () => Promise<T>): Promise<T> {
-    const writes = [this.#pending.get(key), this.#pending.get(allKeys)]
-    if (writes.every((write) => write === undefined)) return read()
-    const ended = writes.map(async (write) =>
-      write?.catch((error: unknown) => {
-        if (codeOf(error) === 'TIMEOUT') throw error
-      }),
-    )
-    return Promise.all(ended).then(read)
-  }
-
-  /** A `clear` takes several writes, and must not remove what is written after its call. */
-  #afterClear<T>(write: () => Promise<T>): Promise<T> {
-    return this.#pending.get(allKeys)?.then(write, write) ?? write()
-  }
-
-  async #track<T>(key: string | symbol, write: Promise<T>): Promise<T> {
-    this.#pending.set(key, write)
-    try {
-      return await write
-    } finally {
-      if (this.#pending.get(key) === write) this.#pending.delete(key)
-    }
   }
 
   readonly #emit = (error: unknown): never => {

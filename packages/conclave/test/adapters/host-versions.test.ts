@@ -15,6 +15,8 @@ async function serviceWith(host: string, manifest: string): Promise<string> {
 test.each([
   ['prom-client', '13.2.0', '^14.0.0 || ^15.0.0'],
   ['prom-client', '16.0.0', '^14.0.0 || ^15.0.0'],
+  ['@fastify/rate-limit', '7.6.0', '^8.0.0 || ^9.0.0'],
+  ['@fastify/session', '11.1.3', 'can undo a logout: install 11.2.0'],
   ['node-cron', '3.0.3', '^4.4.1'],
   ['node-cron', '4.4.0', '^4.4.1'],
   ['@nestjs/core', '9.4.3', '^10.0.0 || ^11.0.0 || ^12.0.0'],

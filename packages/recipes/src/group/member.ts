@@ -33,6 +33,8 @@ export interface Member extends MemberDetails {
 }
 
 const maxWeight = 1_000_000
+/** Tells the other members which stored formats this version reads. */
+const format = 2
 const keys = ['name', 'address', 'version', 'weight', 'data'] as const
 
 /** Returns the value if it can be a weight, or throws `BAD_OPTION`. */
@@ -50,7 +52,7 @@ export function encodeMember(details: MemberDetails): string {
       throw badOption(key, value, 'expected a string, or leave it out')
     }
   }
-  const checked = { name, address, version, weight: checkWeight(weight), data }
+  const checked = { name, address, version, weight: checkWeight(weight), data, format }
   try {
     return JSON.stringify(checked)
   } catch (error) {
@@ -87,6 +89,15 @@ export function decodeMember(id: string, { data: bytes, stat }: ReadResult): Mem
     ...(data === undefined ? {} : { data }),
     joinedMs: stat.ctime,
     joinedAt: stat.czxid,
+  }
+}
+
+/** Returns the format that a member has announced. Up to 0.4.0 a member announced none, which counts as 1. */
+export function formatOf({ data }: ReadResult): number {
+  try {
+    return (JSON.parse(new TextDecoder().decode(data)) as { format?: number }).format ?? 1
+  } catch {
+    return 1
   }
 }
 

@@ -1,14 +1,26 @@
 /** The counts of an exact limiter, as changes of its table. taker.ts decides a take, and grants.ts has the format. */
-import type { Mutation, Capacity } from '../table/write-set.ts'
+import type { DigestGate } from '../table/digest-gate.ts'
+import { nameOf } from '../table/layout.ts'
+import { unexpired, type Mutation, type Capacity } from '../table/write-set.ts'
 import type { Table, Tables } from '../table/table.ts'
-import type { Ask, Counts, Usage } from './counts.ts'
-import { readGrants, withoutLatest } from './grants.ts'
+import {
+  extensionOf,
+  type Admission,
+  type Ask,
+  type Counts,
+  type Hit,
+  type Usage,
+  type WindowCount,
+} from './counts.ts'
+import { digestOf } from './digests.ts'
+import { costAfter, readGrants, windowOf, withoutLatest } from './grants.ts'
 import { Taker, usageOf } from './taker.ts'
 
 /** What all `Limiter` objects of one name and app share. */
 interface Shared {
   readonly taker: Taker
   readonly lines: Counts['lines']
+  readonly held: Counts['held']
 }
 
 const shared = new WeakMap<Table, Shared>()
@@ -18,9 +30,17 @@ export class ExactCounts implements Counts {
   readonly #name: string
   readonly #path: string
   readonly #capacity: Capacity
+  readonly #digests: DigestGate | undefined
 
   /** `name` is for errors, such as `limiter logins`. */
-  constructor(tables: Tables, name: string, path: string, capacity: Capacity) {
+  constructor(
+    tables: Tables,
+    name: string,
+    path: string,
+    capacity: Capacity,
+    digests: DigestGate | undefined,
+  ) {
+    this.#digests = digests
     this.#tables = tables
     this.#name = name
     this.#path = path
@@ -31,7 +51,11 @@ export class ExactCounts implements Counts {
     return this.#shared.lines
   }
 
-  take(ask: Ask): Promise<Usage> {
+  get held(): Counts['held'] {
+    return this.#shared.held
+  }
+
+  take(ask: Ask): Promise<Admission> {
     const { key, cost, rate } = ask
     const { taker } = this.#shared
     return this.#change('take', ask, {
@@ -39,6 +63,22 @@ export class ExactCounts implements Counts {
       adds: this.#adds(key),
       isStrict: false,
     })
+  }
+
+  count(ask: Ask, hit: Hit): Promise<WindowCount> {
+    const { key, rate } = ask
+    const apply: Mutation<WindowCount>['apply'] = (entry, time) => {
+      const nowMs = Math.max(time.earliestMs, time.provenMs)
+      const open = unexpired(entry, time)
+      const hits = costAfter(readGrants(open), -Infinity) + hit.step
+      if (hits <= 0) return { entry: undefined, result: { hits: 0, resetMs: 0 } }
+      const ttlMs = extensionOf(hit, hits, rate) ?? (open ? open.ttlMs : rate.perMs)
+      const expiresMs = open && ttlMs === undefined ? open.expiresMs : Infinity
+      const next = { payload: windowOf(hits), ttlMs, expiresMs }
+      const resetMs = ttlMs ?? Math.max(1, Math.floor(expiresMs - nowMs))
+      return { entry: hit.step === 0 ? entry : next, result: { hits, resetMs } }
+    }
+    return this.#change('take', ask, { apply, adds: this.#adds(key), isStrict: true })
   }
 
   peek(ask: Ask): Promise<Usage> {
@@ -71,6 +111,7 @@ export class ExactCounts implements Counts {
     const own = shared.get(table) ?? {
       taker: new Taker(table.reader.context.entropy),
       lines: new Map(),
+      held: new Map(),
     }
     shared.set(table, own)
     return own
@@ -83,6 +124,15 @@ export class ExactCounts implements Counts {
 
   #change<T>(method: string, { key, call }: Ask, change: Mutation<T>): Promise<T> {
     const table = this.#tables.use(this.#name, this.#path)
-    return table.change(`${method} of ${this.#name}`, table.reader.layout.pathOf(key), change, call)
+    const what = `${method} of ${this.#name}`
+    const { layout } = table.reader
+    const digests = this.#digests
+    if (digests === undefined) return table.change(what, layout.pathOf(key), change, call)
+    // A key that is stored in clear text keeps its entry until that expires.
+    return Promise.all([table.find(what, key, call), digests.known(what, call)]).then(([plain]) => {
+      const isHashed = plain === undefined && digests.isOpen === true
+      const path = isHashed ? layout.pathOfName(digestOf(nameOf(key))) : layout.pathOf(key)
+      return table.change(what, path, change, call)
+    })
   }
 }

@@ -1,11 +1,12 @@
 /**
- * Carries the news of a limiter with `exact: false` between its processes, through a topic. local-counts.ts says what to tell.
+ * Carries the deltas of a limiter with `exact: false` between its processes, through a topic. local-counts.ts says what to publish.
  *
  * Messages are dated by the leader's clock, so one that is late, or that a new process reads from the topic's past, counts for
- * the rest of its window only. A process has one message on its way at a time, and pauses after each: that bounds its writes.
+ * the rest of its window only. A process has one message in flight at a time, and pauses after each: that bounds its writes.
  */
-import { CoordinationError, type Call } from '@conclave/core'
+import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
+import type { SharedMap } from '../map/shared-map.ts'
 import { listen, orAborted } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
 import { codeOf, isEnding } from '../support/error-codes.ts'
@@ -16,8 +17,10 @@ import { Wakeup } from '../support/wakeup.ts'
 import type { TableSessions } from '../table/table-context.ts'
 import { LeaderClock } from '../table/leader-clock.ts'
 import type { Topic, TopicOptions } from '../topic/topic.ts'
-import { Rivals } from './rivals.ts'
-import type { News } from './tally.ts'
+import { Contenders } from './contenders.ts'
+import { Checkpoints, retainedBytes } from './checkpoints.ts'
+import { maxWindowMs } from './counts.ts'
+import { isMessage, type Delta, type Message } from './messages.ts'
 
 /** The pause after a message. */
 export const pause = { minMs: 20, perKeyMs: 0.1 }
@@ -25,23 +28,24 @@ const afterFailure = { fromMs: 100, upToMs: 10_000 }
 /** The time that `close()` gives to the last message, and that `ready` waits by default. */
 const limits = { flushMs: 1_000, readyMs: 4_000 }
 /** The topic keeps the longest window, unless that is larger than this. */
-const retention = { minAgeMs: 600_000, maxBytes: 8 * 1024 * 1024 }
+const retention = { minAgeMs: 600_000, maxBytes: retainedBytes }
 
 /** A process announces that it competes for room this much longer than necessary, so that it need not send a message at each refusal. */
 const spareMs = 5_000
 
-/** Its sender competes for room until `competingMs` after `sentMs`. */
-type Message = [sender: string, number: number, sentMs: number, competingMs: number, news: News[]]
-
 /** The limiter, as its exchange sees it. */
-export interface Party {
-  readonly hasNews: () => boolean
-  /** Makes news of all that it has kept to itself, for the last message. */
+export interface ExchangeListener {
+  readonly hasDeltas: () => boolean
+  /** Resolves when the first message may be sent. */
+  readonly prepare: (call: Call) => Promise<void> | undefined
+  /** Returns all published counts, the heaviest keys first. */
+  readonly capture: () => Delta[]
+  /** Makes all unpublished takes due, for the last message. */
   readonly onClosing: () => void
-  /** Returns the news for the message with this number. */
-  readonly tell: (number: number) => News[]
+  /** Returns the deltas for the message with this number. */
+  readonly takeDeltas: (number: number) => Delta[]
   /** Gets each message, also those of this process. `sentMs` is a time of `nowMs`. */
-  readonly onMessage: (sender: string, sentMs: number, news: readonly News[]) => void
+  readonly onMessage: (sender: string, sentMs: number, deltas: readonly Delta[]) => void
 }
 
 /** Where a limiter is. */
@@ -50,24 +54,29 @@ export interface Place {
   readonly name: string
   readonly clockPath: string
   readonly topic: (options?: TopicOptions) => Topic
+  readonly checkpoint: SharedMap
+  readonly checkpointPath: string
 }
 
 export class Exchange {
   /** The name of this process in messages. */
   readonly id: string
-  readonly rivals: Rivals
+  readonly contenders: Contenders
   /**
    * The number of the last message of this process that it has read back from the topic. So it has heard all earlier messages
    * of the others.
    */
-  heardUpTo = 0
+  confirmedUpTo = 0
   /** Since when it waits for a message of its own to come back; `Infinity` if it does not. */
   waitingSinceMs = -Infinity
   readonly #sessions: TableSessions
   readonly #place: Place
-  readonly #party: Party
+  readonly #listener: ExchangeListener
   readonly #leaderClock: LeaderClock
   readonly #wakeup: Wakeup
+  readonly #checkpoints: Checkpoints
+  readonly #checkpointDue: Wakeup
+  #restoring: Promise<void> | undefined
   readonly #caughtUp: Promise<void>
   #onCaughtUp = (): void => undefined
   #sentCount = 0
@@ -80,17 +89,19 @@ export class Exchange {
   #reportedCode: string | undefined
 
   /** Begins at once, and ends with the app. */
-  constructor(sessions: TableSessions, place: Place, party: Party) {
+  constructor(sessions: TableSessions, place: Place, listener: ExchangeListener) {
     this.id = sessions.entropy.id().slice(0, 16)
-    this.rivals = new Rivals(this.id)
+    this.contenders = new Contenders(this.id)
     this.#sessions = sessions
     this.#place = place
-    this.#party = party
+    this.#listener = listener
     this.#leaderClock = new LeaderClock(place.clockPath, {
       clock: sessions.clock,
       entropy: sessions.entropy,
     })
     this.#wakeup = new Wakeup(sessions.clock)
+    this.#checkpoints = new Checkpoints(place.checkpoint)
+    this.#checkpointDue = new Wakeup(sessions.clock)
     this.#caughtUp = new Promise((resolve) => (this.#onCaughtUp = resolve))
     // It only fails if the app is closing.
     sessions.during(place.name, undefined, () => this.#run()).catch(() => undefined)
@@ -101,7 +112,7 @@ export class Exchange {
     return this.#leaderClock.localMs
   }
 
-  /** Sends a message soon, also if there is no news. */
+  /** Sends a message soon, even if there is no deltas. */
   send(): void {
     if (this.#mustSend) return
     this.#mustSend = true
@@ -115,7 +126,7 @@ export class Exchange {
     this.send()
   }
 
-  /** Resolves when this process has heard what the others had told before it began. */
+  /** Resolves when this process has heard what the others had published before it began. */
   async ready({ signal, timeoutMs = limits.readyMs }: Call = {}): Promise<void> {
     const { clock } = this.#sessions
     const what = `ready of ${this.#place.name}`
@@ -131,13 +142,15 @@ export class Exchange {
   async #run(): Promise<void> {
     const { signal } = this.#sessions.closing
     listen(signal, this.#wakeup.wake)
+    listen(signal, this.#checkpointDue.wake)
     await Promise.allSettled([
+      this.#repeat(() => this.#saveWhenDue(signal), signal),
       this.#repeat(() => this.#listen(signal), signal),
-      this.#repeat(() => this.#speak(signal), signal),
+      this.#repeat(() => this.#send(signal), signal),
     ])
-    this.#party.onClosing()
+    this.#listener.onClosing()
     const { present } = this.#sessions
-    if (present?.state !== 'connected' || !this.#party.hasNews()) return
+    if (present?.state !== 'connected' || !this.#listener.hasDeltas()) return
     if (this.#leaderClock.isKnown(present)) await this.#publish(limits.flushMs).published
   }
 
@@ -159,11 +172,13 @@ export class Exchange {
     }
   }
 
-  async #speak(signal: AbortSignal): Promise<void> {
-    if (!this.#mustSend && !this.#party.hasNews()) return this.#wakeup.wait(Infinity)
+  async #send(signal: AbortSignal): Promise<void> {
+    if (!this.#mustSend && !this.#listener.hasDeltas()) return this.#wakeup.wait(Infinity)
     this.#sentMs = this.nowMs
     this.waitingSinceMs = Math.min(this.waitingSinceMs, this.#sentMs)
     await this.#learnTime(signal)
+    await this.#restore(signal)
+    await this.#listener.prepare({ signal, timeoutMs: Infinity })
     this.#mustSend = false
     // The publisher outlasts sessions, and writes a message exactly once.
     const { published, keyCount } = this.#publish(Infinity)
@@ -172,45 +187,81 @@ export class Exchange {
   }
 
   #publish(timeoutMs: number): { published: Promise<unknown>; keyCount: number } {
-    const news = this.#party.tell((this.#sentCount += 1))
+    const deltas = this.#listener.takeDeltas((this.#sentCount += 1))
     const sentMs = Math.ceil(this.#leaderClock.latestMs)
     const competingMs = Math.max(0, Math.ceil(this.#competingUntilMs - this.nowMs))
-    const message: Message = [this.id, this.#sentCount, sentMs, competingMs, news]
-    this.#noteWindows(news)
+    const message: Message = [this.id, this.#sentCount, sentMs, competingMs, deltas]
+    this.#noteWindows(deltas)
     // Before it has caught up, this process does not know the longest window.
-    const isKnown = this.heardUpTo > 0 || this.#maxAgeMs > retention.minAgeMs
+    const isKnown = this.confirmedUpTo > 0 || this.#maxAgeMs > retention.minAgeMs
     const options = { maxAgeMs: isKnown ? this.#maxAgeMs : undefined, maxBytes: retention.maxBytes }
     const published = this.#place.topic(options).publish(message, { timeoutMs })
-    return { published, keyCount: news.length }
+    return { published, keyCount: deltas.length }
+  }
+
+  /** Loads the checkpoint, once. No message is sent before, so the checkpoint has no takes of this process. */
+  #restore(signal: AbortSignal): Promise<void> {
+    const restore = async (): Promise<void> => {
+      const path = this.#place.checkpointPath
+      const find = (session: Session) => orAborted(session.exists(path), signal)
+      if ((await inSession(this.#sessions, signal, find)) === undefined) return
+      const checkpoint = await this.#checkpoints.load({ signal, timeoutMs: Infinity })
+      if (checkpoint !== undefined)
+        this.#onMessage(['', 0, checkpoint.sentMs, 0, [...checkpoint.deltas]])
+    }
+    return (this.#restoring ??= restore().catch((error: unknown) => {
+      // After any other error, the topic alone has to do.
+      const isRetryable = isTransient(error) || isEnding(error)
+      this.#restoring = isRetryable ? undefined : Promise.resolve()
+      throw error
+    }))
+  }
+
+  async #saveWhenDue(signal: AbortSignal): Promise<void> {
+    if (this.confirmedUpTo === 0 || !this.#checkpoints.isDue)
+      return this.#checkpointDue.wait(Infinity)
+    await this.#checkpoints.maybeSave(
+      () => ({
+        sentMs: Math.ceil(this.#leaderClock.latestMs),
+        deltas: this.#listener.capture(),
+        own: [this.id, this.#sentCount],
+      }),
+      Math.min(this.#maxAgeMs, maxWindowMs),
+      { signal, timeoutMs: Infinity },
+    )
   }
 
   async #listen(signal: AbortSignal): Promise<void> {
+    // This writes, so the peer has the latest checkpoint afterwards.
+    await this.#learnTime(signal)
+    await this.#restore(signal)
     const options = { since: this.#offset, signal, timeoutMs: Infinity }
     for await (const event of await this.#place.topic().subscribe(options)) {
       if (event.type === 'gap') this.send()
       else if (isMessage(event.message)) {
         await this.#learnTime(signal)
-        this.#onMessage(event.message)
+        if (this.#checkpoints.admit(event.message)) this.#onMessage(event.message)
+        if (this.#checkpoints.isDue) this.#checkpointDue.wake()
       }
       this.#offset = event.offset
     }
   }
 
-  #onMessage([sender, number, leaderMs, competingMs, news]: Message): void {
+  #onMessage([sender, number, leaderMs, competingMs, deltas]: Message): void {
     const { nowMs } = this
     const sentMs = nowMs - Math.max(0, this.#leaderClock.earliestMs - leaderMs)
-    if (competingMs > 0) this.rivals.onHeard(sender, sentMs + competingMs, nowMs)
-    this.#noteWindows(news)
-    this.#party.onMessage(sender, sentMs, news)
+    if (competingMs > 0) this.contenders.onHeard(sender, sentMs + competingMs, nowMs)
+    this.#noteWindows(deltas)
+    this.#listener.onMessage(sender, sentMs, deltas)
     if (sender !== this.id) return
-    this.heardUpTo = number
+    this.confirmedUpTo = number
     this.waitingSinceMs = number === this.#sentCount ? Infinity : this.#sentMs
     this.#reportedCode = undefined
     this.#onCaughtUp()
   }
 
-  #noteWindows(news: readonly News[]): void {
-    for (const [, , perMs] of news) this.#maxAgeMs = Math.max(this.#maxAgeMs, perMs)
+  #noteWindows(deltas: readonly Delta[]): void {
+    for (const [, , perMs] of deltas) this.#maxAgeMs = Math.max(this.#maxAgeMs, perMs)
   }
 
   async #learnTime(signal: AbortSignal): Promise<void> {
@@ -229,25 +280,4 @@ export class Exchange {
     const message = `${name} cannot exchange its counts, so this process limits for itself: ${messageOf(cause)}`
     this.#sessions.onError(new CoordinationError(code, message, { cause }), name)
   }
-}
-
-/** Anybody can publish to a topic, and a later version may send something else. */
-function isMessage(value: unknown): value is Message {
-  if (!Array.isArray(value)) return false
-  const [sender, number, sentMs, competingMs, news] = value as unknown[]
-  const hasHead =
-    typeof sender === 'string' && isCount(number) && [sentMs, competingMs].every(Number.isFinite)
-  return hasHead && Array.isArray(news) && news.every(isNews)
-}
-
-function isNews(value: unknown): boolean {
-  if (!Array.isArray(value)) return false
-  const [name, limit, perMs, returned, takes] = value as unknown[]
-  const hasHead = typeof name === 'string' && isCount(limit) && isCount(perMs)
-  const isReturn = returned === 0 || returned === Infinity || isCount(returned)
-  return hasHead && isReturn && Array.isArray(takes) && takes.every(isCount)
-}
-
-function isCount(value: unknown): boolean {
-  return Number.isSafeInteger(value) && (value as number) > 0
 }

@@ -68,6 +68,11 @@ export function withoutLatest({ grants, takers }: Grants, cost: number): Uint8Ar
   return packValue([times, costs, [...takers]] satisfies Stored, 'the state of a limiter')
 }
 
+/** Returns the payload of a fixed window: a single grant. The window ends when the entry expires. */
+export function windowOf(hits: number): Uint8Array {
+  return packValue([[], [hits], []] satisfies Stored, 'the state of a limiter')
+}
+
 /** Returns the sum of the grants after a time. */
 export function costAfter({ grants }: Grants, ms: number): number {
   return grants.reduce((sum, { atMs, cost }) => (atMs > ms ? sum + cost : sum), 0)

@@ -1,19 +1,37 @@
 /** A rate limit for each key, over all members: the checks of arguments, and the order of `wait`. counts.ts has the two kinds. */
 import { CoordinationError, type Call } from '@conclave/core'
 import { show } from '@conclave/core/internal'
-import { callKeys, checkCallOptions, checkOptions, integerOption } from '@conclave/runtime'
+import {
+  callKeys,
+  checkCallOptions,
+  checkOptions,
+  flagOption,
+  integerOption,
+} from '@conclave/runtime'
 import { orAborted } from '../support/abort-signals.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { noQuorum } from '../support/wait-timeout.ts'
 import type { TableSessions } from '../table/table-context.ts'
 import { checkKey } from '../table/layout.ts'
 import { capacityOf, type SizeLimits, type Tables } from '../table/table.ts'
-import type { Ask, Counts, Rate, Take, Usage } from './counts.ts'
+import {
+  maxWindowMs,
+  type Admission,
+  type Ask,
+  type Counts,
+  type Hit,
+  type Rate,
+  type Take,
+  type Usage,
+  type WindowCount,
+} from './counts.ts'
 import { ExactCounts } from './exact-counts.ts'
 import type { LocalLimiters } from './local-limiters.ts'
 
 const limitBounds = { min: 1, max: Number.MAX_SAFE_INTEGER, what: 'a number of takes' }
-const windowBounds = { min: 1, max: 2 ** 40 - 1, what: 'a time in ms' }
+const windowBounds = { min: 1, max: maxWindowMs, what: 'a time in ms' }
+/** The longest time for which a request waits for the turn of its process, and the interval at which it tries. */
+const hold = { maxMs: 1_000, retryMs: 20 }
 const takeKeys = ['cost', ...callKeys]
 
 /** Options of a limiter. Give all processes the same. */
@@ -28,6 +46,8 @@ export interface LimiterOptions extends SizeLimits {
    * not apply. Default: true.
    */
   readonly exact?: boolean | undefined
+  /** Stores the SHA-256 digest of each key instead of the key, once no member of the app is of version 0.4.0 or older. Default: false. */
+  readonly hashKeys?: boolean | undefined
 }
 
 /** Options of `take`, `wait`, `peek` and `giveBack`. Without `timeoutMs`, an exact limiter gives up after 4 s without an answer of the ensemble. */
@@ -53,7 +73,11 @@ export class Limiter {
     options: LimiterOptions,
   ) {
     this.#name = `limiter ${name}`
-    checkOptions(options, ['limit', 'perMs', 'exact', 'maxKeys', 'maxBytes'], this.#name)
+    checkOptions(
+      options,
+      ['limit', 'perMs', 'exact', 'hashKeys', 'maxKeys', 'maxBytes'],
+      this.#name,
+    )
     const { limit, perMs, exact = true, maxBytes } = { ...options }
     this.#rate = {
       limit: integerOption(limit, 'limit', limitBounds),
@@ -72,9 +96,10 @@ export class Limiter {
       throw new CoordinationError('BAD_OPTION', message)
     }
     this.#sessions = tables.context.sessions
+    const digests = flagOption(options.hashKeys, 'hashKeys') ? tables.digestGate(path) : undefined
     this.#counts = exact
-      ? new ExactCounts(tables, this.#name, path, capacity)
-      : locals.use(name, path, capacity.maxKeys)
+      ? new ExactCounts(tables, this.#name, path, capacity, digests)
+      : locals.use(tables, name, path, capacity.maxKeys, digests)
   }
 
   /**
@@ -85,9 +110,29 @@ export class Limiter {
     return takeOf(await this.#counts.take(this.#ask(key, options)))
   }
 
-  /** @internal The same with `resetMs`, for the headers of HTTP. */
-  async takeWithReset(key: string, call?: Call): Promise<Usage> {
-    return this.#counts.take(this.#ask(key, call))
+  /**
+   * @internal Takes 1 for an HTTP request. While processes share the room of the key, as many requests as there is room for wait
+   * for their turn instead of being refused. `sharedRoom` is only above 0 if the turn has not come in time.
+   */
+  async admit(key: string, call?: Call): Promise<Admission> {
+    const ask = this.#ask(key, call)
+    for (let waitedMs = 0; ; waitedMs += hold.retryMs) {
+      const taken = await this.#counts.take(ask)
+      if (!taken.sharedRoom || waitedMs >= hold.maxMs) return taken
+      const { held } = this.#counts
+      const heldCount = held.get(key) ?? 0
+      if (heldCount >= taken.sharedRoom) return { ...taken, sharedRoom: 0 }
+      held.set(key, heldCount + 1)
+      await this.#sessions.clock.sleep(hold.retryMs)
+      const leftCount = (held.get(key) ?? 1) - 1
+      if (leftCount > 0) held.set(key, leftCount)
+      else held.delete(key)
+    }
+  }
+
+  /** @internal Counts in a fixed window, without refusing, for a framework that compares the count with its limit. */
+  async count(key: string, hit: Hit, call?: Call): Promise<WindowCount> {
+    return this.#counts.count(this.#ask(key, call), hit)
   }
 
   /** Reads how much the key may take, and whether `cost` has room. Takes nothing. */

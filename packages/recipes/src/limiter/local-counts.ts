@@ -1,6 +1,6 @@
 /**
- * The counts of a limiter with `exact: false`. This process decides each take from what it knows, and exchange.ts tells the
- * others afterwards. docs/decisions/0046-limiters-that-decide-in-the-process.md has the reasons.
+ * The counts of a limiter with `exact: false`. This process decides each take from what it knows, and exchange.ts publishes the
+ * takes afterwards. docs/decisions/0046-limiters-that-decide-in-the-process.md has the reasons.
  *
  * Invariant: what this process allows a key that it has not forgotten is never more than the limit, whatever the others do.
  *
@@ -10,20 +10,32 @@
 import { CoordinationError, type Call } from '@conclave/core'
 import type { TableSessions } from '../table/table-context.ts'
 import { nameOf } from '../table/layout.ts'
-import type { Ask, Counts, Rate, Usage } from './counts.ts'
+import type { DigestGate } from '../table/digest-gate.ts'
+import {
+  extensionOf,
+  type Admission,
+  type Ask,
+  type Counts,
+  type Hit,
+  type Rate,
+  type Usage,
+  type WindowCount,
+} from './counts.ts'
+import { isDigest } from './digests.ts'
+import type { Delta } from './messages.ts'
 import { Exchange, pause, type Place } from './exchange.ts'
 import { Tallies } from './tallies.ts'
-import type { News, Race, Tally } from './tally.ts'
+import type { Contention, Tally } from './tally.ts'
 
 /**
- * A process tells a key when it has taken this part of the limit, and every take once the key has used `busy` of it. So what 10
- * other processes have not told cannot lift a key that looks quiet above its limit.
+ * A process publishes a key when it has taken this part of the limit, and every take once the key has used `busy` of it. So what 10
+ * other processes have not published cannot lift a key that looks quiet above its limit.
  */
-const toldParts = { untold: 1 / 20, busy: 1 / 2 }
+const publishParts = { unpublished: 1 / 20, busy: 1 / 2 }
 /** Each of these times is a part of the window, up to a maximum. */
 const times = {
   /** Processes compete for a key until this long after the time at which a refused caller may retry. */
-  race: { part: 1 / 10, maxMs: 1_000 },
+  contention: { part: 1 / 10, maxMs: 1_000 },
   turn: { part: 1 / 100, maxMs: 100 },
   /** A process whose message has not come back after this time is on its own. An election takes less. */
   silence: { part: 1 / 4, maxMs: 3_000 },
@@ -33,31 +45,54 @@ const maxMessageItems = 2_000
 
 export class LocalCounts implements Counts {
   readonly lines: Counts['lines'] = new Map()
+  readonly held: Counts['held'] = new Map()
+  /** Set if a caller has given `hashKeys`. */
+  digests: DigestGate | undefined
   readonly #tallies: Tallies
   readonly #exchange: Exchange
 
   constructor(sessions: TableSessions, place: Place, maxKeys: number) {
     this.#tallies = new Tallies(maxKeys)
     this.#exchange = new Exchange(sessions, place, {
-      hasNews: () => this.#tallies.hasDue,
+      hasDeltas: () => this.#tallies.hasDue,
+      prepare: (call) => this.digests?.known(place.name, call),
+      capture: () => this.#capture(),
       onClosing: () => this.#tallies.markAllDue(),
-      tell: (number) => this.#tell(number),
-      onMessage: (sender, sentMs, news) => this.#onMessage(sender, sentMs, news),
+      takeDeltas: (number) => this.#takeDeltas(number),
+      onMessage: (sender, sentMs, deltas) => this.#onMessage(sender, sentMs, deltas),
     })
   }
 
-  take({ key, cost, rate, call }: Ask): Usage {
+  take({ key, cost, rate, call }: Ask): Admission {
     refuseAborted(call)
     const { nowMs } = this.#exchange
     const tally = this.#tallies.use(nameOf(key), rate, nowMs)
     tally.rate = rate
-    if (tally.race !== undefined && nowMs > tally.race.untilMs) tally.race = undefined
+    tally.window = undefined
+    if (tally.contention !== undefined && nowMs > tally.contention.untilMs)
+      tally.contention = undefined
     if (tally.used + cost > rate.limit || this.#mustHoldBack(tally, cost, nowMs)) {
       return this.#refuse(tally, cost, nowMs)
     }
     tally.add(nowMs + rate.perMs, cost, true, rate)
-    this.#maybeTell(tally)
+    this.#maybePublish(tally)
     return usageOf(tally, 0, rate, nowMs)
+  }
+
+  count({ key, rate }: Ask, hit: Hit): WindowCount {
+    const { nowMs } = this.#exchange
+    const tally = this.#tallies.use(nameOf(key), rate, nowMs)
+    tally.rate = rate
+    tally.window ??= 'fixed'
+    if (hit.step === 1) tally.add(tally.lastEndMs ?? nowMs + rate.perMs, 1, true, rate)
+    if (hit.step === -1) tally.returned += tally.remove(1)
+    const extensionMs = extensionOf(hit, tally.used, rate)
+    if (extensionMs !== undefined) {
+      tally.extend(nowMs + extensionMs, tally.used)
+      tally.window = 'extended'
+    }
+    this.#maybePublish(tally)
+    return { hits: tally.used, resetMs: Math.round((tally.lastEndMs ?? nowMs) - nowMs) }
   }
 
   peek({ key, cost, rate, call }: Ask): Usage {
@@ -69,11 +104,11 @@ export class LocalCounts implements Counts {
   giveBack({ key, cost, rate, call }: Ask): void {
     refuseAborted(call)
     const tally = this.#tallies.use(nameOf(key), rate, this.#exchange.nowMs)
-    const told = tally.remove(cost)
-    // A reset also concerns what the others have not told.
-    tally.returned += cost === Infinity ? cost : told
-    tally.race = undefined
-    this.#maybeTell(tally)
+    const published = tally.remove(cost)
+    // A reset also concerns what the others have not published.
+    tally.returned += cost === Infinity ? cost : published
+    tally.contention = undefined
+    this.#maybePublish(tally)
   }
 
   ready(call: Call | undefined): Promise<void> {
@@ -81,92 +116,113 @@ export class LocalCounts implements Counts {
   }
 
   #mustHoldBack(tally: Tally, cost: number, nowMs: number): boolean {
-    const { race, rate, used } = tally
-    if (race === undefined) return false
-    const { waitingSinceMs, heardUpTo } = this.#exchange
-    const count = this.#exchange.rivals.countAt(nowMs)
+    const { contention, rate, used } = tally
+    if (contention === undefined) return false
+    const { waitingSinceMs, confirmedUpTo } = this.#exchange
+    const count = this.#exchange.contenders.countAt(nowMs)
     if (count === 1 || nowMs - waitingSinceMs > timeOf(times.silence, rate)) return false
-    const unheard = tally.unheard(heardUpTo)
-    const share = (rate.limit - used + unheard) / (2 * count)
-    if (unheard + cost <= share) return false
-    return unheard > 0 || nowMs < this.#turnMs(race, rate, nowMs)
+    const unconfirmed = tally.unconfirmed(confirmedUpTo)
+    const share = (rate.limit - used + unconfirmed) / (2 * count)
+    if (unconfirmed + cost <= share) return false
+    return unconfirmed > 0 || nowMs < this.#turnMs(contention, rate, nowMs)
   }
 
-  #refuse(tally: Tally, cost: number, nowMs: number): Usage {
+  #refuse(tally: Tally, cost: number, nowMs: number): Admission {
     const { rate } = tally
     const freeMs = tally.freeMs(rate.limit - cost)
-    const race = raceOf(tally, nowMs)
-    if (freeMs > nowMs) race.turnsFromMs = freeMs
-    const waitMs = this.#turnMs(race, rate, nowMs) - nowMs
+    const contention = contentionOf(tally, nowMs)
+    if (freeMs > nowMs) contention.turnsFromMs = freeMs
+    const waitMs = this.#turnMs(contention, rate, nowMs) - nowMs
     const retryAfterMs = Math.ceil(waitMs > 0 ? waitMs : pause.minMs)
-    race.ownUntilMs = nowMs + retryAfterMs + timeOf(times.race, rate)
-    race.untilMs = Math.max(race.untilMs, race.ownUntilMs)
+    contention.ownUntilMs = nowMs + retryAfterMs + timeOf(times.contention, rate)
+    contention.untilMs = Math.max(contention.untilMs, contention.ownUntilMs)
     // The others must know of this process to leave it a share, and of all that it has taken.
-    this.#exchange.competeUntil(race.ownUntilMs)
-    this.#maybeTell(tally)
+    this.#exchange.competeUntil(contention.ownUntilMs)
+    this.#maybePublish(tally)
     const { remaining, resetMs } = usageOf(tally, cost, rate, nowMs)
-    return { isAllowed: false, remaining: remaining < cost ? remaining : 0, retryAfterMs, resetMs }
+    const sharedRoom = remaining < cost ? 0 : remaining
+    return {
+      isAllowed: false,
+      remaining: remaining - sharedRoom,
+      retryAfterMs,
+      resetMs,
+      sharedRoom,
+    }
   }
 
-  #turnMs({ turnsFromMs, lastTaker }: Race, rate: Rate, nowMs: number): number {
+  #turnMs({ turnsFromMs, lastTaker }: Contention, rate: Rate, nowMs: number): number {
     return (
-      turnsFromMs + this.#exchange.rivals.placeAfter(lastTaker, nowMs) * timeOf(times.turn, rate)
+      turnsFromMs +
+      this.#exchange.contenders.placeAfter(lastTaker, nowMs) * timeOf(times.turn, rate)
     )
   }
 
-  #maybeTell(tally: Tally): void {
+  #maybePublish(tally: Tally): void {
     if (!isDue(tally)) return
     this.#tallies.markDue(tally)
     this.#exchange.send()
   }
 
-  #tell(number: number): News[] {
-    const { nowMs, heardUpTo } = this.#exchange
-    const all: News[] = []
+  #maybeHash(): void {
+    if (this.digests !== undefined && this.digests.isOpen !== false) this.#tallies.hashNames()
+  }
+
+  #capture(): Delta[] {
+    this.#maybeHash()
+    const { nowMs } = this.#exchange
+    return this.#tallies.published(nowMs).map((tally) => tally.capture(nowMs))
+  }
+
+  #takeDeltas(number: number): Delta[] {
+    if (this.#tallies.hasDue) this.#maybeHash()
+    const { nowMs, confirmedUpTo } = this.#exchange
+    const all: Delta[] = []
     let itemCount = 0
     for (const tally of this.#tallies.due()) {
       tally.expire(nowMs)
-      if (tally.untold === 0 && tally.returned === 0) continue
-      const news = tally.tell(nowMs, number, heardUpTo)
-      all.push(news)
-      itemCount += 1 + news[4].length / 2
+      if (tally.unpublished === 0 && tally.returned === 0) continue
+      const delta = tally.takeDelta(nowMs, number, confirmedUpTo)
+      all.push(delta)
+      itemCount += 1 + delta[4].length / 2
       if (itemCount >= maxMessageItems) break
     }
     return all
   }
 
-  #onMessage(sender: string, sentMs: number, all: readonly News[]): void {
+  #onMessage(sender: string, sentMs: number, all: readonly Delta[]): void {
     const { nowMs, id } = this.#exchange
-    for (const [name, limit, perMs, returned, takes, isRefusing] of all) {
+    for (const delta of all) {
+      const [name, limit, perMs, returned, , isRefusing] = delta
       if (sentMs + perMs <= nowMs) continue
+      // Processes without `hashKeys` follow the first that has it, so all count under the same names.
+      if (isDigest(name)) this.#tallies.hashNames()
       const rate = { limit, perMs }
       const tally = this.#tallies.use(name, rate, nowMs)
       if (sender !== id) {
-        if (returned > 0) tally.removeUpTo(returned, sentMs, rate)
-        for (let at = 0; at + 1 < takes.length; at += 2) {
-          tally.add(sentMs + (takes[at] ?? 0), takes[at + 1] ?? 0, false, rate)
-        }
-        if (returned === Infinity) tally.race = undefined
-        else if (isRefusing) raceOf(tally, sentMs + timeOf(times.race, rate))
-        this.#maybeTell(tally)
+        tally.merge(delta, sentMs, nowMs)
+        if (returned === Infinity) tally.contention = undefined
+        else if (isRefusing) contentionOf(tally, sentMs + timeOf(times.contention, rate))
+        this.#maybePublish(tally)
       }
-      if (tally.race === undefined) continue
-      tally.race.turnsFromMs = Math.max(nowMs, tally.freeMs(tally.rate.limit - 1))
-      tally.race.lastTaker = sender
+      if (tally.contention === undefined) continue
+      tally.contention.turnsFromMs = Math.max(nowMs, tally.freeMs(tally.rate.limit - 1))
+      tally.contention.lastTaker = sender
     }
   }
 }
 
-function isDue({ used, untold, returned, race, rate: { limit } }: Tally): boolean {
-  const isBusy = race !== undefined || used >= limit * toldParts.busy
-  return returned > 0 || (isBusy ? untold > 0 : untold >= limit * toldParts.untold)
+function isDue({ used, unpublished, returned, contention, rate: { limit } }: Tally): boolean {
+  const isBusy = contention !== undefined || used >= limit * publishParts.busy
+  return (
+    returned > 0 || (isBusy ? unpublished > 0 : unpublished >= limit * publishParts.unpublished)
+  )
 }
 
-/** Returns the race for the key, which lasts until this time or longer. */
-function raceOf(tally: Tally, untilMs: number): Race {
-  tally.race ??= { untilMs, ownUntilMs: -Infinity, turnsFromMs: -Infinity, lastTaker: '' }
-  tally.race.untilMs = Math.max(tally.race.untilMs, untilMs)
-  return tally.race
+/** Returns the contention for the key, which lasts until this time or longer. */
+function contentionOf(tally: Tally, untilMs: number): Contention {
+  tally.contention ??= { untilMs, ownUntilMs: -Infinity, turnsFromMs: -Infinity, lastTaker: '' }
+  tally.contention.untilMs = Math.max(tally.contention.untilMs, untilMs)
+  return tally.contention
 }
 
 function usageOf(tally: Tally | undefined, cost: number, { limit }: Rate, nowMs: number): Usage {

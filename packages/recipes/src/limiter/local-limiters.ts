@@ -1,5 +1,8 @@
 /** Keeps the counts of each limiter with `exact: false`, so that all `Limiter` objects of one name share them. */
 import { CoordinationError } from '@conclave/core'
+import { SharedMap } from '../map/shared-map.ts'
+import type { DigestGate } from '../table/digest-gate.ts'
+import type { Tables } from '../table/table.ts'
 import type { TableSessions } from '../table/table-context.ts'
 import { Layout } from '../table/layout.ts'
 import type { Topic, TopicOptions } from '../topic/topic.ts'
@@ -20,9 +23,19 @@ export class LocalLimiters {
   }
 
   /** Returns the counts of a limiter. `maxKeys` of the first call for a name applies. */
-  use(name: string, path: string, maxKeys: number): LocalCounts {
-    const known = this.#all.get(name)
-    if (known !== undefined) return known
+  use(
+    tables: Tables,
+    name: string,
+    path: string,
+    maxKeys: number,
+    digests: DigestGate | undefined,
+  ): LocalCounts {
+    const counts = this.#all.get(name) ?? this.#begin(tables, name, path, maxKeys)
+    counts.digests ??= digests
+    return counts
+  }
+
+  #begin(tables: Tables, name: string, path: string, maxKeys: number): LocalCounts {
     if (this.#all.size >= maxLimiters) {
       const message = `limiter ${name} cannot be used: this process has ${maxLimiters} limiters with exact: false already; put what varies into the key, not into the name`
       throw new CoordinationError('LIMIT_EXCEEDED', message, { path })
@@ -30,7 +43,15 @@ export class LocalLimiters {
     const topic: Place['topic'] = (options) => this.#topic(`limiter:${name}`, options)
     // Throws for a name that is too long.
     topic()
-    const place = { name: `limiter ${name}`, clockPath: new Layout(path).clock, topic }
+    const checkpointPath = `${path}/checkpoint`
+    const checkpoint = new SharedMap(tables, `checkpoint of limiter ${name}`, checkpointPath)
+    const place = {
+      name: `limiter ${name}`,
+      clockPath: new Layout(path).clock,
+      topic,
+      checkpoint,
+      checkpointPath,
+    }
     const counts = new LocalCounts(this.#sessions, place, maxKeys)
     this.#all.set(name, counts)
     return counts

@@ -10,7 +10,7 @@
 import type { Entropy } from '../support/entropy.ts'
 import type { Entry } from '../table/layout.ts'
 import type { Step, Time } from '../table/write-set.ts'
-import type { Rate, Usage } from './counts.ts'
+import type { Admission, Rate, Usage } from './counts.ts'
 import { blockingMs, costAfter, readGrants, withGrant, type Grants } from './grants.ts'
 
 /** A process holds back for at most this part of the window, and this time. */
@@ -28,7 +28,13 @@ export class Taker {
     this.#tag = Math.floor(entropy.fraction() * 2 ** 30)
   }
 
-  take(key: string, cost: number, rate: Rate, entry: Entry | undefined, time: Time): Step<Usage> {
+  take(
+    key: string,
+    cost: number,
+    rate: Rate,
+    entry: Entry | undefined,
+    time: Time,
+  ): Step<Admission> {
     const { limit, perMs } = rate
     const nowMs = Math.max(time.earliestMs, time.provenMs)
     if (this.#last === undefined || this.#last.entry !== entry) {
@@ -60,7 +66,11 @@ export class Taker {
     if (nowMs < freeMs || isRacing) this.#onRefused(key, nowMs)
     const retryAfterMs = Math.max(1, Math.ceil(turnMs - nowMs))
     const left = remaining < cost ? remaining : 0
-    return { entry, result: { isAllowed: false, remaining: left, retryAfterMs, resetMs } }
+    const sharedRoom = remaining - left
+    return {
+      entry,
+      result: { isAllowed: false, remaining: left, retryAfterMs, resetMs, sharedRoom },
+    }
   }
 
   /** Returns 1 if this process was allowed last, and less for each that was allowed after it. */

@@ -1,10 +1,11 @@
 /**
- * The keys that one process knows of a limiter with `exact: false`, and which of them it must tell the others.
+ * The keys that one process knows of a limiter with `exact: false`, and which of them are due to be published.
  *
  * Invariant: there are at most `maxKeys`. To make room it forgets the keys that have used the smallest part of their limit.
  */
 import { Buffer } from 'node:buffer'
 import type { Rate } from './counts.ts'
+import { digestOf } from './digests.ts'
 import { Tally } from './tally.ts'
 
 /** A full limiter forgets this part of its keys at once, so that the search is rare. */
@@ -13,10 +14,11 @@ const minSweepCount = 1_024
 
 export class Tallies {
   readonly #all = new Map<string, Tally>()
-  /** Keys with a single take wait behind the others, so that a scan cannot delay the news of a heavy key. */
+  /** Keys with a single take wait behind the others, so that a scan cannot delay the deltas of a heavy key. */
   readonly #due = { first: new Set<Tally>(), later: new Set<Tally>() }
   readonly #maxKeys: number
   #sweepCount: number
+  #isHashed = false
 
   constructor(maxKeys: number) {
     this.#maxKeys = maxKeys
@@ -29,13 +31,14 @@ export class Tallies {
 
   /** Returns the key without its expired takes, if it is known. */
   find(name: string, nowMs: number): Tally | undefined {
-    const tally = this.#all.get(name)
+    const tally = this.#all.get(this.#isHashed ? digestOf(name) : name)
     tally?.expire(nowMs)
     return tally
   }
 
   /** The same, but adds a key that is not known. */
-  use(name: string, rate: Rate, nowMs: number): Tally {
+  use(given: string, rate: Rate, nowMs: number): Tally {
+    const name = this.#isHashed ? digestOf(given) : given
     const known = this.find(name, nowMs)
     if (known !== undefined) return known
     if (this.#all.size >= this.#sweepCount) this.#sweep(nowMs)
@@ -43,6 +46,24 @@ export class Tallies {
     const tally = new Tally(Buffer.from(name, 'latin1').toString('latin1'), rate)
     this.#all.set(tally.name, tally)
     return tally
+  }
+
+  /** Names all keys by their digests from now on. */
+  hashNames(): void {
+    if (this.#isHashed) return
+    this.#isHashed = true
+    const all = [...this.#all.values()]
+    this.#all.clear()
+    for (const tally of all) this.#all.set((tally.name = digestOf(tally.name)), tally)
+  }
+
+  /** Returns the keys that have published takes in their windows, the heaviest first. */
+  published(nowMs: number): Tally[] {
+    const all = [...this.#all.values()]
+    for (const tally of all) tally.expire(nowMs)
+    return all
+      .filter(({ used, unpublished }) => used > unpublished)
+      .sort((a, b) => weightOf(b) - weightOf(a))
   }
 
   /** Keeps the key for `due`. */
@@ -54,12 +75,12 @@ export class Tallies {
     }
   }
 
-  /** Keeps every key with untold takes for `due`. */
+  /** Keeps every key with unpublished takes for `due`. */
   markAllDue(): void {
-    for (const tally of this.#all.values()) if (tally.untold > 0) this.markDue(tally)
+    for (const tally of this.#all.values()) if (tally.unpublished > 0) this.markDue(tally)
   }
 
-  /** Returns the keys to tell, and takes each from the list. */
+  /** Returns the keys to publish, and takes each from the list. */
   *due(): Generator<Tally> {
     for (const tallies of [this.#due.first, this.#due.later]) {
       for (const tally of tallies) {

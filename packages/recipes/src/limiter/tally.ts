@@ -1,8 +1,9 @@
 /**
- * What one process knows of one key of a limiter with `exact: false`: its own takes, and those that the others have told.
+ * What one process knows of one key of a limiter with `exact: false`: its own takes, and those that the others have published.
  * All times are of this process's clock. A take is kept as the time at which it leaves the window.
  */
 import type { Rate } from './counts.ts'
+import type { Delta } from './messages.ts'
 
 /** Takes within one of so many parts of the window count as the latest of them. */
 const slotCount = 64
@@ -10,30 +11,22 @@ const slotCount = 64
 interface Slot {
   endMs: number
   cost: number
-  /** The part of `cost` that this process has taken, and has not told. */
-  untold: number
+  /** The part of `cost` that this process has taken, and has not published. */
+  unpublished: number
 }
 
-/** What a process tells of a key. `takes` has pairs: the time until a take leaves the window, and its cost. */
-export type News = [
-  name: string,
-  limit: number,
-  perMs: number,
-  returned: number,
-  takes: number[],
-  isRefusing: boolean,
-]
-
 export class Tally {
-  readonly name: string
+  name: string
   rate: Rate
   /** The sums of the slots. */
   used = 0
-  untold = 0
-  /** What this process has given back after it had told it. `Infinity` after a reset. */
+  unpublished = 0
+  /** Refunds of takes that were already published. `Infinity` after a reset. */
   returned = 0
   /** Set while this process or another one is refusing the key. */
-  race: Race | undefined
+  contention: Contention | undefined
+  /** Set if the key counts in a fixed window. `extended` lasts until the new end of the window is published. */
+  window: 'fixed' | 'extended' | undefined
   /** The last message of this process with the key, and the cost in its messages that had not come back then. */
   #sentIn = 0
   #sentCost = 0
@@ -50,55 +43,82 @@ export class Tally {
     return this.#slots[0]?.endMs
   }
 
+  /** When the latest take leaves the window. */
+  get lastEndMs(): number | undefined {
+    return this.#slots.at(-1)?.endMs
+  }
+
   /** Drops the takes that have left the window. */
   expire(nowMs: number): void {
     for (let first = this.#slots[0]; first && first.endMs <= nowMs; first = this.#slots[0]) {
       this.#slots.shift()
       this.used -= first.cost
-      this.untold -= first.untold
+      this.unpublished -= first.unpublished
     }
   }
 
   add(endMs: number, cost: number, isOwn: boolean, { perMs }: Rate): void {
     const slots = this.#slots
-    const untold = isOwn ? cost : 0
+    const unpublished = isOwn ? cost : 0
     const slotMs = perMs / slotCount
     const index = Math.floor(endMs / slotMs)
     const at = slots.findLastIndex((one) => Math.floor(one.endMs / slotMs) <= index)
     const slot = at < 0 ? undefined : slots[at]
     this.used += cost
-    this.untold += untold
+    this.unpublished += unpublished
     if (slot !== undefined && Math.floor(slot.endMs / slotMs) === index) {
       slot.endMs = Math.max(slot.endMs, endMs)
       slot.cost += cost
-      slot.untold += untold
+      slot.unpublished += unpublished
       // An array that has grown reserves 17 elements, and most keys have one.
-    } else if (slots.length === 0) this.#slots = [{ endMs, cost, untold }]
-    else slots.splice(at + 1, 0, { endMs, cost, untold })
+    } else if (slots.length === 0) this.#slots = [{ endMs, cost, unpublished }]
+    else slots.splice(at + 1, 0, { endMs, cost, unpublished })
   }
 
-  /** Removes `cost` from the latest takes up to a time. Returns the part of it that was told. */
+  /** Makes all takes leave the window together, no earlier than `endMs`, and count at least `hits`. */
+  extend(endMs: number, hits: number): void {
+    this.used = Math.max(this.used, hits)
+    const { used: cost, unpublished, lastEndMs = endMs } = this
+    this.#slots = [{ endMs: Math.max(endMs, lastEndMs), cost, unpublished }]
+  }
+
+  /** Applies the delta that another process has sent at `sentMs`. */
+  merge(
+    [, limit, perMs, returned, takes, , windowHits]: Delta,
+    sentMs: number,
+    nowMs: number,
+  ): void {
+    const rate = { limit, perMs }
+    const isFixed = typeof windowHits === 'number'
+    // A refund does not concern takes that came after it.
+    if (returned > 0) this.remove(returned, isFixed ? Infinity : sentMs + perMs + perMs / slotCount)
+    for (let at = 0; at + 1 < takes.length; at += 2) {
+      const endMs = sentMs + (takes[at] ?? 0)
+      if (endMs <= nowMs) continue
+      // A hit joins the open window. To adopt the sender's end would move it later with each exchange, by the error of the clocks.
+      this.add(isFixed ? (this.lastEndMs ?? endMs) : endMs, takes[at + 1] ?? 0, false, rate)
+      if (isFixed && windowHits > 0) this.extend(endMs, windowHits)
+    }
+    if (isFixed) this.window ??= 'fixed'
+  }
+
+  /** Removes `cost` from the latest takes up to a time. Returns the part of it that was published. */
   remove(cost: number, upToMs = Infinity): number {
     let left = cost
-    let told = 0
+    let published = 0
     for (const slot of this.#slots.toReversed()) {
       if (slot.endMs > upToMs) continue
       const part = Math.min(left, slot.cost)
-      const untold = Math.min(part, slot.untold)
+      const unpublished = Math.min(part, slot.unpublished)
       slot.cost -= part
-      slot.untold -= untold
+      slot.unpublished -= unpublished
       this.used -= part
-      this.untold -= untold
-      told += part - untold
+      this.unpublished -= unpublished
+      published += part - unpublished
       left -= part
     }
     this.#slots = this.#slots.filter((slot) => slot.cost > 0)
-    return told
-  }
-
-  /** The same for what another process has given back at `atMs`: later takes stay. */
-  removeUpTo(cost: number, atMs: number, { perMs }: Rate): void {
-    this.remove(cost, atMs + perMs + perMs / slotCount)
+    return published
   }
 
   /** Returns the time from which at most `allowed` is in the window. */
@@ -108,37 +128,58 @@ export class Tally {
     return this.#slots.find(({ cost }) => (left -= cost) <= allowed)?.endMs ?? -Infinity
   }
 
-  /** Returns what this process has taken and the others may not know, if they have its messages up to `heardUpTo`. */
-  unheard(heardUpTo: number): number {
-    return this.untold + (this.#sentIn > heardUpTo ? this.#sentCost : 0)
+  /** Returns what this process has taken and the others may not know, if they have its messages up to `confirmedUpTo`. */
+  unconfirmed(confirmedUpTo: number): number {
+    return this.unpublished + (this.#sentIn > confirmedUpTo ? this.#sentCost : 0)
   }
 
-  /** Returns what is untold, for the message with this number. From now on it counts as told. */
-  tell(nowMs: number, number: number, heardUpTo: number): News {
-    const { name, rate, returned } = this
+  /** Returns what is unpublished, for the message with this number. From now on it counts as published. */
+  takeDelta(nowMs: number, number: number, confirmedUpTo: number): Delta {
+    const { returned } = this
     const takes: number[] = []
     for (const slot of this.#slots) {
-      if (slot.untold > 0) takes.push(Math.ceil(slot.endMs - nowMs), slot.untold)
-      slot.untold = 0
+      if (slot.unpublished > 0) takes.push(Math.ceil(slot.endMs - nowMs), slot.unpublished)
+      slot.unpublished = 0
     }
-    this.#sentCost = this.unheard(heardUpTo)
+    this.#sentCost = this.unconfirmed(confirmedUpTo)
     this.#sentIn = number
-    this.untold = 0
+    this.unpublished = 0
     this.returned = 0
-    return [
-      name,
-      rate.limit,
-      rate.perMs,
-      returned,
-      takes,
-      nowMs <= (this.race?.ownUntilMs ?? -Infinity),
-    ]
+    const delta = this.#deltaOf(nowMs, returned, takes)
+    if (this.window === 'extended') this.window = 'fixed'
+    return delta
+  }
+
+  /** Returns the sum of all deltas that have been published, for a checkpoint. */
+  capture(nowMs: number): Delta {
+    const takes: number[] = []
+    for (const { endMs, cost, unpublished } of this.#slots) {
+      if (cost > unpublished) takes.push(Math.ceil(endMs - nowMs), cost - unpublished)
+    }
+    // The next message of this process subtracts these.
+    if (takes.length > 0 && this.returned < Infinity) takes.push((takes.pop() ?? 0) + this.returned)
+    return [this.name, this.rate.limit, this.#spanMs(nowMs), 0, takes, false]
+  }
+
+  #deltaOf(nowMs: number, returned: number, takes: number[]): Delta {
+    const { name, rate, window } = this
+    if (window === undefined) {
+      const isRefusing = nowMs <= (this.contention?.ownUntilMs ?? -Infinity)
+      return [name, rate.limit, rate.perMs, returned, takes, isRefusing]
+    }
+    const windowHits = window === 'extended' ? this.used : 0
+    return [name, rate.limit, this.#spanMs(nowMs), returned, takes, false, windowHits]
+  }
+
+  /** An extended window is longer than `perMs`. */
+  #spanMs(nowMs: number): number {
+    return Math.max(this.rate.perMs, Math.ceil((this.lastEndMs ?? nowMs) - nowMs))
   }
 }
 
 /** The state of a key that processes may compete for. */
-export interface Race {
-  /** The end of the race, after the last refusal by any process, and by this one. */
+export interface Contention {
+  /** The end of the contention, after the last refusal by any process, and by this one. */
   untilMs: number
   ownUntilMs: number
   /** Turns begin at this time, with the process after `lastTaker`. */

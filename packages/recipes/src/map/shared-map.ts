@@ -11,7 +11,8 @@ import {
 } from '@conclave/runtime'
 import { packValue, unpackValue } from '../support/message-pack.ts'
 import { checkFunction } from '../support/option-checks.ts'
-import { checkKey, keyOf, type Entry } from '../table/layout.ts'
+import type { DigestGate } from '../table/digest-gate.ts'
+import { checkKey, expiryOf, keyOf, plainKeyOf, type Entry } from '../table/layout.ts'
 import { unexpired, type Mutation, type Capacity } from '../table/write-set.ts'
 import { capacityOf, type SizeLimits, type Table, type Tables } from '../table/table.ts'
 
@@ -37,6 +38,18 @@ export interface MapWriteOptions extends Call {
    * `update` keeps the time of an existing key.
    */
   readonly ttlMs?: number | undefined
+}
+
+/** @internal A value with its expiry, by the leader's clock. */
+export interface Expiring<T> {
+  readonly value: T
+  readonly expiresMs: number
+}
+
+/** @internal What `revise` does with a key. Without `next` nothing is written, and a `ttlMs` of 0 or less removes the key. */
+export interface Revision<T, Result> {
+  readonly next?: { readonly value: T; readonly ttlMs: number }
+  readonly result: Result
 }
 
 const remove: Mutation<boolean> = {
@@ -128,7 +141,7 @@ export class SharedMap<T = unknown> {
     checkRead(options)
     const what = `entries of ${this.#name}`
     const table = this.#table
-    for await (const found of table.chunks(what, options)) {
+    for await (const { found } of table.chunks(what, options, () => true)) {
       for (const { path, znode, entry } of found) {
         if (await table.isLive(what, entry, options)) {
           yield [keyOf(path, znode), unpackValue(entry.payload) as T]
@@ -140,12 +153,81 @@ export class SharedMap<T = unknown> {
   /** Removes all keys that were written before the call. It takes several writes, and `timeoutMs` limits each. */
   async clear(call?: Call): Promise<void> {
     checkCallOptions(call)
+    await this.beginClear({ signal: call?.signal, timeoutMs: call?.timeoutMs }).run()
+  }
+
+  /** @internal Prepares a `clear` whose `removeNow` removes a key out of turn, so that later writes of the key stay. */
+  beginClear(call: Call): { removeNow(key: string): Promise<unknown>; run(): Promise<void> } {
     const what = `clear of ${this.#name}`
-    const options = { signal: call?.signal, timeoutMs: call?.timeoutMs }
-    for await (const found of this.#table.chunks(what, { ...options, read: 'linearizable' })) {
-      const table = this.#table
-      await Promise.all(found.map(async ({ path }) => table.change(what, path, remove, options)))
+    const spared = new Set<string>()
+    const run = async (): Promise<void> => {
+      const options = { ...call, read: 'linearizable' } as const
+      for await (const { unread } of this.#table.chunks(what, options, () => false)) {
+        const table = this.#table
+        const paths = unread.filter((path) => !spared.has(path))
+        await Promise.all(paths.map(async (path) => table.change(what, path, remove, call)))
+      }
     }
+    const removeNow = (key: string): Promise<unknown> => {
+      checkKey(key, this.#name)
+      spared.add(this.#table.reader.layout.pathOf(key))
+      return this.delete(key, call)
+    }
+    return { run, removeNow }
+  }
+
+  /** @internal Returns the keys that have not expired, after all acknowledged writes. */
+  async keys(call: Call): Promise<string[]> {
+    const keys: string[] = []
+    const isHashed = (path: string): boolean => plainKeyOf(path) === undefined
+    for await (const chunk of this.#table.liveChunks(`keys of ${this.#name}`, call, isHashed)) {
+      for (const { path, znode } of chunk.found) keys.push(keyOf(path, znode))
+      keys.push(...chunk.unread.flatMap((path) => plainKeyOf(path) ?? []))
+    }
+    return keys
+  }
+
+  /** @internal Returns the number of these keys. */
+  async count(call: Call): Promise<number> {
+    let count = 0
+    for await (const chunk of this.#table.liveChunks(`size of ${this.#name}`, call, () => false)) {
+      count += chunk.found.length + chunk.unread.length
+    }
+    return count
+  }
+
+  /** @internal `get`, with the expiry. */
+  async getExpiring(key: string, options: ReadOptions): Promise<Expiring<T> | undefined> {
+    const entry = await this.#find(key, options)
+    return entry && { value: unpackValue(entry.payload) as T, expiresMs: entry.expiresMs }
+  }
+
+  /**
+   * @internal An `update` that can leave the key as it is. `decide` also gets a value that has expired and is not swept yet, and the
+   * leader's time. A result without a write can come from a stale value, unless `read` is `linearizable`.
+   */
+  async revise<Result>(
+    key: string,
+    decide: (old: Expiring<T> | undefined, nowMs: number) => Revision<T, Result>,
+    options: ReadOptions,
+  ): Promise<Result> {
+    const apply: Mutation<Result>['apply'] = (entry, time) => {
+      const nowMs = Math.max(time.earliestMs, time.provenMs)
+      const old = entry && {
+        value: unpackValue(entry.payload) as T,
+        expiresMs: expiryOf(entry, nowMs),
+      }
+      const { next, result } = decide(old, nowMs)
+      if (next === undefined) return { entry, result }
+      const ttlMs = Math.min(Math.ceil(next.ttlMs), ttlBounds.max)
+      return { entry: ttlMs > 0 ? this.#entryOf(next.value, ttlMs) : undefined, result }
+    }
+    return this.#write('update', key, apply, 0, options, options.read === 'linearizable')
+  }
+
+  /** @internal Returns what tells whether all members can find a key under its digest. */
+  digestGate(): DigestGate {
+    return this.#tables.digestGate(this.#path)
   }
 
   get #table(): Table {
@@ -164,11 +246,12 @@ export class SharedMap<T = unknown> {
     apply: Mutation<Result>['apply'],
     bytes: number,
     call: Call | undefined,
+    isStrict = true,
   ): Promise<Result> {
     checkKey(key, this.#name)
     const table = this.#table
     const adds = { key, capacity: this.#capacity, bytes: bytes + key.length }
-    const change = { apply, adds, isStrict: true }
+    const change = { apply, adds, isStrict }
     return table.change(`${verb} of ${this.#name}`, table.reader.layout.pathOf(key), change, call)
   }
 

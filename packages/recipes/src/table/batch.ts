@@ -160,7 +160,7 @@ export class Batch {
     if (keys.some(({ answers }) => answers.some(({ call }) => call?.isSettled))) return false
     const { clock } = this.#reader
     const txn = session.txn()
-    sign(txn, receipt, writeSet.growth)
+    sign(txn, receipt, writeSet, clock.provenMs)
     writeSet.addTo(txn)
     turn.endWith(txn)
     const calls = keys.flatMap(({ answers }) => answers.flatMap(({ call }) => call ?? []))

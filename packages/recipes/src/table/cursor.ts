@@ -3,12 +3,18 @@ import type { ReadResult, Session } from '@conclave/core'
 import { ignoring } from '../support/error-codes.ts'
 import { decodeEntry, type Entry, type Layout } from './layout.ts'
 
-const chunkSize = 256
+export const chunkSize = 256
 
 export interface Found {
   readonly path: string
   readonly znode: ReadResult
   readonly entry: Entry
+}
+
+export interface Chunk {
+  readonly found: readonly Found[]
+  /** The paths of the entries that were listed, but not read. */
+  readonly unread: readonly string[]
 }
 
 export class Cursor {
@@ -32,7 +38,12 @@ export class Cursor {
   }
 
   /** Reads the next entries. If it rejects, none is skipped. */
-  async next(session: Session): Promise<Found[]> {
+  async next(session: Session): Promise<readonly Found[]> {
+    return (await this.nextChunk(session, () => true)).found
+  }
+
+  /** Lists the next entries, and reads only those that `mustRead` selects. */
+  async nextChunk(session: Session, mustRead: (path: string) => boolean): Promise<Chunk> {
     const list = async (path: string): Promise<string[]> => {
       const names = await session.children(path).catch(ignoring('NO_NODE'))
       return names?.map((name) => `${path}/${name}`) ?? []
@@ -45,13 +56,15 @@ export class Cursor {
       this.#paths = this.#paths.concat(this.#order(await list(this.#buckets[0])))
       this.#buckets.shift()
     }
-    const paths = this.#paths.slice(0, chunkSize)
+    const [paths, unread]: [string[], string[]] = [[], []]
+    for (const path of this.#paths.slice(0, chunkSize)) (mustRead(path) ? paths : unread).push(path)
     const znodes = await Promise.all(paths.map((path) => session.find(path)))
     this.#paths = this.#paths.slice(chunkSize)
-    return paths.flatMap((path, at) => {
+    const found = paths.flatMap((path, at) => {
       const znode = znodes[at]
       const entry = decodeEntry(znode)
       return znode && entry ? [{ path, znode, entry }] : []
     })
+    return { found, unread }
   }
 }

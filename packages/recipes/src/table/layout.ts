@@ -4,7 +4,7 @@
  *
  *     keys/0 … keys/255   buckets. The version of one grows with each deletion in it
  *     keys/7/NAME         an entry
- *     writers/ID          a receipt: see size.ts and receipt.ts
+ *     writers/ID          a receipt: see size.ts, receipt.ts and expiry-bounds.ts
  *     turns/turn-ID       a ticket: see support/turns.ts
  *     clock               is set to learn the leader's time
  */
@@ -31,6 +31,11 @@ export interface Entry {
   readonly writtenMs?: number | undefined
 }
 
+/** Returns when an entry expires. An entry that is not written yet counts as written at `nowMs`. */
+export function expiryOf({ ttlMs, expiresMs }: Entry, nowMs: number): number {
+  return ttlMs === undefined ? expiresMs : nowMs + ttlMs
+}
+
 /** The paths of a table. */
 export class Layout {
   readonly root: string
@@ -49,8 +54,25 @@ export class Layout {
 
   /** Returns the path of the entry of a key. */
   pathOf(key: string): string {
-    const name = nameOf(key)
+    return this.pathOfName(nameOf(key))
+  }
+
+  pathOfName(name: string): string {
     return `${this.keys}/${bucketOf(name)}/${name}`
+  }
+
+  /** Returns the error without the name of any entry, because a key can be a credential. */
+  redact(error: unknown): unknown {
+    const {
+      code,
+      outcome = 'not-applied',
+      message = '',
+      path = '',
+    } = Object(error) as Partial<CoordinationError>
+    const prefix = `${this.keys}/`
+    if (code === undefined || !(message + path).includes(prefix)) return error
+    const parts = message.split(prefix).map((part) => part.replace(/^(\d+)\/[^\s"']+/, '$1/…'))
+    return new CoordinationError(code, parts.join(prefix), { outcome, path: this.root })
   }
 }
 
@@ -110,10 +132,16 @@ export function decodeEntry(znode: ReadResult | undefined): Entry | undefined {
   }
 }
 
+/** Returns the key of the entry at a path, or `undefined` if only its data has the key. */
+export function plainKeyOf(path: string): string | undefined {
+  const name = path.slice(path.lastIndexOf('/') + 1)
+  return name.startsWith('#') ? undefined : name
+}
+
 /** Returns the key of the entry in a znode. */
 export function keyOf(path: string, { data }: ReadResult): string {
-  const name = path.slice(path.lastIndexOf('/') + 1)
-  if (!name.startsWith('#')) return name
+  const plain = plainKeyOf(path)
+  if (plain !== undefined) return plain
   const key = data.subarray(headerBytes, headerBytes + integerAt(data, 7, headerBytes))
   return Buffer.from(key).toString('utf16le')
 }

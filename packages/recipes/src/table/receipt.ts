@@ -6,7 +6,9 @@
 import { CoordinationError, type ReadResult, type Transaction } from '@conclave/core'
 import { codeOf } from '../support/error-codes.ts'
 import { ensureZnode, retry, type Dependencies } from '../support/retry.ts'
-import { formatSize, parseSize, sumOf, type Size } from './size.ts'
+import { formatBounds, parseBounds } from './expiry-bounds.ts'
+import { formatSize, parseSize, sumOf } from './size.ts'
+import type { WriteSet } from './write-set.ts'
 
 /** A receipt, as it was before a batch. */
 export interface Receipt extends ReadResult {
@@ -20,10 +22,12 @@ export async function createReceipt(dependencies: Dependencies, writers: string)
   return path
 }
 
-/** Adds the write of the receipt to a batch that changes the size by `growth`. */
-export function sign(txn: Transaction, { path, data, stat }: Receipt, growth: Size): void {
-  const before = parseSize(data)
-  txn.set(path, formatSize(sumOf([before, growth]), before.batch + 1), stat.version)
+/** Adds the write of the receipt to a batch. `nowMs` is the leader's time. */
+export function sign(txn: Transaction, receipt: Receipt, batch: WriteSet, nowMs: number): void {
+  const before = parseSize(receipt.data)
+  const size = formatSize(sumOf([before, batch.growth]), before.batch + 1)
+  const bounds = [...parseBounds(receipt), { zxid: Infinity, expiresMs: batch.earliestExpiryMs }]
+  txn.set(receipt.path, `${size} ${formatBounds(bounds, nowMs)}`, receipt.stat.version)
 }
 
 /** Returns true if the batch that signed this receipt has taken effect, and false if it never will. */

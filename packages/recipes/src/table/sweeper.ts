@@ -1,8 +1,9 @@
 /**
  * Deletes expired entries and old receipts. Nothing depends on when it does: reads and changes look at the time themselves.
  *
- * Each process that uses a table runs one. They take turns, because a pass begins by setting `writers`, and none begins soon
- * after that. An unused table is looked at less and less often, and not at all once nothing in it expires.
+ * Each process that uses a table runs a sweeper. They take turns: a pass begins by setting `writers`, and none begins soon after
+ * that. A pass reads only the entries that expiry-index.ts names, and scans the table when the index is used up. An unused table
+ * is polled less and less often, and not at all once nothing in it expires.
  */
 import type { Session } from '@conclave/core'
 import { listen } from '../support/abort-signals.ts'
@@ -10,7 +11,9 @@ import { codeOf, isEnding } from '../support/error-codes.ts'
 import { isTransient } from '../support/retry.ts'
 import { inSession } from '../support/sessions.ts'
 import { Wakeup } from '../support/wakeup.ts'
-import { Cursor } from './cursor.ts'
+import { chunkSize, Cursor } from './cursor.ts'
+import { formatBounds, parseBounds } from './expiry-bounds.ts'
+import { ExpiryIndex } from './expiry-index.ts'
 import { removeExpired } from './write-set.ts'
 import { formatSize, noSize, parseSize, readLedger, sumOf, type Ledger, type Size } from './size.ts'
 import type { TableReader } from './table-reader.ts'
@@ -68,23 +71,45 @@ export class Sweeper {
   }
 
   async #poll(session: Session, signal: AbortSignal): Promise<void> {
-    const { layout, clock, context, name } = this.#reader
+    const { layout, clock } = this.#reader
     const ledger = await readLedger(session, layout)
     const { expiringCount } = (this.#size = ledger.size)
     this.#reader.fullness.onSize(ledger.size)
     if (expiringCount <= 0 && ledger.receipts.length <= receiptCounts.tolerated) return
     if (!clock.isKnown(session)) await clock.learn(session)
     if (!(await this.#beginPass(session, ledger)) || expiringCount <= 0) return
-    const what = `the sweep of ${name}`
+    const index = this.#reader.indexOf(session)
+    const due = index.due(ledger, clock.earliestMs)
+    await (due ? this.#remove([...due], index, signal) : this.#scan(session, ledger, signal))
+  }
+
+  /** Reads all entries, removes the expired ones, and builds the next index. */
+  async #scan(session: Session, ledger: Ledger, signal: AbortSignal): Promise<void> {
+    const { layout, clock, context } = this.#reader
+    const index = new ExpiryIndex(ledger)
     for (const cursor = new Cursor(layout, context.entropy.fraction()); !cursor.isDone;) {
       const found = await cursor.next(session)
       const { earliestMs } = clock
-      const expired = found.filter(({ entry }) => entry.expiresMs <= earliestMs)
-      await Promise.all(
-        expired.map(async ({ path }) => submit(this.#reader, what, path, removeExpired)),
-      )
+      const expired: string[] = []
+      for (const { path, entry } of found) {
+        if (entry.expiresMs <= earliestMs) expired.push(path)
+        else index.set(path, entry.expiresMs)
+      }
+      await this.#remove(expired, index, signal)
       // The reads of an inline peer never let the event loop turn.
       await context.clock.sleep(0, signal)
+    }
+    this.#reader.onScanned(session, index)
+  }
+
+  /** Removes those of the entries that have expired, and keeps the others in the index. */
+  async #remove(paths: string[], index: ExpiryIndex, signal: AbortSignal): Promise<void> {
+    const what = `the sweep of ${this.#reader.name}`
+    const remove = async (path: string): Promise<void> =>
+      index.set(path, await submit(this.#reader, what, path, removeExpired))
+    for (let at = 0; at < paths.length; at += chunkSize) {
+      signal.throwIfAborted()
+      await Promise.all(paths.slice(at, at + chunkSize).map(remove))
     }
   }
 
@@ -98,7 +123,8 @@ export class Sweeper {
       .filter(({ stat }) => stat.mtime + receiptMs < clock.earliestMs)
       .slice(0, receiptCounts.perPass)
     const sum = sumOf([base, ...old].map(({ data }) => parseSize(data)))
-    const txn = session.txn().set(layout.writers, formatSize(sum), base.stat.version)
+    const bounds = formatBounds([base, ...old].flatMap(parseBounds), clock.provenMs)
+    const txn = session.txn().set(layout.writers, `${formatSize(sum)} ${bounds}`, base.stat.version)
     for (const { path, stat } of old) txn.delete(path, stat.version)
     await txn.commit()
     return true
@@ -111,7 +137,8 @@ export class Sweeper {
     if (isTransient(error) || isEnding(error) || unreported.includes(code)) return
     if (code === this.#reportedCode) return
     this.#reportedCode = code
-    this.#reader.context.sessions.onError(error, `the sweep of ${this.#reader.name}`)
+    const { context, layout, name } = this.#reader
+    context.sessions.onError(layout.redact(error), `the sweep of ${name}`)
   }
 }
 

@@ -4,6 +4,7 @@ import { parentOf } from '@conclave/core/internal'
 import { ensureZnode, type Dependencies } from '../support/retry.ts'
 import { Cursor } from './cursor.ts'
 import { Evictor } from './evictor.ts'
+import { ExpiryIndex } from './expiry-index.ts'
 import { Fullness } from './fullness.ts'
 import type { TableContext } from './table-context.ts'
 import { Layout } from './layout.ts'
@@ -34,6 +35,8 @@ export class TableReader {
   readonly fullness = new Fullness()
   /** The name of its tickets. */
   readonly writerId: string
+  /** An index ends with its session: the next session may be of an ensemble that has lost writes. */
+  #indexed: { readonly session: Session; readonly index: ExpiryIndex } | undefined
   #receiptPath: string | undefined
   #size = noSize
   #sizeReadMs = -Infinity
@@ -54,6 +57,15 @@ export class TableReader {
 
   dependenciesOf(session: Session): Dependencies {
     return { session, clock: this.context.clock, entropy: this.context.entropy }
+  }
+
+  /** Returns the index of the session's last complete scan. */
+  indexOf(session: Session): ExpiryIndex {
+    return this.#indexed?.session === session ? this.#indexed.index : new ExpiryIndex()
+  }
+
+  onScanned(session: Session, index: ExpiryIndex): void {
+    this.#indexed = { session, index }
   }
 
   /** Reads what a batch of these keys needs. Creates the table and the receipt if they are missing. */

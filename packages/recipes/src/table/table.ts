@@ -5,7 +5,10 @@ import { orAborted } from '../support/abort-signals.ts'
 import { certainty } from '../support/ownership.ts'
 import type { PendingCall } from '../support/call-timeouts.ts'
 import { inSession } from '../support/sessions.ts'
-import { Cursor, type Found } from './cursor.ts'
+import { Cursor, type Chunk } from './cursor.ts'
+import { DigestGate } from './digest-gate.ts'
+import { ExpiryIndex } from './expiry-index.ts'
+import { readLedger } from './size.ts'
 import { TableContext, type TableSessions } from './table-context.ts'
 import { decodeEntry, type Entry } from './layout.ts'
 import type { Mutation, Capacity } from './write-set.ts'
@@ -50,7 +53,7 @@ export class Table {
 
   /** Reads the entry of a key, unless it may have expired. */
   find(what: string, key: string, options: ReadOptions | undefined): Promise<Entry | undefined> {
-    const { context } = this.reader
+    const { context, layout } = this.reader
     const path = this.#paths.get(key) ?? this.#keepPath(key)
     const call = context.timeouts.begin<Entry | undefined>(what, options)
     const read = options?.read
@@ -62,24 +65,53 @@ export class Table {
       const waiting = read === 'linearizable' ? { read, signal: call.over.signal } : undefined
       this.#find(present, path, waiting).then(
         (entry) => call.resolve(entry),
-        (error: unknown) => (waiting || present.alive.aborted ? inAnySession() : call.fail(error)),
+        (error: unknown) =>
+          waiting || present.alive.aborted ? inAnySession() : call.fail(layout.redact(error)),
       )
     } else inAnySession()
     return call.promise
   }
 
-  /** Reads all entries, also those that have expired. `options` limit each step. */
-  async *chunks(what: string, options: ReadOptions | undefined): AsyncGenerator<Found[]> {
+  /** Lists all entries, including expired ones, and reads those that `mustRead` selects. `options` limit each step. */
+  async *chunks(
+    what: string,
+    options: ReadOptions | undefined,
+    mustRead: (path: string) => boolean,
+  ): AsyncGenerator<Chunk> {
     const { context, layout } = this.reader
     if (options?.read === 'linearizable') {
       await this.#step(what, options, (session, signal) => session.sync({ signal }))
     }
     for (const cursor = new Cursor(layout); ;) {
-      yield await this.#step(what, options, (session) => cursor.next(session))
+      yield await this.#step(what, options, (session) => cursor.nextChunk(session, mustRead))
       if (cursor.isDone) return
       // The reads of an inline peer never let the event loop turn.
       await context.clock.sleep(0)
     }
+  }
+
+  /** The same without expired entries, and after all acknowledged writes. It also reads the entries that can have expired. */
+  async *liveChunks(
+    what: string,
+    call: Call,
+    mustRead: (path: string) => boolean,
+  ): AsyncGenerator<Chunk> {
+    const { layout, clock } = this.reader
+    const { session, ledger } = await this.#step(what, call, async (current, signal) => {
+      await current.sync({ signal })
+      const read = await readLedger(current, layout)
+      if (read.size.expiringCount > 0 && !clock.isKnown(current)) await clock.learn(current)
+      return { session: current, ledger: read }
+    })
+    const nowMs = ledger.size.expiringCount > 0 ? clock.latestMs : -Infinity
+    const due = this.reader.indexOf(session).due(ledger, nowMs)
+    const index = due ? undefined : new ExpiryIndex(ledger)
+    const isRead = (path: string): boolean => due?.has(path) !== false || mustRead(path)
+    for await (const { found, unread } of this.chunks(what, call, isRead)) {
+      for (const { path, entry } of found) index?.set(path, entry.expiresMs)
+      yield { found: found.filter(({ entry }) => entry.expiresMs > nowMs), unread }
+    }
+    if (index) this.reader.onScanned(session, index)
   }
 
   /** Returns true if the entry has certainly not expired. */
@@ -128,7 +160,7 @@ export class Table {
       )
       .then(
         (result) => call.resolve(result),
-        (error: unknown) => call.reject(error),
+        (error: unknown) => call.reject(this.reader.layout.redact(error)),
       )
   }
 }
@@ -139,6 +171,7 @@ type Task<T> = (session: Session, signal: AbortSignal) => Promise<T>
 export class Tables {
   readonly context: TableContext
   readonly #open = new Map<string, Table>()
+  #digestGate: DigestGate | undefined
 
   constructor(sessions: TableSessions) {
     this.context = new TableContext(sessions)
@@ -156,6 +189,12 @@ export class Tables {
     const table = this.#open.get(path) ?? this.#begin(name, path)
     table.sweeper.onUsed()
     return table
+  }
+
+  /** Returns the gate of the app, which begins to watch at the first call. `path` is that of any table. */
+  digestGate(path: string): DigestGate {
+    const { sessions, timeouts } = this.context
+    return (this.#digestGate ??= new DigestGate(sessions, timeouts, path))
   }
 
   #begin(name: string, path: string): Table {

@@ -2,7 +2,14 @@
 import { CoordinationError, type ReadResult, type Stat, type Transaction } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import type { PendingCall } from '../support/call-timeouts.ts'
-import { decodeEntry, encodeEntry, isExpiring, maxBucketKeys, type Entry } from './layout.ts'
+import {
+  decodeEntry,
+  encodeEntry,
+  expiryOf,
+  isExpiring,
+  maxBucketKeys,
+  type Entry,
+} from './layout.ts'
 import { noSize, sumOf, type Size } from './size.ts'
 
 /** A batch ends after this many bytes, so with one more entry it fits into ZooKeeper's frame of 1 MiB. */
@@ -83,10 +90,13 @@ export interface KeyPlan {
 type Answer = Pick<PendingMutation, 'call'> &
   ({ readonly result: unknown } | { readonly error: unknown })
 
-/** Removes an entry if it has expired. */
-export const removeExpired: Mutation<undefined> = {
+/** Removes an entry if it has expired. The result is the expiry of what remains, or `Infinity`. */
+export const removeExpired: Mutation<number> = {
   isStrict: false,
-  apply: (entry, time) => ({ entry: unexpired(entry, time), result: undefined }),
+  apply(before, time) {
+    const entry = unexpired(before, time)
+    return { entry, result: entry?.expiresMs ?? Infinity }
+  },
 }
 
 /** Returns the entry unless it has expired. */
@@ -98,6 +108,8 @@ export class WriteSet {
   readonly written: KeyPlan[] = []
   readonly unwritten: KeyPlan[] = []
   growth = noSize
+  /** No entry that the batch writes expires before this time. */
+  earliestExpiryMs = Infinity
   /** True if an answer without a write is only right if the reading was up to date. */
   needsSync = false
   /** The refusal of all changes that the table has no room for. */
@@ -176,6 +188,9 @@ export class WriteSet {
     if (this.lack !== undefined) return bytes
     ;(isWritten ? this.written : this.unwritten).push({ path, before, data, answers })
     this.growth = this.#fullGrowth
+    if (isWritten && entry !== undefined) {
+      this.earliestExpiryMs = Math.min(this.earliestExpiryMs, expiryOf(entry, this.#time.provenMs))
+    }
     this.needsSync ||= isStrict && !isWritten
     return bytes
   }

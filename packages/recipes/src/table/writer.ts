@@ -63,7 +63,8 @@ export class Writer implements BatchWriter<QueuedMutation, unknown> {
         throw error
       // A quota or an ACL can refuse these keys and allow others.
       lane.onAnswered()
-      for (const ofKey of batch.pending.values()) for (const { call } of ofKey) call?.fail(error)
+      const cause = reader.layout.redact(error)
+      for (const ofKey of batch.pending.values()) for (const { call } of ofKey) call?.fail(cause)
     }
     if (batch.hasWaited) this.#answerCount = 0
   }

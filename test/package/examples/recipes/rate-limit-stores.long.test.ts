@@ -274,14 +274,12 @@ test('two limits of @fastify/rate-limit without a route count separately', async
   expect(statuses).toEqual([200, 200, 200, 429])
 })
 
-test('options that a store cannot keep are refused', async () => {
+test('bad options are refused', async () => {
   await using group = await ensemble({ peers: 1 })
   const app = await appOf(group)
-  const init = () => expressRateLimitStore(app, 'a').init({ limit: () => 3, windowMs: 1_000 })
-  const Store = fastifyRateLimitStore(app, 'b')
+  const init = () => expressRateLimitStore(app, 'a').init({ limit: 'many', windowMs: 1_000 })
 
-  expect(init).toThrow('is a function: expected a number')
-  expect(() => new Store({}).child({ continueExceeding: true })).toThrow('continueExceeding')
+  expect(init).toThrow('expected a number or a function')
   expect(() => nestThrottlerStorage(app, 'c', { maxKeys: 0 })).toThrow('option maxKeys is 0')
   expect(() => nestThrottlerStorage({} as never, 'c')).toThrow('expected the app')
 })

@@ -27,7 +27,7 @@ const withExpress: Serve = async (app, routes) => {
   const server = express()
   // import { expressSessionStore } from 'conclave/stores'
   // Redis: const store = new RedisStore({ client })
-  const store = expressSessionStore(session, app, 'sessions')
+  const store = expressSessionStore(session, app, 'sessions', { hashKeys: true })
   server.use(session({ store, secret, resave: false, saveUninitialized: false }))
   server.get('/:route', async (request, response) => {
     const own = request.session
@@ -43,7 +43,7 @@ const withExpress: Serve = async (app, routes) => {
 const withFastify: Serve = async (app, routes) => {
   const server = fastify()
   // import { fastifySessionStore } from 'conclave/stores'
-  const store = fastifySessionStore(app, 'sessions')
+  const store = fastifySessionStore(app, 'sessions', { hashKeys: true })
   await server.register(fastifyCookie)
   await server.register(fastifySession, { store, secret, saveUninitialized: false })
   server.get<{ Params: { route: string } }>('/:route', async ({ params, session: own }) => {

@@ -1,7 +1,8 @@
 /** A store for express-rate-limit. That package accepts any object with the right methods, so it is not imported. */
 import { CoordinationError, show } from '@conclave/core/internal'
 import { systemClock, type App } from '@conclave/recipes'
-import { Hits, type Count, type Rate, type RateLimitStoreOptions } from './hits.ts'
+import { checkHostVersion } from '../host-versions.ts'
+import { Hits, unknownLimit, type Count, type Rate, type RateLimitStoreOptions } from './hits.ts'
 
 /** The count of a key, for express-rate-limit. */
 export interface ExpressHits {
@@ -16,7 +17,7 @@ export interface ExpressRateLimitStore {
   /** Tells the stores of one request apart. */
   readonly prefix: string
   /** Takes the limit and the window. */
-  init(options: { readonly limit: unknown; readonly windowMs: number }): void
+  init(options: { readonly limit?: unknown; readonly windowMs: number }): void
   /** Counts a request. */
   increment(key: string): Promise<ExpressHits>
   /** Gives a request back. */
@@ -27,9 +28,18 @@ export interface ExpressRateLimitStore {
   resetKey(key: string): Promise<void>
 }
 
+/** What the package passes to `init`. Version 6 calls the limit `max`. */
+interface MiddlewareOptions {
+  readonly limit?: unknown
+  readonly max?: unknown
+  readonly windowMs?: number
+  readonly skipFailedRequests?: boolean
+  readonly skipSuccessfulRequests?: boolean
+}
+
 /**
- * Returns a store for express-rate-limit 8: `rateLimit({ limit, windowMs, store: expressRateLimitStore(app, 'api') })`. Give
- * each `rateLimit` its own `name`. Its `limit` must be a number.
+ * Returns a store for express-rate-limit and express-slow-down:
+ * `rateLimit({ limit, windowMs, store: expressRateLimitStore(app, 'api') })`. Give each `rateLimit` its own `name`.
  */
 export function expressRateLimitStore(
   app: App,
@@ -37,23 +47,24 @@ export function expressRateLimitStore(
   options?: RateLimitStoreOptions,
 ): ExpressRateLimitStore {
   const hits = new Hits('expressRateLimitStore', app, name, options)
-  let given: Parameters<ExpressRateLimitStore['init']>[0] | undefined
-  const rate = (): Rate => {
-    // As from an environment variable. The package's own store accepts that too.
-    const limit = typeof given?.limit === 'string' ? Number(given.limit) : given?.limit
-    if (typeof limit === 'number' && !Number.isNaN(limit)) {
-      return { limit, perMs: Number(given?.windowMs) }
-    }
-    const message = `the limit of the rateLimit with the store ${name} is ${show(given?.limit)}: expected a number, because a store is not told the limit of a request; mount one rateLimit for each limit`
-    throw new CoordinationError('BAD_OPTION', message)
-  }
+  checkHostVersion('express-rate-limit')
+  let given: MiddlewareOptions = {}
+  const rate = (): Rate => rateOf(given, name)
   return {
     prefix: `${name}:`,
     init(own) {
       given = own
       rate()
     },
-    increment: async (key) => expressHitsOf(await hits.add(key, rate())),
+    async increment(key) {
+      const own = rate()
+      const count = await hits.add(key, own)
+      // The package refunds a hit only before its `resetTime`, which must then be when this hit leaves the window.
+      const isRefundable =
+        Boolean(given.skipFailedRequests) || Boolean(given.skipSuccessfulRequests)
+      const slides = own.fixed === undefined && count.hits <= own.limit
+      return expressHitsOf(isRefundable && slides ? { ...count, resetMs: own.perMs } : count)
+    },
     decrement: async (key) => hits.giveBack(key, rate()),
     async get(key) {
       const count = await hits.read(key, rate())
@@ -61,6 +72,17 @@ export function expressRateLimitStore(
     },
     resetKey: async (key) => hits.reset(key, rate()),
   }
+}
+
+function rateOf({ max, limit: given = max, windowMs }: MiddlewareOptions, name: string): Rate {
+  const perMs = Number(windowMs)
+  // As from an environment variable. The package's own store accepts that too.
+  const limit = typeof given === 'string' ? Number(given) : given
+  // express-slow-down gives 0, and compares the count with a threshold of its own.
+  if (typeof limit === 'function' || limit === 0) return unknownLimit(perMs)
+  if (typeof limit === 'number' && !Number.isNaN(limit)) return { limit, perMs }
+  const message = `the limit of the rateLimit with the store ${name} is ${show(given)}: expected a number or a function`
+  throw new CoordinationError('BAD_OPTION', message)
 }
 
 function expressHitsOf({ hits, resetMs }: Count): ExpressHits {

@@ -1,7 +1,7 @@
 /** A store for `@fastify/rate-limit`. That package accepts any object with the right methods, so it is not imported. */
-import { CoordinationError } from '@conclave/core/internal'
 import type { App } from '@conclave/recipes'
-import { Hits, type Count, type Rate, type RateLimitStoreOptions } from './hits.ts'
+import { checkHostVersion } from '../host-versions.ts'
+import { Hits, unknownLimit, type Count, type Rate, type RateLimitStoreOptions } from './hits.ts'
 
 /** A call of `@fastify/rate-limit` for one key. `current` is its count, and `ttl` the time until it has more room, in ms. */
 export type FastifyRateLimitCall = (
@@ -23,27 +23,45 @@ export interface FastifyRateLimitStore {
   child(options: object): FastifyRateLimitStore
 }
 
+/** The same, as the types of versions 8 to 10 expect it too. */
+export interface AnyFastifyRateLimitStore extends FastifyRateLimitStore {
+  /** Counts a request. The meaning of the numbers depends on the version. */
+  readonly incr: (
+    key: string,
+    callback: Parameters<FastifyRateLimitCall>[1],
+    ...rate: number[]
+  ) => void
+  /** Returns the store of a route that has a limit of its own. */
+  child(options: object): AnyFastifyRateLimitStore
+}
+
 /** What the plugin passes to the constructor and to `child`. */
 interface PluginOptions {
   readonly continueExceeding?: boolean
   readonly exponentialBackoff?: boolean
   readonly max?: unknown
+  readonly ban?: unknown
+  readonly onBanReach?: unknown
+  readonly onExceeded?: unknown
+  readonly onExceeding?: unknown
   readonly timeWindow?: unknown
   readonly routeInfo?: { readonly method?: string | string[]; readonly url?: string }
 }
 
 /**
  * Returns the class of a store for `@fastify/rate-limit`: `server.register(rateLimit, { max, timeWindow, store:
- * fastifyRateLimitStore(app, 'api') })`. It refuses the options `continueExceeding` and `exponentialBackoff`.
+ * fastifyRateLimitStore(app, 'api') })`.
  */
 export function fastifyRateLimitStore(
   app: App,
   name: string,
   options?: RateLimitStoreOptions,
-): new (options: object) => FastifyRateLimitStore {
+): new (options: object) => AnyFastifyRateLimitStore {
   const hits = new Hits('fastifyRateLimitStore', app, name, options)
-  return class Store implements FastifyRateLimitStore {
+  checkHostVersion('@fastify/rate-limit')
+  return class Store implements AnyFastifyRateLimitStore {
     readonly #prefix: string
+    readonly #options: PluginOptions
     readonly incr = this.#call((key, rate) => hits.add(key, rate))
     readonly read = this.#call((key, rate) => hits.read(key, rate))
     readonly decr = this.#call(async (key, rate) => {
@@ -52,27 +70,49 @@ export function fastifyRateLimitStore(
     })
 
     constructor(own: PluginOptions) {
-      for (const option of ['continueExceeding', 'exponentialBackoff'] as const) {
-        if (own[option] !== true) continue
-        const message = `the store ${name} cannot keep the option ${option}, because a refused request does not lengthen a window; remove it, or use ban`
-        throw new CoordinationError('BAD_OPTION', message)
-      }
+      this.#options = own
       this.#prefix = prefixOf(own)
     }
 
-    child(own: PluginOptions): FastifyRateLimitStore {
+    child(own: PluginOptions): AnyFastifyRateLimitStore {
       return new Store(own)
     }
 
-    #call(count: (key: string, rate: Rate) => Promise<Count>): FastifyRateLimitCall {
-      return (key, callback, perMs, limit) => {
-        count(this.#prefix + key, { limit, perMs }).then(
+    #call(count: (key: string, rate: Rate) => Promise<Count>): AnyFastifyRateLimitStore['incr'] {
+      return (key, callback, third, fourth) => {
+        count(this.#prefix + key, rateOf(this.#options, third, fourth)).then(
           (counted) => callback(null, { current: counted.hits, ttl: counted.resetMs }),
           callback,
         )
       }
     }
   }
+}
+
+/** Returns the rate of a call with these last two arguments. */
+function rateOf(options: PluginOptions, third?: number, fourth?: number): Rate {
+  const [window, limit] = passesWindow(options, third, fourth)
+    ? [third, fourth]
+    : [options.timeWindow, third]
+  const perMs = Number(window)
+  if (limit === undefined) return unknownLimit(perMs)
+  if (options.continueExceeding === true) return { limit, perMs, fixed: { growth: 1 } }
+  return { limit, perMs, fixed: options.exponentialBackoff === true ? { growth: 2 } : undefined }
+}
+
+/**
+ * Version 8 passes `max`, version 9 `max, ban`, and later ones `timeWindow, max`. The call tells which, because a bundled
+ * service has no manifest to ask.
+ */
+function passesWindow(options: PluginOptions, third?: number, fourth?: number): boolean {
+  if (fourth === undefined) return false
+  const { ban, timeWindow, onBanReach, onExceeded, onExceeding } = options
+  if (fourth !== ban || typeof timeWindow !== 'number' || 'exponentialBackoff' in options)
+    return true
+  // In version 9, an absent `ban` is -1, and an absent hook is null.
+  return (
+    third === timeWindow && fourth >= 0 && ![onBanReach, onExceeded, onExceeding].includes(null)
+  )
 }
 
 /** Each route counts for itself. Limits of `rateLimit()` and `createRateLimit()` have no route, so equal ones count together. */

@@ -1,14 +1,13 @@
 /**
  * Presents a limiter as frameworks expect a store: as a count of hits that keeps rising beyond the limit.
  *
- * A refusal takes nothing from a limiter, so this process counts refusals beside it. A framework also gives refused hits back,
- * and those must not make room.
+ * Usually the window slides. A refusal takes nothing from it, so this process counts refusals beside it. A framework also gives refused hits back,
+ * and those must not make room. Where the limit is unknown, or refusals have to count, the window is fixed, as in Redis.
  */
 import { createHash } from 'node:crypto'
-import { CoordinationError, showType } from '@conclave/core/internal'
 import { systemClock, type App, type Limiter } from '@conclave/recipes'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
-import { isApp } from '../job-metrics.ts'
+import { requireApp } from '../require-app.ts'
 import { FirstRequests } from './first-requests.ts'
 
 const maxRefusedKeys = 10_000
@@ -22,6 +21,8 @@ const maxKeyLength = 256
 export interface RateLimitStoreOptions {
   /** With `true`, each request waits for a quorum, and the limit is never exceeded. See `LimiterOptions`. Default: false. */
   readonly exact?: boolean | undefined
+  /** Stores the SHA-256 digest of each key instead of the key, once no member of the app is of version 0.4.0 or older. Default: false. */
+  readonly hashKeys?: boolean | undefined
   /** Maximum number of keys, from 1 to 1,000,000. Default: 100,000. */
   readonly maxKeys?: number | undefined
   /** Limits the wait of an exact store for the ensemble, in ms. Default: 4,000, and 50 during a known outage. */
@@ -32,6 +33,13 @@ export interface RateLimitStoreOptions {
 export interface Rate {
   readonly limit: number
   readonly perMs: number
+  /** If set, every hit counts in a fixed window. With `growth`, each hit beyond the limit restarts it, that many times longer than the last. */
+  readonly fixed?: { readonly growth?: number } | undefined
+}
+
+/** Returns the rate for a framework that keeps its limit to itself. With the limit 1, every hit is published at once. */
+export function unknownLimit(perMs: number): Rate {
+  return { limit: 1, perMs, fixed: {} }
 }
 
 export interface Count {
@@ -39,6 +47,8 @@ export interface Count {
   readonly hits: number
   /** The time until the key has more room. */
   readonly resetMs: number
+  /** True for a refusal that does not show an exceeded limit: other replicas may be taking the key's room. */
+  readonly isHeldBack?: boolean
 }
 
 export class Hits {
@@ -53,15 +63,12 @@ export class Hits {
 
   /** `what` is the function that the application has called. */
   constructor(what: string, app: App, name: string, options: RateLimitStoreOptions = {}) {
-    if (!isApp(app)) {
-      const message = `${what} got ${showType(app)}: expected the app that join() resolves with`
-      throw new CoordinationError('BAD_ARGUMENT', message)
-    }
-    checkOptions(options, ['exact', 'maxKeys', 'timeoutMs'], what)
-    const { exact = false, maxKeys, timeoutMs } = options
+    requireApp(app, what)
+    checkOptions(options, ['exact', 'hashKeys', 'maxKeys', 'timeoutMs'], what)
+    const { exact = false, hashKeys, maxKeys, timeoutMs } = options
     this.#app = app
     this.#name = name
-    this.#options = { exact, maxKeys }
+    this.#options = { exact, hashKeys, maxKeys }
     this.#call = timeoutMs === undefined ? undefined : { timeoutMs }
     checkCallOptions(this.#call)
     // This also checks the options.
@@ -69,19 +76,15 @@ export class Hits {
   }
 
   async add(given: string, rate: Rate): Promise<Count> {
-    if (rate.limit < 1) return { hits: 1, resetMs: rate.perMs }
     const key = shortKey(given)
+    if (rate.limit < 1) return { hits: this.#addRefusal(key, rate.perMs), resetMs: rate.perMs }
     const limit = limitOf(rate)
     while (this.#firstRequests.held !== undefined) await this.#firstRequests.held
-    const taken = await this.#limiterOf(rate).takeWithReset(key, this.#call)
+    if (rate.fixed) return this.#count(key, rate, 1)
+    const taken = await this.#limiterOf(rate).admit(key, this.#call)
     if (taken.isAllowed) return { hits: limit - taken.remaining, resetMs: taken.resetMs }
-    const count = this.#refusedCount(key) + 1
-    const lastMs = this.#refused.get(key)?.untilMs ?? 0
-    const untilMs = Math.max(lastMs, systemClock.now() + taken.retryAfterMs + spareMs)
-    this.#refused.delete(key)
-    if (this.#refused.size >= maxRefusedKeys) this.#forgetOldest()
-    this.#refused.set(key, { count, untilMs })
-    return { hits: limit + count, resetMs: taken.retryAfterMs }
+    const { retryAfterMs: resetMs, sharedRoom = 0 } = taken
+    return { hits: limit + this.#addRefusal(key, resetMs), resetMs, isHeldBack: sharedRoom > 0 }
   }
 
   async read(given: string, rate: Rate): Promise<Count> {
@@ -89,6 +92,7 @@ export class Hits {
     const key = shortKey(given)
     const limit = limitOf(rate)
     while (this.#firstRequests.held !== undefined) await this.#firstRequests.held
+    if (rate.fixed) return this.#count(key, rate, 0)
     const usage = await this.#limiterOf(rate).peek(key, this.#call)
     if (usage.isAllowed) return { hits: limit - usage.remaining, resetMs: usage.resetMs }
     return { hits: limit + this.#refusedCount(key), resetMs: usage.retryAfterMs }
@@ -98,13 +102,32 @@ export class Hits {
     const key = shortKey(given)
     const refused = this.#refusedCount(key) > 0 ? this.#refused.get(key) : undefined
     if (refused !== undefined) refused.count -= 1
-    else if (rate.limit >= 1) await this.#limiterOf(rate).giveBack(key, this.#call)
+    else if (rate.limit >= 1) {
+      await (rate.fixed
+        ? this.#count(key, rate, -1)
+        : this.#limiterOf(rate).giveBack(key, this.#call))
+    }
   }
 
   async reset(given: string, rate: Rate): Promise<void> {
     const key = shortKey(given)
     this.#refused.delete(key)
     await this.#limiterOf(rate).reset(key, this.#call)
+  }
+
+  #count(key: string, rate: Rate, step: 1 | 0 | -1): Promise<Count> {
+    return this.#limiterOf(rate).count(key, { step, growth: rate.fixed?.growth }, this.#call)
+  }
+
+  /** Returns the number of refusals since the key last had room. */
+  #addRefusal(key: string, retryAfterMs: number): number {
+    const count = this.#refusedCount(key) + 1
+    const lastMs = this.#refused.get(key)?.untilMs ?? 0
+    const untilMs = Math.max(lastMs, systemClock.now() + retryAfterMs + spareMs)
+    this.#refused.delete(key)
+    if (this.#refused.size >= maxRefusedKeys) this.#forgetOldest()
+    this.#refused.set(key, { count, untilMs })
+    return count
   }
 
   #refusedCount(key: string): number {

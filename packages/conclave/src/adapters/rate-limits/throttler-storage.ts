@@ -1,6 +1,8 @@
 /** A storage for `@nestjs/throttler`. That package accepts any object with the right methods, so it is not imported. */
 import type { App } from '@conclave/recipes'
-import { Hits, type RateLimitStoreOptions } from './hits.ts'
+import { warn } from '../../platform/warning.ts'
+import { checkHostVersion, installedMajor } from '../host-versions.ts'
+import { Hits, unknownLimit, type Count, type RateLimitStoreOptions } from './hits.ts'
 
 /** The count of a key, for `@nestjs/throttler`. */
 export interface ThrottlerHits {
@@ -26,34 +28,69 @@ export interface NestThrottlerStorage {
   ): Promise<ThrottlerHits>
 }
 
-/** Returns a storage for `@nestjs/throttler` 6: `{ throttlers, storage: nestThrottlerStorage(app, 'api') }`. */
+/** The same, as versions 4 and 5 call it too. */
+export interface AnyNestThrottlerStorage extends NestThrottlerStorage {
+  /** Counts a request. Without `limit`, every request counts, in a fixed window. */
+  increment(
+    key: string,
+    ttl: number,
+    limit?: number,
+    blockDuration?: number,
+    throttlerName?: string,
+  ): Promise<ThrottlerHits>
+}
+
+/** Returns a storage for `@nestjs/throttler`: `{ throttlers, storage: nestThrottlerStorage(app, 'api') }`. */
 export function nestThrottlerStorage(
   app: App,
   name: string,
   options?: RateLimitStoreOptions,
-): NestThrottlerStorage {
+): AnyNestThrottlerStorage {
   const hits = new Hits('nestThrottlerStorage', app, name, options)
+  checkHostVersion('@nestjs/throttler')
+  let unitMs: number | undefined
   return {
     async increment(given, ttl, givenLimit, blockDuration, throttlerName) {
+      if (givenLimit === undefined && throttlerName === undefined) {
+        unitMs ??= unitOfTtlMs()
+        return unblocked(await hits.add(given, unknownLimit(ttl * unitMs)))
+      }
       // `ConfigService` returns the variables of the environment as text, whatever its type says.
       const [perMs = 0, limit = 0, blockMs = 0] = [ttl, givenLimit, blockDuration].map(Number)
-      const key = `${throttlerName}:${given}`
+      const key = `${String(throttlerName)}:${given}`
       const rate = { limit, perMs }
       // A block is stored as a second key with a limit of 1, whose window is the duration of the block.
       const block = [`${key}:blocked`, { limit: 1, perMs: blockMs }] as const
       const blocked = blockMs > 0 ? await hits.read(...block) : undefined
       if (blocked !== undefined && blocked.hits > 0) return refusal(limit + 1, blocked.resetMs)
       const count = await hits.add(key, rate)
-      if (count.hits <= limit) {
-        const timeToExpire = secondsOf(count.resetMs)
-        return { totalHits: count.hits, timeToExpire, isBlocked: false, timeToBlockExpire: 0 }
-      }
-      if (blocked === undefined) return refusal(count.hits, count.resetMs)
+      if (count.hits <= limit) return unblocked(count)
+      if (blocked === undefined || count.isHeldBack === true)
+        return refusal(count.hits, count.resetMs)
       const { resetMs } = await hits.add(...block)
       // As in the throttler's own storage, the count begins anew after a block.
       if (blockMs < perMs) await hits.reset(key, rate)
       return refusal(count.hits, resetMs)
     },
+  }
+}
+
+/** Versions 4 and 5 make the same call, but version 4 gives seconds. */
+function unitOfTtlMs(): number {
+  const major = installedMajor('@nestjs/throttler')
+  if (major !== undefined && major < 6) return major < 5 ? 1_000 : 1
+  const message =
+    '@nestjs/throttler is older than 6, and its manifest was not found, so ttl counts as ms: version 4, which gives seconds, must stay outside a bundle'
+  warn('CONCLAVE_HOST_VERSION', message)
+  return 1
+}
+
+function unblocked({ hits, resetMs }: Count): ThrottlerHits {
+  return {
+    totalHits: hits,
+    timeToExpire: secondsOf(resetMs),
+    isBlocked: false,
+    timeToBlockExpire: 0,
   }
 }
 

@@ -3,7 +3,7 @@
  * All read the same topic, so they agree on the list and its order, except for a moment after it has changed.
  */
 
-export class Rivals {
+export class Contenders {
   readonly #ownId: string
   /** Until when each of the others counts. That is about one window after its last refusal at most. */
   readonly #untilMs = new Map<string, number>()

@@ -1,0 +1,251 @@
+/**
+ * The sessions of either framework in a map. Each expires with its cookie. ADR 0055 has the reasons.
+ *
+ * Invariant: a login and a logout count at once on every replica. Each read asks a quorum, and a session that a request has loaded
+ * is only saved while its entry exists.
+ */
+import { CoordinationError } from '@conclave/core/internal'
+import { systemClock, type App, type MapOptions, type SharedMap } from '@conclave/recipes'
+import { checkCallOptions, checkOptions, flagOption } from '@conclave/runtime'
+import { PendingWrites } from '../pending-writes.ts'
+import { requireApp } from '../require-app.ts'
+import {
+  digestOf,
+  haveSameSettings,
+  isDigest,
+  parseSession,
+  storedText,
+  type Cookie,
+  type Session,
+} from './session-format.ts'
+
+const dayMs = 86_400_000
+/** A touch renews a session for this much longer than asked, so that the next touches have nothing to write. */
+const slack = { part: 1 / 100, maxMs: 60_000 }
+const optionKeys = [
+  'ttlMs',
+  'maxKeys',
+  'maxBytes',
+  'evict',
+  'timeoutMs',
+  'hashKeys',
+  'disableTouch',
+]
+
+/** Options of the stores for sessions, beside those of `app.map`. */
+export interface SessionStoreOptions extends MapOptions {
+  /** How long a session lasts after it was last saved or renewed, if its cookie has no `maxAge` or `expires`, in ms. Default: 86,400,000, a day. */
+  readonly ttlMs?: number | undefined
+  /** The limit of each read and write, in ms. Default: 4 s without an answer of the ensemble, and 50 ms during a known outage. */
+  readonly timeoutMs?: number | undefined
+  /**
+   * Stores new sessions under the SHA-256 digests of their ids, once no member of the app is of version 0.4.0 or older. Existing
+   * sessions stay valid. Default: false.
+   */
+  readonly hashKeys?: boolean | undefined
+  /** For express-session: a request that does not change its session does not renew it either. Default: false. */
+  readonly disableTouch?: boolean | undefined
+}
+
+export type Callback = (error: unknown, result?: unknown) => void
+
+/** An entry of the map. It has expired if `leftMs` is not above 0. */
+interface Stored {
+  readonly key: string
+  readonly text: string
+  readonly leftMs: number
+}
+
+/** What to do with an entry. */
+type Decision = { readonly value: string; readonly ttlMs: number } | 'keep' | 'refuse'
+
+export class Sessions {
+  readonly #app: App
+  readonly #name: string
+  readonly #map: SharedMap<string>
+  readonly #ttlMs: number
+  readonly #call: { readonly timeoutMs: number | undefined }
+  readonly #touches: boolean
+  readonly #digests: ReturnType<SharedMap['digestGate']> | undefined
+  readonly #pending = new PendingWrites()
+
+  /** `what` is the function that the application has called. */
+  constructor(what: string, app: App, name: string, options: SessionStoreOptions = {}) {
+    requireApp(app, what)
+    checkOptions(options, optionKeys, what)
+    const { timeoutMs, hashKeys, disableTouch, ...ofMap } = options
+    this.#call = { timeoutMs }
+    checkCallOptions(this.#call)
+    this.#app = app
+    this.#name = `map ${name}`
+    this.#map = app.map(name, ofMap)
+    this.#ttlMs = ofMap.ttlMs ?? dayMs
+    this.#touches = !flagOption(disableTouch, 'disableTouch')
+    this.#digests = flagOption(hashKeys, 'hashKeys') ? this.#map.digestGate() : undefined
+  }
+
+  /** Passes the outcome to a callback. Without one it returns the promise, whose error also goes to `onError` of `join`. */
+  readonly answer = (work: Promise<unknown>, done: Callback | undefined): unknown => {
+    void work.then(
+      (result) => done?.(null, result),
+      (error: unknown) => (done ? done(error) : this.#app.reportError(error, this.#name)),
+    )
+    return done ? undefined : work
+  }
+
+  /** Returns a session with its expiry, by the leader's clock. */
+  async read(id: string): Promise<{ session: Session; expiresMs: number } | undefined> {
+    return this.#pending.after(id, async () => {
+      for (const [at, key] of this.#keysOf(id).entries()) {
+        // A local read sees at least as much as the read before it.
+        const read = at === 0 ? 'linearizable' : 'local'
+        const found = await this.#map.getExpiring(key, { ...this.#call, read })
+        if (found) return { session: parseSession(found.value, id), expiresMs: found.expiresMs }
+      }
+      return undefined
+    })
+  }
+
+  /** Stores a session, whether it exists or not. Returns its expiry. */
+  async write(id: string, session: Session): Promise<number> {
+    const [text, ttlMs] = [JSON.stringify(session), this.#ttlOf(session.cookie)]
+    return this.#submit(id, async () => {
+      const [key, other] = this.#keysOf(id)
+      if (key === undefined || other === undefined) {
+        const message = `${this.#name} got a digest as the id of a session: only destroy accepts that`
+        throw new CoordinationError('BAD_ARGUMENT', message)
+      }
+      const next = { value: storedText(text, key, id), ttlMs }
+      const [expiresMs] = await Promise.all([
+        this.#map.revise(key, (_, nowMs) => ({ next, result: nowMs + ttlMs }), {
+          ...this.#call,
+          read: 'linearizable',
+        }),
+        this.#map.revise(other, () => ({ next: { ...next, ttlMs: 0 }, result: 0 }), this.#call),
+      ])
+      return expiresMs
+    })
+  }
+
+  /**
+   * Saves a session that was loaded with this expiry, and returns the new one. A logout deletes the entry, so an expired entry
+   * may be saved. If the entry is gone after its expiry, a logout cannot be told from a sweep: then this rejects.
+   */
+  async replace(id: string, session: Session, expiresMs: number): Promise<number> {
+    const [text, ttlMs] = [JSON.stringify(session), this.#ttlOf(session.cookie)]
+    const { isDone, nowMs } = await this.#revise(id, ({ key }) => ({
+      value: storedText(text, key, id),
+      ttlMs,
+    }))
+    if (isDone) return nowMs + ttlMs
+    if (nowMs < expiresMs || ttlMs <= 0) return expiresMs
+    const message = `a session in ${this.#name} was not saved, because it has expired during its request: before long work, call session.touch() and session.save()`
+    throw new CoordinationError('NO_NODE', message)
+  }
+
+  /** Saves a session if the stored one is of this generation. Returns false if not. */
+  async compareAndSet(id: string, generation: string, session: Session): Promise<boolean> {
+    const [next, ttlMs] = [JSON.stringify(session), this.#ttlOf(session.cookie)]
+    const { isDone } = await this.#revise(id, ({ key, text, leftMs }) => {
+      const stored = parseSession(text, id).__fastifySessionMetadata?.generation ?? id
+      return leftMs > 0 && stored === generation
+        ? { value: storedText(next, key, id), ttlMs }
+        : 'refuse'
+    })
+    return isDone
+  }
+
+  /**
+   * Renews the expiry and the stored cookie, from which a later `save()` takes its expiry. Keeps the data, and a cookie that
+   * another request has changed since this one has `loaded` the session.
+   */
+  async touch(id: string, cookie: Cookie | undefined, loaded: Session | undefined): Promise<void> {
+    if (!this.#touches) return
+    await this.#revise(id, ({ text, leftMs }) => {
+      if (leftMs <= 0) return 'refuse'
+      const stored = JSON.parse(text) as Session
+      const ttlMs = this.#ttlOf(cookie)
+      const slackMs = Math.min(ttlMs * slack.part, slack.maxMs)
+      const isKept = haveSameSettings(cookie, stored.cookie)
+        ? leftMs >= ttlMs && leftMs <= ttlMs + slackMs
+        : loaded !== undefined && haveSameSettings(cookie, loaded.cookie)
+      // Half the slack, so that a slow commit does not put the expiry beyond it.
+      return isKept
+        ? 'keep'
+        : { value: JSON.stringify({ ...stored, cookie }), ttlMs: ttlMs + slackMs / 2 }
+    })
+  }
+
+  async remove(id: string): Promise<void> {
+    const keys = isDigest(id) ? [id] : this.#keysOf(id)
+    await this.#submit(id, () => Promise.all(keys.map((key) => this.#map.delete(key, this.#call))))
+  }
+
+  async all(): Promise<object[]> {
+    await this.#pending.settled()
+    const sessions: object[] = []
+    for await (const [id, text] of this.#map.entries({ ...this.#call, read: 'linearizable' })) {
+      sessions.push({ ...(JSON.parse(text) as object), id })
+    }
+    return sessions
+  }
+
+  ids(): Promise<string[]> {
+    return this.#pending.settled().then(() => this.#map.keys(this.#call))
+  }
+
+  count(): Promise<number> {
+    return this.#pending.settled().then(() => this.#map.count(this.#call))
+  }
+
+  clear(): Promise<void> {
+    return this.#pending.settled().then(() => this.#map.clear(this.#call))
+  }
+
+  /** Returns the keys that can have a session, that for a new one first. A digest is no credential, so it has none. */
+  #keysOf(id: string): string[] {
+    if (isDigest(id)) return []
+    return this.#digests?.isOpen === true ? [digestOf(id), id] : [id, digestOf(id)]
+  }
+
+  #ttlOf(cookie: Cookie | undefined): number {
+    return cookie?.expires ? new Date(cookie.expires).getTime() - systemClock.now() : this.#ttlMs
+  }
+
+  /** Changes a session under whichever key it has. `nowMs` is the leader's time. */
+  #revise(
+    id: string,
+    decide: (stored: Stored) => Decision,
+  ): Promise<{ isDone: boolean; nowMs: number }> {
+    const attempt = async (read: 'local' | 'linearizable') => {
+      const at = (key: string) =>
+        this.#map.revise(
+          key,
+          (old, nowMs) => {
+            const next = old
+              ? decide({ key, text: old.value, leftMs: old.expiresMs - nowMs })
+              : 'refuse'
+            const result = { isDone: next !== 'refuse', nowMs }
+            return typeof next === 'string' ? { result } : { next, result }
+          },
+          { ...this.#call, read },
+        )
+      const results = await Promise.all(this.#keysOf(id).map(at))
+      return (
+        results.find(({ isDone }) => isDone) ?? { isDone: false, nowMs: results[0]?.nowMs ?? 0 }
+      )
+    }
+    // One of the keys is always absent. Only a refusal is worth the round trip that confirms it.
+    return this.#submit(id, () =>
+      attempt('local').then((first) => (first.isDone ? first : attempt('linearizable'))),
+    )
+  }
+
+  /** Starts a write once the key of a new session is known. */
+  #submit<T>(id: string, write: () => Promise<T>): Promise<T> {
+    return this.#pending.track(
+      id,
+      this.#digests?.known(`update of ${this.#name}`, this.#call).then(write) ?? write(),
+    )
+  }
+}

@@ -1,0 +1,50 @@
+/** What the processes of a limiter with `exact: false` publish. Versions up to 0.4.0 ignore `windowHits`. */
+
+/** The changes of one key since the sender's last message. */
+export type Delta = [
+  name: string,
+  limit: number,
+  perMs: number,
+  /** Refunds of takes that were already published. `Infinity` is a reset. */
+  returned: number,
+  /** Pairs: the time until a take leaves the window, and its cost. */
+  takes: number[],
+  isRefusing: boolean,
+  /** Only for a fixed window: 0, or the sender's count if the sender has extended the window. */
+  windowHits?: number,
+]
+
+/** The sender contends for room until `competingMs` after `sentMs`, which is a time of the leader. */
+export type Message = [
+  sender: string,
+  number: number,
+  sentMs: number,
+  competingMs: number,
+  deltas: Delta[],
+]
+
+/** Returns an upper estimate of the size of a delta in MessagePack. */
+export function bytesOf([name, , , , takes]: Delta): number {
+  return 24 + name.length + 5 * takes.length
+}
+
+/** Anybody can publish to a topic, and a later version may send something else. */
+export function isMessage(value: unknown): value is Message {
+  if (!Array.isArray(value)) return false
+  const [sender, number, sentMs, competingMs, deltas] = value as unknown[]
+  const hasHead =
+    typeof sender === 'string' && isCount(number) && [sentMs, competingMs].every(Number.isFinite)
+  return hasHead && Array.isArray(deltas) && deltas.every(isDelta)
+}
+
+function isDelta(value: unknown): boolean {
+  if (!Array.isArray(value)) return false
+  const [name, limit, perMs, returned, takes] = value as unknown[]
+  const hasHead = typeof name === 'string' && isCount(limit) && isCount(perMs)
+  const isReturn = returned === 0 || returned === Infinity || isCount(returned)
+  return hasHead && isReturn && Array.isArray(takes) && takes.every(isCount)
+}
+
+function isCount(value: unknown): boolean {
+  return Number.isSafeInteger(value) && (value as number) > 0
+}

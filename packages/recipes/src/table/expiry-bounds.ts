@@ -1,0 +1,54 @@
+/**
+ * Lower bounds for the expiry of entries, which each receipt carries after its size. They answer, without reading an entry, when
+ * anything that was written after a zxid can first expire. ADR 0053 has the reasons.
+ *
+ * Invariant: for each write of an expiring entry, some bound has a zxid no lower than the write's, and a time no later than its expiry.
+ */
+import { TextDecoder } from 'node:util'
+import type { ReadResult } from '@conclave/core'
+
+const maxBounds = 4
+const decoder = new TextDecoder()
+
+/** The writes after the previous bound, up to `zxid`, expire at `expiresMs` or later. */
+export interface ExpiryBound {
+  /** `Infinity` stands for the write that stores the bound. */
+  readonly zxid: number
+  readonly expiresMs: number
+}
+
+/** Returns the bounds in a receipt. Up to 0.4.0 a receipt had none, so its entries can expire at any time. */
+export function parseBounds({ data, stat }: ReadResult): ExpiryBound[] {
+  const text = decoder.decode(data).split(' ')[4]
+  if (data.length === 0 || text === '-') return []
+  return (text ?? '').split(',').map((pair) => {
+    const [zxid = 0, expiresMs = 0] = pair.split(':').map(Number)
+    return { zxid: Math.min(zxid || Infinity, stat.mzxid), expiresMs: expiresMs || 0 }
+  })
+}
+
+/** Returns the text of at most `maxBounds` bounds that imply the given ones. */
+export function formatBounds(bounds: readonly ExpiryBound[], nowMs: number): string {
+  const kept: ExpiryBound[] = []
+  for (const bound of bounds.toSorted((a, b) => b.zxid - a.zxid)) {
+    if (bound.expiresMs < (kept[0]?.expiresMs ?? Infinity)) kept.unshift(bound)
+  }
+  while (kept.length > maxBounds) mergeClosest(kept, nowMs)
+  const pairs = kept.map(({ zxid, expiresMs }) => `${zxid === Infinity ? '' : zxid}:${expiresMs}`)
+  return pairs.join() || '-'
+}
+
+/** Returns the earliest time at which an entry that was written after `zxid` can expire. */
+export function earliestExpiryAfter(receipts: readonly ReadResult[], zxid: number): number {
+  const later = receipts.flatMap(parseBounds).filter((bound) => bound.zxid > zxid)
+  return later.reduce((earliest, { expiresMs }) => Math.min(earliest, expiresMs), Infinity)
+}
+
+/** Merges the two neighbours whose times differ least. All times in the past count as equal. */
+function mergeClosest(bounds: ExpiryBound[], nowMs: number): void {
+  const times = bounds.map(({ expiresMs }) => Math.max(expiresMs, nowMs))
+  const distances = times.map((ms, at) => (times[at + 1] ?? Infinity) - ms)
+  const at = distances.indexOf(Math.min(...distances))
+  const [first, second] = bounds.slice(at) as [ExpiryBound, ExpiryBound]
+  bounds.splice(at, 2, { zxid: second.zxid, expiresMs: first.expiresMs })
+}

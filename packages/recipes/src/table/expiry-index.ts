@@ -1,0 +1,49 @@
+/**
+ * The entries of a table that expire first, as one scan has found them. Together with expiry-bounds.ts, which covers later
+ * writes, it tells which entries can have expired. So a table is only scanned again when the index is used up.
+ */
+import type { ReadResult } from '@conclave/core'
+import { earliestExpiryAfter } from './expiry-bounds.ts'
+import type { Ledger } from './size.ts'
+
+/** The index keeps at least this part of a table, and at most twice that. So a scan reads 16 entries for each one that is due. */
+const kept = { part: 1 / 16, minCount: 256 }
+
+export class ExpiryIndex {
+  /** The scan has seen all writes up to this zxid. */
+  readonly #zxid: number
+  readonly #keptCount: number
+  readonly #expiries = new Map<string, number>()
+  /** The scanned entries that are not in `#expiries` expire at this time or later. */
+  #horizonMs = Infinity
+
+  /** Takes the ledger as it was before the scan. Without a scan, the index relies on the bounds alone. */
+  constructor(ledger?: Ledger) {
+    const znodes = ledger ? znodesOf(ledger) : []
+    this.#zxid = znodes.reduce((last, { stat }) => Math.max(last, stat.mzxid), 0)
+    this.#keptCount = Math.max(kept.minCount, Math.ceil((ledger?.size.keyCount ?? 0) * kept.part))
+  }
+
+  /** Records when an entry expires; `Infinity` if it is gone. */
+  set(path: string, expiresMs: number): void {
+    if (expiresMs < this.#horizonMs) this.#expiries.set(path, expiresMs)
+    else this.#expiries.delete(path)
+    if (this.#expiries.size < 2 * this.#keptCount) return
+    this.#horizonMs = Float64Array.from(this.#expiries.values()).sort()[this.#keptCount] ?? 0
+    for (const [other, ms] of this.#expiries)
+      if (ms >= this.#horizonMs) this.#expiries.delete(other)
+  }
+
+  /** Returns the paths of all entries that can have expired by `nowMs`, or `undefined` if only a scan can tell. */
+  due(ledger: Ledger, nowMs: number): Set<string> | undefined {
+    const laterMs = earliestExpiryAfter(znodesOf(ledger), this.#zxid)
+    if (Math.min(this.#horizonMs, laterMs) <= nowMs) return undefined
+    const paths = new Set<string>()
+    for (const [path, expiresMs] of this.#expiries) if (expiresMs <= nowMs) paths.add(path)
+    return paths
+  }
+}
+
+function znodesOf({ base, receipts }: Ledger): readonly ReadResult[] {
+  return base ? [base, ...receipts] : receipts
+}
