@@ -11,20 +11,29 @@ import {
   type BroadcastOptions,
   type ClusterMessage,
   type ClusterResponse,
+  type Session,
 } from 'socket.io-adapter'
-import { warn } from '../../platform/warning.ts'
 import { checkHostVersion } from '../host-versions.ts'
 import { Link, type Part } from './link.ts'
+import { RecoveringSockets, type Socket } from './recovering-sockets.ts'
+import { isRecoverable, markMs, type Packet } from './recovery.ts'
 import { defaultRequestMs, noAnswer, ServerHub, type Receiver } from './server-hub.ts'
 
 /** Options of `createAdapter`. */
 export interface SocketIoOptions {
   /** The name of the topic. Servers with different names do not hear each other. Default: `socket.io`. */
   readonly name?: string | undefined
-  /** For how long a server can be cut off without missing a broadcast, in ms. From 1,000. Default: 60,000. */
+  /** For how long a server can be cut off without missing a broadcast, in ms. From 1,000. Default: 60,000, or as long as `connectionStateRecovery` needs. */
   readonly maxAgeMs?: number | undefined
   /** How many bytes of broadcasts are kept for it. Default: that of `app.topic()`. */
   readonly maxBytes?: number | undefined
+}
+
+/** The size of a topic by default. */
+const defaultLogBytes = 32 * 1024 * 1024
+
+interface RecoveryOptions {
+  readonly maxDisconnectionDuration?: unknown
 }
 
 /** What is used of a namespace of Socket.IO, which is no dependency. */
@@ -33,10 +42,15 @@ interface Namespace extends EventEmitter {
   readonly server: {
     /** `undefined` without an HTTP server. */
     readonly engine?: unknown
-    readonly _opts?: { readonly connectionStateRecovery?: unknown; readonly parser?: unknown }
+    readonly _opts?: {
+      readonly connectionStateRecovery?: RecoveryOptions
+      readonly pingInterval?: number
+      readonly pingTimeout?: number
+      readonly parser?: unknown
+    }
   }
-  readonly sockets: ReadonlyMap<string, { readonly conn: { close(): void } }>
-  use(middleware: (socket: unknown, next: () => void) => void): void
+  readonly sockets: ReadonlyMap<string, Socket>
+  use(middleware: (socket: Socket, next: () => void) => void): void
 }
 
 type Acknowledge = (error: unknown, answers: readonly unknown[]) => void
@@ -57,15 +71,26 @@ export function createAdapter(
   }
   checkOptions(options, ['name', 'maxAgeMs', 'maxBytes'], 'createAdapter()')
   checkHostVersion('socket.io-adapter')
-  const { name = 'socket.io', maxAgeMs = 60_000, maxBytes } = options
-  const topic = app.topic<Part>(name, { maxAgeMs, maxBytes })
+  const { name = 'socket.io', maxAgeMs, maxBytes } = options
+  const topicOf = (neededMs = 60_000) =>
+    app.topic<Part>(name, { maxAgeMs: maxAgeMs ?? neededMs, maxBytes })
+  // Throws for a bad option.
+  topicOf()
   const hubs = new WeakMap<object, ServerHub>()
   const hubOf = (server: Namespace['server']): ServerHub => {
     let hub = hubs.get(server)
     if (hub === undefined || hub.isClosed) {
       const hasParser = server._opts?.parser !== undefined
-      if (hub === undefined && server._opts?.connectionStateRecovery) warnOfRecovery()
-      hub = new ServerHub((listener) => new Link(app, name, topic, hasParser, listener))
+      const ageMs = recoveryAgeMs(server)
+      // A server that has closed only opens a link for a request, and needs no log.
+      const hasLog = ageMs !== undefined && hub === undefined
+      const retention = hasLog
+        ? { maxAgeMs: ageMs, maxBytes: maxBytes ?? defaultLogBytes }
+        : undefined
+      hub = new ServerHub(
+        (listener) => new Link(app, name, topicOf(ageMs), hasParser, listener),
+        retention,
+      )
       hubs.set(server, hub)
     }
     return hub
@@ -84,6 +109,7 @@ export function createAdapter(
 class TopicAdapter extends ClusterAdapter implements Receiver {
   readonly #namespace: Namespace
   readonly #openHub: () => ServerHub
+  readonly #recovering: RecoveringSockets | undefined
   #hub: ServerHub
 
   constructor(namespace: Namespace, openHub: () => ServerHub) {
@@ -91,10 +117,15 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     this.#namespace = namespace
     this.#openHub = openHub
     this.#hub = openHub()
-    const { receivers, link } = this.#hub
+    const { receivers, link, recovery } = this.#hub
+    const maxMs = maxDisconnectionMs(namespace.server._opts?.connectionStateRecovery)
+    this.#recovering = recovery && new RecoveringSockets(namespace.name, recovery, link, maxMs)
     receivers.set(namespace.name, this)
     // A client that is connected must not miss a broadcast because its server does not listen yet.
-    namespace.use((_, next) => void Promise.all([link.started, link.serve()]).then(() => next()))
+    namespace.use((socket, next) => {
+      this.#recovering?.wrapEmit(socket)
+      void Promise.all([link.started, link.serve()]).then(() => next())
+    })
     // The constructor of a server makes its adapter before its engine.
     queueMicrotask(() => {
       if (namespace.server.engine !== undefined || namespace.eventNames().length > 0)
@@ -114,9 +145,34 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     return Promise.resolve(1 + this.#hub.link.others.size)
   }
 
-  override broadcast(packet: unknown, opts: BroadcastOptions): Promise<void> {
+  override addAll(id: string, rooms: Set<string>): void {
+    // A socket joins its own room in the step in which it connects.
+    const socket = rooms.has(id) ? this.#namespace.sockets.get(id) : undefined
+    if (socket !== undefined) this.#recovering?.onConnected(socket)
+    void super.addAll(id, rooms)
+  }
+
+  override delAll(id: string): void {
+    this.#recovering?.onRemoved(id)
+    super.delAll(id)
+  }
+
+  override persistSession(session: Omit<Session, 'missedPackets'>): void {
+    this.#recovering?.persist(session)
+  }
+
+  override async restoreSession(pid: string, offset: string): Promise<Session> {
+    // A recovered socket can skip the middlewares.
+    await this.#hub.link.serve()
+    // The base class returns null too, against its type.
+    return ((await this.#recovering?.restore(pid, offset)) ?? null) as Session
+  }
+
+  override broadcast(packet: Packet, given: BroadcastOptions): Promise<void> {
+    const isDirect = this.#recovering?.maybeSendDirect(packet, given) === true
+    const opts = isDirect ? { ...given, flags: { ...given.flags, local: true } } : given
     return this.#everywhere(MessageType.BROADCAST, { packet }, opts, (here) =>
-      super.broadcast(packet, here),
+      this.#deliver(packet, here),
     )
   }
 
@@ -205,14 +261,16 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
       this.onMessage(message as ClusterMessage)
       return
     }
-    // With connection state recovery, the base class would add an argument to the event.
     const { packet, opts } = message.data
     const targets = { rooms: new Set(opts.rooms), except: new Set(opts.except) }
-    this.#report(super.broadcast(packet, { ...targets, flags: { ...opts.flags, local: true } }))
+    this.#report(
+      this.#deliver(packet as Packet, { ...targets, flags: { ...opts.flags, local: true } }),
+    )
   }
 
   /** Clients reconnect by themselves, and load their state as after any lost connection. */
   onGap(): void {
+    this.#recovering?.onGap()
     for (const socket of this.#namespace.sockets.values()) socket.conn.close()
   }
 
@@ -223,6 +281,20 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
 
   async doPublishResponse(uid: string, response: ClusterResponse): Promise<void> {
     await this.#hub.answer(uid, response)
+  }
+
+  /** Sends to the clients of this server. `opts` must have the flag `local`. */
+  #deliver(packet: Packet, opts: BroadcastOptions): Promise<void> {
+    const recovering = this.#recovering
+    if (!recovering || !isRecoverable(packet, opts.flags)) return super.broadcast(packet, opts)
+    // The base class declares its loop over the targets private.
+    const base = this as unknown as {
+      apply(opts: BroadcastOptions, visit: (socket: Socket) => void): void
+    }
+    return super.broadcast(
+      recovering.stamp(packet, (visit) => base.apply(opts, visit)),
+      opts,
+    )
   }
 
   /** Keeps the link open. A handler of `disconnect` can ask after the close, and then gets a link for that request. */
@@ -279,8 +351,15 @@ function onListening(namespace: EventEmitter, tell: () => void): void {
   }
 }
 
-function warnOfRecovery(): void {
-  const message =
-    "Conclave's adapter for Socket.IO does not support connectionStateRecovery, so socket.recovered is always false: load a client's state when it connects"
-  warn('CONCLAVE_SOCKET_IO_RECOVERY', message)
+/** Returns for how long messages are needed for recovery. A server notices a dead connection only after a ping has timed out. */
+function recoveryAgeMs({ _opts = {} }: Namespace['server']): number | undefined {
+  const { connectionStateRecovery, pingInterval = 25_000, pingTimeout = 20_000 } = _opts
+  if (!connectionStateRecovery) return undefined
+  const ageMs =
+    maxDisconnectionMs(connectionStateRecovery) + pingInterval + pingTimeout + 3 * markMs
+  return Math.min(Math.ceil(ageMs), Number.MAX_SAFE_INTEGER)
+}
+
+function maxDisconnectionMs(options: RecoveryOptions | undefined): number {
+  return Number(options?.maxDisconnectionDuration ?? 120_000)
 }

@@ -11,6 +11,7 @@ import {
   Group,
   systemClock,
   type App,
+  type AppHealth,
   type Member,
   type Subscription,
   type Topic,
@@ -33,14 +34,29 @@ const partBytes = 512 * 1024
 /** The longest wait for the ensemble when a server starts or closes. */
 export const maxWaitMs = 3_000
 
+/** The address of all servers with connection state recovery. The others skip it, as any address that is not theirs. */
+export const recoveryAddress = 'recovery'
+const mark = encode({ type: 'mark' }, false)
+
 /** Where an answer goes. A server of 0.3.0 has no key, and can only read plain answers. */
 export interface Address {
   readonly server: string
   readonly key?: string | undefined
 }
 
+/** A message, as it was read from the topic. */
+export interface Envelope {
+  readonly message: unknown
+  readonly from: string
+  readonly to: string | null
+  readonly offset: string
+  readonly size: number
+}
+
 /** What a link tells its server. */
 export interface LinkListener {
+  /** If set, it gets the messages for all servers and for `recoveryAddress` first, from the oldest that the topic has. */
+  readonly recovery: { onRead(envelope: Envelope): void } | undefined
   onMessage(message: unknown, from: string): void
   /** These servers have closed, or their sessions have ended. */
   onLeft(servers: readonly string[]): void
@@ -60,11 +76,11 @@ export class Link {
   /** Resolves when this server listens and knows the others, or has waited long enough. */
   readonly started: Promise<unknown>
   readonly seal = new Seal()
-  readonly #id = randomBytes(8).toString('hex')
+  readonly id = randomBytes(8).toString('hex')
   readonly #app: App
   readonly #name: string
   readonly #topic: Topic<Part>
-  readonly #hasParser: boolean
+  readonly hasParser: boolean
   readonly #listener: LinkListener
   readonly #work: Pick<Work, 'stop'>
   /** For each server, the parts of its present message that have arrived. */
@@ -76,6 +92,9 @@ export class Link {
   /** Tells the other servers that this one answers requests now. Only set if it has joined as an emitter. */
   #announce: (() => Promise<void>) | undefined
   #events: Subscription<Part> | undefined
+  /** Set while the link reads the past of the topic, which ends at its own first message. */
+  #endPast: (() => void) | undefined
+  #pastRead = Promise.resolve()
   #lastSent: Promise<unknown> = Promise.resolve()
   #leaving: Promise<void> | undefined
   #lastFailure: string | undefined
@@ -90,7 +109,7 @@ export class Link {
     this.#app = app
     this.#name = name
     this.#topic = topic
-    this.#hasParser = hasParser
+    this.hasParser = hasParser
     this.#listener = listener
     let onStarted = (): void => undefined
     const started = new Promise<void>((resolve) => (onStarted = resolve))
@@ -102,6 +121,10 @@ export class Link {
       this.#held = undefined
       for (const act of held) act()
     })
+  }
+
+  get state(): AppHealth['state'] {
+    return this.#app.health().state
   }
 
   /** Makes the other servers wait for the answers of this one from now on. */
@@ -116,25 +139,29 @@ export class Link {
     else this.#held.push(act)
   }
 
-  /** Resolves when the message is committed, or its failure is reported. */
-  send(message: object, to?: Address): Promise<unknown> {
+  /** Resolves with true when the message is committed, or with false when its failure is reported. */
+  send(message: object, to?: Address): Promise<boolean> {
     let bytes: Buffer
     try {
-      bytes = encode(message, this.#hasParser)
+      bytes = encode(message, this.hasParser)
       if (to?.key !== undefined) bytes = encode(this.seal.close(bytes, to.key), false)
     } catch (cause) {
-      const text = `a message of Socket.IO cannot be sent to the other servers: ${messageOf(cause)}; emit, and keep in socket.data, only what JSON can hold, and binary data`
-      this.report(new CoordinationError('BAD_ARGUMENT', text, { cause }))
-      return Promise.resolve()
+      this.reportUnencodable(cause)
+      return Promise.resolve(false)
     }
-    const publish = (): Promise<unknown> => this.#publish(bytes, to?.server ?? null)
+    const publish = (): Promise<boolean> => this.#publish(bytes, to?.server ?? null)
     return (this.#lastSent = this.#held?.length
-      ? new Promise((resolve) => this.whenStarted(() => resolve(publish())))
+      ? new Promise<boolean>((resolve) => this.whenStarted(() => resolve(publish())))
       : publish())
   }
 
   report(error: unknown): void {
     this.#app.reportError(error, `adapter ${this.#name}`)
+  }
+
+  reportUnencodable(cause: unknown): void {
+    const text = `a message of Socket.IO cannot be sent to the other servers: ${messageOf(cause)}; emit, and keep in socket.data, only what JSON can hold, and binary data`
+    this.report(new CoordinationError('BAD_ARGUMENT', text, { cause }))
   }
 
   async close(): Promise<void> {
@@ -144,23 +171,27 @@ export class Link {
     this.#onServers([])
   }
 
-  #publish(bytes: Buffer, to: string | null): Promise<unknown> {
+  #publish(bytes: Buffer, to: string | null): Promise<boolean> {
     const count = Math.ceil(bytes.length / partBytes)
-    let sent: Promise<unknown> = Promise.resolve()
+    const sent: Promise<boolean>[] = []
     for (let index = 0; index < count; index += 1) {
       const part = bytes.subarray(index * partBytes, (index + 1) * partBytes)
-      sent = this.#topic
-        .publish([this.#id, to, index, count, part])
+      sent[index] = this.#topic
+        .publish([this.id, to, index, count, part])
         .then(this.#onSent, this.#onFailed)
     }
-    return sent
+    return sent.reduce(async (earlier, last) => (await last) && earlier)
   }
 
   async #run(session: Session, signal: AbortSignal, onStarted: () => void): Promise<void> {
     const failed = new AbortController()
     const either = AbortSignal.any([signal, failed.signal])
     // First, so that the others only wait for a server that hears them.
-    const since = this.#events?.offset
+    let since = this.#events?.offset
+    if (since === undefined && this.#listener.recovery !== undefined) {
+      since = 'oldest'
+      this.#pastRead = new Promise((resolve) => (this.#endPast = resolve))
+    }
     const events = await this.#topic.subscribe({ since, signal: either, timeoutMs: Infinity })
     this.#events = events
     this.sessionTimeoutMs = session.timeoutMs
@@ -176,7 +207,15 @@ export class Link {
     const group = new Group(session, childPath(folder, encodeName(this.#name, 'an adapter')))
     // Without a quorum these writes last, and `app.close()` would take this work for a function that hangs.
     const untilAborted = new Deadline({ signal }, systemClock, 'the adapter')
-    const details = { name: this.#app.id, data: this.#id }
+    if (this.#endPast !== undefined) {
+      await this.#topic.publish([this.id, recoveryAddress, 0, 1, mark], {
+        signal,
+        timeoutMs: Infinity,
+      })
+      await untilAborted.awaitAtMost(this.#pastRead)
+      signal.throwIfAborted()
+    }
+    const details = { name: this.#app.id, data: this.id }
     const joining = group.join({ ...details, weight: this.#serving === undefined ? 0 : 1 })
     this.#announce = async () => (await joining).update(details)
     try {
@@ -197,7 +236,7 @@ export class Link {
     const idOf = ({ data }: Member): string => String(data)
     const servers = members.map(idOf)
     const left = [...this.others].filter((server) => !servers.includes(server))
-    this.others = new Set(servers.filter((server) => server !== this.#id))
+    this.others = new Set(servers.filter((server) => server !== this.id))
     this.emitters = new Set(members.filter(({ weight }) => weight === 0).map(idOf))
     for (const server of left) this.#parts.delete(server)
     this.#listener.onLeft(left)
@@ -206,7 +245,7 @@ export class Link {
   async #listen(events: Subscription<Part>): Promise<void> {
     for await (const event of events) {
       try {
-        if (event.type === 'message') this.#onPart(event.message)
+        if (event.type === 'message') this.#onPart(event.message, event.offset)
         else this.#onGap(event.reason)
       } catch (error) {
         // Of the application's listener, or of a foreign message.
@@ -215,41 +254,60 @@ export class Link {
     }
   }
 
-  #onPart([from, to, index, count, bytes]: Part): void {
-    if (from === this.#id || (to !== null && to !== this.#id)) return
+  #onPart([from, to, index, count, bytes]: Part, offset: string): void {
+    if (from === this.id) this.#onPastRead()
+    const recovery = to === null || to === recoveryAddress ? this.#listener.recovery : undefined
+    const isDelivered = from !== this.id && (to === null || to === this.id) && !this.#endPast
+    if (!isDelivered && recovery === undefined) return
     const parts = index === 0 ? [] : (this.#parts.get(from) ?? [])
     this.#parts.delete(from)
     // Its sender has reported that an earlier part has failed.
     if (parts.length !== index) return
-    if (parts.push(bytes) < count) this.#parts.set(from, parts)
-    else this.#listener.onMessage(this.#decode(Buffer.concat(parts)), from)
+    if (parts.push(bytes) < count) return void this.#parts.set(from, parts)
+    const whole = Buffer.concat(parts)
+    const message = this.#decode(whole)
+    recovery?.onRead({ message, from, to, offset, size: whole.length })
+    if (isDelivered) this.#listener.onMessage(message, from)
+  }
+
+  #onPastRead(): void {
+    this.#endPast?.()
+    this.#endPast = undefined
   }
 
   #decode(bytes: Buffer): unknown {
-    const message = decode(bytes, this.#hasParser) as Sealed | { readonly type: unknown }
+    const message = decode(bytes, this.hasParser) as Sealed | { readonly type: unknown }
     if (message.type !== 'sealed') return message
-    return decode(this.seal.open(message as Sealed), this.#hasParser)
+    return decode(this.seal.open(message as Sealed), this.hasParser)
   }
 
   #onGap(reason: string): void {
     this.#parts.clear()
+    if (this.#endPast !== undefined) {
+      // Retention has overtaken the reading of the past, and may have deleted the mark.
+      void this.#publish(mark, recoveryAddress)
+      return this.#listener.onGap()
+    }
     const message = `this server has missed messages of Socket.IO (${reason}), so it makes its clients reconnect; if it was cut off or too slow, raise maxAgeMs or maxBytes`
     this.report(new CoordinationError('LIMIT_EXCEEDED', message, { path: this.#topic.path }))
     this.#listener.onGap()
   }
 
-  readonly #onSent = (): void => {
+  readonly #onSent = (): true => {
     this.#lastFailure = undefined
+    return true
   }
 
   /** An outage is reported once, and not for each broadcast. */
-  readonly #onFailed = (error: unknown): void => {
+  readonly #onFailed = (error: unknown): false => {
     const { code } = error as CoordinationError
     if (code !== this.#lastFailure) this.report(error)
     this.#lastFailure = code
+    return false
   }
 }
 
-function briefly(promise: Promise<unknown>): Promise<unknown> {
+/** Resolves with `undefined` after `maxWaitMs`. */
+export function briefly<T>(promise: Promise<T>): Promise<T | undefined> {
   return new Deadline({ timeoutMs: maxWaitMs }, systemClock, 'the adapter').awaitAtMost(promise)
 }

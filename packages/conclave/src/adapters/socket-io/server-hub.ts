@@ -6,6 +6,8 @@ import { clearTimeout, setTimeout } from 'node:timers'
 import { Deadline, systemClock } from '@conclave/recipes'
 import { MessageType, type ClusterMessage, type ClusterResponse } from 'socket.io-adapter'
 import { maxWaitMs, type Link, type LinkListener } from './link.ts'
+import { isReplayed, Recovery } from './recovery.ts'
+import type { Retention } from './replay-log.ts'
 
 /** The answer of a server that has none to `serverSideEmit`. */
 export const noAnswer = Symbol('no answer')
@@ -58,6 +60,7 @@ const answerTypes: readonly unknown[] = [
 
 export class ServerHub implements LinkListener {
   readonly link: Link
+  readonly recovery: Recovery | undefined
   /** By the names of their namespaces. */
   readonly receivers = new Map<string, Receiver>()
   isClosed = false
@@ -66,8 +69,10 @@ export class ServerHub implements LinkListener {
   /** The calls that need the link until they have their answers. */
   readonly #holds = new Set<Promise<void>>()
 
-  constructor(linkTo: (listener: LinkListener) => Link) {
+  /** `retention` turns connection state recovery on. */
+  constructor(linkTo: (listener: LinkListener) => Link, retention: Retention | undefined) {
     this.link = linkTo(this)
+    this.recovery = retention && new Recovery(this.link, retention)
   }
 
   /** Makes `close` wait until the returned function is called. */
@@ -89,12 +94,14 @@ export class ServerHub implements LinkListener {
     }
     if (this.receivers.size > 0) return
     this.isClosed = true
+    this.recovery?.close()
     await this.link.close()
   }
 
   /** Sends to all servers. The answers go to `receiver`, also if its namespace has closed by then. */
   send(message: ClusterMessage, receiver: Receiver): Promise<unknown> {
-    const { link } = this
+    const { link, recovery } = this
+    if (recovery !== undefined && isReplayed(message)) return recovery.send(message)
     const { requestId, opts } = (message as Asking).data ?? {}
     if (requestId === undefined) return link.send(message)
     const release = this.hold()
@@ -138,6 +145,7 @@ export class ServerHub implements LinkListener {
   }
 
   onGap(): void {
+    this.recovery?.log.clear()
     for (const receiver of this.receivers.values()) receiver.onGap()
   }
 

@@ -1,0 +1,220 @@
+/** Connection state recovery for the sockets of one namespace: gives packets their cursors, saves sessions, and replays. */
+import { systemClock } from '@conclave/recipes'
+import { MessageType, type BroadcastOptions, type Session } from 'socket.io-adapter'
+import { decrypt, encrypt, tokenDigest } from '../token-cipher.ts'
+import type { Link } from './link.ts'
+import {
+  isRecoverable,
+  markMs,
+  type Broadcast,
+  type Logged,
+  type Packet,
+  type Recovery,
+} from './recovery.ts'
+import { formatCursor, parseCursor, type Cursor } from './replay-log.ts'
+import { decode, encode } from './wire.ts'
+
+/** What is used of a socket. Socket.IO declares `pid`, `packet`, `notifyOutgoingListeners` and `_onclose` private. */
+export interface Socket {
+  readonly id: string
+  readonly pid: string
+  readonly conn: { close(): void }
+  emit(...values: unknown[]): unknown
+  packet(packet: Packet, flags?: object): void
+  notifyOutgoingListeners(packet: Packet): void
+  _onclose(reason: string): void
+}
+
+/** Says that a client with the first cursor has missed nothing up to the second. So a client can be idle beyond the retention. */
+type Shortcut = readonly [from: string, to: Cursor]
+
+/** What a connected socket has been sent. */
+interface Progress {
+  readonly key: string
+  cursor: string
+  sentMs: number
+  /** Spans the socket's last long silence. */
+  shortcut?: Shortcut
+}
+
+interface Saved {
+  readonly nsp: string
+  readonly sid: string
+  readonly rooms: string[]
+  readonly data: unknown
+  readonly disconnectedMs: number
+  readonly shortcuts: readonly Shortcut[]
+}
+
+export class RecoveringSockets {
+  readonly #nsp: string
+  readonly #recovery: Recovery
+  readonly #link: Link
+  readonly #maxDisconnectionMs: number
+  /** Both by the id of the socket, until it is removed. */
+  readonly #progress = new Map<string, Progress>()
+  readonly #restored = new Map<string, { given: string; cursor: Cursor; rooms: string[] }>()
+  readonly #wrapped = new WeakSet<Socket>()
+  #emitting: Socket | undefined
+
+  constructor(nsp: string, recovery: Recovery, link: Link, maxDisconnectionMs: number) {
+    this.#nsp = nsp
+    this.#recovery = recovery
+    this.#link = link
+    this.#maxDisconnectionMs = maxDisconnectionMs
+  }
+
+  /** With recovery, `socket.emit` becomes a broadcast to the socket's room, which others may have joined. This tells the two apart. */
+  wrapEmit(socket: Socket): void {
+    if (this.#wrapped.has(socket)) return
+    this.#wrapped.add(socket)
+    const emit = socket.emit.bind(socket)
+    socket.emit = (...values) => {
+      this.#emitting = socket
+      try {
+        return emit(...values)
+      } finally {
+        this.#emitting = undefined
+      }
+    }
+  }
+
+  /** Publishes a broadcast that comes from `socket.emit`, encrypted. Returns false for any other. */
+  maybeSendDirect(packet: Packet, { rooms, flags }: BroadcastOptions): boolean {
+    const socket = this.#emitting
+    if (socket === undefined || !rooms.has(socket.id)) return false
+    this.#emitting = undefined
+    // The type makes the encoding keep what the server's parser keeps.
+    if (isRecoverable(packet, flags))
+      this.#sendSealed('direct', socket.pid, { type: MessageType.BROADCAST, packet })
+    return true
+  }
+
+  /** Returns the packet with the current cursor as its last argument. `eachTarget` visits the sockets that get it. */
+  stamp(packet: Packet, eachTarget: (visit: (socket: Socket) => void) => void): Packet {
+    const { log } = this.#recovery
+    const [cursor, nowMs] = [formatCursor(log.cursor), systemClock.now()]
+    eachTarget(({ id }) => {
+      const progress = this.#progress.get(id)
+      if (progress === undefined) return
+      if (nowMs - progress.sentMs > markMs && progress.cursor !== cursor) {
+        progress.shortcut = [progress.cursor, log.previousCursor]
+      }
+      progress.cursor = cursor
+      progress.sentMs = nowMs
+    })
+    return { ...packet, data: [...packet.data, cursor] }
+  }
+
+  persist({ sid, pid, rooms, data }: Omit<Session, 'missedPackets'>): void {
+    const progress = this.#progress.get(sid)
+    // A client without a cursor does not ask for its session.
+    if (progress === undefined || progress.cursor === '') return
+    const { cursor, shortcut } = progress
+    const shortcuts = [
+      [cursor, this.#recovery.log.cursor] as const,
+      ...(shortcut ? [shortcut] : []),
+    ]
+    const disconnectedMs = systemClock.now()
+    this.#sendSealed('session', pid, {
+      nsp: this.#nsp,
+      sid,
+      rooms,
+      data,
+      disconnectedMs,
+      shortcuts,
+    } satisfies Saved)
+  }
+
+  /** Returns the session without its missed packets. `onConnected` sends them, with those that arrive during the middlewares. */
+  async restore(pid: string, given: string): Promise<Session | undefined> {
+    const own = parseCursor(given)
+    if (own.offset === '') return undefined
+    const sealed = await this.#recovery.claim(tokenDigest(pid), own.server)
+    if (sealed === undefined) return undefined
+    const { nsp, sid, rooms, data, disconnectedMs, shortcuts } = this.#open(sealed, pid) as Saved
+    if (nsp !== this.#nsp || systemClock.now() - disconnectedMs > this.#maxDisconnectionMs)
+      return undefined
+    const cursor = shortcuts.find(([from]) => from === given)?.[1] ?? own
+    if (this.#recovery.log.after(cursor, () => false) === undefined) return undefined
+    this.#restored.set(sid, { given, cursor, rooms })
+    return { sid, pid, rooms, data, missedPackets: [] }
+  }
+
+  /** Call it in the step from which the socket gets broadcasts. */
+  onConnected(socket: Socket): void {
+    const { id, pid } = socket
+    if (this.#progress.has(id)) return
+    this.wrapEmit(socket)
+    const key = tokenDigest(pid)
+    const cursor = this.#replay(socket, key)
+    // The log has lost messages during the middlewares. The client reconnects, and finds no session.
+    if (cursor === undefined) return socket.conn.close()
+    this.#progress.set(id, { key, cursor, sentMs: systemClock.now() })
+    this.#recovery.connected.set(key, {
+      release: () => socket._onclose('transport close'),
+      deliver: (sealed) => {
+        const packet = this.stamp(this.#openPacket(sealed, pid), (visit) => visit(socket))
+        socket.notifyOutgoingListeners(packet)
+        socket.packet(packet)
+      },
+    })
+  }
+
+  onRemoved(sid: string): void {
+    this.#recovery.connected.delete(this.#progress.get(sid)?.key ?? '')
+    this.#progress.delete(sid)
+    this.#restored.delete(sid)
+  }
+
+  /** The connected sockets have missed messages, so their sessions must not be saved. */
+  onGap(): void {
+    for (const sid of this.#progress.keys()) this.onRemoved(sid)
+  }
+
+  /** Sends what a restored socket has missed. Returns the cursor that its client has afterwards. */
+  #replay(socket: Socket, key: string): string | undefined {
+    const restored = this.#restored.get(socket.id)
+    if (restored === undefined) return ''
+    const rooms = new Set(restored.rooms)
+    const { log } = this.#recovery
+    const missed = log.after(restored.cursor, (message) => this.#isFor(message, key, rooms))
+    if (missed === undefined) return undefined
+    let last = restored.given
+    for (const [at, [message, cursor]] of missed.entries()) {
+      // The last cursor names this server, which the next server asks for the session.
+      last = formatCursor(at === missed.length - 1 ? log.cursor : cursor)
+      const { type, data } =
+        'sealed' in message
+          ? this.#openPacket(message.sealed, socket.pid)
+          : (message as Broadcast).data.packet
+      socket.packet({ type, data: [...data, last] })
+    }
+    return last
+  }
+
+  #isFor(message: Logged, key: string, rooms: ReadonlySet<string>): boolean {
+    if (message.type === 'direct') return message.key === key
+    if (message.type !== MessageType.BROADCAST || message.nsp !== this.#nsp) return false
+    const { opts } = message.data
+    const isJoined = (room: string): boolean => rooms.has(room)
+    return (opts.rooms.length === 0 || opts.rooms.some(isJoined)) && !opts.except.some(isJoined)
+  }
+
+  #sendSealed(type: 'direct' | 'session', pid: string, value: object): void {
+    try {
+      const sealed = encrypt(encode(value, this.#link.hasParser), pid)
+      void this.#recovery.send({ type, key: tokenDigest(pid), sealed })
+    } catch (cause) {
+      this.#link.reportUnencodable(cause)
+    }
+  }
+
+  #open(sealed: Uint8Array, pid: string): unknown {
+    return decode(decrypt(sealed, pid), this.#link.hasParser)
+  }
+
+  #openPacket(sealed: Uint8Array, pid: string): Packet {
+    return (this.#open(sealed, pid) as { packet: Packet }).packet
+  }
+}

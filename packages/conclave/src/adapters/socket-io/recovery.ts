@@ -1,0 +1,144 @@
+/**
+ * Hands the sessions of disconnected clients from one Socket.IO server to another, through the topic. recovering-sockets.ts
+ * saves and restores the sockets of a namespace. ADR 0056 has the reasons.
+ *
+ * Invariants: the first claim after a session, in the order of the topic, gets it. A client's private id is never published, and
+ * what is meant for this client alone is encrypted with it.
+ */
+import { clearInterval, setInterval } from 'node:timers'
+import { systemClock } from '@conclave/recipes'
+import { MessageType } from 'socket.io-adapter'
+import { briefly, recoveryAddress, type Envelope, type Link } from './link.ts'
+import { ReplayLog, type Numbered, type Retention } from './replay-log.ts'
+
+/** A cursor names the last message, which must still be in the topic. So an idle topic gets a mark after this time, or twice that. */
+export const markMs = 15_000
+
+/** A packet of Socket.IO. */
+export interface Packet {
+  readonly type: number
+  readonly id?: number
+  readonly data: readonly unknown[]
+}
+
+export interface Broadcast {
+  readonly type: MessageType.BROADCAST
+  readonly nsp: string
+  readonly data: {
+    readonly packet: Packet
+    readonly requestId?: string
+    readonly opts: {
+      readonly rooms: readonly string[]
+      readonly except: readonly string[]
+      readonly flags?: { readonly volatile?: boolean }
+    }
+  }
+}
+
+/** `key` is the digest of a client's private id. */
+export type Logged = Numbered &
+  (
+    | Broadcast
+    | { readonly type: 'mark' }
+    /** A packet of `socket.emit`, or the state of a socket that has disconnected. */
+    | { readonly type: 'direct' | 'session'; readonly key: string; readonly sealed: Uint8Array }
+    /** Asks a server to end a connection that its client has given up. That server answers with `released`. */
+    | { readonly type: 'release'; readonly key: string; readonly server: string }
+    | { readonly type: 'released' | 'claim'; readonly key: string }
+  )
+
+/** A socket of this server. */
+export interface Connected {
+  deliver(sealed: Uint8Array): void
+  /** Disconnects the socket, which saves its session. */
+  release(): void
+}
+
+export class Recovery {
+  readonly log: ReplayLog<Logged>
+  /** By key. */
+  readonly connected = new Map<string, Connected>()
+  readonly #link: Link
+  /** The sessions in the log that nobody has claimed, by key. */
+  readonly #sessions = new Map<string, Uint8Array>()
+  /** What `claim` waits for: the release of a key, and its own message, by `seq`. */
+  readonly #waiting = new Map<string | number, (sealed?: Uint8Array) => void>()
+  readonly #timer: NodeJS.Timeout
+
+  constructor(link: Link, retention: Retention) {
+    this.#link = link
+    this.log = new ReplayLog<Logged>(link.id, retention, (message) => {
+      if (message.type !== 'session' || this.#sessions.get(message.key) !== message.sealed) return
+      this.#sessions.delete(message.key)
+    })
+    this.#timer = setInterval(() => {
+      const isIdle = systemClock.now() - this.log.lastReceivedMs >= markMs
+      if (link.state === 'closed') this.close()
+      else if (isIdle && link.state === 'connected') void this.send({ type: 'mark' })
+    }, markMs).unref()
+  }
+
+  close(): void {
+    clearInterval(this.#timer)
+  }
+
+  async send(message: Logged): Promise<void> {
+    const numbered = this.log.onSending(message)
+    const to = message.type === MessageType.BROADCAST ? undefined : { server: recoveryAddress }
+    if (!(await this.#link.send(numbered, to))) this.log.onFailed(numbered.seq)
+  }
+
+  /** Takes the session of a client that was connected to `server`. Returns `undefined` if there is none, or no quorum. */
+  async claim(key: string, server: string): Promise<Uint8Array | undefined> {
+    const link = this.#link
+    await link.started
+    this.connected.get(key)?.release()
+    if (link.state !== 'connected') return undefined
+    if (!this.#sessions.has(key) && link.others.has(server)) {
+      await this.#ask(key, { type: 'release', key, server })
+    }
+    return this.#ask(this.log.cursor.seq + 1, { type: 'claim', key })
+  }
+
+  /** Gets each message for all servers or for recovery, including those of this server and of the topic's past. */
+  onRead({ message: given, from, to, offset, size }: Envelope): void {
+    if (to === null && !isReplayed(given)) return
+    const message = given as Logged
+    const isOwn = from === this.#link.id
+    if (message.type === 'session') this.#sessions.set(message.key, message.sealed)
+    this.log.append(message, from, offset, size)
+    if (message.type === 'session' || message.type === 'released')
+      this.#waiting.get(message.key)?.()
+    else if (message.type === 'direct' && !isOwn)
+      this.connected.get(message.key)?.deliver(message.sealed)
+    else if (message.type === 'release') {
+      this.connected.get(message.key)?.release()
+      if (message.server === this.#link.id) void this.send({ type: 'released', key: message.key })
+    } else if (message.type === 'claim') {
+      if (isOwn) this.#waiting.get(message.seq ?? 0)?.(this.#sessions.get(message.key))
+      this.#sessions.delete(message.key)
+    }
+  }
+
+  async #ask(id: string | number, message: Logged): Promise<Uint8Array | undefined> {
+    const answer = new Promise<Uint8Array | undefined>((resolve) => this.#waiting.set(id, resolve))
+    void this.send(message)
+    return briefly(answer).finally(() => this.#waiting.delete(id))
+  }
+}
+
+/** Returns true for a broadcast that the log keeps. */
+export function isReplayed(message: unknown): message is Broadcast {
+  if ((message as Logged).type !== MessageType.BROADCAST) return false
+  const { packet, requestId, opts } = (message as Broadcast).data
+  return requestId === undefined && isRecoverable(packet, opts.flags)
+}
+
+/** Socket.IO recovers events, except volatile ones and those with an acknowledgement. */
+export function isRecoverable(
+  { type, id }: Packet,
+  flags?: { readonly volatile?: boolean },
+): boolean {
+  const eventType = 2
+  return type === eventType && id === undefined && flags?.volatile !== true
+}
