@@ -9,7 +9,6 @@ export type Replica = Member<ReplicaRequest>
 export class Replicas {
   readonly #ensemble: Ensemble<ReplicaRequest>
 
-  /** Use `start`. */
   constructor(ensemble: Ensemble<ReplicaRequest>) {
     this.#ensemble = ensemble
   }

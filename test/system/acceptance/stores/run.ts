@@ -1,9 +1,11 @@
 /**
  * `npm run acceptance:stores -- [--short] [names]`: each store of `conclave/stores` with its framework on three processes over HTTP,
- * through a rollout and a lost quorum. `scan` takes from ten million addresses.
+ * through a rollout and a lost quorum. `scan` takes from ten million addresses. `redis-…` compare the stores with those for Redis.
  */
 import assert from 'node:assert/strict'
 import { Runner, type ProgramOf } from '../runner.ts'
+import { comparison } from './differential/comparison.ts'
+import { hostSets } from './differential/hosts.ts'
 import { rateLimits } from './rate-limits.ts'
 import { Replicas } from './replicas.ts'
 import type { Scanned } from './scan.ts'
@@ -39,6 +41,10 @@ const cases: Record<string, ProgramOf<Extent>> = {
   'express-session': sessions('express-session'),
   'fastify-session': sessions('fastify-session'),
   scan,
+  ...Object.fromEntries(
+    Object.entries(hostSets).map(([name, hosts]) => [`redis-${name}`, comparison(hosts)]),
+  ),
+  'redis-upgrade': comparison(hostSets.newest, true),
 }
 
 const runner = new Runner(cases, { addressCount: 10_000_000 }, { addressCount: 500_000 })
