@@ -31,8 +31,8 @@ export interface KeyvOptions extends MapOptions {
 export class KeyvConclave {
   /** The namespace, which Keyv sets. */
   namespace: string | undefined = undefined
-  /** Keyv 5 offers `iterator()` only for the dialects on a list of its own. */
-  readonly opts: Readonly<Record<string, string>> = { dialect: 'etcd' }
+  /** Keyv 4 and 5 offer `iterator()` only if `dialect` or `url` names a database on their list. That of 4.5.0 lacks etcd. */
+  readonly opts: Readonly<Record<string, string>> = { dialect: 'etcd', url: 'like-redis' }
   readonly #app: App
   readonly #name: string
   readonly #options: MapOptions

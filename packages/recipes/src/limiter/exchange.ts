@@ -44,7 +44,7 @@ export interface ExchangeListener {
   readonly onClosing: () => void
   /** Returns the deltas for the message with this number. */
   readonly takeDeltas: (number: number) => Delta[]
-  /** Gets each message, also those of this process. `sentMs` is a time of `nowMs`. */
+  /** Gets each message, including those of this process. `sentMs` is a time of `nowMs`. */
   readonly onMessage: (sender: string, sentMs: number, deltas: readonly Delta[]) => void
 }
 
@@ -63,7 +63,7 @@ export class Exchange {
   readonly id: string
   readonly contenders: Contenders
   /**
-   * The number of the last message of this process that it has read back from the topic. So it has heard all earlier messages
+   * The number of the last message of this process that it has read back from the topic. So it has read all earlier messages
    * of the others.
    */
   confirmedUpTo = 0
@@ -112,7 +112,7 @@ export class Exchange {
     return this.#leaderClock.localMs
   }
 
-  /** Sends a message soon, even if there is no deltas. */
+  /** Sends a message soon, even if there are no deltas. */
   send(): void {
     if (this.#mustSend) return
     this.#mustSend = true
@@ -126,7 +126,7 @@ export class Exchange {
     this.send()
   }
 
-  /** Resolves when this process has heard what the others had published before it began. */
+  /** Resolves when this process has read what the others had published before it began. */
   async ready({ signal, timeoutMs = limits.readyMs }: Call = {}): Promise<void> {
     const { clock } = this.#sessions
     const what = `ready of ${this.#place.name}`

@@ -146,7 +146,7 @@ export class Limiter {
   }
 
   /**
-   * With `exact: false`, waits until this process has heard what the others took before it began. Rejects with `TIMEOUT` after 4 s,
+   * With `exact: false`, waits until this process has read what the others took before it began. Rejects with `TIMEOUT` after 4 s,
    * or after `timeoutMs`. An exact limiter is always ready.
    */
   async ready(call?: Call): Promise<void> {

@@ -5,7 +5,7 @@
  * Invariant: what this process allows a key that it has not forgotten is never more than the limit, whatever the others do.
  *
  * When room becomes free under overload, all processes see it at once, and each would take all of it. So while a key is
- * being refused, a process takes only a share of the room before the others have heard of that, and the last units go by turns.
+ * being refused, a process takes only a share of the room before the others have read its takes, and the last units go by turns.
  */
 import { CoordinationError, type Call } from '@conclave/core'
 import type { TableSessions } from '../table/table-context.ts'

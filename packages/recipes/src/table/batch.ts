@@ -40,7 +40,7 @@ export class Batch {
   hasWaited = false
   readonly #reader: TableReader
   readonly #lane: SendingLane
-  /** The entries that the present plan drops to make room. Their own changes wait for the next batch. */
+  /** The entries that the current plan drops to make room. Their own changes wait for the next batch. */
   #victims: MutationsByPath = new Map()
   #isSynced = false
   #hasSearched = false

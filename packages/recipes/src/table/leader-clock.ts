@@ -61,7 +61,7 @@ export class LeaderClock {
     return true
   }
 
-  /** Takes a sample. Callers share one that is on its way. */
+  /** Takes a sample. Callers share one that is in flight. */
   learn(session: Session): Promise<void> {
     const learn = async (): Promise<void> => {
       await this.probe(session)

@@ -26,7 +26,7 @@ const { options, port, redisUrl, isReleased, names } = JSON.parse(process.argv[2
 process.argv[1] = 'main.js'
 const app = await join(options, '/shop', { sessionTimeoutMs: 60_000 })
 process.once('SIGTERM', () => void app.close().then(() => process.exit(0)))
-const redis = new (exportOf('ioredis', 'Redis') as typeof Redis)(redisUrl)
+const redis = new (exportOf('ioredis', 'Redis') as typeof Redis)(redisUrl, { lazyConnect: true })
 const listeners = new Map<string, RequestListener>()
 for (const service of names) {
   for (const kind of ['redis', 'default', 'strict'] satisfies Kind[]) {
