@@ -4,7 +4,7 @@ import { cp, mkdir, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
 import { systemClock } from '@conclave/runtime'
-import { readIdentity, setStoreAside, StoppedStore } from '@conclave/storage'
+import { setStoreAside, StoppedStore } from '@conclave/storage'
 import { share, type EnsembleDiscovery, type Peer } from 'conclave'
 import { readDirectory, recover } from 'conclave/backup'
 import { join } from 'conclave/recipes'
@@ -253,5 +253,5 @@ test('without volumes, a peer that is closed during its recovery opens again, an
 
   expect(await peer.closed).toBeUndefined()
   expect(await textAt(heir, '/a')).toBe('kept')
-  expect((await readIdentity(options.dir))?.ledAtMs).toBeGreaterThan(0)
+  expect(await readdir(options.dir)).toContain('led-at')
 })

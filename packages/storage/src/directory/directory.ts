@@ -65,8 +65,6 @@ export interface DirectoryIdentity {
   readonly setAside: string | null
   /** Why this store has taken the place of another one while its peer ran. */
   readonly restart: RestartNote | null
-  /** See `FormationOptions`. Older versions ignore it. */
-  readonly ledAtMs?: number
   /** True if this store replaces one that was quarantined, and no leader has healed it yet. */
   readonly unhealed: boolean
   /** The corrupt store that is being quarantined. After a crash, the next start finishes the work. */
@@ -106,7 +104,6 @@ export class Directory implements StoreDirectory {
   readonly #lock: DirectoryLock
   #identity: DirectoryIdentity
   #replacing: Promise<void> = Promise.resolve()
-  #isNoting = false
   #closed: Promise<void> | null = null
 
   /** For `openDirectory`. */
@@ -139,15 +136,6 @@ export class Directory implements StoreDirectory {
       return writeIdentity(this.path, identity)
     })
     return this.#replacing
-  }
-
-  /** Changes `ledAtMs`, unless the last such change is still in flight. A failure does not affect other changes. */
-  noteLed(ledAtMs: number): void {
-    if (this.#isNoting || this.#closed !== null) return
-    this.#isNoting = true
-    const earlier = this.#replacing
-    this.#replacing = this.change({ ledAtMs }).catch(() => earlier)
-    void Promise.allSettled([this.#replacing]).then(() => (this.#isNoting = false))
   }
 
   isInPlace(): boolean {
@@ -299,7 +287,7 @@ async function assertOursOrEmpty(path: string): Promise<void> {
 function format(identity: DirectoryIdentity): string {
   const { formatVersion, peerId, ensembleId, unhealed, settingAside } = identity
   const { directoryId, hasSeenData, isSuperseded, switchingFrom, restart } = identity
-  const { switchingTo, setAside, ledAtMs } = identity
+  const { switchingTo, setAside } = identity
   const shown = {
     formatVersion,
     peerId,
@@ -311,7 +299,6 @@ function format(identity: DirectoryIdentity): string {
     ...(switchingTo === null ? {} : { switchingTo }),
     ...(setAside === null ? {} : { setAside }),
     ...(restart === null ? {} : { restart }),
-    ledAtMs,
     ...(unhealed ? { unhealed } : {}),
     ...(settingAside === null ? {} : { settingAside }),
   }
@@ -331,7 +318,7 @@ export async function readIdentity(path: string): Promise<DirectoryIdentity | nu
   const { formatVersion, peerId, ensembleId = 0 } = found ?? {}
   const { isSuperseded = false, unhealed = false, settingAside = null } = found ?? {}
   const { directoryId = null, hasSeenData = false, switchingFrom = null } = found ?? {}
-  const { switchingTo = null, setAside = null, ledAtMs } = found ?? {}
+  const { switchingTo = null, setAside = null } = found ?? {}
   const formats: readonly unknown[] = Object.values(directoryFormats)
   if (Number.isSafeInteger(formatVersion) && !formats.includes(formatVersion)) {
     throw new CoordinationError(
@@ -370,7 +357,6 @@ export async function readIdentity(path: string): Promise<DirectoryIdentity | nu
     switchingTo,
     setAside,
     restart: restartIn(found?.['restart']),
-    ...(typeof ledAtMs === 'number' ? { ledAtMs } : {}),
     unhealed,
     settingAside: settingAside as SettingAside | null,
   }

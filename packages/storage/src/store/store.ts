@@ -36,6 +36,7 @@ import {
   type DirectoryIdentity,
   type RestartNote,
 } from '../directory/directory.ts'
+import { readLedAt, writeLedAt } from '../directory/led-at.ts'
 import type { ProcessDescription } from '../directory/former-owner.ts'
 import { hasStore } from '../directory/store-switch.ts'
 import { pooledFiles, type Files } from '../files/files.ts'
@@ -210,7 +211,9 @@ async function openParts<T>(
     await removeOtherSnapshots(snapshotPath, name)
     log.follow(snapshot)
     const hasSetAside = await hasStore(directory.path, directory.identity.setAside)
-    return new OpenStore(directory, { log, snapshot, recovered }, hasSetAside)
+    const ledAtMs = await readLedAt(directory)
+    const noted = { ...(hasSetAside && { hasSetAside }), ...(ledAtMs !== undefined && { ledAtMs }) }
+    return new OpenStore(directory, { log, snapshot, recovered }, noted)
   } catch (error) {
     // Nobody may read the files when the store is quarantined.
     await log?.close()
@@ -260,15 +263,17 @@ class OpenStore<T> implements DiskStore<T> {
   readonly recovered: RecoveredState<T>
   readonly followsCrash: boolean
   readonly #directory: Directory
-  readonly #hasSetAside: boolean
+  /** The part of the identity that is not in `conclave.json`. */
+  readonly #noted: Partial<StoredIdentity>
+  #noting: Promise<void> | null = null
   #closed: Promise<void> | null = null
 
   constructor(
     directory: Directory,
     { log, snapshot, recovered }: Pick<Store<T>, 'log' | 'snapshot' | 'recovered'>,
-    hasSetAside: boolean,
+    noted: Partial<StoredIdentity>,
   ) {
-    this.#hasSetAside = hasSetAside
+    this.#noted = noted
     this.#directory = directory
     this.log = log
     this.snapshot = snapshot
@@ -281,7 +286,7 @@ class OpenStore<T> implements DiskStore<T> {
   }
 
   get identity(): StoredIdentity | null {
-    const { directoryId, peerId, hasSeenData, isSuperseded, formatVersion, ledAtMs } =
+    const { directoryId, peerId, hasSeenData, isSuperseded, formatVersion } =
       this.#directory.identity
     const mayBind = formatVersion === directoryFormats.bound
     return directoryId === null
@@ -292,8 +297,7 @@ class OpenStore<T> implements DiskStore<T> {
           hasSeenData,
           mayBind,
           isSuperseded,
-          ...(ledAtMs === undefined ? {} : { ledAtMs }),
-          ...(this.#hasSetAside ? { hasSetAside: true } : {}),
+          ...this.#noted,
         }
   }
 
@@ -303,7 +307,8 @@ class OpenStore<T> implements DiskStore<T> {
   }
 
   noteLed(wallMs: number): void {
-    this.#directory.noteLed(wallMs)
+    if (this.#closed !== null) return
+    this.#noting ??= writeLedAt(this.#directory, wallMs).finally(() => (this.#noting = null))
   }
 
   get restart(): RestartNote | null {
@@ -335,6 +340,7 @@ class OpenStore<T> implements DiskStore<T> {
     try {
       // The log first: its last write may switch the snapshot.
       await this.log.close()
+      await this.#noting
       await this.snapshot.close()
       return await work()
     } finally {
