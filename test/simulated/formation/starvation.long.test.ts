@@ -55,11 +55,11 @@ test('a starved rollout needs at most one election for each replica', async () =
 
 test('elections that time out on slow connections back off until one succeeds', async () => {
   const world = await deployed({})
-  world.delays.dataLagMs = 700
+  world.delays.dataLagMs = 1_500
 
   world.crash(world.leader!)
 
-  await world.until('a leader', () => world.leader !== undefined, 20_000)
+  await world.until('a leader', () => world.leader !== undefined)
 })
 
 test('an explicit silentPeerMs never backs off', async () => {

@@ -33,7 +33,9 @@ async function check(name: string, { cause, ending }: Event): Promise<void> {
   assert.equal((await shop.conclave('ls', '/')).includes(name), !isLost, 'the data')
   const bootstrapS = Math.max(...(await shop.metric('conclave_bootstrap_time_seconds')))
   assert.equal(bootstrapS > begunS, isLost, 'the metric of a bootstrap')
-  if (!isLost) assert.equal(warns('CONCLAVE_RESTARTED'), ending === 'recovers', 'a recovery')
+  if (ending === 'continues' || ending === 'recovers') {
+    assert.equal(warns('CONCLAVE_RESTARTED'), ending === 'recovers', 'a recovery')
+  }
   const reports = lines.filter(isReport)
   const times = new Set(reports.map(({ text }) => text.split(' ').pop()))
   if (ending === 'continues') assert.equal(times.size, reports.length, 'no run is repeated')

@@ -8,8 +8,8 @@ import { eventually } from './shell.ts'
 import { Workload } from './workload.ts'
 
 export interface Event {
-  /** The same ensemble continues, a survivor's data is recovered, or the replicas bootstrap without data. */
-  readonly ending: 'continues' | 'recovers' | 'bootstraps'
+  /** The same ensemble continues, a survivor's data is recovered, either of these, or the replicas bootstrap without data. */
+  readonly ending: 'continues' | 'recovers' | 'keeps its data' | 'bootstraps'
   readonly cause: (shop: Workload) => Promise<unknown>
 }
 
@@ -17,8 +17,9 @@ export const events: Readonly<Record<string, Event>> = {
   rollouts: { ending: 'continues', cause: rollTenTimes },
   drain: { ending: 'continues', cause: drain },
   scaling: { ending: 'continues', cause: scale },
+  // A new pod that catches up at the last moment gets no vote any more, and is recovered.
   'all-pods-deleted': {
-    ending: 'continues',
+    ending: 'keeps its data',
     cause: () => kubectl('delete pods --selector app=shop'),
   },
   'broken-image': { ending: 'continues', cause: rollOutBrokenImage },

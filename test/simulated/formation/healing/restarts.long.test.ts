@@ -235,31 +235,24 @@ describe('two ensembles', () => {
     expect(reopeningsIn(service)).toEqual(['recover', 'set-aside', 'set-aside'])
   })
 
-  test('F16: a seed and the voters of its ancestor that start together never both serve', async () => {
+  // Otherwise a seed and the voters of its ancestor that start together could both elect a leader.
+  test('F16: a voter without a leader resigns at the first probe of a successor, before any introduction', async () => {
     const service = await deployed()
     const { world } = service
-    const [survivor, ...majority] = three(service)
-    for (const pod of majority) service.crash(pod)
-    for (const pod of majority) service.unlist(pod)
-    await service.addMany(2)
-    service.onReopening = (pod) => {
-      if (pod !== survivor) pod.disk.order = null
-      return false
-    }
+    const [survivor, voter] = three(service)
+    service.crash(voter)
+    service.unlist(voter)
+    service.onReopening = () => false
+    await loseMajority(service)
+    await service.add()
     await world.until('a recovery', () => !survivor.replica.isRunning)
-    for (const pod of service.running) service.lose(pod)
+    await service.start(voter)
+    await world.until('it votes', () => voter.replica.id !== 0)
 
-    for (let round = 0; round < 30; round += 1) {
-      for (const pod of world.shuffled([survivor, ...majority])) {
-        await service.start(pod)
-        await world.sleep(world.random.integer(0, 3))
-      }
-      await world.advance(300)
-      for (const pod of service.running) service.crash(pod)
-      await world.advance(50)
-    }
+    await service.start(survivor)
+    await world.advance(20)
 
-    expect(world.oracle.ensembles.size).toBe(2)
+    expect(voter.replica.id).toBe(0)
   })
 
   test('F16: a voter that restarts beside a dead node votes, because a running member answers', async () => {

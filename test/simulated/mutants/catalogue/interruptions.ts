@@ -216,7 +216,7 @@ export const interruptionMutants: readonly Mutant[] = [
         to: 'own.leader < 0 && possibleRivals',
       },
     ],
-    found: failing(restarts, 'start together never'),
+    found: failing(restarts, 'resigns at the first probe'),
   },
   {
     id: 'X816',

@@ -86,6 +86,16 @@ export const twoOfThree = healing({
   inflict: (replicas) => replace(replicas, replicas.up.slice(1)),
 })
 
+/** The survivor gets SIGTERM while the replacements wait for its recovery. */
+export const lastCopyStopped = healing({
+  outcome: 'restarted',
+  inflict: async (replicas) => {
+    const [survivor, ...lost] = replicas.up
+    const { fresh } = await replace(replicas, lost)
+    return { fresh, closed: sleep(15_000).then(() => replicas.remove([survivor!])) }
+  },
+})
+
 export const voterOfTwo = healing({
   count: 2,
   outcome: 'restarted',

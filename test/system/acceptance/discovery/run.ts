@@ -43,6 +43,7 @@ const withoutVolumes = {
   'cut-listed': cutListed,
   'cut-unlisted': cutUnlisted,
   'two-of-three': healing.twoOfThree,
+  'last-copy-stopped': healing.lastCopyStopped,
   'voter-of-two': healing.voterOfTwo,
   'all-three': healing.allThree,
   'drain-of-one': healing.drainOfOne,
