@@ -53,9 +53,21 @@ export async function startControlPlane(): Promise<void> {
   const alone = { kubeconfig, 'leader-elect': false, 'secure-port': 0 }
   daemon('kube-controller-manager', alone)
   daemon('kube-scheduler', alone)
-  // The TTL and the cache are those of kubeadm.
-  const zone = ['kubernetes cluster.local {', `kubeconfig ${kubeconfig} test`, 'ttl 30', '}']
-  writeFileSync(`${stateFolder}/Corefile`, ['. {', ...zone, 'cache 30', '}', ''].join('\n'))
+  // The TTL and the cache are those of kubeadm. The second block stands in for the upstream resolver.
+  const corefile = `
+    cluster.local {
+      kubernetes {
+        kubeconfig ${kubeconfig} test
+        ttl 30
+      }
+      cache 30
+    }
+    . {
+      template ANY ANY {
+        rcode NXDOMAIN
+      }
+    }`
+  writeFileSync(`${stateFolder}/Corefile`, corefile)
   daemon('coredns', {})
 }
 
