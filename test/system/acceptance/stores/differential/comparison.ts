@@ -51,10 +51,10 @@ export function comparison(
   hosts: Readonly<Record<string, string>>,
   isUpgrade = false,
 ): ProgramOf<unknown> {
-  const isKeyv6 = hosts['keyv']?.startsWith('6') === true
+  const isKeyvRedis5 = hosts['@keyv/redis']?.startsWith('5') === true
   const paths = isUpgrade
     ? released
-    : { ...released, ...added, keyv: isKeyv6 ? [...ofCaches, 'delete-many'] : ofCaches }
+    : { ...released, ...added, keyv: isKeyvRedis5 ? ofCaches : [...ofCaches, 'delete-many'] }
   return async (_, say) => {
     say(execFileSync('redis-server', ['--version'], { encoding: 'utf8' }).trim())
     const scratch = mkdtempSync(`${tmpdir()}/conclave-stores-`)
@@ -78,7 +78,7 @@ export function comparison(
       say(await compare(replicas, paths))
       const ports = replicas.all.map(({ clientPort }) => clientPort)
       await checkRedirects(ports)
-      say(`${await checkDifferences(ports, isKeyv6)} differences are as the manual says`)
+      say(`${await checkDifferences(ports, isKeyvRedis5)} differences are as the manual says`)
     } finally {
       await replicas?.end()
       await redis.kill()

@@ -43,7 +43,8 @@ const differences: readonly Difference[] = [
   },
 ]
 
-const ofKeyvBefore6: Difference = {
+/** Earlier versions of that store answer as ours does, and version 6 answers for each key. */
+const ofKeyvRedis5: Difference = {
   row: '`deleteMany`',
   service: 'keyv',
   steps: ['set', 'delete-many'],
@@ -54,9 +55,9 @@ const ofKeyvBefore6: Difference = {
 /** Returns how many it has checked. */
 export async function checkDifferences(
   ports: readonly number[],
-  isKeyv6: boolean,
+  isKeyvRedis5: boolean,
 ): Promise<number> {
-  const all = isKeyv6 ? differences : [...differences, ofKeyvBefore6]
+  const all = isKeyvRedis5 ? [...differences, ofKeyvRedis5] : differences
   for (const { row, service, steps, redis, ours } of all) {
     assert.ok(readText('docs/recipes/stores.md').includes(`\n| ${row}`), `the manual lacks ${row}`)
     const visitor = new Visitor(service, 'different')
