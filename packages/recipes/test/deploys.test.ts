@@ -176,6 +176,18 @@ describe('the grace', () => {
     },
   )
 
+  test('ends at once after a crash of the peer, and aborts a waiting call', async () => {
+    await using group = await ensemble()
+    const [{ app }, other] = [await memberOf(group), await memberOf(group)]
+    await other.app.acquire('a')
+    const failed = app.lock('a', ignore, { timeoutMs: 5_000 }).catch((error: unknown) => error)
+    await group.advance(100)
+    group.crash(1)
+    await app.close({ graceMs: 20_000 })
+
+    expect(await failed).toMatchObject({ code: 'ABORTED' })
+  })
+
   test('covers calls for a free lock, and those behind a function of this process', async () => {
     await using group = await ensemble()
     const { app } = await memberOf(group)

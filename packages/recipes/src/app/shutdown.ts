@@ -37,9 +37,8 @@ export async function shutDown(
   if (graceMs > 0 && !app.isClosing) {
     const cannotFinish = (): boolean =>
       app.present?.state !== 'connected' && app.tasks.every(({ kind }) => kind === 'lasting')
-    await resolves(app, app.grace.give(planShutdown(options, facts).grace, cannotFinish), {
-      signal,
-    })
+    const over = app.grace.give(planShutdown(options, facts).grace, cannotFinish)
+    await (signal === undefined ? over : orAborted(over, signal)).catch(() => undefined)
   }
 
   // 2. All signals abort. Callbacks end and release what they own, accepted writes are flushed, and the session closes.
