@@ -1,5 +1,5 @@
 /**
- * The table "How work ends" of docs/recipes/README.md: every row, for every recipe, over every kind of session. In one test
+ * The table "How work ends" of docs/recipes/endings.md: every row, for every recipe, over every kind of session. In one test
  * all recipes run together, each in an app of its own.
  */
 import { JobControl, join, type App, type JobRecord, type TimeLimits } from 'conclave/recipes'

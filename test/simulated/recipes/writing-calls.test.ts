@@ -1,4 +1,4 @@
-/** The table "How a write ends" of docs/recipes/README.md: every writing call of `App`, with each way to end. */
+/** The table "How a write ends" of docs/recipes/endings.md: every writing call of `App`, with each way to end. */
 import type { Call } from 'conclave'
 import { join, type App } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'

@@ -1,6 +1,6 @@
 /**
  * One call of an application's function, in any recipe: its time limits, how it has ended, and who is told. This is the
- * contract of docs/recipes/README.md, "How work ends". The recipe takes the ownership before, and gives it up afterwards.
+ * contract of docs/recipes/endings.md, "How work ends". The recipe takes the ownership before, and gives it up afterwards.
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
