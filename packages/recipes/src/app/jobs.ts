@@ -19,10 +19,10 @@ import {
 } from '../jobs/schedule/schedule.ts'
 import type { When } from '../jobs/times/scheduled-times.ts'
 import { orAborted } from '../support/abort-signals.ts'
-import type { BeginWait } from '../support/long-waits.ts'
-import { encodeName } from '../support/names.ts'
+import type { BeginWait } from '../support/calls/long-waits.ts'
+import { encodeName } from '../support/encoding/names.ts'
 import { checkFunction } from '../support/option-checks.ts'
-import type { Owner } from '../support/owner.ts'
+import type { Owner } from '../support/ownership/owner.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 import type { Work } from './work.ts'
 

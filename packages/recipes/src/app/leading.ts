@@ -3,10 +3,10 @@ import { CoordinationError } from '@conclave/core'
 import { assert } from '@conclave/core/internal'
 import type { Election } from '../election/election.ts'
 import { HeldLeadership, type Leadership } from '../election/leadership.ts'
-import { attempt, type Ending } from '../support/attempt.ts'
+import { attempt, type Ending } from '../support/ownership/attempt.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Problem } from '../support/problem.ts'
-import type { Supervisor } from '../support/supervisor.ts'
+import type { Supervisor } from '../support/ownership/supervisor.ts'
 
 /** A function returns at once if it lasts less than this. After `hastyCount` of these in a row, that is reported. */
 const hastyMs = 1_000

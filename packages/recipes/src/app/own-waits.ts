@@ -7,7 +7,7 @@
 import { CoordinationError } from '@conclave/core'
 import { TransientMap } from '@conclave/core/internal'
 import type { HeldLock } from '../lock/held-lock.ts'
-import { isOnStack, nameFrame } from '../support/call-stack.ts'
+import { isOnStack, nameFrame } from '../support/calls/call-stack.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Wanted } from './app-locks.ts'
 

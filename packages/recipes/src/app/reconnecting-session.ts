@@ -13,24 +13,24 @@ import {
   type FollowingSignal,
 } from '../support/abort-signals.ts'
 import { safely } from '../support/application-callbacks.ts'
-import type { Task } from '../support/attempt.ts'
+import type { Task } from '../support/ownership/attempt.ts'
 import { Backoff } from '../support/backoff.ts'
 import type { Clock } from '../support/clock.ts'
-import { Cuts } from '../support/cuts.ts'
-import { Deadline } from '../support/deadline.ts'
+import { Cuts } from '../support/calls/cuts.ts'
+import { Deadline } from '../support/calls/deadline.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { codeOf, isEnding } from '../support/error-codes.ts'
-import { Grace } from '../support/grace.ts'
-import { LongWaits } from '../support/long-waits.ts'
-import type { Sessions } from '../support/sessions.ts'
-import { Supervisor } from '../support/supervisor.ts'
+import { Grace } from '../support/calls/grace.ts'
+import { LongWaits } from '../support/calls/long-waits.ts'
+import type { Sessions } from '../support/calls/sessions.ts'
+import { Supervisor } from '../support/ownership/supervisor.ts'
 import {
   asWaitTimeout,
   noQuorum,
   silenceError,
   type Wait,
   type WaitTimeout,
-} from '../support/wait-timeout.ts'
+} from '../support/calls/wait-timeout.ts'
 import type { OpeningOptions } from './session-source.ts'
 import {
   RepeatedWork,

@@ -5,7 +5,7 @@
  */
 import type { HeldLock, Holding } from '../lock/held-lock.ts'
 import { follow, orAborted, type Abortable } from '../support/abort-signals.ts'
-import { CallerValue } from '../support/caller.ts'
+import { CallerValue } from '../support/calls/caller.ts'
 
 /** A lock as one function has it. */
 export type Held = HeldLock & Pick<Holding, 'ending'>

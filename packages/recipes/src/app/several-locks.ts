@@ -4,7 +4,7 @@
  */
 import { CoordinationError } from '@conclave/core'
 import { follow, type Abortable, type FollowingSignal } from '../support/abort-signals.ts'
-import type { Owner } from '../support/owner.ts'
+import type { Owner } from '../support/ownership/owner.ts'
 import type { Held } from './reentry.ts'
 
 /** Several locks that this process holds together. */

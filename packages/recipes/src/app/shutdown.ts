@@ -2,9 +2,9 @@
 import { CoordinationError, type Call } from '@conclave/core'
 import { briefStepMs, planShutdown, type ShutdownFacts } from '@conclave/runtime'
 import { orAborted } from '../support/abort-signals.ts'
-import { Deadline } from '../support/deadline.ts'
+import { Deadline } from '../support/calls/deadline.ts'
 import { codeOf } from '../support/error-codes.ts'
-import { noQuorum } from '../support/wait-timeout.ts'
+import { noQuorum } from '../support/calls/wait-timeout.ts'
 import type { ReconnectingSession } from './reconnecting-session.ts'
 
 /** Options of `close`. */

@@ -3,14 +3,14 @@ import type { Session } from '@conclave/core'
 import type { JobFigures } from '../jobs/runs/reports.ts'
 import { follow, type Abortable } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
-import { isTraceable } from '../support/call-stack.ts'
+import { isTraceable } from '../support/calls/call-stack.ts'
 import type { Clock } from '../support/clock.ts'
-import type { Cuts } from '../support/cuts.ts'
-import { Deadline } from '../support/deadline.ts'
+import type { Cuts } from '../support/calls/cuts.ts'
+import { Deadline } from '../support/calls/deadline.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { isEnding } from '../support/error-codes.ts'
 import { stuckMs, type Problem, type WorkProblem } from '../support/problem.ts'
-import { Supervisor } from '../support/supervisor.ts'
+import { Supervisor } from '../support/ownership/supervisor.ts'
 
 /** The backoff after a failure doubles up to a minute. */
 const failureBackoff = { fromMs: 1_000, upToMs: 60_000 }

@@ -14,7 +14,7 @@ import { childPath } from '@conclave/core/internal'
 import { orAborted } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
 import { codeOf, ignoring } from '../support/error-codes.ts'
-import { confirmEnding, isTransient, retry, type Dependencies } from '../support/retry.ts'
+import { confirmEnding, isTransient, retry, type Dependencies } from '../support/writes/retry.ts'
 
 /** The receipt of a process that has died is deleted by a group that passes this much later. */
 const receiptMs = 3_600_000

@@ -6,8 +6,8 @@ import { follow, orAborted } from '../support/abort-signals.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { Feed } from '../support/feed.ts'
-import { inSession, sessionsOf, untilOver, type Sessions } from '../support/sessions.ts'
-import { ZnodeView } from '../support/znode-view.ts'
+import { inSession, sessionsOf, untilOver, type Sessions } from '../support/calls/sessions.ts'
+import { ZnodeView } from '../support/ownership/znode-view.ts'
 import { PendingChanges, type CacheChange } from './pending-changes.ts'
 
 /** Options of a cache. */

@@ -10,7 +10,7 @@ import { acquire, type LockRequest } from '../lock/contend.ts'
 import { layoutOption, type Layout } from '../lock/layout.ts'
 import { oneAtATime } from '../lock/lock.ts'
 import { ContenderQueue, queueKeys, type QueueOptions } from '../lock/queue.ts'
-import { Deadline } from '../support/deadline.ts'
+import { Deadline } from '../support/calls/deadline.ts'
 import { changesOf, readLeader, type Leader } from './leader-changes.ts'
 import { HeldLeadership, type Leadership } from './leadership.ts'
 

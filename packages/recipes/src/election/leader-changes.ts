@@ -1,7 +1,7 @@
 /** Who leads, from the view of everybody: one read, or all changes. */
 import { TextDecoder } from 'node:util'
 import type { ReadOptions, Watch } from '@conclave/core'
-import { tokenOf } from '../support/ownership.ts'
+import { tokenOf } from '../support/ownership/ownership.ts'
 import type { ContenderQueue } from '../lock/queue.ts'
 
 /** The leader of an election, as others see it. */

@@ -3,7 +3,7 @@ import type { Session } from '@conclave/core'
 import type { HeldLock, Holding } from '../lock/held-lock.ts'
 import type { Abortable, FollowingSignal } from '../support/abort-signals.ts'
 import { isOutcomeUnknown } from '../support/error-codes.ts'
-import type { OwnershipProof } from '../support/owner.ts'
+import type { OwnershipProof } from '../support/ownership/owner.ts'
 
 /** The leadership of this process. `release()` resigns. */
 export interface Leadership extends HeldLock {

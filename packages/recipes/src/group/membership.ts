@@ -6,8 +6,8 @@ import { CoordinationError } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { follow } from '../support/abort-signals.ts'
 import { codeOf } from '../support/error-codes.ts'
-import { retry, type Dependencies } from '../support/retry.ts'
-import { ZnodeView } from '../support/znode-view.ts'
+import { retry, type Dependencies } from '../support/writes/retry.ts'
+import { ZnodeView } from '../support/ownership/znode-view.ts'
 import { encodeMember, type MemberDetails } from './member.ts'
 
 /** What a membership uses. */

@@ -2,7 +2,7 @@
  * What a limiter stores for a key: when how much was allowed, by the leader's clock, and to which processes last. The time of
  * the latest grant is the `mtime` of its znode, so no process has to know it in advance.
  */
-import { packValue, unpackValue } from '../support/message-pack.ts'
+import { packValue, unpackValue } from '../support/encoding/message-pack.ts'
 import type { Entry } from '../table/layout.ts'
 
 /** Beyond so many grants, those within one of `slotCount` parts of the window count as the latest of them. */

@@ -10,7 +10,7 @@ import {
 } from '@conclave/runtime'
 import { orAborted } from '../support/abort-signals.ts'
 import { codeOf } from '../support/error-codes.ts'
-import { noQuorum } from '../support/wait-timeout.ts'
+import { noQuorum } from '../support/calls/wait-timeout.ts'
 import type { TableSessions } from '../table/table-context.ts'
 import { checkKey } from '../table/layout.ts'
 import { capacityOf, type SizeLimits, type Tables } from '../table/table.ts'

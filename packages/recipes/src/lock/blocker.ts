@@ -1,7 +1,7 @@
 /** What a contender waits for, and the one watch that it has for that. */
 import type { Change, Session, Watch } from '@conclave/core'
 import { orAborted, type Abortable } from '../support/abort-signals.ts'
-import { endWatch } from '../support/ownership.ts'
+import { endWatch } from '../support/ownership/ownership.ts'
 import type { QueuedName } from './queue.ts'
 
 /** What a contender waits for. */

@@ -10,14 +10,14 @@ import {
   resultOf,
   timeLimitKeys,
   type TimeLimits,
-} from '../support/attempt.ts'
-import { Deadline } from '../support/deadline.ts'
+} from '../support/ownership/attempt.ts'
+import { Deadline } from '../support/calls/deadline.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { checkFunction } from '../support/option-checks.ts'
-import { ownerSignalOf } from '../support/owner.ts'
-import { certainty } from '../support/ownership.ts'
-import { Supervisor } from '../support/supervisor.ts'
-import { silenceError } from '../support/wait-timeout.ts'
+import { ownerSignalOf } from '../support/ownership/owner.ts'
+import { certainty } from '../support/ownership/ownership.ts'
+import { Supervisor } from '../support/ownership/supervisor.ts'
+import { silenceError } from '../support/calls/wait-timeout.ts'
 import type { FindBlocker } from './blocker.ts'
 import { Holding, type HeldLock } from './held-lock.ts'
 import type { ContenderKind } from './layout.ts'

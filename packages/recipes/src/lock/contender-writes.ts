@@ -10,7 +10,7 @@
 import type { CreatedZnode } from '@conclave/core'
 import { assert, childPath, parentOf } from '@conclave/core/internal'
 import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
-import { ensureZnode, retry } from '../support/retry.ts'
+import { ensureZnode, retry } from '../support/writes/retry.ts'
 import { contenderName, type ContenderKind } from './layout.ts'
 import type { LocalQueue } from './local-queue.ts'
 import type { ContenderQueue } from './queue.ts'

@@ -1,8 +1,8 @@
 /** What a contender holds after its turn has come. contend.ts has the way there. */
 import { listen, type Abortable, type FollowingSignal } from '../support/abort-signals.ts'
-import { Deadline } from '../support/deadline.ts'
-import type { Owner, OwnershipProof } from '../support/owner.ts'
-import type { Ownership } from '../support/ownership.ts'
+import { Deadline } from '../support/calls/deadline.ts'
+import type { Owner, OwnershipProof } from '../support/ownership/owner.ts'
+import type { Ownership } from '../support/ownership/ownership.ts'
 import type { LockNode, Acquisition } from './lock-node.ts'
 
 /** A lock that this process holds. Release it, or leave the block of `await using`. */

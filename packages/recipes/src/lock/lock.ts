@@ -1,7 +1,7 @@
 /** `Lock`: one owner at a time, in the order in which they asked. */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
-import { Deadline } from '../support/deadline.ts'
+import { Deadline } from '../support/calls/deadline.ts'
 import type { FindBlocker } from './blocker.ts'
 import {
   holderKeys,

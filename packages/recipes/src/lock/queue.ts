@@ -9,8 +9,8 @@ import { orAborted } from '../support/abort-signals.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { codeOf, ignoring } from '../support/error-codes.ts'
-import { tokenOf } from '../support/ownership.ts'
-import { retry } from '../support/retry.ts'
+import { tokenOf } from '../support/ownership/ownership.ts'
+import { retry } from '../support/writes/retry.ts'
 import { isBefore, isUnordered, parseName, type Layout, type ParsedName } from './layout.ts'
 
 /** A contender's znode, from its name alone. */

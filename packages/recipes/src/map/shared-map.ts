@@ -9,7 +9,7 @@ import {
   readKeys,
   wordOption,
 } from '@conclave/runtime'
-import { packValue, unpackValue } from '../support/message-pack.ts'
+import { packValue, unpackValue } from '../support/encoding/message-pack.ts'
 import { checkFunction } from '../support/option-checks.ts'
 import type { DigestGate } from '../table/digest-gate.ts'
 import { checkKey, expiryOf, keyOf, plainKeyOf, type Entry } from '../table/layout.ts'

@@ -1,5 +1,5 @@
 /** Which process has which partitions. */
-import { decodeName } from '../support/names.ts'
+import { decodeName } from '../support/encoding/names.ts'
 import { byPath, lastOf, parentOf, placeOf, type Place } from './places.ts'
 
 /** A process that takes part. */

@@ -1,5 +1,5 @@
 /** Where something is in the tree, in the words of the people who named it. */
-import { decodeName } from '../support/names.ts'
+import { decodeName } from '../support/encoding/names.ts'
 
 /** The place of a lock, a job or partitions. */
 export interface Place {

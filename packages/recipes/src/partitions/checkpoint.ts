@@ -8,9 +8,9 @@ import { TextDecoder } from 'node:util'
 import { CoordinationError } from '@conclave/core'
 import { show } from '@conclave/core/internal'
 import { isOutcomeUnknown } from '../support/error-codes.ts'
-import { jsonText } from '../support/json-text.ts'
-import type { Owner } from '../support/owner.ts'
-import { ensureZnode, isConflict, retry, type Dependencies } from '../support/retry.ts'
+import { jsonText } from '../support/encoding/json-text.ts'
+import type { Owner } from '../support/ownership/owner.ts'
+import { ensureZnode, isConflict, retry, type Dependencies } from '../support/writes/retry.ts'
 
 const maxCheckpointBytes = 65_536
 

@@ -1,10 +1,10 @@
 /** The function of one partition, while this member has it. */
 import type { Session, Stat } from '@conclave/core'
-import { attempt } from '../support/attempt.ts'
-import { caughtUp } from '../support/copies.ts'
-import type { Owner } from '../support/owner.ts'
-import { Ownership } from '../support/ownership.ts'
-import type { Supervisor } from '../support/supervisor.ts'
+import { attempt } from '../support/ownership/attempt.ts'
+import { caughtUp } from '../support/ownership/copies.ts'
+import type { Owner } from '../support/ownership/owner.ts'
+import { Ownership } from '../support/ownership/ownership.ts'
+import type { Supervisor } from '../support/ownership/supervisor.ts'
 
 /** What the function of a partition gets. */
 export interface PartitionOwner<

@@ -7,9 +7,9 @@ import type { Session } from '@conclave/core'
 import { orAborted } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
 import { codeOf, isOutcomeUnknown } from '../support/error-codes.ts'
-import { isConflict } from '../support/retry.ts'
-import type { Lane } from '../support/write-queue.ts'
-import { Turn } from '../support/turns.ts'
+import { isConflict } from '../support/writes/retry.ts'
+import type { Lane } from '../support/writes/write-queue.ts'
+import { Turn } from '../support/writes/turns.ts'
 import { maxVictims } from './evictor.ts'
 import {
   answer,

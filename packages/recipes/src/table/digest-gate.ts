@@ -5,10 +5,10 @@
 import type { Call, Session } from '@conclave/core'
 import { childPath, parentOf } from '@conclave/core/internal'
 import { formatOf } from '../group/member.ts'
-import type { CallTimeouts, PendingCall } from '../support/call-timeouts.ts'
+import type { CallTimeouts, PendingCall } from '../support/calls/call-timeouts.ts'
 import { ignoring } from '../support/error-codes.ts'
-import { retry } from '../support/retry.ts'
-import { inSession, type Sessions } from '../support/sessions.ts'
+import { retry } from '../support/writes/retry.ts'
+import { inSession, type Sessions } from '../support/calls/sessions.ts'
 
 const firstFormatWithDigests = 2
 

@@ -5,7 +5,7 @@
  *     keys/0 … keys/255   buckets. The version of one grows with each deletion in it
  *     keys/7/NAME         an entry
  *     writers/ID          a receipt: see size.ts, receipt.ts and expiry-bounds.ts
- *     turns/turn-ID       a ticket: see support/turns.ts
+ *     turns/turn-ID       a ticket: see support/writes/turns.ts
  *     clock               is set to learn the leader's time
  */
 import { Buffer } from 'node:buffer'

@@ -6,7 +6,7 @@ import type { Session } from '@conclave/core'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { codeOf } from '../support/error-codes.ts'
-import { ensureZnode, retry } from '../support/retry.ts'
+import { ensureZnode, retry } from '../support/writes/retry.ts'
 
 /** How much two clocks may differ in speed. */
 const drift = 1e-4

@@ -5,7 +5,7 @@
  */
 import { CoordinationError, type ReadResult, type Transaction } from '@conclave/core'
 import { codeOf } from '../support/error-codes.ts'
-import { ensureZnode, retry, type Dependencies } from '../support/retry.ts'
+import { ensureZnode, retry, type Dependencies } from '../support/writes/retry.ts'
 import { formatBounds, parseBounds } from './expiry-bounds.ts'
 import { formatSize, parseSize, sumOf } from './size.ts'
 import type { WriteSet } from './write-set.ts'

@@ -3,9 +3,9 @@ import type { Session } from '@conclave/core'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { Gate } from '../support/gate.ts'
-import type { CallTimeouts } from '../support/call-timeouts.ts'
-import type { Sessions } from '../support/sessions.ts'
-import { WriteQueue } from '../support/write-queue.ts'
+import type { CallTimeouts } from '../support/calls/call-timeouts.ts'
+import type { Sessions } from '../support/calls/sessions.ts'
+import { WriteQueue } from '../support/writes/write-queue.ts'
 import { Writer, type QueuedMutation } from './writer.ts'
 
 /** Each has a few hundred KiB at most, so a write of a lock never waits behind much. */

@@ -1,7 +1,7 @@
 /** One table, as the batches and the sweeper of this process see it: what they read, and what they remember. */
 import type { Session, Stat } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
-import { ensureZnode, type Dependencies } from '../support/retry.ts'
+import { ensureZnode, type Dependencies } from '../support/writes/retry.ts'
 import { Cursor } from './cursor.ts'
 import { Evictor } from './evictor.ts'
 import { ExpiryIndex } from './expiry-index.ts'

@@ -1,7 +1,7 @@
 /** Decides what a batch of changes answers and writes, from the znodes that were read. It does no I/O: batch.ts does. */
 import { CoordinationError, type ReadResult, type Stat, type Transaction } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
-import type { PendingCall } from '../support/call-timeouts.ts'
+import type { PendingCall } from '../support/calls/call-timeouts.ts'
 import {
   decodeEntry,
   encodeEntry,

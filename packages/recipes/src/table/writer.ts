@@ -1,8 +1,8 @@
 /** Makes batches of the changes that wait for one table. */
 import type { Call, Session } from '@conclave/core'
 import { isEnding } from '../support/error-codes.ts'
-import { isTransient } from '../support/retry.ts'
-import type { BatchWriter, Lane } from '../support/write-queue.ts'
+import { isTransient } from '../support/writes/retry.ts'
+import type { BatchWriter, Lane } from '../support/writes/write-queue.ts'
 import { Batch, type MutationsByPath } from './batch.ts'
 import type { Mutation, PendingMutation } from './write-set.ts'
 import type { TableReader } from './table-reader.ts'

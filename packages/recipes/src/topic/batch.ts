@@ -3,7 +3,7 @@
  * length. So a message that cannot be decoded takes no other one with it.
  */
 import { CoordinationError } from '@conclave/core'
-import { packView, unpackValue } from '../support/message-pack.ts'
+import { packView, unpackValue } from '../support/encoding/message-pack.ts'
 import { maxMessageBytes } from './limits.ts'
 
 const format = 1

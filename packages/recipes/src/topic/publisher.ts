@@ -10,9 +10,9 @@ import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { isEnding } from '../support/error-codes.ts'
 import type { Gate } from '../support/gate.ts'
-import type { PendingCall } from '../support/call-timeouts.ts'
-import { isConflict, retry, type Dependencies } from '../support/retry.ts'
-import type { BatchWriter, Lane, QueuedWrite } from '../support/write-queue.ts'
+import type { PendingCall } from '../support/calls/call-timeouts.ts'
+import { isConflict, retry, type Dependencies } from '../support/writes/retry.ts'
+import type { BatchWriter, Lane, QueuedWrite } from '../support/writes/write-queue.ts'
 import { batchIdLength, BatchReader, packBatch, packedBytes } from './batch.ts'
 import {
   maxBatchBytes,

@@ -5,7 +5,7 @@
 import type { ReadOptions, ReadResult, Session, Stat, ZnodeSource } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { ignoring } from '../support/error-codes.ts'
-import type { Dependencies } from '../support/retry.ts'
+import type { Dependencies } from '../support/writes/retry.ts'
 import { unusedMs, znodeBytes } from './limits.ts'
 import { batchPath, segmentPath, withBatch, type SegmentId } from './position.ts'
 import { isSkip } from './skips.ts'

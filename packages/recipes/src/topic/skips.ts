@@ -4,7 +4,7 @@
  */
 import type { Session, Stat } from '@conclave/core'
 import { epochOf, epochsSkippedByRestart } from '@conclave/core/internal'
-import { retry, type Dependencies } from '../support/retry.ts'
+import { retry, type Dependencies } from '../support/writes/retry.ts'
 
 /** A skip has from one to nine times this many segments. The 12 digits of a segment outlast all epochs. */
 const minSkip = 1_000_000

@@ -6,7 +6,7 @@ import type { Session } from '@conclave/core'
 import { listen, orAborted, type FollowingSignal } from '../support/abort-signals.ts'
 import { isEnding } from '../support/error-codes.ts'
 import type { Gate } from '../support/gate.ts'
-import { retry } from '../support/retry.ts'
+import { retry } from '../support/writes/retry.ts'
 import { BatchReader } from './batch.ts'
 import { maxBatchBytes } from './limits.ts'
 import {

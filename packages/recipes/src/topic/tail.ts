@@ -7,8 +7,8 @@ import { follow, orAborted, whenAborted } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { isEnding } from '../support/error-codes.ts'
-import { retry } from '../support/retry.ts'
-import type { Sessions } from '../support/sessions.ts'
+import { retry } from '../support/writes/retry.ts'
+import type { Sessions } from '../support/calls/sessions.ts'
 import { unusedMs } from './limits.ts'
 import {
   batchPath,

@@ -8,7 +8,7 @@ import { CoordinationError, type Session, type Stat } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import { isBag } from '@conclave/runtime'
 import { codeOf, ignoring } from '../support/error-codes.ts'
-import { ensureZnode, isConflict, retry, type Dependencies } from '../support/retry.ts'
+import { ensureZnode, isConflict, retry, type Dependencies } from '../support/writes/retry.ts'
 import { maxTopics } from './limits.ts'
 import {
   positionOf,

@@ -2,8 +2,8 @@
 import { CoordinationError, type Session } from '@conclave/core'
 import { show } from '@conclave/core/internal'
 import { isEnding } from '../support/error-codes.ts'
-import type { Sessions } from '../support/sessions.ts'
-import { WriteQueue, type Lane } from '../support/write-queue.ts'
+import type { Sessions } from '../support/calls/sessions.ts'
+import { WriteQueue, type Lane } from '../support/writes/write-queue.ts'
 import { ExactWriter, WriterName, type TextChange } from './exact-writer.ts'
 
 /** Its calls add an integer, and resolve with the new count. */

@@ -4,7 +4,7 @@ import { show } from '@conclave/core/internal'
 import { checkCallOptions, checkOptions, readKeys, withCaller } from '@conclave/runtime'
 import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
-import { inSession, sessionsOf, type Sessions } from '../support/sessions.ts'
+import { inSession, sessionsOf, type Sessions } from '../support/calls/sessions.ts'
 import { additionsIn, countOf, type Additions } from './additions.ts'
 import { textOf } from './exact-writer.ts'
 

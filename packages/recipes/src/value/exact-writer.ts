@@ -21,7 +21,7 @@ import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { codeOf, isEnding, isOutcomeUnknown } from '../support/error-codes.ts'
 import { Backoff } from '../support/backoff.ts'
-import { Turn } from '../support/turns.ts'
+import { Turn } from '../support/writes/turns.ts'
 
 /** The backoff after a conflict with another writer. */
 const afterConflict = { fromMs: 1, upToMs: 100 }

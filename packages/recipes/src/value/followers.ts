@@ -3,8 +3,8 @@
  * each request: the objects that it drops are collected, and nothing else is kept for them.
  */
 import type { ReadResult } from '@conclave/core'
-import type { Sessions } from '../support/sessions.ts'
-import { ZnodeView } from '../support/znode-view.ts'
+import type { Sessions } from '../support/calls/sessions.ts'
+import { ZnodeView } from '../support/ownership/znode-view.ts'
 
 /**
  * Receives each state of the znode; `undefined` if it does not exist. `synced` says that a new session has caught up: the next

@@ -9,7 +9,7 @@ import { remove, unmark, upload, type ValueZnode } from './large/chunks.ts'
 import { contentOf, type Content, type LargeReader } from './large/large-reader.ts'
 import { formatManifest, isManifest, unset } from './large/manifest.ts'
 import { sweep } from './large/sweep.ts'
-import { retry } from '../support/retry.ts'
+import { retry } from '../support/writes/retry.ts'
 import { textOf, type ExactWriter, type TextChange } from './exact-writer.ts'
 
 /** Ends an attempt whose reading of the value's znode is out of date. */

@@ -31,7 +31,7 @@ export const endingMutants: readonly Mutant[] = [
     'X300',
     'a run that returns because its signal has aborted is done',
     {
-      file: 'support/attempt.ts',
+      file: 'support/ownership/attempt.ts',
       from: 'if (isCutShort) return',
       to: 'if (isCutShort && !signal.aborted) return',
     },
@@ -71,7 +71,7 @@ export const endingMutants: readonly Mutant[] = [
     'X304',
     'a lock that was lost is a success, and nobody is told',
     {
-      file: 'support/attempt.ts',
+      file: 'support/ownership/attempt.ts',
       from: "abort === 'lost' && (kind === 'call' || kind === 'handle')",
       to: 'false',
     },
@@ -81,7 +81,7 @@ export const endingMutants: readonly Mutant[] = [
     'X305',
     'the next owner of a stored plan does not report its interrupted run',
     { file: 'jobs/plans/plan-runs.ts', from: '      monitor.onLost(path, lost)\n', to: '' },
-    unit('plans/plans-as-jobs', 'is reported by the next owner of its plan'),
+    unit('jobs/plans/plans-as-jobs', 'is reported by the next owner of its plan'),
   ),
   mutant(
     'X306',
@@ -97,7 +97,7 @@ export const endingMutants: readonly Mutant[] = [
       from: 'await orAborted(earlier, either)',
       to: 'either.throwIfAborted()',
     },
-    unit('lock-endings', 'exclude each other, at every depth'),
+    unit('lock/lock-endings', 'exclude each other, at every depth'),
   ),
   mutant(
     'X308',
@@ -107,7 +107,7 @@ export const endingMutants: readonly Mutant[] = [
       from: 'Math.min(this.sinceMs, backlog.sinceMs)',
       to: 'this.sinceMs',
     },
-    unit('plans/plans-as-jobs', 'also if a deploy moves them'),
+    unit('jobs/plans/plans-as-jobs', 'also if a deploy moves them'),
   ),
   mutant(
     'X309',
@@ -117,6 +117,6 @@ export const endingMutants: readonly Mutant[] = [
       from: 'hasExpired(reading, stat.ctime)',
       to: 'hasExpired(reading, dependencies.clock.now())',
     },
-    unit('lost-runs', 'counts for keepMs exactly'),
+    unit('jobs/lost-runs', 'counts for keepMs exactly'),
   ),
 ]

@@ -5,7 +5,8 @@ const workload = failing(
   'test/simulated/recipes/seeds.long.test.ts',
   'free-locks keeps its invariant',
 )
-const inTest = (name: string): InTests => failing('packages/recipes/test/free-locks.test.ts', name)
+const inTest = (name: string): InTests =>
+  failing('packages/recipes/test/lock/free-locks.test.ts', name)
 
 function mutant(id: string, bug: string, edit: [string, string, string], found: InTests): Mutant {
   const [file, from, to] = edit
@@ -33,7 +34,7 @@ export const freeLockMutants: readonly Mutant[] = [
   mutant(
     'X448',
     'close() does not wait for the writes before it',
-    ['support/write-queue.ts', 'await whenAborted(this.#sessions.closing)\n', 'return\n'],
+    ['support/writes/write-queue.ts', 'await whenAborted(this.#sessions.closing)\n', 'return\n'],
     failing('test/simulated/recipes/writing-calls.test.ts', 'that nobody awaits is'),
   ),
 ]

@@ -2,7 +2,7 @@
 import { failing, type Mutant } from '../mutant.ts'
 
 const sources = 'packages/recipes/src'
-const runs = 'packages/recipes/test/job-runs.test.ts'
+const runs = 'packages/recipes/test/jobs/job-runs.test.ts'
 const simulated = failing(
   'test/simulated/recipes/seeds.long.test.ts',
   'job-runs keeps its invariant',
@@ -114,7 +114,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/support/attempt.ts`,
+        file: `${sources}/support/ownership/attempt.ts`,
         from: "    signal.abort(timeout, 'timeout')\n",
         to: '',
       },
@@ -128,7 +128,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/support/attempt.ts`,
+        file: `${sources}/support/ownership/attempt.ts`,
         from: '      this.#abandon?.(this.#abandonment)\n',
         to: '',
       },
@@ -156,7 +156,7 @@ export const jobMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/support/grace.ts`,
+        file: `${sources}/support/calls/grace.ts`,
         from: 'this.#wait(untilMs,',
         to: 'this.#wait(0,',
       },

@@ -10,11 +10,11 @@ const plans = failing('test/simulated/recipes/seeds.long.test.ts', 'plans keeps 
 const offers = failing('test/simulated/recipes/seeds.long.test.ts', 'offers keeps its invariant')
 
 function sharing(test: string): InTests {
-  return failing('packages/recipes/test/plans/sharing.test.ts', test)
+  return failing('packages/recipes/test/jobs/plans/sharing.test.ts', test)
 }
 
 function unit(test: string): InTests {
-  return failing('packages/recipes/test/plans/schedules.test.ts', test)
+  return failing('packages/recipes/test/jobs/plans/schedules.test.ts', test)
 }
 
 export const planMutants: readonly Mutant[] = [
@@ -310,6 +310,6 @@ export const planMutants: readonly Mutant[] = [
         to: 'txn.delete(path)',
       },
     ],
-    found: failing('packages/recipes/test/plans/plans-as-jobs.test.ts', 'and no newer one'),
+    found: failing('packages/recipes/test/jobs/plans/plans-as-jobs.test.ts', 'and no newer one'),
   },
 ]

@@ -17,7 +17,10 @@ export const recipeMutants: readonly Mutant[] = [
         to: 'task, () => [fn(held)] as T)',
       },
     ],
-    found: failing(`${tests}/lock.test.ts`, 'run keeps the lock until the function has settled'),
+    found: failing(
+      `${tests}/lock/lock.test.ts`,
+      'run keeps the lock until the function has settled',
+    ),
   },
   {
     id: 'X124',
@@ -26,12 +29,15 @@ export const recipeMutants: readonly Mutant[] = [
     expects: [],
     edits: [
       {
-        file: `${sources}/support/ownership.ts`,
+        file: `${sources}/support/ownership/ownership.ts`,
         from: 'return BigInt(stat.czxid)',
         to: 'return BigInt(stat.version)',
       },
     ],
-    found: failing(`${tests}/lock.test.ts`, 'has one owner at a time, in the order of the calls'),
+    found: failing(
+      `${tests}/lock/lock.test.ts`,
+      'has one owner at a time, in the order of the calls',
+    ),
   },
   {
     id: 'X125',
@@ -62,7 +68,7 @@ export const recipeMutants: readonly Mutant[] = [
         to: 'last === undefined',
       },
     ],
-    found: failing(`${tests}/semaphore.test.ts`, 'has at most `size` owners'),
+    found: failing(`${tests}/lock/semaphore.test.ts`, 'has at most `size` owners'),
   },
   {
     id: 'X127',
@@ -76,7 +82,7 @@ export const recipeMutants: readonly Mutant[] = [
         to: "{ ...stored, state: 'idle' }",
       },
     ],
-    found: failing(`${tests}/once.test.ts`, 'the function runs in one member'),
+    found: failing(`${tests}/jobs/once.test.ts`, 'the function runs in one member'),
   },
   {
     id: 'X128',
@@ -95,7 +101,10 @@ export const recipeMutants: readonly Mutant[] = [
         to: '',
       },
     ],
-    found: failing(`${tests}/partitions.test.ts`, 'moves only after its function has ended'),
+    found: failing(
+      `${tests}/partitions/partitions.test.ts`,
+      'moves only after its function has ended',
+    ),
     mask: 'the write that takes a partition fails while its owner is a member',
   },
   {
@@ -117,7 +126,7 @@ export const recipeMutants: readonly Mutant[] = [
     ],
     mask: 'the same transaction checks the version of the details',
     found: failing(
-      `${tests}/schedule.test.ts`,
+      `${tests}/jobs/schedule.test.ts`,
       'each scheduled time runs in one member, also if all begin at the same moment',
     ),
   },
@@ -184,7 +193,7 @@ export const recipeMutants: readonly Mutant[] = [
         to: 'return names',
       },
     ],
-    found: failing(`${tests}/lock.test.ts`, 'counter stops at its maximum'),
+    found: failing(`${tests}/lock/lock.test.ts`, 'counter stops at its maximum'),
   },
   {
     id: 'X205',
@@ -198,7 +207,10 @@ export const recipeMutants: readonly Mutant[] = [
         to: '        return { path, stat, isFirst: true }',
       },
     ],
-    found: failing(`${tests}/lock.test.ts`, 'has one owner at a time, in the order of the calls'),
+    found: failing(
+      `${tests}/lock/lock.test.ts`,
+      'has one owner at a time, in the order of the calls',
+    ),
   },
   {
     id: 'X206',
@@ -212,7 +224,7 @@ export const recipeMutants: readonly Mutant[] = [
         to: 'if (queue.layout',
       },
     ],
-    found: failing(`${tests}/costs.test.ts`, 'a lock at a znode of the application keeps it'),
+    found: failing(`${tests}/app/costs.test.ts`, 'a lock at a znode of the application keeps it'),
   },
   {
     id: 'X207',
@@ -226,6 +238,9 @@ export const recipeMutants: readonly Mutant[] = [
         to: '    const isOpener = !local.hasZnode && !local.isOpening',
       },
     ],
-    found: failing(`${tests}/costs.test.ts`, 'callers of one process get a lock in their order'),
+    found: failing(
+      `${tests}/app/costs.test.ts`,
+      'callers of one process get a lock in their order',
+    ),
   },
 ]

@@ -41,7 +41,7 @@ export const sharedDataMutants: readonly Mutant[] = [
     'X188',
     'a sweep deletes an upload that its writer can still make the value',
     { file: 'value/large/sweep.ts', from: 'created.czxid > stat.mzxid', to: 'false' },
-    failing(`${tests}/large-value.test.ts`, 'is swept by a reader after its writer has died'),
+    failing(`${tests}/value/large-value.test.ts`, 'is swept by a reader after its writer has died'),
   ),
   mutant(
     'X189',
@@ -51,7 +51,7 @@ export const sharedDataMutants: readonly Mutant[] = [
       from: 'maxOutputLength: Math.max(1, maxBytes), ',
       to: '',
     },
-    failing(`${tests}/large-value.test.ts`, 'is not expanded beyond its manifest'),
+    failing(`${tests}/value/large-value.test.ts`, 'is not expanded beyond its manifest'),
   ),
   mutant(
     'X190',
@@ -86,7 +86,7 @@ export const sharedDataMutants: readonly Mutant[] = [
   mutant(
     'X193',
     'a cache misses the second change of a znode in one transaction',
-    { file: 'support/znode-view.ts', from: ' && this.#noted.has(known)', to: '' },
+    { file: 'support/ownership/znode-view.ts', from: ' && this.#noted.has(known)', to: '' },
     workload('cache'),
   ),
   mutant(
@@ -139,7 +139,7 @@ export const sharedDataMutants: readonly Mutant[] = [
       from: '    this.isOver = true\n    await this.#left',
       to: '    await this.#left',
     },
-    failing(`${tests}/app-locks.test.ts`, 'is kept for an inner function that outlasts'),
+    failing(`${tests}/lock/app-locks.test.ts`, 'is kept for an inner function that outlasts'),
   ),
   mutant(
     'X200',

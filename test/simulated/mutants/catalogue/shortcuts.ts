@@ -58,22 +58,22 @@ export const shortcutMutants: readonly Mutant[] = [
     'X354',
     'a new owner begins before its values and caches have taken in their queued changes',
     {
-      file: 'packages/recipes/src/support/znode-view.ts',
+      file: 'packages/recipes/src/support/ownership/znode-view.ts',
       from: ' || this.#following.isAwaited === false',
       to: '',
     },
-    failing('packages/recipes/test/next-owner.test.ts', 'taken in a backlog of changes'),
+    failing('packages/recipes/test/lock/next-owner.test.ts', 'taken in a backlog of changes'),
   ),
   mutant(
     'X355',
     'a new owner begins while a value is being read again',
     {
-      file: 'packages/recipes/src/support/znode-view.ts',
+      file: 'packages/recipes/src/support/ownership/znode-view.ts',
       from: 'this.#following === undefined || this.#following.isAwaited',
       to: 'this.#following?.isAwaited',
     },
     failing(
-      'packages/recipes/test/next-owner.test.ts',
+      'packages/recipes/test/lock/next-owner.test.ts',
       'begins only when the values of its new session',
     ),
   ),

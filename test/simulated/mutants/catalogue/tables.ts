@@ -5,9 +5,9 @@ const seeds = 'test/simulated/recipes/seeds.long.test.ts'
 const inMaps = failing(seeds, 'map keeps its invariant')
 const inEvictingMaps = failing(seeds, 'evicting-map keeps its invariant')
 const inLimiters = failing(seeds, 'limiter keeps its invariant')
-const mapTest = (name: string): InTests => failing('packages/recipes/test/map.test.ts', name)
+const mapTest = (name: string): InTests => failing('packages/recipes/test/table/map.test.ts', name)
 const limiterTest = (name: string): InTests =>
-  failing('packages/recipes/test/limiter.test.ts', name)
+  failing('packages/recipes/test/table/limiter.test.ts', name)
 
 function mutant(id: string, bug: string, edit: [string, string, string], found: InTests): Mutant {
   const [file, from, to] = edit

@@ -14,7 +14,11 @@ export const topicMutants: readonly Mutant[] = [
   mutant(
     'X320',
     'a batch whose answer was lost is sent again without looking for it',
-    { file: '../support/write-queue.ts', from: 'if (!isOutcomeUnknown(error)) this', to: 'this' },
+    {
+      file: '../support/writes/write-queue.ts',
+      from: 'if (!isOutcomeUnknown(error)) this',
+      to: 'this',
+    },
     workload,
   ),
   mutant(
@@ -37,7 +41,7 @@ export const topicMutants: readonly Mutant[] = [
     'X323',
     'a message overtakes those that wait',
     {
-      file: '../support/write-queue.ts',
+      file: '../support/writes/write-queue.ts',
       from: 'this.#writes.push(write)',
       to: 'this.#writes.unshift(write)',
     },

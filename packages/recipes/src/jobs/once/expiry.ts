@@ -8,7 +8,7 @@
 import type { Transaction } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { orAborted, type Abortable } from '../../support/abort-signals.ts'
-import { isConflict, isTransient, retry, type Dependencies } from '../../support/retry.ts'
+import { isConflict, isTransient, retry, type Dependencies } from '../../support/writes/retry.ts'
 import { type Run, type RunReading, type RunZnode } from '../runs/run-znode.ts'
 
 /** Begins a run, with more writes in its transaction. */

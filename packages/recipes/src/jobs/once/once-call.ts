@@ -1,7 +1,7 @@
 /** The options of a call of `once`. */
 import type { Call } from '@conclave/core'
 import { callKeys, checkCallOptions, integerOption, wordOption } from '@conclave/runtime'
-import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../../support/attempt.ts'
+import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../../support/ownership/attempt.ts'
 
 /**
  * Options of a call. `timeoutMs` limits how long it waits for other members in all, also over several sessions, and once

@@ -10,7 +10,7 @@ import type { Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import type { Clock } from '../../support/clock.ts'
 import { ignoring } from '../../support/error-codes.ts'
-import { certainty } from '../../support/ownership.ts'
+import { certainty } from '../../support/ownership/ownership.ts'
 
 /** A backlog is written when it is this old, and again after this time. */
 const writeMs = 10_000

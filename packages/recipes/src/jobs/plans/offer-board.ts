@@ -8,8 +8,8 @@ import { TextDecoder } from 'node:util'
 import { childPath } from '@conclave/core/internal'
 import { startTimer } from '../../support/clock.ts'
 import { ignoring } from '../../support/error-codes.ts'
-import { retry, type Dependencies } from '../../support/retry.ts'
-import { ZnodeView } from '../../support/znode-view.ts'
+import { retry, type Dependencies } from '../../support/writes/retry.ts'
+import { ZnodeView } from '../../support/ownership/znode-view.ts'
 import { plansPath } from './plan-znodes.ts'
 
 /** The time between two writes of a member, and after a write that was refused. */

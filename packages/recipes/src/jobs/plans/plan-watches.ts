@@ -4,8 +4,8 @@
  */
 import type { Session, Watch } from '@conclave/core'
 import { childPath, parentOf } from '@conclave/core/internal'
-import { endWatch } from '../../support/ownership.ts'
-import { confirmEnding } from '../../support/retry.ts'
+import { endWatch } from '../../support/ownership/ownership.ts'
+import { confirmEnding } from '../../support/writes/retry.ts'
 import { childrenOf } from './plan-znodes.ts'
 
 /** Receives what the watches report. */

@@ -3,7 +3,7 @@ import { CoordinationError, type ReadOptions } from '@conclave/core'
 import { childPath, messageOf, parentOf } from '@conclave/core/internal'
 import { orAborted } from '../../support/abort-signals.ts'
 import { codeOf } from '../../support/error-codes.ts'
-import { ensureZnode, isConflict, retry, type Dependencies } from '../../support/retry.ts'
+import { ensureZnode, isConflict, retry, type Dependencies } from '../../support/writes/retry.ts'
 import type { Requests } from '../runs/requests.ts'
 import { parseRun } from '../runs/run-record.ts'
 import {

@@ -21,7 +21,7 @@ import {
 } from '@conclave/core'
 import { childPath, show } from '@conclave/core/internal'
 import { codeOf } from '../../support/error-codes.ts'
-import { decodeName, encodeName } from '../../support/names.ts'
+import { decodeName, encodeName } from '../../support/encoding/names.ts'
 import { allRuns } from '../runs/history.ts'
 import type { Requests } from '../runs/requests.ts'
 import type { StoredRun } from '../runs/run-record.ts'

@@ -1,9 +1,9 @@
 /** One attempt of a job or a stored schedule, from the write that has begun it to the one that ends it. */
 import { CoordinationError } from '@conclave/core'
-import { attempt } from '../../support/attempt.ts'
+import { attempt } from '../../support/ownership/attempt.ts'
 import { codeOf } from '../../support/error-codes.ts'
-import type { Owner } from '../../support/owner.ts'
-import type { Supervisor } from '../../support/supervisor.ts'
+import type { Owner } from '../../support/ownership/owner.ts'
+import type { Supervisor } from '../../support/ownership/supervisor.ts'
 import { describeFailure, endedRecord, isLost, type StoredRun } from './run-record.ts'
 import { uncounted, type RunRules } from './run-rules.ts'
 import type { Run, RunZnode } from './run-znode.ts'

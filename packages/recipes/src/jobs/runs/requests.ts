@@ -2,9 +2,9 @@
 import type { Call, ReadOptions, Transaction } from '@conclave/core'
 import { checkCallOptions, readKeys } from '@conclave/runtime'
 import { Backoff } from '../../support/backoff.ts'
-import { Deadline } from '../../support/deadline.ts'
+import { Deadline } from '../../support/calls/deadline.ts'
 import { codeOf } from '../../support/error-codes.ts'
-import { isConflict, isTransient, type Dependencies } from '../../support/retry.ts'
+import { isConflict, isTransient, type Dependencies } from '../../support/writes/retry.ts'
 import type { StoredRun } from './run-record.ts'
 
 /** The stored requests. */

@@ -2,7 +2,7 @@
 import { TextDecoder } from 'node:util'
 import { CoordinationError } from '@conclave/core'
 import { messageOf, show, textPropertyOf } from '@conclave/core/internal'
-import type { Ending } from '../../support/attempt.ts'
+import type { Ending } from '../../support/ownership/attempt.ts'
 
 /**
  * How far a run has come. `interrupted`: its process ended, or lost its session, before the function did; or the

@@ -1,6 +1,6 @@
 /** The options that say how long a run of a job may last, how often it is tried, and how many runs are kept. */
 import { badOption, checkOptions, integerOption } from '@conclave/runtime'
-import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../../support/attempt.ts'
+import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../../support/ownership/attempt.ts'
 import type { StoredRun } from './run-record.ts'
 
 /** How a run is repeated after its function has thrown, or was interrupted. */

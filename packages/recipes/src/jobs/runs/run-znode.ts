@@ -12,11 +12,11 @@ import type { ReadOptions, Session, Stat, Transaction, Watch } from '@conclave/c
 import { childPath } from '@conclave/core/internal'
 import { Backoff } from '../../support/backoff.ts'
 import type { Clock } from '../../support/clock.ts'
-import { caughtUp } from '../../support/copies.ts'
+import { caughtUp } from '../../support/ownership/copies.ts'
 import type { Entropy } from '../../support/entropy.ts'
 import { codeOf } from '../../support/error-codes.ts'
-import { Ownership } from '../../support/ownership.ts'
-import { isConflict, isTransient, retry } from '../../support/retry.ts'
+import { Ownership } from '../../support/ownership/ownership.ts'
+import { isConflict, isTransient, retry } from '../../support/writes/retry.ts'
 import { parseRun, type StoredRun } from './run-record.ts'
 
 const retryBackoff = { fromMs: 20, upToMs: 2_000 }

@@ -1,7 +1,7 @@
 /** Lets a member of a job sleep until a time, or until somebody changes the job's znode or its children. */
 import type { Session, Watch } from '@conclave/core'
 import type { Clock } from '../../support/clock.ts'
-import { confirmEnding } from '../../support/retry.ts'
+import { confirmEnding } from '../../support/writes/retry.ts'
 import { Wakeup } from '../../support/wakeup.ts'
 
 export class JobChanges {

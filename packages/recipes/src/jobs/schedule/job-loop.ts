@@ -7,10 +7,10 @@
  * scheduled time that comes during a run, or between its attempts, counts as missed.
  */
 import type { CoordinationError, ReadOptions, Session } from '@conclave/core'
-import type { Grace } from '../../support/grace.ts'
-import { certainty } from '../../support/ownership.ts'
-import { isConflict, isTransient } from '../../support/retry.ts'
-import type { Supervisor } from '../../support/supervisor.ts'
+import type { Grace } from '../../support/calls/grace.ts'
+import { certainty } from '../../support/ownership/ownership.ts'
+import { isConflict, isTransient } from '../../support/writes/retry.ts'
+import type { Supervisor } from '../../support/ownership/supervisor.ts'
 import { skippedRecord, type MissedTimes } from '../runs/history.ts'
 import { performRun, type JobFunction } from '../runs/perform-run.ts'
 import { openRequestMs } from '../runs/requests.ts'

@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto'
 import type { Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { ignoring } from '../../support/error-codes.ts'
-import { retry, type Dependencies } from '../../support/retry.ts'
+import { retry, type Dependencies } from '../../support/writes/retry.ts'
 import { compress, decompress } from './compression.ts'
 import { maxCompressedBytes, parseManifest, type Manifest } from './manifest.ts'
 

@@ -7,7 +7,7 @@
 import { TextDecoder } from 'node:util'
 import { childPath } from '@conclave/core/internal'
 import { ignoring } from '../../support/error-codes.ts'
-import { retry } from '../../support/retry.ts'
+import { retry } from '../../support/writes/retry.ts'
 import { markerPrefix, remove, uploadPrefix, type ValueZnode } from './chunks.ts'
 import { refersTo } from './manifest.ts'
 

@@ -1,0 +1,206 @@
+/**
+ * Ends calls that get no answer from the ensemble. One timer serves all calls of an app, so a call costs little more than its
+ * promise. A long queue is no reason to give up: each answer of a quorum restarts the timeout of all calls.
+ */
+import { CoordinationError, type Call, type CoordinationErrorDetails } from '@conclave/core'
+import { messageOf, TransientSet } from '@conclave/core/internal'
+import { after, follow, listen, type Abortable, type FollowingSignal } from '../abort-signals.ts'
+import { withNote, type Clock } from '../clock.ts'
+import { codeOf } from '../error-codes.ts'
+import { noQuorum } from './wait-timeout.ts'
+
+/** The limit of a call without `timeoutMs`, as for `tryLock`. */
+const defaultLimitMs = 4_000
+const tickMs = 250
+/** The limit of such a call during a known outage. It is not 0, so that a loop that retries lets the event loop turn. */
+const failFastMs = 50
+
+type WaitingCall = Pick<PendingCall<unknown>, 'sinceTick' | 'giveUp'>
+
+/** A call that has not settled yet. */
+export class PendingCall<T> {
+  readonly promise: Promise<T>
+  /** What the call does, such as `set of map codes`. */
+  readonly what: string
+  /** The tick at which it began, if the default limit applies. */
+  sinceTick = 0
+  /** True while a write that has this call in it may take effect. */
+  isSent = false
+  isSettled = false
+  readonly #path: string | undefined
+  readonly #onSettled: () => void
+  #resolve: (result: T) => void = ignore
+  #reject: (error: unknown) => void = ignore
+  #over: FollowingSignal | undefined
+
+  constructor(what: string, path: string | undefined, onSettled: () => void) {
+    this.what = what
+    this.#path = path
+    this.#onSettled = onSettled
+    this.promise = new Promise((resolve, reject) => {
+      this.#resolve = resolve
+      this.#reject = reject
+    })
+  }
+
+  /** Is released when the call resolves, and aborts when it rejects. */
+  get over(): FollowingSignal {
+    return (this.#over ??= follow())
+  }
+
+  resolve(result: T): void {
+    if (!this.#settle()) return
+    this.#over?.release()
+    this.#resolve(result)
+  }
+
+  reject(error: unknown): void {
+    if (!this.#settle()) return
+    this.#over?.abort(error)
+    this.#reject(error)
+  }
+
+  /** Rejects because of an error that is not about this call alone. */
+  fail(cause: unknown): void {
+    if (this.isSettled) return
+    const message = `${this.what} failed: ${messageOf(cause)}`
+    this.reject(new CoordinationError(codeOf(cause) ?? 'ABORTED', message, this.#details(cause)))
+  }
+
+  /** Rejects because the signal of the caller has aborted. */
+  cancel(cause: unknown): void {
+    const message = `${this.what} was cancelled: its signal aborted`
+    this.reject(new CoordinationError('ABORTED', message, this.#details(cause)))
+  }
+
+  /** Rejects with a `WaitTimeout`. */
+  giveUp(ms: number, clock: Clock): void {
+    const message = `${this.what} got no answer within ${ms} ms (timeoutMs): ${noQuorum}, or it is overloaded; try again later`
+    const error = new CoordinationError('TIMEOUT', withNote(clock, message), this.#details())
+    this.reject(Object.assign(error, { waitedFor: 'quorum', holder: undefined }))
+  }
+
+  #details(cause?: unknown): CoordinationErrorDetails {
+    const outcome = this.isSent ? 'unknown' : 'not-applied'
+    return { outcome, cause, ...(this.#path === undefined ? {} : { path: this.#path }) }
+  }
+
+  #settle(): boolean {
+    if (this.isSettled) return false
+    this.isSettled = true
+    this.#onSettled()
+    return true
+  }
+}
+
+/** The options of a call. With `neverFailsFast`, it gets the whole limit also during a known outage. */
+export interface TimedCall extends Call {
+  readonly neverFailsFast?: boolean
+}
+
+export interface CallTimeoutOptions {
+  /** The limit of a call without `timeoutMs`; `Infinity` for none. */
+  readonly limitMs?: number
+  /** With this, calls fail fast after one has timed out, for as long as the session is not certain to live. */
+  readonly isCertain?: () => boolean
+}
+
+export class CallTimeouts {
+  readonly #clock: Clock
+  readonly #closing: Abortable
+  readonly #limitMs: number
+  readonly #calls = new TransientSet<WaitingCall>()
+  /** Counts timers, not time: a blocked event loop is not the fault of the ensemble. */
+  #tick = 0
+  #answeredTick = 0
+  readonly #isCertain: (() => boolean) | undefined
+  /** True from a timeout until the session is seen to be certain. */
+  #hasTimedOut = false
+  #timer: FollowingSignal | undefined
+
+  /** After `closing` has aborted, no timer outlasts the last call. */
+  constructor(
+    clock: Clock,
+    closing: Abortable,
+    { limitMs = defaultLimitMs, isCertain }: CallTimeoutOptions,
+  ) {
+    this.#isCertain = isCertain
+    this.#limitMs = limitMs
+    this.#clock = clock
+    this.#closing = closing
+    listen(closing, () => this.#maybeStop())
+  }
+
+  /** Begins a call, whose options are checked. If its signal has aborted, it is settled already. */
+  begin<T>(
+    what: string,
+    options: TimedCall | undefined,
+    path?: string,
+    onSettled?: () => void,
+  ): PendingCall<T> {
+    const { signal, timeoutMs } = options ?? noOptions
+    const hasDefault = timeoutMs === undefined && this.#limitMs !== Infinity
+    const call: PendingCall<T> = new PendingCall<T>(what, path, () => {
+      if (hasDefault) this.#forget(call)
+      onSettled?.()
+    })
+    if (hasDefault) {
+      call.sinceTick = this.#tick
+      this.#calls.add(call)
+      if (this.#timer === undefined) this.#startTimer()
+    }
+    if (timeoutMs !== undefined && timeoutMs !== Infinity) {
+      after(this.#clock, timeoutMs, call.over, () => call.giveUp(timeoutMs, this.#clock))
+    }
+    if (this.#isKnownOutage() && hasDefault && options?.neverFailsFast !== true) {
+      after(this.#clock, failFastMs, call.over, () => {
+        if (this.#isKnownOutage()) call.giveUp(failFastMs, this.#clock)
+      })
+    }
+    if (signal?.aborted === true) call.cancel(signal.reason)
+    else if (signal) call.over.onRelease(listen(signal, () => call.cancel(signal.reason)))
+    return call
+  }
+
+  /** Notes that a quorum has answered. */
+  onAnswer(): void {
+    this.#answeredTick = this.#tick
+    this.#hasTimedOut = false
+  }
+
+  #forget(call: WaitingCall): void {
+    this.#calls.delete(call)
+    this.#maybeStop()
+  }
+
+  #isKnownOutage(): boolean {
+    return (this.#hasTimedOut &&= this.#isCertain?.() === false)
+  }
+
+  #maybeStop(): void {
+    if (this.#calls.size > 0 || !this.#closing.aborted) return
+    this.#timer?.release()
+    this.#timer = undefined
+  }
+
+  #startTimer(): void {
+    this.#timer = follow()
+    after(this.#clock, tickMs, this.#timer, () => {
+      this.#tick += 1
+      const lastTick = this.#tick - 1 - this.#limitMs / tickMs
+      for (const call of this.#answeredTick <= lastTick ? this.#calls : []) {
+        if (call.sinceTick > lastTick) continue
+        this.#hasTimedOut = true
+        call.giveUp(this.#limitMs, this.#clock)
+      }
+      this.#timer = undefined
+      if (this.#calls.size > 0) this.#startTimer()
+    })
+  }
+}
+
+const noOptions: Call = {}
+
+function ignore(): void {
+  // The constructor replaces it.
+}

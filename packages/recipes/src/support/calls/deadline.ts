@@ -1,0 +1,84 @@
+/** The `signal` and the `timeoutMs` of one call of a recipe. */
+import { CoordinationError, type Call } from '@conclave/core'
+import { messageOf } from '@conclave/core/internal'
+import {
+  after,
+  follow,
+  listen,
+  orAborted,
+  type Abortable,
+  type FollowingSignal,
+} from '../abort-signals.ts'
+import { withNote, type Clock } from '../clock.ts'
+import { codeOf } from '../error-codes.ts'
+
+/** Limits all waits of a call together. The time between them does not count, such as that of the application's function. */
+export class Deadline {
+  readonly timeoutMs: number | undefined
+  readonly #signals: readonly (Abortable | undefined)[]
+  readonly #clock: Clock
+  readonly #what: string
+  #leftMs: number
+
+  /** `what` begins the messages of errors, such as `lock /a`. `cancelling` has the same effect as the caller's signal. */
+  constructor(call: Call | undefined, clock: Clock, what: string, cancelling?: Abortable) {
+    this.timeoutMs = call?.timeoutMs
+    this.#signals = [call?.signal, cancelling]
+    this.#clock = clock
+    this.#what = what
+    this.#leftMs = this.timeoutMs ?? Infinity
+  }
+
+  /** Waits with a signal that aborts with `ABORTED` when the caller cancels, and with `TIMEOUT` when no time is left. */
+  async during<T>(wait: (signal: FollowingSignal) => Promise<T>): Promise<T> {
+    const limits = follow()
+    for (const signal of this.#signals) if (signal !== undefined) this.#cancelWith(signal, limits)
+    const isLimited = this.#leftMs !== Infinity
+    const beganMs = isLimited ? this.#clock.now() : 0
+    if (isLimited) {
+      after(this.#clock, this.#leftMs, limits, () => {
+        const message = `${this.#what} was cancelled after ${String(this.timeoutMs)} ms (timeoutMs); try again, or wait longer`
+        limits.abort(new CoordinationError('TIMEOUT', withNote(this.#clock, message)))
+      })
+    }
+    try {
+      return await wait(limits)
+    } catch (error) {
+      throw isLimited && limits.aborted ? asTimeout(error, limits.reason) : error
+    } finally {
+      limits.release()
+      // The clock can go back.
+      const waitedMs = isLimited ? Math.max(0, this.#clock.now() - beganMs) : 0
+      this.#leftMs = Math.max(0, this.#leftMs - waitedMs)
+    }
+  }
+
+  /** Settles like the promise, or resolves with `undefined` at the deadline. What the promise stands for continues. */
+  awaitAtMost<T>(promise: Promise<T>): Promise<T | undefined> {
+    return this.during((signal) =>
+      orAborted(promise, signal).catch((error: unknown) => {
+        if (!signal.aborted) throw error
+        return undefined
+      }),
+    )
+  }
+
+  #cancelWith(signal: Abortable, limits: FollowingSignal): void {
+    const cancel = (): void => {
+      const why = signal === this.#signals[0] ? 'its signal aborted' : messageOf(signal.reason)
+      const message = `${this.#what} was cancelled: ${why}`
+      limits.abort(new CoordinationError('ABORTED', message, { cause: signal.reason }))
+    }
+    if (signal.aborted) cancel()
+    else limits.onRelease(listen(signal, cancel))
+  }
+}
+
+/** A session only sees a signal, so it rejects with `ABORTED`. If that signal has aborted because the time is over, the caller gets `TIMEOUT`. */
+function asTimeout(error: unknown, reason: unknown): unknown {
+  if (codeOf(reason) !== 'TIMEOUT' || codeOf(error) !== 'ABORTED') return error
+  const { cause, outcome, path } = error as CoordinationError
+  if (cause !== reason) return error
+  const details = { outcome, cause: error, ...(path === undefined ? {} : { path }) }
+  return new CoordinationError('TIMEOUT', messageOf(reason), details)
+}

@@ -1,0 +1,148 @@
+/**
+ * Where a recipe that continues gets its sessions from: one session, with which it ends, or those that `join` keeps, each
+ * after the other.
+ */
+import { CoordinationError, type Call, type Session } from '@conclave/core'
+import { messageOf } from '@conclave/core/internal'
+import { checkCallOptions, readKeys } from '@conclave/runtime'
+import { follow, whenAborted, type Abortable, type FollowingSignal } from '../abort-signals.ts'
+import { Backoff } from '../backoff.ts'
+import type { Clock } from '../clock.ts'
+import type { Cuts } from './cuts.ts'
+import { Deadline } from './deadline.ts'
+import type { Entropy } from '../entropy.ts'
+import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
+import { asWaitTimeout } from './wait-timeout.ts'
+
+/** The backoff after a failure in a session that lives, for example because the peer is too busy. */
+const afterFailure = { fromMs: 100, upToMs: 10_000 }
+
+/** Sessions that follow each other. `join` has one of these for each app. */
+export interface Sessions {
+  /** Set for an app. */
+  readonly cuts?: Cuts
+  readonly clock: Clock
+  readonly entropy: Entropy
+  /** Aborts when the app begins to close. */
+  readonly closing: FollowingSignal
+  /** Aborts after that, when all its work has ended. */
+  readonly drained: FollowingSignal
+  /** Returns a session that lives. Rejects if there will be none, and if the signal aborts. */
+  readonly session: (signal: Abortable) => Promise<Session>
+  /**
+   * Runs the task with a signal that aborts when the caller cancels. Rejects with `BAD_OPTION` if
+   * `call` is invalid.
+   */
+  during<T>(
+    name: string,
+    call: Call | undefined,
+    task: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T>
+  /** Like `during`, for a write: if it has begun before the app closes, it gets the time of the flush. */
+  writing: Sessions['during']
+  /** Runs `work` in each session until it is stopped. */
+  eachSession(
+    name: string,
+    work: (session: Session, signal: AbortSignal) => Promise<void>,
+  ): { stop(): Promise<void> }
+}
+
+/** Returns the sessions that a constructor was given. */
+export function sessionsOf(given: Session | Sessions, clock: Clock, entropy: Entropy): Sessions {
+  return 'eachSession' in given ? given : new OneSession(given, clock, entropy)
+}
+
+/** Runs the task, and again in the next session if one ends meanwhile. */
+export async function inSession<T>(
+  sessions: Pick<Sessions, 'session'>,
+  signal: Abortable,
+  task: (session: Session) => Promise<T>,
+): Promise<T> {
+  let lost: { readonly error: unknown } | undefined
+  for (;;) {
+    const session = await sessions.session(signal).catch((error: unknown) => {
+      if (lost === undefined) throw error
+      // The error of the task says more: it has the outcome.
+      if (!signal.aborted) throw lost.error
+      const outcome = isOutcomeUnknown(lost.error) ? 'unknown' : 'not-applied'
+      const details = { outcome, cause: lost.error } as const
+      throw new CoordinationError(codeOf(error) ?? 'ABORTED', messageOf(error), details)
+    })
+    try {
+      return await task(session)
+    } catch (error) {
+      if (signal.aborted || !session.alive.aborted) throw error
+      lost = { error }
+    }
+  }
+}
+
+/** Rejects when there will be no other session, or when the signal aborts. */
+export async function untilOver(sessions: Sessions, signal: AbortSignal): Promise<never> {
+  for (;;) {
+    const session = await sessions.session(signal)
+    await whenAborted(signal, session.alive)
+  }
+}
+
+/** One session. Everything ends with it. */
+class OneSession implements Sessions {
+  readonly clock: Clock
+  readonly entropy: Entropy
+  readonly closing = follow()
+  readonly drained = this.closing
+  readonly #session: Session
+
+  constructor(session: Session, clock: Clock, entropy: Entropy) {
+    this.#session = session
+    this.clock = clock
+    this.entropy = entropy
+  }
+
+  readonly session = (signal: Abortable): Promise<Session> => {
+    const ended = [this.#session.alive, signal].find((one) => one.aborted)
+    // The reason belongs to whoever aborted: it is passed on as it is.
+    // oxlint-disable-next-line typescript/prefer-promise-reject-errors
+    return ended === undefined ? Promise.resolve(this.#session) : Promise.reject(ended.reason)
+  }
+
+  async during<T>(
+    name: string,
+    call: Call | undefined,
+    task: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    checkCallOptions(call, readKeys)
+    return new Deadline(call, this.clock, name).during(({ signal }) => task(signal))
+  }
+
+  readonly writing: Sessions['during'] = (...call) => this.during(...call).catch(asWaitTimeout)
+
+  eachSession(
+    name: string,
+    work: (session: Session, signal: AbortSignal) => Promise<void>,
+  ): { stop(): Promise<void> } {
+    const stopping = follow(this.#session.alive)
+    const ended = this.#repeat(work, stopping.signal).catch(() => undefined)
+    return {
+      stop: () => {
+        stopping.abort(new CoordinationError('ABORTED', `${name} was stopped`))
+        return ended
+      },
+    }
+  }
+
+  async #repeat(
+    work: (session: Session, signal: AbortSignal) => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const backoff = new Backoff(afterFailure, this.clock, this.entropy)
+    for (;;) {
+      try {
+        await work(this.#session, signal)
+        return
+      } catch {
+        await backoff.wait(signal)
+      }
+    }
+  }
+}

@@ -1,0 +1,58 @@
+/** The error of a wait that has timed out: who was in the way, or that the ensemble has not answered. */
+import { CoordinationError } from '@conclave/core'
+import { withNote, type Clock } from '../clock.ts'
+import { codeOf } from '../error-codes.ts'
+
+/** The `TIMEOUT` of a wait for a lock, a leadership or `once`. */
+export interface WaitTimeout extends CoordinationError {
+  /** `holder`: another owner was in the way. `quorum`: the ensemble has not answered in time. */
+  readonly waitedFor: 'holder' | 'quorum'
+  /** The `id` of that owner; `undefined` with `quorum`. */
+  readonly holder: string | undefined
+}
+
+/** The usual reason why an ensemble does not answer. */
+export const noQuorum = 'the ensemble has no quorum, or this process cannot reach it'
+
+/** The call that has waited. */
+export interface Wait {
+  readonly what: string
+  readonly timeoutMs: number | undefined
+  readonly path: string
+  readonly clock: Clock
+}
+
+/** Returns the error for a wait behind `holder`. */
+export function heldError(
+  { what, timeoutMs, path, clock }: Wait,
+  holder: string,
+  outcome: CoordinationError['outcome'] = 'not-applied',
+): WaitTimeout {
+  const message = `${what} was cancelled after ${String(timeoutMs)} ms (timeoutMs): ${holder} has it; try again, or wait longer`
+  const error = new CoordinationError('TIMEOUT', withNote(clock, message), { path, outcome })
+  return Object.assign(error, { waitedFor: 'holder', holder } as const)
+}
+
+/** Returns the error for a wait without an answer. With the outcome `unknown`, the call may have left a znode. */
+export function silenceError(
+  { what, timeoutMs, path, clock }: Wait,
+  details: Pick<CoordinationError, 'outcome' | 'cause'>,
+  reason = `${noQuorum}, or it is overloaded`,
+): WaitTimeout {
+  const rest =
+    details.outcome === 'unknown' ? '. Until it answers, this call may still block others' : ''
+  const message = `${what} got no answer within ${String(timeoutMs)} ms (timeoutMs): ${reason}; try again later${rest}`
+  const error = new CoordinationError('TIMEOUT', withNote(clock, message), { ...details, path })
+  return Object.assign(error, { waitedFor: 'quorum', holder: undefined } as const)
+}
+
+/** A handler for `catch`, which makes the `TIMEOUT` of a write a `WaitTimeout`. */
+export function asWaitTimeout(error: unknown): never {
+  if (codeOf(error) !== 'TIMEOUT' || isWaitTimeout(error)) throw error
+  throw Object.assign(error as CoordinationError, { waitedFor: 'quorum', holder: undefined })
+}
+
+/** Returns true for the error of a wait that has timed out. Its `waitedFor` says why. */
+export function isWaitTimeout(error: unknown): error is WaitTimeout {
+  return codeOf(error) === 'TIMEOUT' && 'waitedFor' in (error as object)
+}

@@ -1,0 +1,248 @@
+/**
+ * One call of an application's function, in any recipe: its time limits, how it has ended, and who is told. This is the
+ * contract of docs/recipes/endings.md, "How work ends". The recipe takes the ownership before, and gives it up afterwards.
+ */
+import { CoordinationError, type Session } from '@conclave/core'
+import { messageOf } from '@conclave/core/internal'
+import { integerOption } from '@conclave/runtime'
+import {
+  after,
+  follow,
+  listen,
+  type Abort,
+  type Abortable,
+  type FollowingSignal,
+} from '../abort-signals.ts'
+import type { CutWatch } from '../calls/cuts.ts'
+import { codeOf, isCausedBy, isEnding } from '../error-codes.ts'
+import type { Supervisor } from './supervisor.ts'
+
+/** Limits for a function that does not end. */
+export interface TimeLimits {
+  /** After this time in ms, the signal of the function aborts with `TIMEOUT`, and that is reported. Default: no limit. */
+  readonly maxRunMs?: number | undefined
+  /**
+   * Lets the others continue if a function still runs this long after its signal aborted, in ms. The next owner has a higher
+   * token, and overlaps with that function. Default: they wait for it.
+   */
+  readonly abandonAfterMs?: number | undefined
+}
+
+/** The options that `TimeLimits` has. */
+export const timeLimitKeys = ['maxRunMs', 'abandonAfterMs']
+
+/** Checks the limits. Throws `BAD_OPTION`. */
+export function checkTimeLimits({ maxRunMs, abandonAfterMs }: TimeLimits): TimeLimits {
+  const optional = (value: number | undefined, key: string, min: number): number | undefined =>
+    value === undefined
+      ? undefined
+      : integerOption(value, key, { min, max: 2 ** 31 - 1, what: 'a time in ms' })
+  return {
+    maxRunMs: optional(maxRunMs, 'maxRunMs', 1),
+    abandonAfterMs: optional(abandonAfterMs, 'abandonAfterMs', 0),
+  }
+}
+
+/** A function, as its recipe describes it. */
+export interface Task {
+  /** For reports, such as `lock invoice/7`. */
+  readonly name: string
+  /**
+   * `call`: a caller waits for the result. `handle`: the same for a lock that was acquired, whose "function" lasts until
+   * its release. `run`: of a job, for which nobody waits. `lasting`: meant to continue until its signal aborts.
+   */
+  readonly kind: 'call' | 'handle' | 'run' | 'lasting'
+  /** The session in which the function owns something. A peer that closes leaves it open while the function runs. */
+  readonly session?: Session | undefined
+  /** The signal of the function. */
+  readonly signal: FollowingSignal
+  /** Aborts that signal, because the work is stopped, the app closes, or the owner that has called it ends. */
+  readonly stopping?: Abortable | undefined
+  /** Makes the reason of the signal from that of `stopping`. Default: it is the same. */
+  readonly reasonOf?: (cause: unknown) => unknown
+  readonly limits?: TimeLimits
+  /** How to run the function again, for one whose result is kept although its signal has aborted. */
+  readonly rerun?: string
+  /** Receives the reports. Never throws. Default: `onError` of the supervisor. */
+  readonly onError?: (error: unknown) => void
+}
+
+/** How a function has ended. */
+export type Ending<T> = { readonly abort: Abort | undefined } & (
+  | { readonly state: 'done'; readonly value: T }
+  | { readonly state: 'failed'; readonly error: unknown }
+  | { readonly state: 'interrupted'; readonly error: unknown; readonly hasReturned: boolean }
+)
+
+/** What a function gets from the ensemble when it uses an ownership that is lost. */
+const errorsOfLoss: readonly unknown[] = [
+  'SESSION_SUSPENDED',
+  'NO_NODE',
+  'BAD_VERSION',
+  'RESULT_LOST',
+]
+
+/** Calls the function, and waits until it has settled or is abandoned. Never rejects. */
+export async function attempt<T>(
+  supervisor: Supervisor,
+  task: Task,
+  fn: () => T | PromiseLike<T>,
+): Promise<Ending<T>> {
+  const current = new Attempt(supervisor, task)
+  const letGo = task.session?.keepOpen?.()
+  try {
+    const running = current.call(fn)
+    const { abandoned } = current
+    return current.returned(await (abandoned ? Promise.race([running, abandoned]) : running))
+  } catch (error) {
+    return current.threw(error)
+  } finally {
+    supervisor.end(current)
+    current.over.abort(undefined)
+    letGo?.()
+  }
+}
+
+/** Returns the result of a function for its caller, or throws its error. */
+export function resultOf<T>(ending: Ending<T>): T {
+  if (ending.state === 'done') return ending.value
+  throw ending.error
+}
+
+/** A function that runs. */
+export class Attempt {
+  readonly task: Task
+  /** Aborts when the attempt has ended. */
+  readonly over = follow()
+  /** Rejects when the function is abandoned; `undefined` if it never is. */
+  readonly abandoned: Promise<never> | undefined
+  readonly #supervisor: Supervisor
+  readonly #cutWatch: CutWatch | undefined
+  #abort: Abort | undefined
+  #abandon: ((error: Error) => void) | undefined
+  #abandonment: CoordinationError | undefined
+
+  constructor(supervisor: Supervisor, task: Task) {
+    this.#supervisor = supervisor
+    this.task = task
+    const { kind, rerun, signal, stopping, limits } = task
+    if (kind === 'run' || rerun !== undefined) this.#cutWatch = supervisor.cuts?.watch()
+    if (limits?.abandonAfterMs !== undefined) {
+      this.abandoned = new Promise((_, reject) => (this.#abandon = reject))
+    }
+    this.#when(signal, () => this.#onAborted())
+    if (stopping !== undefined) this.#when(stopping, () => this.#onStopping(stopping.reason))
+    const maxRunMs = limits?.maxRunMs
+    if (maxRunMs !== undefined)
+      after(supervisor.clock, maxRunMs, this.over, () => this.#onTimeout(maxRunMs))
+  }
+
+  call<T>(fn: () => T | PromiseLike<T>): T | PromiseLike<T> {
+    const [supervisor, watch] = [this.#supervisor, this.#cutWatch]
+    if (watch === undefined || supervisor.cuts === undefined) return supervisor.begin(this, fn)
+    return supervisor.cuts.call(watch, this.over, () => supervisor.begin(this, fn))
+  }
+
+  /** Notes that the function itself is about to abort its signal. */
+  onAsked(): void {
+    if (!this.task.signal.aborted) this.#abort = 'asked'
+  }
+
+  returned<T>(value: T): Ending<T> {
+    const { name, kind, signal, rerun } = this.task
+    const abort = signal.aborted ? this.#abort : undefined
+    if (abort === 'lost' && (kind === 'call' || kind === 'handle')) {
+      const message = `${name} was lost before its ${kind === 'call' ? 'function had ended' : 'release'}, so another owner may have run at the same time: ${messageOf(signal.reason)}; stop when the signal aborts, and fence writes with the token${this.#keptNote}`
+      const cause: unknown = signal.reason
+      this.#report(
+        new CoordinationError(codeOf(cause) ?? 'ABORTED', message, { cause, outcome: 'unknown' }),
+      )
+    }
+    // Nobody knows how much of its work a function has done that returns after it was told to stop.
+    const wasTold = abort === 'stopped' && (signal.isExposed || this.#isReachedByClose())
+    if (wasTold && kind === 'call' && rerun !== undefined) {
+      const message = `${name} has returned after its signal aborted, so it counts as finished; if it has stopped early, ${rerun}, and let it throw when its signal aborts`
+      this.#report(new CoordinationError('ABORTED', message, { cause: signal.reason }))
+    }
+    const isCutShort = kind === 'run' && (abort === 'lost' || wasTold)
+    if (isCutShort) return { state: 'interrupted', abort, error: signal.reason, hasReturned: true }
+    return { state: 'done', abort, value }
+  }
+
+  threw(error: unknown): Ending<never> {
+    const { kind, signal } = this.task
+    const abort = signal.aborted ? this.#abort : undefined
+    const isExpected =
+      abort !== undefined && error !== this.#abandonment && this.#isCausedByAbort(error)
+    // The failure of lasting work is for its recipe, which begins it again.
+    const isUnheard = kind === 'run' || (kind === 'lasting' && abort !== undefined)
+    if ((isUnheard && !isExpected) || (error !== undefined && error === this.#abandonment))
+      this.#report(error)
+    if (abort === undefined) return { state: 'failed', abort, error }
+    if (abort === 'timeout')
+      return { state: 'failed', abort, error: isExpected ? signal.reason : error }
+    return { state: 'interrupted', abort, error, hasReturned: false }
+  }
+
+  /** The end of a report about an abort after which a result is kept. */
+  get #keptNote(): string {
+    const { rerun } = this.task
+    if (rerun === undefined) return ''
+    return `. A function that returns counts as finished; if it has stopped early, ${rerun}`
+  }
+
+  #isReachedByClose(): boolean {
+    return (
+      this.#cutWatch !== undefined && this.#supervisor.cuts?.hasReached(this.#cutWatch) === true
+    )
+  }
+
+  #isCausedByAbort(error: unknown): boolean {
+    const { kind, signal } = this.task
+    if (isCausedBy(signal, error)) return true
+    if (this.#abort === 'lost') return isEnding(error) || errorsOfLoss.includes(codeOf(error))
+    return kind === 'lasting' && isEnding(error)
+  }
+
+  #when(signal: Abortable, callback: () => void): void {
+    if (signal.aborted) callback()
+    else this.over.onRelease(listen(signal, callback))
+  }
+
+  #onStopping(cause: unknown): void {
+    const { kind, signal, reasonOf } = this.task
+    if (signal.aborted) return
+    if (kind === 'call' || kind === 'handle') this.#supervisor.cuts?.onAborted(signal)
+    signal.abort(reasonOf === undefined ? cause : reasonOf(cause), 'stopped')
+  }
+
+  #onTimeout(maxRunMs: number): void {
+    const { name, signal } = this.task
+    if (signal.aborted) return
+    const message = `${name} has lasted ${String(maxRunMs)} ms (maxRunMs), so its signal aborted; make it faster, or raise that${this.#keptNote}`
+    const timeout = new CoordinationError('TIMEOUT', message)
+    signal.abort(timeout, 'timeout')
+    this.#report(timeout)
+  }
+
+  #onAborted(): void {
+    const { name, signal, limits } = this.task
+    this.#abort ??= signal.why
+    // After its own `release()`, a function keeps nobody waiting.
+    if (this.#abort === 'asked' && this.task.kind !== 'run' && this.task.kind !== 'lasting') return
+    this.#supervisor.onAborted(this)
+    const ms = limits?.abandonAfterMs
+    if (ms === undefined) return
+    after(this.#supervisor.clock, ms, this.over, () => {
+      const message = `${name} was abandoned: its function still runs ${String(ms)} ms (abandonAfterMs) after its signal aborted; let it end when that happens (${messageOf(signal.reason)})`
+      this.#abandonment = new CoordinationError('TIMEOUT', message, { outcome: 'unknown' })
+      this.#abandon?.(this.#abandonment)
+    })
+  }
+
+  #report(error: unknown): void {
+    const { name, onError } = this.task
+    if (onError === undefined) this.#supervisor.onError(error, name)
+    else onError(error)
+  }
+}

@@ -1,0 +1,40 @@
+/**
+ * The copies of znodes that a session keeps for the application: values and caches. A new owner waits for them, so that
+ * they show every write that was acknowledged before its predecessor's release.
+ *
+ * A session receives a change before any answer that shows it (W4). So the answer that grants an ownership comes after
+ * all those changes, and a copy only has to take in what its watch has queued. Usually that is nothing.
+ */
+import type { Session } from '@conclave/core'
+import { follow, whenAborted, type Abortable } from '../abort-signals.ts'
+
+/** Follows znodes with a watch. */
+export interface Copy {
+  /** Resolves when the copy has every change that its session has received so far; `undefined` if it has them already. */
+  caughtUp(): Promise<void> | undefined
+}
+
+const copiesBySession = new WeakMap<Session, Set<Copy>>()
+
+/** Makes new owners in the session wait for the copy, until the returned function is called. */
+export function keepCurrent(session: Session, copy: Copy): () => void {
+  const copies = copiesBySession.get(session) ?? new Set()
+  copiesBySession.set(session, copies.add(copy))
+  return () => copies.delete(copy)
+}
+
+/** Resolves when all copies have caught up with the session, or one of the signals aborts; `undefined` if none lags. */
+export function caughtUp(
+  session: Session,
+  ...signals: readonly Abortable[]
+): Promise<void> | undefined {
+  const lagging: Promise<void>[] = []
+  for (const copy of copiesBySession.get(session) ?? []) {
+    const done = copy.caughtUp()
+    if (done !== undefined) lagging.push(done)
+  }
+  if (lagging.length === 0) return undefined
+  const over = follow(...signals)
+  void Promise.all(lagging).then(() => over.abort(undefined))
+  return whenAborted(over)
+}

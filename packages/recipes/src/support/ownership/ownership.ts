@@ -1,0 +1,126 @@
+/**
+ * The `Owner` that recipes hand out. Its signal follows `session.certain()`, so it aborts before the ensemble can give
+ * the ownership to another member.
+ */
+import { CoordinationError, type Session, type Stat, type Watch } from '@conclave/core'
+import { follow, orAborted, type Abortable, type FollowingSignal } from '../abort-signals.ts'
+import type { Owner, OwnershipProof } from './owner.ts'
+
+/** Returns the fencing token of a znode: its czxid, which rises with every creation in the ensemble. */
+export function tokenOf(stat: Stat): bigint {
+  return BigInt(stat.czxid)
+}
+
+/** One ownership, from its grant to its end. */
+export class Ownership implements Owner {
+  readonly token: bigint
+  readonly proof: OwnershipProof
+  readonly #following: FollowingSignal
+  readonly #czxid: Stat['czxid']
+
+  /**
+   * Begins the ownership that the znode at `path` proves. Read `certain` from `session.certain()` before the last look
+   * at that znode, so that no loss of the session between the two goes unnoticed.
+   */
+  constructor(certain: AbortSignal, path: string, stat: Stat) {
+    this.#following = follow(certain)
+    this.#czxid = stat.czxid
+    this.token = tokenOf(stat)
+    this.proof = { path, version: stat.version }
+  }
+
+  get signal(): AbortSignal {
+    return this.#following.signal
+  }
+
+  /** The same, for `attempt`. */
+  get ending(): FollowingSignal {
+    return this.#following
+  }
+
+  /** The same as `signal.aborted`, without making the signal. */
+  get hasEnded(): boolean {
+    return this.#following.aborted
+  }
+
+  /** Returns what a function of the application gets: a plain object. */
+  owner(): Owner {
+    const following = this.#following
+    return {
+      get signal() {
+        return following.signal
+      },
+      token: this.token,
+      proof: this.proof,
+    }
+  }
+
+  /**
+   * Ends the ownership if somebody deletes its znode: another member can become the owner then. `of` names what is owned,
+   * for the error. `watch` is a watch of the znode from before the last look at it, so that no deletion slips between the
+   * two; by default one that begins at its creation. It ends with the ownership.
+   */
+  async endWhenDeleted(
+    session: Session,
+    of: string,
+    watch = session.watch(this.proof.path, { since: this.#czxid }),
+  ): Promise<void> {
+    const { path } = this.proof
+    this.#following.onRelease(() => endWatch(watch))
+    try {
+      for await (const { type } of watch) {
+        const isGone = type === 'deleted' || (type === 'gap' && !(await session.exists(path)))
+        if (!isGone) continue
+        const message = `the ownership of ${of} has ended: somebody deleted its znode`
+        this.end(new CoordinationError('NO_NODE', message, { path }))
+        return
+      }
+    } catch (error) {
+      // The session has ended, or has too many watches. A deletion would go unnoticed.
+      this.end(error)
+    }
+  }
+
+  /** Ends the ownership for the application. The znode must still exist, so that no other member has it yet. */
+  end(reason: unknown): void {
+    this.#following.abort(reason)
+  }
+
+  /** Ends it in the usual way: with `ABORTED` and this message. */
+  finish(message: string): void {
+    this.#following.abortLazily(() => new CoordinationError('ABORTED', message), 'asked')
+  }
+}
+
+/** Ends a watch without waiting for it. */
+export function endWatch(watch: Watch): void {
+  watch.return().catch(() => undefined)
+}
+
+/**
+ * Waits until the session is certain to live, and returns the signal that says so. Rejects with the reason of
+ * `session.alive` if the session ends, and with that of `signal` if it aborts.
+ */
+export async function certainty(session: Session, signal: Abortable): Promise<AbortSignal> {
+  for (;;) {
+    signal.throwIfAborted()
+    session.alive.throwIfAborted()
+    const certain = session.certain()
+    if (!certain.aborted) return certain
+    await connected(session, signal)
+  }
+}
+
+/** Resolves after the next change of the session's state. */
+async function connected(session: Session, signal: Abortable): Promise<void> {
+  const either = follow(session.alive, signal)
+  let onState = (): void => undefined
+  const changed = new Promise<void>((resolve) => (onState = () => resolve()))
+  session.on('state', onState)
+  try {
+    await orAborted(changed, either)
+  } finally {
+    either.release()
+    session.off('state', onState)
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * The functions that run for one work, or for the calls of an app. It knows which of them are stuck, and whether one of
+ * them is the caller of `stop()`. attempt.ts has the life of each.
+ */
+import { CoordinationError } from '@conclave/core'
+import { TransientSet } from '@conclave/core/internal'
+import { after, whenAborted } from '../abort-signals.ts'
+import type { Attempt, Task } from './attempt.ts'
+import { isOnStack, nameFrame } from '../calls/call-stack.ts'
+import { CallerValue } from '../calls/caller.ts'
+import type { Clock } from '../clock.ts'
+import type { Cuts } from '../calls/cuts.ts'
+import { stuckMs, type Problem } from '../problem.ts'
+
+/** The attempt that the running code belongs to. */
+const caller = new CallerValue<Attempt>()
+const traced = new Set<Attempt>()
+
+export class Supervisor {
+  readonly clock: Clock
+  /** Never throws. */
+  readonly onError: (error: unknown, work: string) => void
+  /** What the close of its app has cut short; `undefined` without an app. */
+  readonly cuts: Cuts | undefined
+  readonly #running = new TransientSet<Attempt>()
+  readonly #stuck = new Map<Attempt, Problem>()
+  /** Calls and awaits each function while tracing is on, so that a stack trace shows it. */
+  readonly #frame = async (fn: () => unknown): Promise<unknown> => await fn()
+  /** Set while tracing is on. */
+  #frameName: string | undefined
+
+  constructor(clock: Clock, onError: (error: unknown, work: string) => void, cuts?: Cuts) {
+    this.clock = clock
+    this.cuts = cuts
+    this.onError = onError
+  }
+
+  /** The functions that run, and are not abandoned. */
+  get tasks(): readonly Task[] {
+    return Array.from(this.#running, ({ task }) => task)
+  }
+
+  /** Those of them that are stuck. */
+  get stuck(): readonly { readonly name: string; readonly problem: Problem }[] {
+    return Array.from(this.#stuck, ([{ task }, problem]) => ({ name: task.name, problem }))
+  }
+
+  /** Turns on or off what `callingAttempt` and `isOnStack` need. */
+  trace(isOn: boolean): void {
+    this.#frameName = isOn ? nameFrame(this.#frame) : undefined
+    if (!isOn) for (const one of this.#running) untrace(one)
+  }
+
+  /** Returns the attempt whose function, or something that it has started, calls this. */
+  callingAttempt(): Attempt | undefined {
+    const one = caller.get()
+    return one !== undefined && this.#running.has(one) ? one : undefined
+  }
+
+  /** Returns true if the function of this name runs, and may have started the caller. Without tracing, nothing rules that out. */
+  mayBeCalledBy(name: string): boolean {
+    if (this.#frameName !== undefined) return this.callingAttempt()?.task.name === name
+    return this.tasks.some((task) => task.name === name)
+  }
+
+  /** Returns true if one of the functions is known to call or await the caller. */
+  isOnStack(): boolean {
+    return this.#frameName !== undefined && this.#running.size > 0 && isOnStack(this.#frameName)
+  }
+
+  /** Calls the function of an attempt. It runs until `end`. */
+  begin<T>(one: Attempt, fn: () => T | PromiseLike<T>): T | PromiseLike<T> {
+    this.#running.add(one)
+    if (this.#frameName === undefined) return fn()
+    traced.add(one)
+    return caller.begin(one, () => this.#frame(fn)) as Promise<T>
+  }
+
+  end(one: Attempt): void {
+    this.#running.delete(one)
+    this.#stuck.delete(one)
+    untrace(one)
+  }
+
+  /** Reports the function as stuck unless it ends soon. */
+  onAborted(one: Attempt): void {
+    const { name, kind, signal } = one.task
+    after(this.clock, stuckMs, one.over, () => {
+      const [state, advice] =
+        kind === 'handle'
+          ? ['it is not released', 'call release()']
+          : ['its function still runs', 'let the function end']
+      const message = `${name} is stuck: ${state} ${String(stuckMs)} ms after its signal aborted, and other processes may wait for it; ${advice} when that happens`
+      const error = new CoordinationError('TIMEOUT', message, { cause: signal.reason })
+      this.#stuck.set(one, { type: 'stuck', error })
+      this.onError(error, name)
+    })
+  }
+
+  /** Resolves when the functions that run now have ended. */
+  async ended(): Promise<void> {
+    await Promise.all(Array.from(this.#running, ({ over }) => whenAborted(over)))
+  }
+}
+
+function untrace(one: Attempt): void {
+  if (traced.delete(one)) caller.end()
+}

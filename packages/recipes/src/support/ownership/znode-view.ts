@@ -1,0 +1,169 @@
+/**
+ * A copy of a part of the tree that follows every change: a znode, its children, or its subtree. `Cache` hands it
+ * to applications. Group, value and partitions decide by such a view. It can lag, so each of their writes checks the versions that it depends on.
+ */
+import {
+  CoordinationError,
+  type Change,
+  type Depth,
+  type ReadOptions,
+  type ReadResult,
+  type Session,
+  type Watch,
+} from '@conclave/core'
+import { keepCurrent, type Copy } from './copies.ts'
+import { codeOf } from '../error-codes.ts'
+import { confirmEnding } from '../writes/retry.ts'
+
+interface CopyOptions {
+  readonly prepare?: (() => Promise<void>) | undefined
+  /** True if the application cannot use the copy before its first reading. No owner waits for that reading then. */
+  readonly isNew?: boolean
+}
+
+/** Follows a znode, its children or its subtree in one session. */
+export class ZnodeView implements Copy {
+  readonly #session: Session
+  readonly #path: string
+  readonly #depth: Depth
+  #hasRead = false
+  #znodes = new Map<string, ReadResult>()
+  /** The zxid of the last complete reading. Earlier changes are part of it. */
+  #readAt = 0
+  /** The znodes that came from `note`. */
+  readonly #noted = new WeakSet<ReadResult>()
+  /** The watch whose changes it takes in; `undefined` while it reads everything instead. */
+  #following: Watch | undefined
+  /** Wakes the callers of `caughtUp`. */
+  readonly #waiters: (() => void)[] = []
+
+  constructor(session: Session, path: string, depth: Depth) {
+    this.#session = session
+    this.#path = path
+    this.#depth = depth
+  }
+
+  /** True after the first reading. */
+  get hasRead(): boolean {
+    return this.#hasRead
+  }
+
+  /** The znodes by their paths. */
+  get znodes(): ReadonlyMap<string, ReadResult> {
+    return this.#znodes
+  }
+
+  /**
+   * Reads the znodes and follows their changes until the signal aborts. Calls `onChange` after the first reading, and
+   * after each change: with its path, or without one if all was read again. Rejects if the session ends or a read fails.
+   */
+  async follow(signal: AbortSignal, onChange: (path?: string) => void): Promise<void> {
+    // The watch comes first, so that no change is between the reading and the watch.
+    const changes = this.#session.watch(this.#path, { depth: this.#depth, signal })
+    try {
+      await this.#readAll(changes, signal, onChange)
+      for (;;) {
+        const next = changes.next()
+        if (!this.#lags()) wake(this.#waiters.splice(0))
+        const { done, value: change } = await next
+        if (done === true) break
+        if (change.type === 'gap') await this.#readAll(changes, signal, onChange)
+        else if (this.#apply(change)) onChange(change.path)
+      }
+    } catch (error) {
+      await confirmEnding(error, signal, this.#session.alive)
+      if (!signal.aborted) throw error
+    } finally {
+      await changes.return()
+    }
+    if (signal.aborted) return
+    // The watch ends without an error if the application has closed the session.
+    this.#session.alive.throwIfAborted()
+    const message = `following ${this.#path} failed: the session is closed`
+    throw new CoordinationError('SESSION_CLOSED', message, { path: this.#path })
+  }
+
+  /** Runs `prepare` and then `follow`, for a copy that the application reads. New owners in the session wait until it is current. */
+  async followAsCopy(
+    signal: AbortSignal,
+    onChange: (path?: string) => void,
+    { prepare, isNew = false }: CopyOptions,
+  ): Promise<void> {
+    const caughtUp: Copy['caughtUp'] = () => (isNew && !this.#hasRead ? undefined : this.caughtUp())
+    const forget = keepCurrent(this.#session, { caughtUp })
+    try {
+      if (prepare !== undefined) await prepare()
+      await this.follow(signal, onChange)
+    } finally {
+      forget()
+      wake(this.#waiters.splice(0))
+    }
+  }
+
+  caughtUp(): Promise<void> | undefined {
+    return this.#lags() ? new Promise((resolve) => this.#waiters.push(resolve)) : undefined
+  }
+
+  /** Notes a write of this session, which the watch may report later. */
+  note(path: string, znode: ReadResult): void {
+    const known = this.#znodes.get(path)
+    if (known !== undefined && known.stat.mzxid >= znode.stat.mzxid) return
+    this.#znodes.set(path, znode)
+    this.#noted.add(znode)
+  }
+
+  /** Reads all of the znodes, at one zxid. */
+  async read(options: ReadOptions): Promise<void> {
+    const znodes = new Map<string, ReadResult>()
+    let readAt: number | undefined
+    const scan = this.#session.scan(this.#path, { ...options, depth: this.#depth })
+    try {
+      for await (const { path, zxid, data, stat } of scan) {
+        znodes.set(path, { data, stat })
+        readAt = zxid
+      }
+    } catch (error) {
+      if (codeOf(error) !== 'NO_NODE') throw error
+    }
+    if (readAt !== undefined) {
+      this.#readAt = readAt
+      // Noted while this was reading.
+      for (const [path, known] of this.#znodes) {
+        if (known.stat.mzxid > readAt) znodes.set(path, known)
+      }
+    }
+    this.#znodes = znodes
+    this.#hasRead = true
+  }
+
+  #lags(): boolean {
+    return this.#following === undefined || this.#following.isAwaited === false
+  }
+
+  async #readAll(changes: Watch, signal: AbortSignal, onChange: () => void): Promise<void> {
+    // This reading includes every change that the present waiters need, so it releases them. Otherwise a series of gaps could
+    // keep them waiting for ever.
+    const earlierCount = this.#waiters.length
+    this.#following = undefined
+    await this.read({ signal })
+    this.#following = changes
+    onChange()
+    wake(this.#waiters.splice(0, earlierCount))
+  }
+
+  /** Returns false if the view has the change already. */
+  #apply(change: Exclude<Change, { readonly type: 'gap' }>): boolean {
+    const { path, zxid } = change
+    const known = this.#znodes.get(path)
+    if (zxid <= this.#readAt || (known !== undefined && known.stat.mzxid > zxid)) return false
+    // One transaction can change a znode several times, all at one zxid. A noted write has the last state already.
+    if (known?.stat.mzxid === zxid && this.#noted.has(known)) return false
+    if (change.type === 'deleted') return this.#znodes.delete(path)
+    this.#znodes.set(path, { data: change.data, stat: change.stat })
+    return true
+  }
+}
+
+function wake(waiters: readonly (() => void)[]): void {
+  for (const waiter of waiters) waiter()
+}

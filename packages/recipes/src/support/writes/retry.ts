@@ -1,0 +1,73 @@
+/** The retry loop of all recipes, and which errors are worth another attempt. */
+import type { Session } from '@conclave/core'
+import { whenAborted } from '../abort-signals.ts'
+import { Backoff } from '../backoff.ts'
+import type { Clock } from '../clock.ts'
+import type { Entropy } from '../entropy.ts'
+import { codeOf, ignoring, isEnding, isOutcomeUnknown } from '../error-codes.ts'
+
+const afterFailure = { fromMs: 20, upToMs: 2_000 }
+const afterConflict = { fromMs: 5, upToMs: 1_000 }
+const conflicts: readonly unknown[] = ['BAD_VERSION', 'NODE_EXISTS', 'NO_NODE', 'NOT_EMPTY']
+
+/** What recipes over one session use. */
+export interface Dependencies {
+  readonly session: Session
+  readonly clock: Clock
+  readonly entropy: Entropy
+}
+
+/** How `retry` ends. */
+export interface RetryOptions {
+  /** `retry` is for an attempt that first reads what it is going to change. Default: `reject`. */
+  readonly onConflict?: 'retry' | 'reject'
+  /** Ends the attempts before the session does. */
+  readonly signal?: AbortSignal
+}
+
+/**
+ * Runs an attempt that does no harm twice, and again after a backoff for as long as its error is transient. Rejects when
+ * the session ends.
+ */
+export async function retry<T>(
+  { session, clock, entropy }: Dependencies,
+  attempt: () => Promise<T>,
+  { onConflict, signal = session.alive }: RetryOptions = {},
+): Promise<T> {
+  const backoff = new Backoff(onConflict === 'retry' ? afterConflict : afterFailure, clock, entropy)
+  for (;;) {
+    try {
+      return await attempt()
+    } catch (error) {
+      await confirmEnding(error, signal, session.alive)
+      const mayPass = isTransient(error) || (onConflict === 'retry' && isConflict(error))
+      if (!mayPass || signal.aborted || session.alive.aborted) throw error
+    }
+    await backoff.wait(signal)
+  }
+}
+
+/** Creates a znode with its ancestors, unless it exists. */
+export async function ensureZnode(dependencies: Dependencies, path: string): Promise<void> {
+  const create = (): Promise<unknown> =>
+    dependencies.session.create(path, undefined, { parents: true })
+  await retry(dependencies, create).catch(ignoring('NODE_EXISTS'))
+}
+
+/**
+ * If the error says that the session is over, waits until one of these signals says so, too. A session that is closing
+ * refuses calls before its `alive` aborts, and callers look at `alive` to decide whether they continue in another one.
+ */
+export async function confirmEnding(error: unknown, ...signals: AbortSignal[]): Promise<void> {
+  if (isEnding(error)) await whenAborted(...signals)
+}
+
+/** Returns true if the write may have taken effect, or can succeed in a moment. */
+export function isTransient(error: unknown): boolean {
+  return isOutcomeUnknown(error) || codeOf(error) === 'BUSY'
+}
+
+/** Returns true if a write was refused because another one has changed its znodes first. */
+export function isConflict(error: unknown): boolean {
+  return conflicts.includes(codeOf(error))
+}

@@ -1,0 +1,237 @@
+/**
+ * The calls of one kind of recipe that wait to be written, such as all publishes of an app. Calls for the same path form a
+ * lane. A lane has one batch on its way at a time, and the next batch takes what has come meanwhile, so calls keep their order.
+ *
+ * A recipe says how to write a batch, and how to learn what became of one whose answer was lost. The queue does the rest:
+ * admission, time limits, the next session, the `outcome` of errors, and the flush when the app closes.
+ */
+import { CoordinationError, type Session } from '@conclave/core'
+import { orAborted, whenAborted } from '../abort-signals.ts'
+import { isEnding, isOutcomeUnknown } from '../error-codes.ts'
+import {
+  CallTimeouts,
+  type CallTimeoutOptions,
+  type TimedCall,
+  type PendingCall,
+} from '../calls/call-timeouts.ts'
+import { retry } from './retry.ts'
+import { inSession, type Sessions } from '../calls/sessions.ts'
+
+/**
+ * The microtasks that woken callers get to make their next calls. A slower caller only joins a later batch.
+ * `process.nextTick` would wait for all of them, but fake timers replace it.
+ */
+const gatheringCount = 64
+
+/** One call. If it is settled before it is sent, it never will be sent. */
+export interface QueuedWrite<Item, Result> {
+  readonly item: Item
+  readonly call: PendingCall<Result>
+}
+
+/** Settles the calls of a batch if it has taken effect. If it returns without that, the batch never will take effect. */
+export type FindOutcome = (session: Session) => Promise<void>
+
+/** How a recipe writes. It gets the lane at the start of each batch. */
+export interface BatchWriter<Item, Result> {
+  /**
+   * Writes the first calls of `lane.waiting`, and settles them. Those that it leaves are in the next batch. If it rejects with
+   * an error that is not transient, all calls of the lane fail, so that none overtakes a failed one.
+   */
+  write(lane: Lane<Item, Result>, session: Session, signal: AbortSignal): Promise<void>
+}
+
+/** What distinguishes the queues of the recipes. */
+export interface WriteQueueOptions<Writer> extends CallTimeoutOptions {
+  /** What waits, for errors: `messages`. */
+  readonly name: string
+  /** Makes the writer of a lane. */
+  readonly writerOf: (path: string) => Writer
+  /** More calls are refused with `BUSY`. */
+  readonly maxCount?: number
+  readonly maxBytes?: number
+}
+
+/** An idle lane only saves its writer some reads. When so many have been added, the idle ones are dropped. */
+const maxIdleLanes = 4_096
+
+export class WriteQueue<
+  Item,
+  Result,
+  Writer extends BatchWriter<Item, Result> = BatchWriter<Item, Result>,
+> {
+  readonly timeouts: CallTimeouts
+  readonly #sessions: Sessions
+  readonly #options: WriteQueueOptions<Writer>
+  readonly #lanes = new Map<string, Lane<Item, Result, Writer>>()
+  #pruneAt = maxIdleLanes
+  #count = 0
+  #bytes = 0
+
+  constructor(sessions: Sessions, options: WriteQueueOptions<Writer>) {
+    this.#sessions = sessions
+    this.#options = options
+    this.timeouts = new CallTimeouts(sessions.clock, sessions.closing, options)
+    // The flush is only refused if the app is closed already, and then each call is refused too.
+    sessions.writing(options.name, undefined, (over) => this.#flush(over)).catch(() => undefined)
+  }
+
+  /** Returns the lane of a path. Do not keep it: an idle one can be dropped. */
+  lane(path: string): Lane<Item, Result, Writer> {
+    return this.#lanes.get(path) ?? this.#addLane(path)
+  }
+
+  /** Adds a call to the lane of `path`. `what` begins its errors, and `bytes` is the memory that it needs. Throws `BUSY`. */
+  submit(
+    path: string,
+    what: string,
+    item: Item,
+    bytes: number,
+    options?: TimedCall,
+  ): Promise<Result> {
+    const { name, maxCount = Infinity, maxBytes = Infinity } = this.#options
+    if (this.#count >= maxCount || this.#bytes + bytes > maxBytes) {
+      const limit = this.#count >= maxCount ? `${maxCount} ${name}` : `${maxBytes} bytes`
+      const message = `${what} was refused: ${this.#count} ${name} with ${this.#bytes} bytes wait for the ensemble, and the limit is ${limit}; await some of them`
+      throw new CoordinationError('BUSY', message, { path })
+    }
+    const lane = this.lane(path)
+    this.#count += 1
+    this.#bytes += bytes
+    const call = this.timeouts.begin<Result>(what, options, path, () => {
+      this.#count -= 1
+      this.#bytes -= bytes
+      lane.onSettled()
+    })
+    if (!call.isSettled) lane.add({ item, call })
+    return call.promise
+  }
+
+  /** Keeps the close of the app waiting for the calls that were made before it, until `over` aborts. */
+  async #flush(over: AbortSignal): Promise<void> {
+    await whenAborted(this.#sessions.closing)
+    const calls = [...this.#lanes.values()].flatMap(({ waiting }) =>
+      waiting.map(({ call }) => call),
+    )
+    await orAborted(Promise.allSettled(calls.map(({ promise }) => promise)), over).catch(
+      (error: unknown) => {
+        for (const call of calls) call.fail(error)
+        throw error
+      },
+    )
+  }
+
+  #addLane(path: string): Lane<Item, Result, Writer> {
+    if (this.#lanes.size >= this.#pruneAt) {
+      for (const [other, { isBusy }] of this.#lanes) if (!isBusy) this.#lanes.delete(other)
+      this.#pruneAt = this.#lanes.size + maxIdleLanes
+    }
+    const writer = this.#options.writerOf(path)
+    const lane = new Lane<Item, Result, Writer>(path, writer, this.#sessions, this.timeouts)
+    this.#lanes.set(path, lane)
+    return lane
+  }
+}
+
+/** The calls for one path. */
+export class Lane<
+  Item,
+  Result,
+  Writer extends BatchWriter<Item, Result> = BatchWriter<Item, Result>,
+> {
+  readonly path: string
+  readonly writer: Writer
+  /** True while calls wait, or the outcome of a batch is unknown. */
+  isBusy = false
+  readonly #sessions: Sessions
+  readonly #timeouts: CallTimeouts
+  #writes: QueuedWrite<Item, Result>[] = []
+  /** How many of `#writes` are settled. */
+  #settledCount = 0
+  /** How many calls the present batch has settled. */
+  #wokenCount = 0
+  /** The batch that may take effect. */
+  #sent: { readonly calls: readonly PendingCall<Result>[]; readonly find: FindOutcome } | undefined
+
+  constructor(path: string, writer: Writer, sessions: Sessions, timeouts: CallTimeouts) {
+    this.path = path
+    this.writer = writer
+    this.#sessions = sessions
+    this.#timeouts = timeouts
+  }
+
+  /** The calls that are not settled, oldest first. Read it again after each wait. */
+  get waiting(): readonly QueuedWrite<Item, Result>[] {
+    if (this.#settledCount > 0) this.#dropSettled()
+    return this.#writes
+  }
+
+  /** A writer calls this right before it commits. If the answer is lost, `find` runs before the next batch, in any session. */
+  onSending(calls: readonly PendingCall<Result>[], find: FindOutcome): void {
+    for (const call of calls) call.isSent = true
+    this.#sent = { calls, find }
+  }
+
+  /** Notes that the last batch can no longer take effect. A writer only calls this if it tries again by itself. */
+  onAnswered(): void {
+    for (const call of this.#sent?.calls ?? []) call.isSent = false
+    this.#sent = undefined
+  }
+
+  add(write: QueuedWrite<Item, Result>): void {
+    this.#writes.push(write)
+    if (!this.isBusy) void this.#writeAll()
+  }
+
+  /** Without a quorum, nothing else frees the memory of calls that have timed out. */
+  onSettled(): void {
+    this.#settledCount += 1
+    this.#wokenCount += 1
+    if (this.#settledCount > 64 + this.#writes.length / 2) this.#dropSettled()
+  }
+
+  async #writeAll(): Promise<void> {
+    const sessions = this.#sessions
+    const { clock, entropy, drained } = sessions
+    const step = (session: Session): Promise<void> =>
+      retry({ session, clock, entropy }, () => this.#step(session, drained.signal))
+    this.isBusy = true
+    do {
+      this.#wokenCount = 0
+      try {
+        await inSession(sessions, drained, step)
+      } catch (error) {
+        for (const { call } of this.waiting) call.fail(error)
+        this.#sent = undefined
+        sessions.cuts?.onFailure()
+      }
+      // The callers that a batch has woken together make their next calls meanwhile, and share a batch again.
+      if (this.#wokenCount > 1)
+        for (let count = 0; count < gatheringCount; count += 1) await Promise.resolve()
+    } while (this.waiting.length > 0 || this.#sent !== undefined)
+    this.isBusy = false
+  }
+
+  /** Learns the outcome of the last batch if that is unknown, and otherwise writes the next one. */
+  async #step(session: Session, signal: AbortSignal): Promise<void> {
+    const lost = this.#sent
+    try {
+      if (lost !== undefined) await lost.find(session)
+      else if (this.waiting.length > 0) await this.writer.write(this, session, signal)
+      if (this.#sent !== undefined) this.#timeouts.onAnswer()
+    } catch (error) {
+      if (lost === undefined) {
+        if (!isOutcomeUnknown(error)) this.onAnswered()
+        throw error
+      }
+      if (isEnding(error) || session.alive.aborted) throw error
+      for (const call of lost.calls) call.fail(error)
+    }
+    this.onAnswered()
+  }
+
+  #dropSettled(): void {
+    this.#writes = this.#writes.filter(({ call }) => !call.isSettled)
+    this.#settledCount = 0
+  }
+}

@@ -1,0 +1,169 @@
+import type { App } from 'conclave/recipes'
+import { ensemble } from 'conclave/testing'
+import { describe, expect, test } from 'vitest'
+import { memberOf, serve } from '../members-of.ts'
+
+const reentrant = { reentrant: true }
+
+async function isFree(app: App, name: string): Promise<boolean> {
+  return (await app.tryLock(name, () => true)) !== undefined
+}
+
+describe('a lock of several names', () => {
+  test('does not deadlock with the opposite order', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const [a, b] = [await memberOf(group), await memberOf(group)]
+    const call = { timeoutMs: 1_000 }
+    const [first, second] = await Promise.all([
+      a.app.lock(['x', 'y', 'x'], ({ owner }) => owner('y').token, call),
+      b.app.lock(['y', 'x'], ({ owner }) => owner('y').token, call),
+    ])
+
+    expect(second).not.toBe(first)
+  })
+
+  test('releases what it has when the wait for the rest is over', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const [{ app }, other] = [await memberOf(group), await memberOf(group)]
+    await other.app.acquire('y')
+
+    const both = app.lock(['x', 'y'], () => 1, { timeoutMs: 200 })
+    await expect(both).rejects.toMatchObject({ code: 'TIMEOUT' })
+    expect(await isFree(other.app, 'x')).toBe(true)
+  })
+
+  test('begins again if it loses a lock during the wait, and aborts if it does so later', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const [{ app }, other] = [await memberOf(group), await memberOf(group)]
+    const held = await other.app.acquire('y')
+    const session = await other.app.session()
+    const both = app.lock(['x', 'y'], async (locks) => {
+      const wasAborted = locks.signal.aborted
+      await session.delete(locks.owner('x').proof.path)
+      await serve(locks)
+      return wasAborted
+    })
+    await group.advance(100)
+    await group.expireSession(await app.session())
+    await group.advance(100)
+    await held.release()
+
+    expect(await both).toBe(false)
+  })
+
+  test('refuses bad names before it takes a lock', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+
+    await expect(app.lock([], () => 1)).rejects.toThrow('empty list')
+    await expect(app.lock(['x', ''], () => 1)).rejects.toThrow('is ""')
+    await expect(app.lock(['x'], ({ owner }) => owner('y'))).rejects.toThrow('owner("y")')
+  })
+})
+
+describe('a reentrant lock', () => {
+  test('lets in its own function, and no other of the process', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app, errors } = await memberOf(group)
+    const tokenOf = (): Promise<bigint> => app.lock('x', ({ token }) => token, reentrant)
+    const tokens = app.lock(
+      'x',
+      async ({ token }) => {
+        await group.clock.sleep(500)
+        await app.lock('x', ({ release }) => release(), reentrant)
+        return [token, await app.lock('y', tokenOf, reentrant)]
+      },
+      reentrant,
+    )
+    await group.advance(100)
+    const stranger = await tokenOf()
+    const [outer = 0n, inner] = await tokens
+
+    expect([inner, stranger > outer, errors]).toEqual([outer, true, []])
+  })
+
+  test('is kept for an inner function that outlasts the outer one, but not for a later one', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    const stillHeld = async (): Promise<boolean> => {
+      await group.clock.sleep(100)
+      return !(await isFree(app, 'x'))
+    }
+    const keeping = app.lock('other', () => group.clock.sleep(1_000), reentrant)
+    const { token, inner, later } = await app.lock(
+      'x',
+      (held) => ({
+        token: held.token,
+        inner: app.lock('x', stillHeld, reentrant),
+        later: group.clock.sleep(500).then(() => app.lock('x', (next) => next.token, reentrant)),
+      }),
+      reentrant,
+    )
+
+    expect(await inner).toBe(true)
+    expect(await later).toBeGreaterThan(token)
+    await keeping
+  })
+
+  test('is not entered again after it was lost', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app } = await memberOf(group)
+    const loseAndEnter = async (): Promise<string> => {
+      await group.expireSession(await app.session())
+      return app.lock('x', () => 'entered', reentrant)
+    }
+
+    await expect(app.lock('x', loseAndEnter, reentrant)).rejects.toMatchObject({
+      code: 'SESSION_SUSPENDED',
+    })
+  })
+})
+
+describe('a function that waits for its own lock', () => {
+  const call = { timeoutMs: 1_000 }
+  const one = (): number => 1
+  const cases: Record<string, (app: App) => Promise<unknown>> = {
+    directly: (app) => app.lock('x', () => app.lock('x', one, call)),
+    briefly: (app) => app.lock('x', () => app.lock('x', one, { timeoutMs: 20 })),
+    'through another lock': (app) =>
+      app.lock('x', () => app.lock('y', async () => await app.acquire('x', call))),
+    'as a reader': (app) => app.readLock('x', () => app.lock(['w', 'x'], one, call)),
+  }
+
+  test.each(Object.entries(cases))('is reported: %s', async (_, wait) => {
+    await using group = await ensemble({ peers: 1 })
+    const { app, errors } = await memberOf(group)
+
+    await expect(wait(app)).rejects.toMatchObject({ code: 'TIMEOUT' })
+    expect(errors.map(String)).toEqual([expect.stringContaining('has lock x waits for it again')])
+  })
+
+  test('is reported while it waits, and other waiters are not', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app, errors } = await memberOf(group)
+    const giveUp = new AbortController()
+    const holding = app.lock('x', async () => {
+      void app.lock('x', one)
+      await group.clock.sleep(1_000)
+      await app.lock('x', one, { signal: giveUp.signal }).catch(one)
+    })
+    await group.advance(100)
+    const others = [app.lock('x', one), app.lock('y', () => app.lock('x', one))]
+    await group.advance(800)
+    expect(errors).toEqual([])
+    await group.advance(500)
+    expect(errors).toHaveLength(1)
+
+    giveUp.abort()
+    await Promise.all([holding, ...others])
+  })
+})
+
+test('a wrapper that takes the parameters of lock() takes one name or a list', async () => {
+  await using group = await ensemble({ peers: 1 })
+  const { app } = await memberOf(group)
+  const traced = (...args: Parameters<typeof app.lock>): Promise<unknown> => app.lock(...args)
+
+  expect(await traced('invoice/7', ({ token }) => token)).toBeGreaterThan(0n)
+  expect(await traced(['a', 'b'], ({ owner }) => owner('b').token)).toBeGreaterThan(0n)
+})
