@@ -36,8 +36,11 @@ export interface AdapterOptions {
  * The same options, for code that also reads `source` as a `SessionSource` or a string. What is written to `source` is still
  * checked, because a value must match both parts of an intersection.
  */
-// oxlint-disable-next-line typescript/no-explicit-any
-export type HostedAppOptions = AdapterOptions & { readonly source?: any }
+export type HostedAppOptions = AdapterOptions & {
+  /** What opens sessions. See `AdapterOptions`. */
+  // oxlint-disable-next-line typescript/no-explicit-any
+  readonly source?: any
+}
 
 /** The options that `startApp` knows. */
 export const hostedAppKeys = ['path', 'peer', 'source', 'join', 'close'] as const

@@ -20,7 +20,7 @@ export interface AwaitableSessionStore<Data> {
   /** Removes a session. */
   destroy(id: string): Promise<void>
   /** Reads all sessions. With `hashKeys`, `id` is a digest, which only `destroy` accepts. */
-  all(): Promise<(Data & { id: string })[]>
+  all(): Promise<(Data & Record<'id', string>)[]>
   /** Lists the ids of all sessions, or their digests. */
   ids(): Promise<string[]>
   /** Counts the sessions. */
