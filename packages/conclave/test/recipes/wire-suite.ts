@@ -33,7 +33,7 @@ export function wireSuite(name: string, servers: () => string | Promise<string>)
       expect(owned[1]?.size).toBe(0)
     })
 
-    test('locks: free ones share transactions, taken ones have one owner, and a deleted one is reported', async () => {
+    test('locks: free ones have distinct tokens, taken ones have one owner, and a deleted one is reported', async () => {
       const address = await servers()
       const errors: unknown[] = []
       const options = { onError: (error: unknown) => errors.push(error) }
@@ -45,7 +45,7 @@ export function wireSuite(name: string, servers: () => string | Promise<string>)
         Promise.all(names.map((name) => app.lock(name, ({ token }) => token)))
       await lockAll(apps[0], ['first'])
       const long = Array.from({ length: 600 }, (_, at) => `${'x'.repeat(1_000)}${at}`)
-      expect(new Set(await lockAll(apps[0], long)).size).toBeLessThan(100)
+      expect(new Set(await lockAll(apps[0], long)).size).toBe(600)
 
       const wanted = Array.from({ length: 40 }, (_, at) => `room/${at % 20}`)
       const tokens = await Promise.all(apps.map((app) => lockAll(app, wanted)))

@@ -145,6 +145,14 @@ export class AppLocks {
         this.#ownWaits.hold(wanted, fn, held),
       )
       await held.release()
+      // The callback can end while the event of the deletion is still in flight.
+      if (held.wasDeleted && (ending.abort ?? 'asked') === 'asked') {
+        const message = `${what} was lost before its release, so another owner may have run at the same time: somebody deleted its znode; stop when the signal aborts, and fence writes with the token`
+        this.#reconnecting.onError(
+          new CoordinationError('NO_NODE', message, { outcome: 'unknown' }),
+          what,
+        )
+      }
       return { result: resultOf(ending) }
     })
   }

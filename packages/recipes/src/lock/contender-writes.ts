@@ -56,29 +56,39 @@ export async function enter(
   }
 }
 
-/** Deletes the znode of a contender. Resolves when it is deleted, or when the session has ended. */
+/**
+ * Deletes the znode of a contender. Resolves when it is deleted, or when the session has ended. Returns `gone` for a first
+ * contender whose znode somebody else has deleted.
+ */
 export async function leave(
   queue: ContenderQueue,
   local: LocalQueue,
   { path, isFirst }: Entered,
-): Promise<void> {
+): Promise<'gone' | undefined> {
   const { session } = queue
+  let mayBeDeleted = false
   // Only its creator knows that the queue's znode is not one of the application.
   if (isFirst && queue.layout === 'native' && local.isAlone) {
     local.hasZnode = false
     try {
       await session.txn().delete(path).delete(queue.path).commit()
-      return
+      return undefined
     } catch (error) {
       if (codeOf(error) === 'NOT_EMPTY') local.hasZnode = true
+      mayBeDeleted = isOutcomeUnknown(error)
     }
   }
-  try {
-    await retry(queue, () => session.delete(path))
-  } catch (error) {
+  const remove = (): Promise<void> =>
+    session.delete(path).catch((error: unknown) => {
+      mayBeDeleted ||= isOutcomeUnknown(error)
+      throw error
+    })
+  const failure = await retry(queue, remove).catch((error: unknown) => {
     if (!session.alive.aborted && codeOf(error) !== 'NO_NODE') throw error
-  }
+    return codeOf(error)
+  })
   local.listing?.remove(path)
+  return isFirst && failure === 'NO_NODE' && !mayBeDeleted ? 'gone' : undefined
 }
 
 /** Creates the queue's znode with its first contender. Returns `undefined` if the queue exists. */

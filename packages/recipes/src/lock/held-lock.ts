@@ -47,6 +47,11 @@ export class Holding implements HeldLock {
     return this.#ownership.ending
   }
 
+  /** True once the release has found that somebody else had deleted the znode. */
+  get wasDeleted(): boolean {
+    return this.#node.wasDeleted
+  }
+
   /** Aborts when the session has ended, and the znode with it. */
   get sessionAlive(): AbortSignal {
     return this.#node.queue.session.alive

@@ -51,6 +51,8 @@ interface Look {
 
 export class LockNode {
   readonly queue: ContenderQueue
+  /** True once `leave` has found that somebody else had deleted the znode. */
+  wasDeleted = false
   readonly #local: LocalQueue
   readonly #entered: Promise<Entered>
   /** Set while the ownership can begin without a look at the queue: `certain()` from before the znode's creation. */
@@ -240,7 +242,8 @@ export class LockNode {
   async #leave(): Promise<void> {
     try {
       const entered = this.#znode ?? (await this.#entered.catch(() => undefined))
-      if (entered !== undefined) await leave(this.queue, this.#local, entered)
+      if (entered === undefined) return
+      this.wasDeleted = (await leave(this.queue, this.#local, entered)) === 'gone'
     } finally {
       this.#local.release()
     }

@@ -88,6 +88,15 @@ describe('the znode of a free lock is deleted', () => {
     expect(isAborted).toBe(true)
   })
 
+  test('a function that ends before the event arrives is reported once', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const { app, errors } = await lockerOf(group)
+    const session = await app.session()
+    await app.lock('a', ({ proof }) => void session.delete(proof.path))
+
+    expect(errors).toMatchObject([{ code: 'NO_NODE', outcome: 'unknown' }])
+  })
+
   test.each([0, 100])(
     'a function that ignores its signal for %i ms is reported once',
     async (ms) => {
