@@ -9,6 +9,7 @@ import {
   onCancelled,
   type Cancellation,
 } from './platform/cancellation.ts'
+import { systemEntropy } from './platform/entropy.ts'
 import { warn } from './platform/warning.ts'
 import { WaitReports } from './platform/wait-reports.ts'
 import { recoverIfOrdered } from './admin/backup/recover.ts'
@@ -17,7 +18,9 @@ import { openHere } from './peer/open-here.ts'
 import { resolveOptions, type OpenOptions, type ReplicaOptions } from './options/options.ts'
 import type { Peer } from './peer/peer.ts'
 import { BusyDirectory } from './peer/busy-directory.ts'
-import { ReopeningPeer, type OpenedPeer } from './peer/reopening-peer.ts'
+import { ApplicationPeer } from './peer/application-peer.ts'
+import type { PeerBackend } from './peer/peer-backend.ts'
+import { Reopener } from './peer/reopener.ts'
 import { openInThread } from './thread/app-side/open-in-thread.ts'
 
 /**
@@ -78,10 +81,10 @@ export async function openWith(
   const early = cancelledBefore(call)
   if (early !== undefined) throw openingCancelled(early, dir)
   let thread = sharing?.readyThread
-  const openOne = async (): Promise<OpenedPeer> => {
+  const openOne = async (): Promise<PeerBackend> => {
     if (resolved.discovery !== null) await recoverIfOrdered(resolved)
     if (resolved.thread !== 'worker') {
-      return openHere(resolved, adminHandler).then(({ peer }) => peer)
+      return openHere(resolved, adminHandler).then(({ backend }) => backend)
     }
     const opening = openInThread(options, resolved, thread)
     // An attempt that fails ends its thread.
@@ -89,12 +92,13 @@ export async function openWith(
     return opening
   }
   const openOnce = async (): Promise<Peer> => {
-    if (resolved.discovery === null) return openOne()
+    const first = await openOne()
     // If another process that shares the peer is faster, the peer stays there.
     const openNext = sharing === undefined ? () => whenFree(openOne) : openOne
-    const handsOverData = resolved.discovery.volumes === false
-    const reopening = { open: openNext, handsOverData, clock: systemClock, onWait: resolved.onWait }
-    return new ReopeningPeer(await openOne(), reopening)
+    const handsOverData = resolved.discovery?.volumes === false
+    const reopening = { open: openNext, handsOverData, clock: systemClock }
+    const lifecycle = resolved.discovery === null ? first : new Reopener(first, reopening)
+    return new ApplicationPeer(lifecycle, resolved, systemClock, systemEntropy)
   }
   return new Promise((resolve, reject: (error: Error) => void) => {
     const { timeoutMs } = call

@@ -93,7 +93,7 @@ export function healthOfEnded(error: CoordinationError): Health {
 /** Answers in the peer's thread. `over` is set if the peer is closing, closed or has failed. */
 export async function answerQuery(
   query: Query,
-  peer: Peer,
+  peer: Pick<Peer, 'status'>,
   driver: Driver,
   over: CoordinationError | undefined,
 ): Promise<QueryResults[keyof QueryResults]> {

@@ -1,4 +1,4 @@
-/** The `Peer` of applications. Types only; local-peer.ts implements them. */
+/** The `Peer` of applications. Types only; application-peer.ts implements them. */
 import type { Call, CoordinationError, Session, Zxid } from '@conclave/core'
 import type { SessionOptions } from '../options/session-options.ts'
 import type { RenewedCertificates } from '../options/tls-options.ts'

@@ -27,7 +27,8 @@ import { endEarlierSessions } from './driver/earlier-sessions.ts'
 import { newDirectoryId, type Entropy } from '../platform/entropy.ts'
 import { formationWork, type Warn } from './driver/formation-work.ts'
 import type { GuestSessions } from './driver/guest-sessions.ts'
-import { LocalPeer } from './local-peer.ts'
+import { ApplicationPeer } from './application-peer.ts'
+import { LocalBackend } from './local-backend.ts'
 import type { PeerOptions } from '../options/options.ts'
 
 /** Lets a store build a replica from its snapshot. */
@@ -64,7 +65,9 @@ export interface Dependencies<S extends Store<Replica> = Store<Replica>> {
 
 /** A running peer with its parts. */
 export interface StartedPeer<S extends Store<Replica> = Store<Replica>> {
-  readonly peer: LocalPeer
+  /** For callers in this thread. It stops with `backend`, and never reopens. */
+  readonly peer: ApplicationPeer
+  readonly backend: LocalBackend
   readonly driver: Driver
   readonly core: PeerCore
   readonly store: S
@@ -77,8 +80,9 @@ export async function startPeer<S extends Store<Replica>>(
 ): Promise<StartedPeer<S>> {
   const { id, members, limits, timing, maxSilentPeerMs, minEpoch, discovery } = options
   const { clock, entropy } = dependencies
-  const peer = new LocalPeer(options, clock, entropy)
-  const driver = new Driver(clock, limits, timing, peer, dependencies.guests)
+  const backend = new LocalBackend(options, clock, entropy)
+  const peer = new ApplicationPeer(backend, options, clock, entropy)
+  const driver = new Driver(clock, limits, timing, backend, dependencies.guests)
   const newId = discovery === null ? undefined : newDirectoryId(entropy)
   const store = await dependencies.openStore(replicasOf(driver), driver.logListener, newId)
   try {
@@ -95,7 +99,7 @@ export async function startPeer<S extends Store<Replica>>(
     const identity = { id, ensembleId, configuration, directoryId: formation?.directoryId }
     const announce = formation && (() => core.announce())
     const transport = await dependencies.openTransport(identity, driver.transportListener, announce)
-    peer.start({ driver, core, transport, snapshot, closeStore: () => store.close() })
+    backend.start({ driver, core, transport, snapshot, closeStore: () => store.close() })
     if (store.followsCrash) peer.once('ready', () => endEarlierSessions(driver, core.id))
     const form = formationWork({
       transport,
@@ -105,7 +109,7 @@ export async function startPeer<S extends Store<Replica>>(
       reopen: dependencies.reopen,
     })
     driver.start({ core, log, snapshot, transport, form })
-    return { peer, driver, core, store }
+    return { peer, backend, driver, core, store }
   } catch (error) {
     // Report the first error, not one from closing the store.
     await store.close().catch(() => undefined)

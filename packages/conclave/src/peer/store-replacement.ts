@@ -1,7 +1,7 @@
 /**
  * Replaces the store of a running peer with discovery, for `recover` and for the decisions of the core. The peer
  * stops at once, and keeps the lock of its directory until the
- * new store is in place: no process opens the former one in between. reopening-peer.ts then opens the next peer.
+ * new store is in place: no process opens the former one in between. reopener.ts then opens the next backend.
  *
  * A crash leaves the former store, or one that the next start completes.
  */
@@ -69,7 +69,7 @@ export class StoreReplacement {
   constructor(started: StartedPeer, parts: ReplacementParts) {
     this.#started = started
     this.#parts = parts
-    started.peer.lastRestart = parts.store.restart ?? undefined
+    started.backend.lastRestart = parts.store.restart ?? undefined
   }
 
   /** Rejects like `recover`. The peer then continues with its data, if necessary after it has opened again. */
@@ -83,17 +83,18 @@ export class StoreReplacement {
     const silent = force ? [] : await askOthers(survivor, options, lookup())
     // Again, because a quorum may have returned during the questions.
     this.#survivor()
-    const { peer } = this.#started
-    if (peer.isClosing) throw closedError(peer.id)
+    const { backend } = this.#started
+    if (backend.isClosing) throw closedError(backend.id)
     const seeding = { minEpoch: Math.max(minEpoch, options.minEpoch), check: () => silent }
     return this.#replace('it is being recovered', this.#seed('`conclave recover` was run', seeding))
   }
 
   /** Does what the core has decided. If that fails, the peer opens its former store, and the core decides again. */
   perform(reopening: Reopening): void {
-    const { peer, driver } = this.#started
+    const { backend, driver } = this.#started
     // Only a recovery is worth the time of a closing peer (F19). The core has stopped, so `close()` must not wait for it.
-    if (peer.isClosing && reopening.type !== 'recover') return driver.stop(closedError(peer.id))
+    if (backend.isClosing && reopening.type !== 'recover')
+      return driver.stop(closedError(backend.id))
     const [why, change] = this.#changeFor(reopening)
     this.#replace(why, async (directory) => {
       if (reopening.type !== 'take-back') await pruneKeptStores(directory, maxKeptCount - 1)
@@ -108,14 +109,14 @@ export class StoreReplacement {
   onWarning(code: string, message: string): void {
     const { store, warn } = this.#parts
     warn(code, message)
-    const { peer, driver, core } = this.#started
+    const { backend, driver, core } = this.#started
     if (code !== 'CONCLAVE_BOOTSTRAP' || core.inspect().configuration?.cause !== renewalCause)
       return
-    peer.lastRestart = noteOf(
+    backend.lastRestart = noteOf(
       'the replicas have begun a new ensemble, because none of them has the former data any more and volumes is false. All of that data is lost',
     )
-    warn(restartCode, peer.lastRestart.message)
-    store.noteRestart(peer.lastRestart).catch((error: unknown) => {
+    warn(restartCode, backend.lastRestart.message)
+    store.noteRestart(backend.lastRestart).catch((error: unknown) => {
       driver.fail(storageError('conclave.json', error))
     })
   }
@@ -181,7 +182,7 @@ export class StoreReplacement {
   #replace<T>(why: string, change: Change<T>): Promise<T> {
     const message = `this peer has stopped, because ${why}, and opens again by itself: open a new session`
     const ending = new CoordinationError('PEER_CLOSED', message)
-    return this.#started.peer.endFor(ending, () => this.#parts.store.closeAfter(change))
+    return this.#started.backend.endFor(ending, () => this.#parts.store.closeAfter(change))
   }
 }
 

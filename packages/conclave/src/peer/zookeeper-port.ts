@@ -98,7 +98,7 @@ function settingsOf(
 }
 
 function hostOf(
-  { peer, driver, core }: StartedPeer,
+  { peer, backend, driver, core }: StartedPeer,
   entropy: Entropy,
   { network, dir }: PeerOptions,
   { access, reconfigEnabled }: ZooKeeperPort,
@@ -112,7 +112,7 @@ function hostOf(
       return driver.replica
     },
     get status() {
-      const status = peer.coreStatus
+      const status = backend.coreStatus
       return {
         id: peer.id,
         isServing: status?.ready === true,
@@ -129,7 +129,7 @@ function hostOf(
     ensembleText: (isStranger) => (isStranger ? alarmsText : ensembleText)(peer.status()),
     diskUse: () => diskUse(dir),
     leaderFigures: () => {
-      const isLeader = network !== null && peer.coreStatus?.role === 'leader'
+      const isLeader = network !== null && backend.coreStatus?.role === 'leader'
       return isLeader ? leaderFigures(core) : null
     },
     nextCall: () => driver.nextCall(),

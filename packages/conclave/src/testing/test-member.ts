@@ -138,7 +138,7 @@ export class TestMember {
 
   /** Stops the peer like a power failure. Data that was not synced is lost. */
   crash(): void {
-    const { peer, driver, clock } = this.#last()
+    const { backend, driver, clock } = this.#last()
     this.#dependencies.network.crash(this.place)
     this.#store.crash()
     clock.stop()
@@ -147,7 +147,7 @@ export class TestMember {
       outcome: 'unknown',
     })
     driver.stop(error)
-    peer.onFailed(error, [])
+    backend.onFailed(error, [])
   }
 
   pause(): void {

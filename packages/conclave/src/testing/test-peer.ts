@@ -1,6 +1,7 @@
 /** Wraps a peer of a test ensemble. Lets virtual time pass while its calls wait. */
 import type { Call, CoordinationError, Session, Zxid } from '@conclave/core'
-import type { LocalPeer } from '../peer/local-peer.ts'
+import type { ApplicationPeer } from '../peer/application-peer.ts'
+import { wrapChunkWaits, type BackupChunks } from '../peer/peer-backend.ts'
 import type { SessionOptions } from '../options/session-options.ts'
 import type { WaitOptions } from '../options/wait-options.ts'
 import type { QueryResults, InspectedPeer, Query } from '../peer/inspection.ts'
@@ -16,11 +17,11 @@ export class TestPeer implements Peer, InspectedPeer {
   readonly closed: Promise<CoordinationError | undefined>
   /** For `join`, which warns if it gets no clock. */
   readonly hasVirtualTime = true
-  readonly #peer: LocalPeer
+  readonly #peer: ApplicationPeer
   readonly #time: VirtualTime
   readonly #recorder: Recorder
 
-  constructor(peer: LocalPeer, time: VirtualTime, recorder: Recorder) {
+  constructor(peer: ApplicationPeer, time: VirtualTime, recorder: Recorder) {
     this.closed = peer.closed
     this.#peer = peer
     this.#time = time
@@ -60,17 +61,8 @@ export class TestPeer implements Peer, InspectedPeer {
     return this.#awaited('reconfigure()', this.#peer.reconfigure(options), options)
   }
 
-  async *backup(call?: Call): AsyncGenerator<Uint8Array, void, undefined> {
-    const pieces = this.#peer.backup(call)
-    try {
-      for (;;) {
-        const { value, done } = await this.#awaited('backup()', pieces.next(), call)
-        if (done === true) return
-        yield value
-      }
-    } finally {
-      await pieces.return()
-    }
+  backup(call?: Call): BackupChunks {
+    return wrapChunkWaits(this.#peer.backup(call), (next) => this.#awaited('backup()', next, call))
   }
 
   renewCertificates(renewed: Parameters<Peer['renewCertificates']>[0]): void {

@@ -7,13 +7,14 @@ import type { Transport } from '@conclave/net'
 import { pageCodec, type Log, type Snapshot } from '@conclave/storage'
 import { Driver } from '../../src/peer/driver/driver.ts'
 import { systemEntropy } from '../../src/platform/entropy.ts'
-import { LocalPeer } from '../../src/peer/local-peer.ts'
+import { ApplicationPeer } from '../../src/peer/application-peer.ts'
+import { LocalBackend } from '../../src/peer/local-backend.ts'
 import { resolveOptions, type OpenOptions } from '../../src/options/options.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 export class HeldWorld {
   readonly clock = new ManualClock()
-  readonly peer: LocalPeer
+  readonly peer: ApplicationPeer
   readonly driver: Driver
   /** The appended pages, by their number. */
   readonly appends: { readonly seq: number; readonly records: readonly LogRecord[] }[] = []
@@ -25,8 +26,9 @@ export class HeldWorld {
 
   constructor(changes: Partial<OpenOptions> = {}, transport: Transport | null = null) {
     const options = resolveOptions({ id: 1, dir: 'unused', ensemble: 'standalone', ...changes })
-    this.peer = new LocalPeer(options, this.clock, systemEntropy)
-    this.driver = new Driver(this.clock, options.limits, options.timing, this.peer)
+    const backend = new LocalBackend(options, this.clock, systemEntropy)
+    this.peer = new ApplicationPeer(backend, options, this.clock, systemEntropy)
+    this.driver = new Driver(this.clock, options.limits, options.timing, backend)
     const { id, members, limits, timing } = options
     const core = new PeerCore(
       { id, members, seed: 7, codec: pageCodec, limits, timing },
@@ -48,7 +50,7 @@ export class HeldWorld {
       this.isStoreClosed = true
       if (this.closeFailure !== undefined) throw this.closeFailure
     }
-    this.peer.start({ driver: this.driver, core, transport, snapshot: noSnapshot, closeStore })
+    backend.start({ driver: this.driver, core, transport, snapshot: noSnapshot, closeStore })
     this.driver.start({ core, log: this.#log(), snapshot: noSnapshot, transport })
   }
 

@@ -10,7 +10,8 @@ import type { ToApplication } from '../../src/thread/messages/messages.ts'
 import { packMail } from '../../src/thread/messages/packed-mail.ts'
 import { packError } from '../../src/thread/messages/packed-errors.ts'
 import { WorkerChannel } from '../../src/thread/app-side/worker-channel.ts'
-import { ThreadPeer } from '../../src/thread/app-side/thread-peer.ts'
+import { ApplicationPeer } from '../../src/peer/application-peer.ts'
+import { ThreadBackend } from '../../src/thread/app-side/thread-backend.ts'
 import { systemEntropy } from '../../src/platform/entropy.ts'
 import { rejectionOf } from '../local/scripted-host.ts'
 
@@ -18,7 +19,8 @@ const leading = { id: 1, role: 'leader', phase: 'broadcast', ready: true, leader
 
 /** Opens a peer whose thread is this test. `tell` sends messages as that thread. */
 function peerElsewhere(): {
-  readonly peer: ThreadPeer
+  readonly peer: ApplicationPeer
+  readonly backend: ThreadBackend
   readonly tell: (...messages: readonly ToApplication[]) => void
 } {
   const [messages, answers] = [new MessageChannel(), new MessageChannel()]
@@ -32,12 +34,12 @@ function peerElsewhere(): {
     clock: systemClock,
   })
   const options = resolveOptions({ id: 1, dir: '/nowhere', ensemble: 'standalone' })
-  const dependencies = { clock: systemClock, entropy: systemEntropy, status: leading }
-  const peer = new ThreadPeer(options, thread, dependencies)
-  onTestFinished(() => peer.onCrashed('the test is over'))
+  const backend = new ThreadBackend(options, thread, systemClock, leading)
+  const peer = new ApplicationPeer(backend, options, systemClock, systemEntropy)
+  onTestFinished(() => backend.onCrashed('the test is over'))
   const tell = (...sent: readonly ToApplication[]): void =>
     messages.port2.postMessage(packMail({ at: makeZxid(1, 1), messages: sent }))
-  return { peer, tell }
+  return { peer, backend, tell }
 }
 
 test('a failed peer rejects new calls even before its files are closed', async () => {
@@ -56,9 +58,9 @@ test('a failed peer rejects new calls even before its files are closed', async (
 })
 
 test('a peer whose thread has crashed is not ready, and has no leader', async () => {
-  const { peer } = peerElsewhere()
+  const { peer, backend } = peerElsewhere()
 
-  peer.onCrashed(new RangeError('out of memory'))
+  backend.onCrashed(new RangeError('out of memory'))
 
   await peer.closed
   expect(peer.status()).toMatchObject({ role: 'looking', phase: 'election', ready: false })

@@ -9,7 +9,7 @@ const quietMs = { led: 29_000, ledIfClosing: 19_000, blocked: 15_000 }
 const skippedEpochs = 20
 
 export const factsOf = ({ replica }: Pod): Announcement => replica.inside.started.core.announce()
-export const isClosing = ({ replica }: Pod): boolean => replica.inside.started.peer.isClosing
+export const isClosing = ({ replica }: Pod): boolean => replica.inside.started.backend.isClosing
 const hasFiles = (pod: Pod): boolean => pod.disk.hasSetAside || factsOf(pod).hasData
 const lineageOf = (one: Announcement): number[] => [
   ...(one.configuration?.supersedes ?? []),

@@ -1,4 +1,4 @@
-/** What a driver reports about its peer. peer/local-peer.ts listens. */
+/** What a driver reports about its peer. peer/local-backend.ts listens. */
 import type { CoordinationError, Message, Replica, CoreStatus } from '@conclave/core/internal'
 import type { LinkRefusal } from '@conclave/net'
 

@@ -3,7 +3,6 @@ import { MessageChannel, type Worker } from 'node:worker_threads'
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import { loadLevel } from '@conclave/storage'
 import { systemClock } from '@conclave/runtime'
-import { systemEntropy } from '../../platform/entropy.ts'
 import { adviceOnFullHeap } from '../../platform/heap-capacity.ts'
 import { warn } from '../../platform/warning.ts'
 import { startProgramThread } from '../../platform/program-thread.ts'
@@ -15,14 +14,14 @@ import { WorkerChannel } from './worker-channel.ts'
 import { plainOptions } from './plain-copy.ts'
 import type { ProgramData } from '../worker-side/program.ts'
 import { answerDiscovery } from './discovery-relay.ts'
-import { ThreadPeer } from './thread-peer.ts'
+import { ThreadBackend } from './thread-backend.ts'
 
 /** Starts the thread, or uses one that is ready. Resolves when the peer in it is open. Rejects like `open()`. */
 export async function openInThread(
   given: OpenOptions | ReplicaOptions,
   options: PeerOptions,
   readyThread?: Worker,
-): Promise<ThreadPeer> {
+): Promise<ThreadBackend> {
   const worker = readyThread ?? (await startThread(options.id, 'peer'))
   const { port1: port, port2 } = new MessageChannel()
   const urgent = new MessageChannel()
@@ -32,7 +31,7 @@ export async function openInThread(
     port: port2,
     urgentPort: urgent.port2,
     memory: sharedState.memory,
-    // `open()` handles the timeout in this thread, and `ThreadPeer` reports the waits.
+    // `open()` handles the timeout in this thread, and `ApplicationPeer` reports the waits.
     options: { ...plainOptions(given), dir: options.dir, timeoutMs: undefined, onWait: undefined },
     hasFunction: options.discovery?.source.type === 'function',
     channels: wantedChannels(),
@@ -58,10 +57,9 @@ export async function openInThread(
       } else if (message.type === 'warning') {
         warn(message.code, message.message)
       } else if (message.type === 'opened') {
-        const dependencies = { clock: systemClock, entropy: systemEntropy, status: message.status }
-        const peer = new ThreadPeer(options, thread, dependencies)
-        onEnded = (cause) => peer.onCrashed(cause)
-        resolve(peer)
+        const backend = new ThreadBackend(options, thread, systemClock, message.status)
+        onEnded = (cause) => backend.onCrashed(cause)
+        resolve(backend)
       } else if (message.type === 'refused') {
         const error = unpackError(message.error)
         onEnded = () => reject(error)

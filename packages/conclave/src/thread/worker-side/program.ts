@@ -176,7 +176,7 @@ class PeerService {
 
 /** Sends the peer's events to the application's thread. */
 function relayEvents(
-  { peer }: StartedPeer,
+  { peer, backend }: StartedPeer,
   sharedState: SharedPeerState,
   tell: (message: ToApplication) => void,
 ): void {
@@ -190,10 +190,10 @@ function relayEvents(
   relay('role', () => {
     sharedState.role = peer.role
   })
-  peer.onRenumbered = () => {
+  backend.onRenumbered = () => {
     sharedState.id = peer.id
   }
-  peer.onRenumbered()
+  backend.onRenumbered()
   relay('ready')
   relay('membership')
   relay('failed')

@@ -1,6 +1,6 @@
 /**
- * A peer on this thread's event loop. Turns the reports of the driver into promises, events and a status, and
- * closes links and files at the end.
+ * The backend of a peer that runs on this thread's event loop. Turns the driver's reports into promises, events and a
+ * status, and closes links and files on shutdown.
  */
 import {
   configPath,
@@ -14,7 +14,7 @@ import {
   type Replica,
   type CoreStatus,
 } from '@conclave/core/internal'
-import type { Call, Session, Zxid } from '@conclave/core'
+import type { Call, Zxid } from '@conclave/core'
 import type { LinkRefusal, Transport } from '@conclave/net'
 import type { Snapshot } from '@conclave/storage'
 import type { Clock } from '@conclave/runtime'
@@ -26,27 +26,18 @@ import type { Driver } from './driver/driver.ts'
 import type { DriverListener } from './driver/driver-listener.ts'
 import type { Entropy } from '../platform/entropy.ts'
 import { ExceededQuotas } from './exceeded-quotas.ts'
-import { checkSuccessor, splitHandOver, type HandOverOptions } from './hand-over.ts'
-import { answerQuery, type QueryResults, type InspectedPeer, type Query } from './inspection.ts'
+import { checkSuccessor } from './hand-over.ts'
+import { answerQuery, type QueryResults, type Query } from './inspection.ts'
 import { closedError, settled } from './driver/failures.ts'
 import { onCancelled } from '../platform/cancellation.ts'
-import type { LocalSession } from '../session/local/local-session.ts'
 import type { PeerOptions } from '../options/options.ts'
-import { openSession } from '../session/local/session-opening.ts'
-import type { SessionOptions } from '../options/session-options.ts'
-import { ApplicationSession } from '../session/application-session.ts'
+import { openSession, type SessionOpener } from '../session/local/session-opening.ts'
 import { lostSessionsIn, OtherPeers } from './other-peers.ts'
-import type { Member, Peer, PeerEvents, PeerReport, Restart, Role, Status } from './peer.ts'
+import type { BackupChunks, PeerBackend } from './peer-backend.ts'
+import type { Member, PeerEvents, PeerReport, Restart, Role, Status } from './peer.ts'
 import { ReadyWaits } from './ready-waits.ts'
-import {
-  changeMembers,
-  checkReconfigureOptions,
-  type Reconfigured,
-  type ReconfigureOptions,
-} from './reconfiguration.ts'
-import { splitWait, type WaitOptions } from '../options/wait-options.ts'
-import { closeBudgetOf, closeTimeoutMs, type CloseBudget } from './close-budget.ts'
-import { PeerCalls } from './peer-calls.ts'
+import { changeMembers, type Reconfigured, type ReconfigureOptions } from './reconfiguration.ts'
+import { closeTimeoutMs, type CloseBudget } from './close-budget.ts'
 import { RefusedLinks } from './refused-links.ts'
 import { renewCertificates, type RenewedCertificates } from '../options/tls-options.ts'
 
@@ -64,18 +55,17 @@ export interface PeerParts {
 const standbyWaitMs = 500
 const standbyPollMs = 50
 
-export class LocalPeer implements Peer, InspectedPeer, DriverListener {
+export class LocalBackend implements PeerBackend, DriverListener {
   /** Called when the peer has another id. */
   onRenumbered: () => void = () => undefined
   lastRestart: Restart | undefined
   #isReplaced = false
   readonly closed: Promise<CoordinationError | undefined>
+  readonly events = createEmitter<PeerEvents>()
   readonly #options: PeerOptions
   readonly #clock: Clock
   readonly #entropy: Entropy
-  readonly #events = createEmitter<PeerEvents>()
   readonly #readyWaits: ReadyWaits
-  readonly #calls: PeerCalls
   readonly #others: OtherPeers
   readonly #refusedLinks = new RefusedLinks()
   readonly #backups: Backups
@@ -89,7 +79,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   /** The state of the core when the peer stopped. */
   #lastView: CoreView | undefined
   /** Set when the peer is closed or has failed. Later calls throw this. */
-  #over: CoordinationError | undefined
+  #finalError: CoordinationError | undefined
   #closing: Promise<void> | undefined
   #settleClosed: (error: CoordinationError | undefined) => void = () => undefined
 
@@ -100,7 +90,6 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     this.#addresses = new MemberAddresses(options)
     this.#others = new OtherPeers(clock)
     this.#readyWaits = new ReadyWaits(clock, () => this.status())
-    this.#calls = new PeerCalls(this, options, clock, () => this.#tooLate())
     this.#backups = new Backups(clock)
     this.closed = new Promise((resolve) => {
       this.#settleClosed = resolve
@@ -119,7 +108,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
   }
 
   get role(): Role {
-    return this.#over === undefined ? roleIn(this.#view().status) : 'looking'
+    return this.#finalError === undefined ? roleIn(this.#view().status) : 'looking'
   }
 
   /** The last reported state; `undefined` before the first report. */
@@ -135,23 +124,28 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     return this.#lastView?.lastApplied ?? this.#started().core.replica.lastApplied
   }
 
-  async ready(options?: WaitOptions): Promise<void> {
-    const { call, onWait } = splitWait(options)
-    const checked = this.#calls.begin('ready()', call)
-    if (isReady(this.#coreStatus)) return
-    await this.#calls.reported('ready()', this.#readyWaits.add('ready()', checked), onWait)
+  get refusal(): CoordinationError | undefined {
+    return this.#finalError ?? (this.#closing === undefined ? undefined : closedError(this.id))
+  }
+
+  get sessionOpener(): SessionOpener {
+    return this.#started().driver
+  }
+
+  async ready(call: Call): Promise<void> {
+    if (!isReady(this.#coreStatus)) await this.#readyWaits.add('ready()', call)
   }
 
   status(): Status {
     const view = this.#view()
     const { status } = view
-    const isOver = this.#over !== undefined
+    const isOver = this.#finalError !== undefined
     const listed = view.configuration?.members ?? this.#options.members
     const members = this.#addresses.shown(listed)
     const alive = listed.filter(({ id }) => id === this.id || this.#others.seemsSynced(id))
     const tolerated = failuresTolerated(listed, new Set(alive.map(({ id }) => id)))
     const ready = !isOver && isReady(status)
-    const reason = this.#over?.message ?? status.reason
+    const reason = this.#finalError?.message ?? status.reason
     // Every listed address answers during the countdown of a restart, so nobody should be told to start a lost voter.
     const isReplaced = (view.formation?.restart ?? null) !== null
     const isSilent = ({ id, role }: Member): boolean =>
@@ -195,50 +189,39 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
 
   inspect<Q extends Query>(query: Q): Promise<QueryResults[Q['about']]>
   inspect(query: Query): Promise<unknown> {
-    return answerQuery(query, this, this.#started().driver, this.#tooLate())
+    return answerQuery(query, this, this.#started().driver, this.refusal)
   }
 
-  async session(options?: SessionOptions): Promise<Session> {
-    return new ApplicationSession(await this.openSession(options))
-  }
-
-  /** Opens a session without its `ApplicationSession`: for `reconfigure()` and `conclave/testing`. */
-  openSession(options?: SessionOptions): Promise<LocalSession> {
-    const opening = openSession(options, {
-      timing: this.#options.timing,
-      entropy: this.#entropy,
-      tooLate: this.#tooLate(),
-      opener: () => this.#started().driver,
-    })
-    return this.#calls.reported('session()', opening, options?.onWait)
-  }
-
-  async handOver(options?: HandOverOptions): Promise<void> {
-    const { to, call } = splitHandOver(options)
-    const checked = this.#calls.begin('handOver()', call)
+  async handOver(to: number | undefined, call: Call): Promise<void> {
     const status = this.status()
     if (status.role !== 'leader') return
     const { driver, core } = this.#started()
     checkSuccessor(to, status, core.syncedLearners)
     this.#handsOverEpoch = status.epoch
     driver.request({ type: 'hand-over-requested', to })
-    await this.#calls.reported('handOver()', this.#readyWaits.add('handOver()', checked))
+    await this.#readyWaits.add('handOver()', call)
   }
 
-  async reconfigure(given: ReconfigureOptions): Promise<Reconfigured> {
-    const options = checkReconfigureOptions(given, this.#options)
+  async reconfigure(options: ReconfigureOptions): Promise<Reconfigured> {
     const { signal, timeoutMs } = options
-    const session = await this.openSession({ signal, timeoutMs, superuser: true })
+    const session = await openSession(
+      { signal, timeoutMs, superuser: true },
+      {
+        timing: this.#options.timing,
+        entropy: this.#entropy,
+        tooLate: this.refusal,
+        opener: () => this.sessionOpener,
+      },
+    )
     const current = (): Configuration | null => this.#started().core.replica.configuration
     const next = await changeMembers(session, options, current, this.#options)
     return { version: next.version, members: this.#addresses.shown(next.members) }
   }
 
-  async *backup(call?: Call): AsyncGenerator<Uint8Array, void, undefined> {
-    const checked = this.#calls.begin('backup()', call)
-    if (!this.#backups.isAllowed) await this.ready(checked)
+  async *backup(call: Call): BackupChunks {
+    if (!this.#backups.isAllowed) await this.ready(call)
     const { id } = this
-    yield* this.#backups.take({ ...this.#started(), id, over: () => this.#tooLate() }, checked)
+    yield* this.#backups.take({ ...this.#started(), id, over: () => this.refusal }, call)
   }
 
   renewCertificates(given: RenewedCertificates): void {
@@ -248,8 +231,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     })
   }
 
-  async close(call?: Call): Promise<void> {
-    const budget = closeBudgetOf(call, closeTimeoutMs(this.#options), this.#clock)
+  close(budget: CloseBudget): Promise<void> {
     this.#closing ??= this.#close(budget)
     return this.#closing
   }
@@ -259,7 +241,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
    * it fails. A `close()` that is handing over resolves then too. Throws if the peer has stopped already.
    */
   async endFor<T>(ending: CoordinationError, replaceStore: () => Promise<T>): Promise<T> {
-    if (this.#over !== undefined) throw this.#over
+    if (this.#finalError !== undefined) throw this.#finalError
     this.#isReplaced = true
     const { driver, transport } = this.#started()
     driver.stop(ending)
@@ -272,25 +254,6 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
       this.#settleClosed(ending)
     })
     return replacing
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
-  }
-
-  on<E extends keyof PeerEvents>(event: E, listener: (...args: PeerEvents[E]) => void): this {
-    this.#events.on(event, listener as never)
-    return this
-  }
-
-  once<E extends keyof PeerEvents>(event: E, listener: (...args: PeerEvents[E]) => void): this {
-    this.#events.once(event, listener as never)
-    return this
-  }
-
-  off<E extends keyof PeerEvents>(event: E, listener: (...args: PeerEvents[E]) => void): this {
-    this.#events.off(event, listener as never)
-    return this
   }
 
   // The driver calls this method and the following ones of `DriverListener`.
@@ -379,8 +342,8 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
       await this.#free()
     } finally {
       if (peerChannel.hasSubscribers) peerChannel.publish({ type: 'closed', id: this.id })
-      const failed = this.#over !== over
-      this.#settleClosed(failed ? this.#over : undefined)
+      const failed = this.#finalError !== over
+      this.#settleClosed(failed ? this.#finalError : undefined)
     }
   }
 
@@ -424,9 +387,9 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
 
   /** Rejects waiting and later calls with `error`. Only the first error counts. */
   #end(error: CoordinationError): void {
-    if (this.#over !== undefined) return
+    if (this.#finalError !== undefined) return
     this.#lastView = this.#view()
-    this.#over = error
+    this.#finalError = error
     this.#others.end()
     this.#readyWaits.rejectAll(error)
     this.#backups.rejectAll(error)
@@ -440,11 +403,6 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
     freed.push(await settled(closeStore()))
     const failed = freed.find((one) => one.status === 'rejected')
     if (failed !== undefined) throw failed.reason
-  }
-
-  /** Returns the error for new calls if the peer is closing, closed or failed. */
-  #tooLate(): CoordinationError | undefined {
-    return this.#over ?? (this.#closing === undefined ? undefined : closedError(this.id))
   }
 
   #started(): PeerParts {
@@ -465,7 +423,7 @@ export class LocalPeer implements Peer, InspectedPeer, DriverListener {
 
   #emit<E extends keyof PeerEvents>(event: E, ...args: PeerEvents[E]): void {
     this.#started().driver.afterDelivery(() => {
-      this.#events.emit<keyof PeerEvents>(event, ...args)
+      this.events.emit<keyof PeerEvents>(event, ...args)
     })
   }
 }
