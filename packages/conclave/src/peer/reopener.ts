@@ -118,7 +118,8 @@ export class Reopener implements PeerLifecycle {
       const ending = await this.#backend.closed
       if (!isPeerClosed(ending)) return this.#end(ending)
       const mayHandOver = this.#reopening.handsOverData && this.#closeLeftMs() > 0
-      if (this.#isClosing() && !mayHandOver) return this.#end(undefined, closedError(this.#backend.id))
+      if (this.#isClosing() && !mayHandOver)
+        return this.#end(undefined, closedError(this.#backend.id))
       try {
         await this.#openNext()
       } catch (cause) {
@@ -226,7 +227,9 @@ export class Reopener implements PeerLifecycle {
 
   #relayEvents(): void {
     for (const name of eventNames) {
-      this.#backend.events.on<keyof PeerEvents>(name, (...args: PeerEvents[keyof PeerEvents]) => this.events.emit<keyof PeerEvents>(name, ...args))
+      this.#backend.events.on<keyof PeerEvents>(name, (...args: PeerEvents[keyof PeerEvents]) =>
+        this.events.emit<keyof PeerEvents>(name, ...args),
+      )
     }
     this.#backend.events.once('ready', () => (this.#wasReady = true))
   }

@@ -87,6 +87,14 @@ export function disagreement(own: Announcement, answers: readonly Answer[]): Sea
   return apart === undefined ? null : { type: 'other-view', address: apart.address }
 }
 
+/**
+ * Returns true if a peer with data has just made contact. Its introduction takes another lookup or probe, and a bootstrap in
+ * between would start a second ensemble. A peer of another service is never introduced, so it delays a bootstrap only briefly.
+ */
+export function awaitsIntroduction({ heard }: DiscoveredPeers, nowMs: number): boolean {
+  return heard.some(({ hasData, firstMs }) => hasData && nowMs - firstMs < freshProbeMs)
+}
+
 /** Returns the first voters: the first peer, and others from as many zones as possible. */
 export function foundersAmong(answers: readonly Answer[], voterCount: number): readonly Member[] {
   const count = oddUpTo(Math.min(voterCount, answers.length))

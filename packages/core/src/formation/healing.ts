@@ -16,7 +16,7 @@ import type { Announcement, HealingClaims } from '../step/announcement.ts'
 import type { FormationOptions } from '../step/recovered-state.ts'
 import type { Reopening } from '../step/reopening.ts'
 import type { Zab } from '../zab/zab.ts'
-import { foundersAmong, renewalCause } from './bootstrap.ts'
+import { awaitsIntroduction, foundersAmong, renewalCause } from './bootstrap.ts'
 import type { Heard } from './discovered-peers.ts'
 import type { VoteBlocker, Obstacle, RestartBlock } from './obstacle.ts'
 import { briefStopMs, fullStopMs, leaderlessMs, noteLedMs, takeBackMs } from './timing.ts'
@@ -220,6 +220,7 @@ export class Healing {
       const ensembleId = recoveredIdOf(this.#wallMs, random.uint32())
       return { type: 'recover', ensembleId, epoch: state.epochFloor + epochsSkippedByRestart }
     }
+    if (awaitsIntroduction(discovered, state.nowMs)) return null
     // Some replicas may still name an ensemble whose data is lost. Empty replicas join the lowest id, so the new id must be below those.
     const entered = [own, ...discovered.heard].map((one) => one.ensembleId || Infinity)
     const ensembleId = Math.max(1, random.identifier() % Math.min(...entered))

@@ -4,6 +4,7 @@ import type { EnsembleId } from '../ids.ts'
 import type { Random } from '../random.ts'
 import type { Announcement } from '../step/announcement.ts'
 import {
+  awaitsIntroduction,
   bestEnsembles,
   bootstrapCause,
   disagreement,
@@ -82,7 +83,7 @@ export class Search {
     const needed = own.founderCount < voterCount ? confirmations.ofFew : confirmations.usual
     const hasLasted =
       nowMs - agreement.sinceMs >= agreementMs && answerCount - agreement.answerCount >= needed
-    if (!hasLasted || answers[0]?.boot !== own.boot) {
+    if (!hasLasted || answers[0]?.boot !== own.boot || awaitsIntroduction(discovered, nowMs)) {
       return waitFor({ type: 'agreeing', count: answers.length })
     }
     const members = foundersAmong(answers, voterCount)

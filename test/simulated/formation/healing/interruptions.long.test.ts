@@ -44,6 +44,49 @@ describe('a manual recovery', () => {
   })
 })
 
+describe('the replicas with data return just before the next lookup', () => {
+  function crashAndUnlist(service: Service, pods: readonly Pod[]): void {
+    for (const pod of pods) {
+      service.crash(pod)
+      service.unlist(pod)
+    }
+  }
+
+  async function expectOneEnsemble(service: Service, returning: readonly Pod[]): Promise<void> {
+    let bootstrapCount = 0
+    service.referee.onBootstrap = () => (bootstrapCount += 1)
+    for (const pod of returning) await service.start(pod)
+    await service.world.settle()
+    expect(bootstrapCount).toBe(0)
+  }
+
+  test('F3: their probes prevent a first bootstrap', async () => {
+    const service = await deployed()
+    const former = three(service)
+    crashAndUnlist(service, former)
+    const empty = await service.addMany(3)
+    await service.world.until('they agree', () =>
+      empty.some((pod) => waitOf(pod)!.includes('agree')),
+    )
+    await service.world.advance(1_850)
+
+    await expectOneEnsemble(service, former)
+  })
+
+  test('F15: their probes prevent a bootstrap after the hold', async () => {
+    const service = await deployed()
+    const former = three(service)
+    crashAndUnlist(service, former.slice(1))
+    const empty = await service.addMany(3)
+    await service.world.advance(4_000)
+    crashAndUnlist(service, former.slice(0, 1))
+    const isAboutToAgree = (pod: Pod): boolean => (factsOf(pod).healing!.leftMs ?? Infinity) < 150
+    await service.world.until('the hold ends', () => empty.every(isAboutToAgree), 60_000)
+
+    await expectOneEnsemble(service, former)
+  })
+})
+
 describe('empty replicas', () => {
   test('F14: restarts by a liveness probe do not delay the recovery', async () => {
     const service = await deployed()

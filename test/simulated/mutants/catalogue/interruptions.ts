@@ -272,4 +272,28 @@ export const interruptionMutants: readonly Mutant[] = [
     ],
     found: failing(lostWrites, 'lost writes gives a gap'),
   },
+  {
+    id: 'X822',
+    bug: 'a first bootstrap ignores a peer with data that is not introduced yet',
+    origin: '',
+    expects: [],
+    edits: [
+      { file: `${formation}/search.ts`, from: ' || awaitsIntroduction(discovered, nowMs)', to: '' },
+    ],
+    found: failing(interruptions, 'their probes prevent a first bootstrap'),
+  },
+  {
+    id: 'X823',
+    bug: 'a bootstrap after the hold ignores a peer with data that is not introduced yet',
+    origin: '',
+    expects: [],
+    edits: [
+      {
+        file: `${formation}/healing.ts`,
+        from: 'if (awaitsIntroduction(discovered, state.nowMs)) return null',
+        to: '',
+      },
+    ],
+    found: failing(interruptions, 'their probes prevent a bootstrap after the hold'),
+  },
 ]
