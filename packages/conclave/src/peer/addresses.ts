@@ -1,9 +1,9 @@
 /**
- * The addresses of the other peers. The configuration contains them, so a running peer can also reach members
- * that were added later. Addresses in the peer's own options take precedence, because they may lead through
- * a NAT, until a reconfiguration moves the member to another address.
+ * Chooses the addresses at which a peer with a static member list dials the others. The replicated configuration has
+ * the addresses, including those of members that were added later. An address in the peer's own options takes
+ * precedence, because it may lead through a NAT, until a reconfiguration moves that member.
  *
- * A peer that was restarted cannot know which of the two is newer. So it tries both, one after the other.
+ * A restarted peer cannot know which of the two addresses is newer, so it tries both in turn.
  */
 import {
   isWildcard,
@@ -19,7 +19,7 @@ import type { PeerOptions } from '../options/options.ts'
 import type { Member as ShownMember } from './peer.ts'
 
 /** The configurations and the role of a peer, as far as they decide which peers it connects to. */
-interface Known {
+interface KnownMembership {
   readonly configuration: Configuration | null
   readonly configurationBefore: Configuration | null
   readonly isMember: boolean
@@ -27,7 +27,7 @@ interface Known {
 
 export class MemberAddresses {
   readonly #options: PeerOptions
-  /** The address of each member in the first configuration that this peer has seen with it. */
+  /** Each member's address when this peer first saw it in a configuration. Used to detect that it has moved. */
   readonly #first = new Map<PeerId, MemberAddress>()
 
   #dialled: readonly PeerAddress[]
@@ -54,22 +54,25 @@ export class MemberAddresses {
 
   /** Returns the members as `status()` shows them, with the addresses that this peer uses first. */
   shown(members: readonly Member[]): readonly ShownMember[] {
-    return members.map((member) => shownMember(member, this.#of(member)[0]))
+    return members.map((member) => shownMember(member, this.#addressesOf(member)[0]))
   }
 
   /**
-   * Returns the peers to connect to: the members, and until a reconfiguration is known to be committed, also
-   * the members before it. A peer that does not know itself to be a member also connects to those in its
-   * options, because its log may contain an old list. A peer is listed once for each of its addresses.
+   * Returns the peers to connect to, with one entry per address. These are the current members, plus the previous
+   * members while a reconfiguration is uncommitted. A peer that is not sure of its own membership also dials the
+   * members in its options, because its log may have a stale list.
    *
-   * A member whose only known address is a wildcard is left out: to connect there is to connect to this
-   * machine. That member connects to this peer instead.
+   * Wildcard addresses are skipped, since dialling one would reach this machine. Such a member dials this peer instead.
    */
-  dialled({ configuration, configurationBefore, isMember }: Known): readonly PeerAddress[] {
+  dialled({
+    configuration,
+    configurationBefore,
+    isMember,
+  }: KnownMembership): readonly PeerAddress[] {
     for (const { id, address } of configuration?.members ?? []) {
       if (address !== undefined && !this.#first.has(id)) this.#first.set(id, address)
     }
-    // A founding list cannot be newer than the options.
+    // The initial configuration cannot be newer than the options, so the preferred address is enough.
     const maxAddressCount = (configuration?.version ?? 1) === 1 ? 1 : 2
     const lists = [
       configuration?.members,
@@ -79,7 +82,7 @@ export class MemberAddresses {
     const dialled = new Map<string, PeerAddress>()
     for (const member of lists.flatMap((list) => list ?? [])) {
       if (member.id === this.#options.id) continue
-      for (const { host, port } of this.#of(member).slice(0, maxAddressCount)) {
+      for (const { host, port } of this.#addressesOf(member).slice(0, maxAddressCount)) {
         const peer = { id: member.id, host, port }
         if (!isWildcard(host)) dialled.set(JSON.stringify(peer), peer)
       }
@@ -88,11 +91,11 @@ export class MemberAddresses {
   }
 
   /** Returns the addresses at which this peer tries to reach a member, in this order. */
-  #of({ id, address }: Member): readonly MemberAddress[] {
+  #addressesOf({ id, address }: Member): readonly MemberAddress[] {
     const own = this.#options.network?.addresses.find((one) => one.id === id)
     if (own === undefined || address === undefined)
       return [own ?? address].flatMap((one) => one ?? [])
-    // A wildcard says nothing about the machine, so the member is still on the one that is known.
+    // A wildcard does not identify a machine, so keep the host from the options.
     const listed = isWildcard(address.host) ? { host: own.host, port: address.port } : address
     const first = this.#first.get(id)
     const hasMoved = first !== undefined && !sameAddress(first, address)

@@ -1,33 +1,30 @@
 /**
- * The running backups of a peer that has its own thread. The application's thread asks for each piece, so no more than
- * one waits between the threads, however slow the application is.
+ * Tracks the backups in progress in a peer's worker thread. The application pulls each chunk, so at most one is in
+ * flight between the threads, however slow the consumer is.
  */
 import type { Call } from '@conclave/core'
 import type { Peer } from './peer.ts'
 
 export class BackupTable {
   readonly #peer: Pick<Peer, 'backup'>
-  readonly #underway = new Map<number, AsyncIterator<Uint8Array>>()
+  readonly #inProgress = new Map<number, AsyncIterator<Uint8Array>>()
 
   constructor(peer: Pick<Peer, 'backup'>) {
     this.#peer = peer
   }
 
-  /**
-   * Returns the next bytes; `undefined` after the last ones. The first request begins the backup,
-   * with its `call`.
-   */
+  /** Returns the next chunk, or `undefined` at the end. The first request for an id starts that backup with `call`. */
   async next(backup: number, call: Call): Promise<Uint8Array | undefined> {
-    const pieces = this.#underway.get(backup) ?? this.#peer.backup(call)[Symbol.asyncIterator]()
-    this.#underway.set(backup, pieces)
-    const next = await pieces.next()
+    const chunks = this.#inProgress.get(backup) ?? this.#peer.backup(call)[Symbol.asyncIterator]()
+    this.#inProgress.set(backup, chunks)
+    const next = await chunks.next()
     return next.done === true ? undefined : next.value
   }
 
   /** Frees a backup. */
   async end(backup: number): Promise<void> {
-    const pieces = this.#underway.get(backup)
-    this.#underway.delete(backup)
-    await pieces?.return?.()
+    const chunks = this.#inProgress.get(backup)
+    this.#inProgress.delete(backup)
+    await chunks?.return?.()
   }
 }

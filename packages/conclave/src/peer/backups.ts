@@ -15,7 +15,7 @@ import type { Clock } from '@conclave/runtime'
 import type { Driver } from './driver/driver.ts'
 import { cancelledBefore, cancellationError, onCancelled } from '../platform/cancellation.ts'
 
-/** The peer, as a backup uses it. */
+/** The parts of a peer that a backup needs. */
 interface BackedUpPeer {
   readonly id: number
   readonly core: PeerCore

@@ -1,4 +1,7 @@
-/** The time that the `close()` of a peer has. Each layer uses a part of it, and passes the same value on to the next one. */
+/**
+ * The deadline of a peer's `close()`. Every layer of the shutdown gets the same object, and reads the remaining time
+ * from it.
+ */
 import type { Call } from '@conclave/core'
 import { defaultCloseMs, defaultOvertimeMs } from '@conclave/core/internal'
 import { checkCallOptions, planPeerStep, type Clock } from '@conclave/runtime'
@@ -8,7 +11,7 @@ export interface CloseLimits {
   readonly signal: AbortSignal | undefined
   /** After this time, the peer stops in any case. */
   readonly withinMs: number
-  /** How much longer the last voters may wait for a successor. */
+  /** Extra time after `withinMs`, used only by the last voters of an ensemble while they wait for a replacement. */
   readonly overtimeMs: number
 }
 
@@ -30,13 +33,16 @@ export class CloseBudget implements Call {
     return Math.max(1, Math.round(this.#endMs - this.#clock.nowMs()))
   }
 
-  /** The limit of a step before the hand-over that begins now. */
+  /** The timeout for one preparatory step, such as closing the sessions. It leaves time for the hand-over. */
   get stepMs(): number {
     return planPeerStep(this.timeoutMs)
   }
 }
 
-/** Checks the options of `close()`, unless an outer layer has. A `timeoutMs` of the caller is final. Throws `BAD_OPTION`. */
+/**
+ * Validates the options of `close()`, or returns the budget that an outer layer has already made. An explicit
+ * `timeoutMs` gets no overtime. Throws `BAD_OPTION`.
+ */
 export function closeBudgetOf(
   given: Call | undefined,
   defaultMs: number,

@@ -10,7 +10,9 @@ export class ExceededQuotas {
     return [...this.#exceeded].sort()
   }
 
-  /** Publishes each quota that was exceeded, or is kept again, since the last call. */
+  /**
+   * Publishes a diagnostics event for each quota that has gone over its limit, or back under it, since the last call.
+   */
   update(quotas: Quotas, id: number): void {
     const { exceeded } = quotas
     const before = this.#exceeded

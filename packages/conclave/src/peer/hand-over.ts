@@ -1,4 +1,4 @@
-/** Checks the options of `handOver`: whether the peer that is to lead can do it now. */
+/** Validates the options of `handOver`, and that the chosen successor can take over the leadership. */
 import { CoordinationError, maxPeerId, type PeerId } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import { integerOption, requireBag } from '@conclave/runtime'
@@ -20,7 +20,7 @@ export function splitHandOver(given: unknown): { readonly to: PeerId | undefined
   }
 }
 
-/** Throws `BAD_ARGUMENT` unless another voter, or the one that is wanted, can lead instead of this peer. */
+/** Throws `BAD_ARGUMENT` if there is no other voter, or if `to` is not a voter that is synced with this leader. */
 export function checkSuccessor(
   to: PeerId | undefined,
   { id, members }: Status,

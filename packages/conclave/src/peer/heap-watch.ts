@@ -1,4 +1,4 @@
-/** Tells a peer for how many znodes its heap has capacity. */
+/** Estimates how many znodes fit into the heap, and reports that limit to the core. */
 import type { Clock } from '@conclave/runtime'
 import { HeapCapacity, heapUse } from '../platform/heap-capacity.ts'
 import type { StartedPeer } from './start-peer.ts'
@@ -6,10 +6,10 @@ import type { StartedPeer } from './start-peer.ts'
 /** Time between two polls of the heap while the tree changes, and otherwise. */
 const pollMs = { busy: 25, idle: 1_000 }
 
-/** Looks at the heap of this thread, after steps of the peer. */
+/** Polls this thread's heap usage after steps of the core, and reports each change of the estimate. */
 export function watchHeap({ core, driver }: StartedPeer, clock: Clock): void {
   const capacity = new HeapCapacity()
-  let told: number | undefined
+  let reported: number | undefined
   let polledMs = -Infinity
   let polledAt = core.replica.lastApplied
   const poll = (nowMs: number): void => {
@@ -18,8 +18,8 @@ export function watchHeap({ core, driver }: StartedPeer, clock: Clock): void {
     polledMs = nowMs
     polledAt = lastApplied
     const maxZnodes = capacity.measure(heapUse(), tree.size)
-    if (maxZnodes !== told) driver.events.add({ type: 'memory-measured', maxZnodes }, 'world')
-    told = maxZnodes
+    if (maxZnodes !== reported) driver.events.add({ type: 'memory-measured', maxZnodes }, 'world')
+    reported = maxZnodes
   }
   poll(clock.nowMs())
   driver.afterStep = poll

@@ -1,6 +1,6 @@
 /**
- * What tools ask a running peer: probes, metrics, commands. Its thread answers with plain objects, and the
- * application's event loop does not wait, unlike in `Peer.status()`.
+ * Queries with which tools inspect a running peer: health probes, metrics and admin commands. The peer's thread answers
+ * with plain objects. Unlike `Peer.status()`, a query does not block the application's event loop.
  */
 import { CoordinationError } from '@conclave/core/internal'
 import { answerCommand } from '@conclave/zookeeper'
@@ -14,13 +14,16 @@ import { lockTimeouts, lockWaits, readMetrics, type Metrics } from './metrics.ts
 
 /** What the probes of an orchestrator need. */
 export interface Health {
-  /** True if the peer has been ready since its start, even if it is not at this moment, is not closing, and has found no second ensemble. */
+  /**
+   * True from the peer's first readiness on, even during later elections. False once it closes or finds a second
+   * ensemble.
+   */
   readonly isReady: boolean
   /** True if the peer has stopped itself. Only opening it again helps. */
   readonly hasFailed: boolean
-  /** True if discovery has found a second ensemble that works. */
+  /** True if discovery has found a second ensemble with a leader. */
   readonly hasRival?: boolean
-  /** Why it is not ready: a sentence for people. */
+  /** A human-readable reason why the peer is not ready. */
   readonly reason: string
 }
 
@@ -30,7 +33,7 @@ export type Query =
   /** A command of ZooKeeper's AdminServer. */
   | { readonly about: 'command'; readonly name: string }
 
-/** The answers, by what the request is about. */
+/** The result type of each kind of query. */
 export interface QueryResults {
   readonly health: Health
   readonly status: Status
@@ -67,8 +70,8 @@ export function inspected(peer: Peer | SharedPeer): MonitoredPeer {
 }
 
 /**
- * Reads the metrics of a peer, in the application's thread. If it is closed or has failed, the only one left says that it
- * is not ready. If a process of an older version runs it, there are none, and `failure` says so.
+ * Reads a peer's metrics from the application's thread. A closed or failed peer reports only `conclave.peer.ready` = 0.
+ * A shared peer that runs in a process of an older version reports no metrics, and sets `failure`.
  */
 export async function readingsOf(
   peer: MonitoredPeer,

@@ -56,7 +56,7 @@ const standbyWaitMs = 500
 const standbyPollMs = 50
 
 export class LocalBackend implements PeerBackend, DriverListener {
-  /** Called when the peer has another id. */
+  /** Called when the peer's server id changes. */
   onRenumbered: () => void = () => undefined
   lastRestart: Restart | undefined
   #isReplaced = false
@@ -72,7 +72,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
   #parts: PeerParts | undefined
   #coreStatus: CoreStatus | undefined
   readonly #addresses: MemberAddresses
-  /** The epoch in which `handOver()` was called. It must wait until the peer is ready in another epoch. */
+  /** The epoch in which `handOver()` was called. That call resolves when the peer is ready in a later epoch. */
   #handsOverEpoch: number | undefined
   #purgeFailure: string | undefined
   readonly #exceededQuotas = new ExceededQuotas()
@@ -146,7 +146,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
     const tolerated = failuresTolerated(listed, new Set(alive.map(({ id }) => id)))
     const ready = !isOver && isReady(status)
     const reason = this.#finalError?.message ?? status.reason
-    // Every listed address answers during the countdown of a restart, so nobody should be told to start a lost voter.
+    // Before an automatic recovery, lost voters have been replaced, so do not report them as unreachable.
     const isReplaced = (view.formation?.restart ?? null) !== null
     const isSilent = ({ id, role }: Member): boolean =>
       role === 'voter' && id !== this.id && !this.#others.isLinked(id)
@@ -237,8 +237,8 @@ export class LocalBackend implements PeerBackend, DriverListener {
   }
 
   /**
-   * Stops at once, as a crash does, and lets `replaceStore` close the store. `closed` resolves with `ending` after that, even if
-   * it fails. A `close()` that is handing over resolves then too. Throws if the peer has stopped already.
+   * Stops the peer at once, like a crash, and calls `replaceStore`, which must close the store. When that settles,
+   * `closed` resolves with `ending`, and so does a pending `close()`. Throws if the peer has already stopped.
    */
   async endFor<T>(ending: CoordinationError, replaceStore: () => Promise<T>): Promise<T> {
     if (this.#finalError !== undefined) throw this.#finalError
@@ -256,7 +256,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
     return replacing
   }
 
-  // The driver calls this method and the following ones of `DriverListener`.
+  // The methods of `DriverListener`.
 
   onStatus(status: CoreStatus): void {
     const before = this.#coreStatus
@@ -265,7 +265,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
     const { core, transport } = this.#started()
     if (this.#options.discovery !== null) this.#onFormed(before, status)
     else if (transport !== null) this.#addresses.update(transport, core.inspect())
-    // At once, because the others count the failures that the ensemble tolerates by it.
+    // Report a change of readiness at once: the other peers compute `failuresTolerated` from it.
     if (transport !== null && before?.ready !== status.ready) {
       this.#others.tell(transport, this.#report())
     }
@@ -365,7 +365,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
       const handOver = async (): Promise<void> => {
         const stays = this.#options.discovery !== null && (await this.#isInherited())
         await Promise.allSettled([...closing, isSynced && driver.clients.dismissLocal?.()])
-        // Discovery may list a successor that never comes, so a departure always has an end.
+        // Limit the wait even with an infinite timeout: discovery may list a successor that never starts.
         const withinMs = timeoutMs === Infinity ? closeTimeoutMs(this.#options) : budget.timeoutMs
         await driver.handOver(stays, withinMs, overtimeMs)
         release?.()
@@ -414,7 +414,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
     return this.#lastView ?? this.#started().core.inspect()
   }
 
-  /** Returns what this peer says of itself. */
+  /** Returns the status report that this peer sends to the others. */
   #report(): PeerReport {
     const { behind } = this.#view()
     const loopDelayMs = this.#parts?.driver.measured.longestLoopDelay.value

@@ -1,6 +1,6 @@
 /**
- * Counts how long this process has waited for locks, and how often in vain. Recipes run in the application's thread and know no peer, so the
- * count belongs to the process. Its peer reports it with its own metrics.
+ * Collects metrics of lock waits and lock timeouts from diagnostics channels. The metrics are process-wide, because
+ * recipes do not know their peer. The peer reports them along with its own.
  */
 import { subscribe } from 'node:diagnostics_channel'
 import { Histogram, type HistogramReading } from './driver/histogram.ts'

@@ -1,8 +1,8 @@
 /**
- * One lookup of discovery: asks DNS, the list or the application's function for the addresses of the replicas.
+ * Performs one discovery lookup: gets the replicas' addresses from DNS, a static list or the application's callback.
  *
- * A lookup of the system cannot be cancelled, and takes one of the two threads that Node.js has for all lookups of the
- * process. So it has no deadline here: the next one begins only when it has ended, and its answer counts however late.
+ * `dns.lookup` (getaddrinfo) cannot be cancelled, and occupies one of the two threads that Node.js has for all lookups
+ * of the process. So it gets no timeout here: the next lookup starts only after it, and even a late answer is used.
  */
 import dns from 'node:dns'
 import { readFile } from 'node:fs/promises'
@@ -14,9 +14,9 @@ import type { PeerOptions } from '../options/options.ts'
 
 /** The application's function may never settle. It is called again after this time. */
 const functionDeadlineMs = 30_000
-/** The pause before a query is repeated doubles, so a server has 14 s in all. */
+/** The timeout doubles with each retry, so a DNS server has 14 s in total. */
 const queryOptions = { timeout: 2_000, tries: 3 }
-/** Each address is probed again and again. An ensemble has at most 255 members. */
+/** Bounds the probing, which repeats for each address. An ensemble has at most 255 members. */
 const maxAddresses = 1_000
 
 /** What all queries of one lookup have in common. */
@@ -28,8 +28,8 @@ interface Lookup {
 }
 
 /**
- * Returns each address once, or rejects with a message that names the source. After `signal` has aborted, only a lookup
- * of the system that has begun keeps the process running.
+ * Returns the distinct addresses, or rejects with a message that names the source. `signal` cancels everything except a
+ * `dns.lookup` in flight.
  */
 export async function lookUp(
   { discovery, network }: Pick<PeerOptions, 'discovery' | 'network'>,
@@ -65,7 +65,7 @@ async function ask(
     const hosts = await askSystem(source.name, family)
     if (hosts !== null) return hosts.map((host) => ({ host, port: source.port }))
   }
-  // A resolver of its own can be cancelled, without the queries of the application.
+  // A separate resolver can be cancelled without affecting the application's queries.
   const resolver = new dns.promises.Resolver(queryOptions)
   resolver.setServers(source.server === undefined ? dns.promises.getServers() : [source.server])
   const forget = onAbort(signal, () => resolver.cancel())
@@ -96,7 +96,10 @@ async function call(discover: () => unknown, signal: AbortSignal): Promise<Membe
   }
 }
 
-/** The system knows its hosts file and search domains. Returns `null` if it fails: it does not know `dns.setServers`. */
+/**
+ * Resolves with getaddrinfo, which honours the hosts file and search domains. Returns `null` on failure, so that the
+ * caller can try the servers of `dns.setServers`.
+ */
 function askSystem(name: string, family: number): Promise<readonly string[] | null> {
   return dns.promises.lookup(name, { all: true, family }).then(
     (found) => found.map(({ address }) => address),
@@ -123,7 +126,7 @@ async function servicesOf(
   const settings =
     server === undefined ? await readFile('/etc/resolv.conf', 'utf8').catch(() => '') : ''
   const records = await firstRecords(searchNames(name, settings), lookup)
-  // Connections resolve names with the system, which does not know those of another server.
+  // With a custom DNS server, resolve the targets here: a connection would use the system resolver.
   const targets = records.map(async ({ name: target, port }) => {
     // A target without an address is like a replica that does not answer.
     const [host = target] =

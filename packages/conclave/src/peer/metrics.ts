@@ -13,12 +13,12 @@ interface Source {
   readonly diskBytes: { readonly logBytes: number; readonly snapshotBytes: number } | undefined
 }
 
-/** What everybody must know about a metric to show it. */
+/** The metadata that exporters need. */
 export interface MetricDefinition {
   /** The name in the form of OpenTelemetry. */
   readonly name: string
   readonly kind: 'gauge' | 'counter' | 'histogram'
-  /** `s`, `By`, or the thing that is counted in braces. Empty for a state, which is 0 or 1, and for positions. */
+  /** `s`, `By`, or the counted thing in braces, such as `{voter}`. Empty for booleans, epochs, versions and zxids. */
   readonly unit: string
   readonly description: string
 }

@@ -26,9 +26,9 @@ import { openZooKeeperPort } from './zookeeper-port.ts'
 const largeSnapshotBytes = 16 * 1024 * 1024
 
 /**
- * Opens a peer, with its socket files and its port for ZooKeeper clients. `adminHandler` answers on
- * `admin.address`. `application` is for a peer in a thread of its own: the sessions of the other thread, which also runs
- * discovery and emits warnings.
+ * Opens a peer, with its socket files and its port for ZooKeeper clients. `adminHandler` serves the socket file
+ * `admin.address`. In a worker, `application` connects the peer to the main thread, which owns the sessions, runs the
+ * discovery lookups and emits the warnings.
  */
 export async function openHere(
   options: PeerOptions,
@@ -61,7 +61,7 @@ export async function openHere(
         },
       }),
     ...networkOf(options, find),
-    // `replacement` is set by then: the peer takes its first step only after this function has continued.
+    // These run only after `replacement` is assigned below: the peer's first step is in a later turn.
     warn: (code, message) => replacement.onWarning(code, message),
     reopen: (reopening) => replacement.perform(reopening),
     guests: application?.guests,
@@ -83,7 +83,7 @@ export async function openHere(
   }
 }
 
-/** Returns TCP and discovery. If only discovery knows the port, the transport listens after the first lookup that has one. */
+/** Returns the TCP transport and discovery. If the port comes from discovery (SRV), listening waits for a lookup. */
 function networkOf(
   { network, discovery, timing, limits }: PeerOptions,
   find: () => Promise<readonly MemberAddress[]>,

@@ -1,6 +1,6 @@
 /**
- * What this peer knows of the others: to which ones it has a link, and what they say of themselves about once a second.
- * Nothing but what people see depends on it. Peers of older versions say nothing, and then it is not known.
+ * Exchanges status reports with the other peers once a second, and tracks which of them are connected. This is only for
+ * monitoring; the protocol does not depend on it. Peers of older versions send no reports.
  */
 import type { Message, PeerCore } from '@conclave/core/internal'
 import type { Transport } from '@conclave/net'
@@ -11,7 +11,7 @@ import type { LostSession, Member, PeerReport } from './peer.ts'
 type ReportMessage = Message & { readonly type: 'report' }
 
 const reportMs = 1_000
-/** An older report says nothing about the present. */
+/** Older reports are stale, and ignored. */
 const maxAgeMs = 5 * reportMs
 
 export class OtherPeers {
@@ -27,7 +27,7 @@ export class OtherPeers {
     this.#clock = clock
   }
 
-  /** Begins to tell the others about this peer. */
+  /** Starts sending periodic reports. */
   start(transport: Transport, own: () => PeerReport): void {
     this.#cancel = this.#clock.after(reportMs, () => {
       this.tell(transport, own())
@@ -41,7 +41,7 @@ export class OtherPeers {
     for (const peer of this.#links.keys()) transport.send(peer, [report])
   }
 
-  /** Stops telling. */
+  /** Stops sending reports. */
   end(): void {
     this.#cancel?.()
   }
@@ -65,7 +65,7 @@ export class OtherPeers {
     return (this.#reportOf(peer).role ?? 'looking') !== 'looking'
   }
 
-  /** Returns what is known of the members, and `own`, the report of this peer. */
+  /** Returns the latest report of each member, including this peer's own, sorted by id. */
   reports(members: readonly Member[], own: PeerReport): readonly PeerReport[] {
     const others = members.filter(({ id }) => id !== own.id)
     return [own, ...others.map(({ id }) => this.#reportOf(id))].sort((a, b) => a.id - b.id)

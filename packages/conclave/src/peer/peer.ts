@@ -56,15 +56,15 @@ export interface MembershipChange {
   readonly version: number
   /** When this peer learned of it, in ms since 1970. */
   readonly atMs: number
-  /** What has changed and why: a sentence for people. */
+  /** A human-readable description of the change and its cause. */
   readonly cause: string
 }
 
-/** The last time that a replica has continued without the quorum of its ensemble. */
+/** The last recovery: a replica continued without the quorum of its ensemble. */
 export interface Restart {
   /** When, in ms since 1970. */
   readonly atMs: number
-  /** What it has done, why, and what may be lost: sentences for people. */
+  /** A human-readable description of the recovery, its cause, and what may be lost. */
   readonly message: string
 }
 
@@ -74,7 +74,7 @@ export interface OtherEnsemble {
   readonly ensembleId: number
   /** The `host:port` of one of its peers. */
   readonly address: string | undefined
-  /** True if it works. Then locks and jobs exist twice, and `/readyz` fails. */
+  /** True if that ensemble has a leader. Then locks and jobs exist twice, and `/readyz` fails. */
   readonly hasLeader: boolean
 }
 
@@ -84,11 +84,11 @@ export interface OtherEnsemble {
  */
 export type Membership = 'voter' | 'observer' | 'none'
 
-/** What a peer says of itself, about once a second. Peers of older versions say nothing. */
+/** The status report that each peer sends about once a second. Peers of older versions send none. */
 export interface PeerReport {
   /** The id of the peer. */
   readonly id: number
-  /** False if there is no link to the peer, so that it is silent. */
+  /** False if there is no connection to the peer. */
   readonly linked: boolean
   /** Its role; `undefined` if it is not known. */
   readonly role: Role | undefined
@@ -98,8 +98,8 @@ export interface PeerReport {
    */
   readonly behind: number | undefined
   /**
-   * For how long an event loop of its process was blocked at most, within about the last minute, in ms; `undefined` if it
-   * is not known. An idle peer can miss up to a second of it. Sessions whose process is blocked for longer than their timeout are lost.
+   * The longest stall of an event loop in the peer's process in about the last minute, in ms; `undefined` if unknown.
+   * An idle peer can underestimate it by up to a second. A stall longer than a session's timeout expires that session.
    */
   readonly loopDelayMs: number | undefined
 }
@@ -133,7 +133,7 @@ export interface Status {
   readonly ensembleId: number
   /** How many more voters may fail now without stopping writes, as far as this peer sees; 0 without a leader. */
   readonly failuresTolerated: number
-  /** What the peer waits for, as a sentence for people; `undefined` if it is ready. */
+  /** A human-readable description of what the peer waits for; `undefined` if it is ready. */
   readonly waitsFor: string | undefined
   /** With discovery: the identity of this peer's directory. Otherwise `undefined`. */
   readonly directoryId: string | undefined
@@ -143,7 +143,10 @@ export interface Status {
   readonly changes: readonly MembershipChange[]
   /** Other ensembles with data that discovery has found. There should be none. */
   readonly otherEnsembles: readonly OtherEnsemble[]
-  /** Set if this replica was recovered while it ran, has begun again without data, or has given up its data for a successor. */
+  /**
+   * Set after a recovery of this running replica, a bootstrap after total data loss, or a switch to a recovered
+   * ensemble.
+   */
   readonly lastRestart?: Restart | undefined
   /** Where the peer runs: in its own thread, or on the application's event loop. */
   readonly thread: 'worker' | 'inline'
@@ -151,13 +154,13 @@ export interface Status {
   readonly role: Role
   /** The id of the leader, which can be this peer; `undefined` if it knows none. */
   readonly leader: number | undefined
-  /** The number of the leader's reign. It grows with each new leader. */
+  /** The leader's epoch. It grows with each new leader. */
   readonly epoch: number
   /** The phase of the replication protocol. In `broadcast`, writes are possible. */
   readonly phase: 'election' | 'discovery' | 'synchronization' | 'broadcast'
-  /** True if there is a leader and this peer is synced with it. With discovery, see `ready()` for the first time. */
+  /** True if this peer is synced with a leader. With discovery, the first readiness needs more: see `ready()`. */
   readonly ready: boolean
-  /** Why the peer is in this phase: a sentence for people. */
+  /** A human-readable reason why the peer is in this phase. */
   readonly reason: string
   /** The last zxid in this peer's log. */
   readonly lastLogged: Zxid
@@ -186,10 +189,10 @@ export interface Status {
   readonly exceededQuotas: readonly string[]
   /** The ids of the voters that this peer has no link to. */
   readonly silentVoters: readonly number[]
-  /** What the members say of themselves, and this peer too. */
+  /** The latest status report of each member, including this peer. */
   readonly peers: readonly PeerReport[]
   /**
-   * The sessions that the ensemble has lost last, at most 20, the latest first. A peer knows those since shortly before its
+   * The most recently lost sessions: at most 20, the latest first. The list reaches back to shortly before this peer's
    * start.
    */
   readonly lostSessions: readonly LostSession[]

@@ -30,7 +30,7 @@ export type MemberChange = Pick<EnsembleMember, 'id'> & Partial<EnsembleMember>
 export interface ReconfigureOptions extends Call {
   /** New members. Start each peer first, and wait until it is `ready()`. Default: none. */
   readonly add?: readonly EnsembleMember[] | undefined
-  /** Changes of present members. Default: none. */
+  /** Changes of existing members. Default: none. */
   readonly change?: readonly MemberChange[] | undefined
   /** The ids of members to remove. Default: none. */
   readonly remove?: readonly number[] | undefined
@@ -88,7 +88,7 @@ export async function changeMembers(
   const { signal, timeoutMs } = options
   const call = { signal, timeoutMs }
   try {
-    // Now this peer has the leader's list, unless another change comes first.
+    // After the sync, this peer has the leader's member list, unless another change races with this one.
     await session.perform({ type: 'sync' }, call)
     const before = current()
     if (before === null) throw new InvariantError('Z18: an ensemble has a configuration')

@@ -1,6 +1,7 @@
 /**
- * What the recovery of a stopped peer and that of a running one have in common: the questions to the other replicas, and the
- * seed of the new ensemble. The storage package changes the directory.
+ * Recovery starts a new ensemble from the data of one survivor after the quorum is lost. This file has the steps that
+ * are the same for a stopped and a running peer: probing the other replicas, and turning the store into the seed, the
+ * first member of the new ensemble. The storage package rewrites the directory.
  */
 import type { Zxid } from '@conclave/core'
 import {
@@ -24,13 +25,13 @@ import { newDirectoryId, systemEntropy } from '../platform/entropy.ts'
 export interface Recovered {
   /** The id of the new ensemble. */
   readonly ensembleId: number
-  /** The id of the previous one, whose peers stop when they meet one of the new ensemble. */
+  /** The id of the previous ensemble. Its peers stop when they meet a peer of the new one. */
   readonly formerEnsembleId: number
-  /** The last write that the survivor had. Later ones that the previous ensemble has confirmed are lost. */
+  /** The survivor's last write. Later writes are lost, even if they were acknowledged. */
   readonly lastZxid: Zxid
   /** The number of sessions that were ended, with their ephemeral znodes and locks. */
   readonly sessionCount: number
-  /** The addresses that did not answer, without that of the survivor. */
+  /** The addresses that did not answer, except the survivor's own. */
   readonly silent: readonly string[]
   /** The folder that has the previous files. Delete it when you no longer need them. */
   readonly keptIn: string
@@ -42,7 +43,7 @@ export interface Seeding {
   readonly minEpoch: number
   /** Returns the addresses that did not answer. Throws if the survivor must not be recovered. */
   readonly check: (survivor: Survivor) => Promise<readonly string[]> | readonly string[]
-  /** The id and the first epoch, if the core has chosen them. */
+  /** The new ensemble's id and first epoch. Only an automatic recovery sets them. */
   readonly chosen?: { readonly ensembleId: number; readonly epoch: number }
   readonly restart?: RestartNote
 }
@@ -74,7 +75,10 @@ export async function seedFrom(store: StoppedStore, seeding: Seeding): Promise<R
   }
 }
 
-/** Probes the discovered replicas and the previous members, and returns those that do not answer. Throws a refusal (F8). */
+/**
+ * Probes the discovered replicas and the previous members, and returns the addresses that do not answer. Throws if an
+ * answer shows that recovery is unsafe (F8).
+ */
 export async function askOthers(
   survivor: Survivor,
   { dir, network }: Pick<PeerOptions, 'dir' | 'network'>,

@@ -9,7 +9,7 @@ export class RefusedLinks {
   /** The last refusal for each peer, code and refusing side. */
   readonly #refusals = new Map<string, LinkRefusal>()
 
-  /** Returns the reasons. That a peer could not be reached is left out if `isOutdated` says so. */
+  /** Returns the reasons, except `UNREACHABLE` for peers for which `isOutdated` returns true. */
   reasons(isOutdated: (peer: number) => boolean): readonly string[] {
     return [...this.#refusals.values()].flatMap(({ code, peer, reason }) =>
       code === 'UNREACHABLE' && isOutdated(peer) ? [] : [reason],
@@ -28,7 +28,7 @@ export class RefusedLinks {
     }
   }
 
-  /** Forgets the reasons about peers that are no members any more. */
+  /** Drops the entries of peers that are no longer members. */
   keepOnly(isKept: (peer: number) => boolean): void {
     for (const [key, { peer }] of this.#refusals) if (!isKept(peer)) this.#refusals.delete(key)
   }

@@ -41,8 +41,8 @@ export interface SharedPeer extends AsyncDisposable {
   /** The id of the peer. With discovery it can be 0 until `ready()` has resolved. */
   readonly id: number
   /**
-   * Resolves when `close()` has ended in this process. Never rejects. A peer that fails is opened again, with a warning. If
-   * that cannot help, as with `CONFIG_MISMATCH`, calls reject with the error and `/livez` fails.
+   * Resolves when `close()` has finished in this process. Never rejects. A failed peer is reopened, with a warning.
+   * After a permanent error such as `CONFIG_MISMATCH`, calls reject with that error and `/livez` fails.
    */
   readonly closed: Promise<undefined>
   /** Returns where the peer runs. */
@@ -50,8 +50,8 @@ export interface SharedPeer extends AsyncDisposable {
   /** Waits until the peer is `ready()` and serves sessions. */
   ready(call?: WaitOptions): Promise<void>
   /**
-   * Opens a session. It lives on when another process takes over the peer, and ends with `close()`. It has no `peek()`,
-   * in any process.
+   * Opens a session. It survives when another process takes over the peer, and ends with `close()`. It does not support
+   * `peek()`.
    */
   session(options?: SharedSessionOptions): Promise<Session>
   /**

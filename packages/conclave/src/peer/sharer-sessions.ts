@@ -1,8 +1,10 @@
 /**
- * Ends the sessions of a killed process that used `share()`, so that its locks are free before the session timeout.
+ * Closes the sessions of a killed process that used `share()`, so that its locks are released before the session
+ * timeout.
  *
- * To the peer these are sessions of clients, which could connect again. So each process notes its sessions in the data
- * directory, one file for each. A file that is lost or unreadable does no harm: its session expires.
+ * The peer cannot tell such sessions from those of clients that may reconnect. So each process writes one file per
+ * session into the data directory, which identifies the process. If a file is lost or unreadable, its session simply
+ * expires.
  */
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -12,12 +14,12 @@ import { isDead, ownProcessInNamespace } from '@conclave/storage'
 import { endSessions } from './driver/earlier-sessions.ts'
 import type { StartedPeer } from './start-peer.ts'
 
-/** Hidden, so that older versions pass over it. */
+/** A hidden folder, so that older versions ignore it. */
 const folderName = '.sessions'
-/** The system closes the sockets of a process a moment before it shows that as ended. So the peer looks twice. */
-const looksAfterMs = [20, 1_000]
+/** The OS closes a process's sockets shortly before it reports the process as dead, so check twice. */
+const sweepDelaysMs = [20, 1_000]
 
-/** Notes that this process has the session. Never rejects. Returns the function that removes the note. */
+/** Records that this process owns the session. Never rejects. Returns a function that deletes the record. */
 export async function noteSession(dir: string, id: string): Promise<() => Promise<void>> {
   const file = join(dir, folderName, id)
   // Not `recursive`: a directory that was deleted must not come back.
@@ -26,7 +28,7 @@ export async function noteSession(dir: string, id: string): Promise<() => Promis
   return () => remove(file)
 }
 
-/** Looks for such sessions whenever the peer becomes ready, and after a process that shares it has gone. */
+/** Sweeps orphaned sessions whenever the peer becomes ready, and after a process that shares it disconnects. */
 export function watchSharers(dir: string, started: StartedPeer, clock: Clock): void {
   const { peer, driver } = started
   const sweep = (): void => void endOrphans(join(dir, folderName), started).catch(() => undefined)
@@ -38,7 +40,7 @@ export function watchSharers(dir: string, started: StartedPeer, clock: Clock): v
   if (peer.status().ready) sweep()
   driver.clients.onStandbyGone = () => {
     cancel()
-    cancels = looksAfterMs.map((ms) => clock.after(ms, sweep))
+    cancels = sweepDelaysMs.map((ms) => clock.after(ms, sweep))
   }
   driver.clients.whenGone(() => {
     cancel()

@@ -15,7 +15,7 @@ import { clientServer, type Endpoint } from '@conclave/zookeeper'
 import type { ClientSessions } from './driver/client-sessions.ts'
 import { adminSocket, clientsSocket, SocketFile } from '../platform/socket-file.ts'
 
-/** The route on which `recover` asks a running peer. Only the socket file has it. */
+/** The HTTP route through which `recover` reaches a running peer. It is served only on the socket file. */
 export const recoveryPath = '/v1/recovery'
 
 /** Opens the socket files, which are deleted when the peer closes. Never rejects. */
@@ -34,18 +34,18 @@ export async function openSocketFiles(
       if (socket.bytesRead === 0) clients.onStandbyGone()
     })
   })
-  // Its answer comes after the peer has stopped.
+  // A recovery responds after the peer has stopped, so exempt its connection from the cleanup below.
   admin.on('request', ({ url, socket }) => url === recoveryPath && connections.delete(socket))
-  // They hold a connection, and never send anything: see share/peer-keeper.ts.
+  // Standby processes of `share()` hold a connection open without sending anything (share/peer-keeper.ts).
   clients.hasStandbys = () => [...connections].some(({ bytesRead }) => bytesRead === 0)
   const clientFile = new SocketFile(clientServer(endpoint), join(dir, clientsSocket))
   const files = [clientFile, new SocketFile(admin, join(dir, adminSocket))]
   clients.dismissLocal = () => {
-    // Otherwise they would come back to this peer.
+    // Stop listening first, or the dismissed clients would reconnect to this peer.
     clientFile.close()
     return endpoint.dismissLocal()
   }
-  // Before they are open, because the peer can fail at any time. Its directory then belongs to another one.
+  // Register the cleanup before opening: the peer can fail at any time, and another process may then own the directory.
   clients.whenGone(() => {
     for (const file of files) file.close()
     for (const socket of connections) socket.destroy()

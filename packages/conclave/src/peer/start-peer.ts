@@ -118,8 +118,8 @@ export async function startPeer<S extends Store<Replica>>(
 }
 
 /**
- * Throws `CONFIG_MISMATCH` for a directory whose ensemble was replaced, also while its successor does not answer (F13).
- * Without volumes, the peer sets its store aside instead.
+ * Throws `CONFIG_MISMATCH` if a recovery has replaced this directory's ensemble, even if the new ensemble is
+ * unreachable (F13). With `volumes: false`, the peer moves its store aside and joins the new ensemble instead.
  */
 function refuseSuperseded(
   { identity, recovered }: Store<Replica>,
@@ -143,7 +143,7 @@ function refuseOtherMembers(configuration: Configuration | null, options: PeerOp
   const listed = formatMembers(options.members)
   const remedy =
     configuration.members.length === 1
-      ? growing(options.id)
+      ? adviceOnGrowing(options.id)
       : 'list the same ids, roles, weights and groups (addresses may differ) and use reconfigure() to change them'
   throw new CoordinationError(
     'CONFIG_MISMATCH',
@@ -173,10 +173,10 @@ function formationOptions(
 }
 
 /**
- * Returns how a peer that ran alone gets others. It does not add them by itself: if two peers that ran alone were given
- * the same list, each would serve other data under one name.
+ * Returns advice on adviceOnGrowing a single peer into an ensemble. That is not automatic: two former standalone peers with the
+ * same member list would serve different data under one name.
  */
-function growing(id: number): string {
+function adviceOnGrowing(id: number): string {
   return `to keep its data, open it with only this peer in ensemble ([{ id: ${String(id)}, host, port }], not 'standalone'), open the others with empty directories, and add them with reconfigure()`
 }
 

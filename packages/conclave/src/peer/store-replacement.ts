@@ -1,9 +1,10 @@
 /**
- * Replaces the store of a running peer with discovery, for `recover` and for the decisions of the core. The peer
- * stops at once, and keeps the lock of its directory until the
- * new store is in place: no process opens the former one in between. reopener.ts then opens the next backend.
+ * Replaces the store of a running peer with discovery. There are three cases: a recovery starts a new ensemble from
+ * this peer's data; `set-aside` archives the data to join a recovered ensemble; `take-back` restores that archive.
  *
- * A crash leaves the former store, or one that the next start completes.
+ * The peer stops at once, but holds the directory lock until the new store is in place, so no process can open the old
+ * one meanwhile. reopener.ts then opens the next backend. A crash leaves the old store, or a switch that the next start
+ * completes.
  */
 import {
   CoordinationError,
@@ -59,7 +60,7 @@ export interface ReplacementParts {
 type Change<T> = (directory: LockedDirectory) => Promise<T>
 
 const restartCode = 'CONCLAVE_RESTARTED'
-/** Nobody tidies up after a replica that heals itself, so it keeps only this many of its former stores. */
+/** No operator cleans up after an automatic recovery, so only this many old stores are kept. */
 const maxKeptCount = 3
 
 export class StoreReplacement {
@@ -72,7 +73,7 @@ export class StoreReplacement {
     started.backend.lastRestart = parts.store.restart ?? undefined
   }
 
-  /** Rejects like `recover`. The peer then continues with its data, if necessary after it has opened again. */
+  /** Performs a manual recovery. If it rejects, the peer continues with its old data, reopening if necessary. */
   async recover({ minEpoch, force, addresses }: RecoveryRequest): Promise<Recovered> {
     const { options, lookUp } = this.#parts
     const survivor = this.#survivor()
@@ -81,7 +82,7 @@ export class StoreReplacement {
       ...addresses,
     ]
     const silent = force ? [] : await askOthers(survivor, options, lookup())
-    // Again, because a quorum may have returned during the questions.
+    // Check again: a quorum may have returned during the probes.
     this.#survivor()
     const { backend } = this.#started
     if (backend.isClosing) throw closedError(backend.id)
@@ -89,10 +90,14 @@ export class StoreReplacement {
     return this.#replace('it is being recovered', this.#seed('`conclave recover` was run', seeding))
   }
 
-  /** Does what the core has decided. If that fails, the peer opens its former store, and the core decides again. */
+  /**
+   * Performs a replacement that the core has requested. If it fails, the peer reopens its old store, and the core
+   * decides again.
+   */
   perform(reopening: Reopening): void {
     const { backend, driver } = this.#started
-    // Only a recovery is worth the time of a closing peer (F19). The core has stopped, so `close()` must not wait for it.
+    // A closing peer performs only recoveries (F19). Otherwise stop the driver, so that `close()` does not wait for the
+    // stopped core.
     if (backend.isClosing && reopening.type !== 'recover')
       return driver.stop(closedError(backend.id))
     const [why, change] = this.#changeFor(reopening)
@@ -105,7 +110,7 @@ export class StoreReplacement {
     })
   }
 
-  /** Passes a warning of the core on. A bootstrap after the loss of all data needs no other store, but is a restart too. */
+  /** Forwards a warning of the core. A bootstrap after total data loss is also recorded in `status().lastRestart`. */
   onWarning(code: string, message: string): void {
     const { store, warn } = this.#parts
     warn(code, message)
@@ -121,7 +126,7 @@ export class StoreReplacement {
     })
   }
 
-  /** Returns what this peer has. Throws if it has a leader, or no data. */
+  /** Returns this peer's configuration and log position. Throws if it has a leader, or no data. */
   #survivor(): Survivor {
     const { dir } = this.#parts.options
     const { configuration, currentEpoch, lastLogged, status } = this.#started.core.inspect()
@@ -178,7 +183,9 @@ export class StoreReplacement {
     this.#parts.warn(restartCode, `${message}. The former files are in ${keptIn}`)
   }
 
-  /** Stops the peer before it returns. `why` is for the sessions and calls that end with it. */
+  /**
+   * Stops the peer synchronously, then applies `change`. `why` goes into the error of its sessions and pending calls.
+   */
   #replace<T>(why: string, change: Change<T>): Promise<T> {
     const message = `this peer has stopped, because ${why}, and opens again by itself: open a new session`
     const ending = new CoordinationError('PEER_CLOSED', message)

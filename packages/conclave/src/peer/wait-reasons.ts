@@ -1,21 +1,24 @@
-/** Turns the status of a peer into the reasons why its calls wait. */
+/**
+ * Explains from a peer's status why its calls are waiting. Each reason has a key, by which repeated reports are
+ * suppressed.
+ */
 import type { WaitReason } from '../platform/wait-reports.ts'
 import type { Status } from './peer.ts'
 
 export function waitReasonsOf(status: Status): readonly WaitReason[] {
   const { ready, reason, silentVoters, refusals, members, discoveryFailure } = status
-  // Rounds and votes change all the time, and so does the cause of the last election, which is in brackets.
+  // Keep election rounds, votes and the cause in parentheses out of the key: they change constantly.
   const state = ready
     ? named('the peer is ready, but no answer comes: check the load and the disks of the peers')
     : { key: reason.replace(/\(.*|[\d, ]+/gs, ''), text: reason }
   const silent = members
     .filter(({ id }) => !ready && silentVoters.includes(id))
-    // A refusal says more about such a voter.
+    // Skip voters with a refused link: the refusal below is more specific.
     .filter(({ id }) => !refusals.some((text) => text.startsWith(`peer ${String(id)} (`)))
     .map(({ id, host, port }) =>
       named(`no link to voter ${String(id)} at ${String(host)}:${String(port)}`),
     )
-  // Each connection comes from another port.
+  // Keep the source port out of the key: it differs for each connection.
   const refused = refusals.map((text) => ({ key: text.replace(/:\d+(?=[) ])/, ''), text }))
   const failing =
     discoveryFailure === undefined || reason.includes(discoveryFailure)

@@ -1,4 +1,4 @@
-/** Opens a peer's endpoint for ZooKeeper clients. Gives it its settings and its access to the peer. */
+/** Opens a peer's endpoint for ZooKeeper clients, and adapts the peer to the `EndpointHost` interface. */
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import {
@@ -147,7 +147,9 @@ function hostOf(
   }
 }
 
-/** Returns what probes need, without addresses. A four-letter word cannot carry a SASL password. */
+/**
+ * Returns the status for unauthenticated probes, without addresses. ZooKeeper's four-letter commands cannot use SASL.
+ */
 function alarmsText({ directoryId, discoveryFailure, otherEnsembles }: Status): string {
   const alarms = {
     usesDiscovery: directoryId !== undefined,
@@ -157,7 +159,7 @@ function alarmsText({ directoryId, discoveryFailure, otherEnsembles }: Status): 
   return `${JSON.stringify(alarms)}\n`
 }
 
-/** Returns the part of the status that is about the ensemble. Clients need no identity for it, so it has no znode or session. */
+/** Returns the ensemble's status as JSON. No ACL protects it, so it names no znode or session. */
 function ensembleText(status: Status): string {
   const { id, ready, members, ensembleId, failuresTolerated, waitsFor } = status
   const { directoryId, discoveryFailure, changes, otherEnsembles } = status

@@ -78,7 +78,7 @@ export function resolveEnsembleOptions(given: EnsembleOptions = {}): EnsembleSet
   }
 }
 
-/** Returns the options of a replica. Its test, not `discover`, says where the others are. */
+/** Returns the options of a replica. `discover` is a placeholder: the test ensemble supplies the addresses. */
 export function replicaOptions(
   policy: Omit<EnsembleDiscovery, 'discover'>,
   others: Pick<EnsembleOptions, 'timing' | 'limits'>,
@@ -88,6 +88,6 @@ export function replicaOptions(
 
 function inMemory(options: object): PeerOptions {
   const resolved = resolveOptions({ dir: 'memory', insecure: true, ...options })
-  // A test causes its waits on purpose. `TestEnsemble` warns of those that never end.
+  // No reports of long waits: tests cause them on purpose. `TestEnsemble` warns of calls that never finish.
   return { ...resolved, thread: 'inline', onWait: null }
 }

@@ -1,4 +1,4 @@
-/** Converts calls, data and stats to the form that they have in a history. */
+/** Converts calls, data and stats to entries of the history that the consistency checker reads. */
 import { anyVersion, type Operation } from '@conclave/core/internal'
 import type { ReadOptions, Stat } from '@conclave/core'
 import {

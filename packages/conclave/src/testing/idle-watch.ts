@@ -1,25 +1,25 @@
-/** Tells the virtual time for how long the peers of a test ensemble have nothing to do, so that it can jump. */
+/** Detects when the peers of a test ensemble are idle, so that virtual time can jump ahead. */
 import { dueAt } from '@conclave/core/internal'
 import type { TestMember } from './test-member.ts'
 import { quietMs, type VirtualTime } from './virtual-time.ts'
 
 export class IdleWatch {
-  /** The members as they were at the last poll. */
+  /** A fingerprint of the members' ids, roles and configuration versions at the last poll. */
   #shape = ''
-  /** The time of the peers until which sessions may expire and votes may move. */
+  /** No jumps before this time on the peers' clock: after a fault, sessions may still expire and voters may change. */
   #busyUntilMs = quietMs
 
-  /** Notes a fault, or its end. */
+  /** Postpones jumps, because a fault was injected or healed. */
   disturb({ peerMs }: VirtualTime): void {
     this.#busyUntilMs = Math.max(this.#busyUntilMs, peerMs + quietMs)
   }
 
-  /** Lets the time never jump: other parts with timers live in it. */
+  /** Disables jumps, for tests that attach other components with their own timers. */
   disable(): void {
     this.#busyUntilMs = Infinity
   }
 
-  /** Returns 0 unless the peers only wait for a TTL, or for nothing. */
+  /** Returns how far time may jump: 0 if the peers are busy, otherwise until the next TTL expires, or `Infinity`. */
   idleMs(members: readonly TestMember[], time: VirtualTime): number {
     const running = members.filter((member) => member.isRunning && !member.isPaused)
     const peers = running.map((member) => member.inside.started)

@@ -49,7 +49,7 @@ export class RecordedSession implements SessionBackend {
     return this.#recorder === recorder
   }
 
-  /** Returns nothing, so that `get` is always recorded. */
+  /** Bypasses the read cache, so that every `get` is recorded. */
   known(): undefined {
     return undefined
   }
@@ -98,7 +98,7 @@ type ResultOf<Type extends keyof CallAnswers> = (
   at: number,
 ) => RecordedResult
 
-/** The history keeps nothing of the other answers. */
+/** Calls of other types are recorded without a result. */
 const results: { readonly [Type in keyof CallAnswers]?: ResultOf<Type> } = {
   get: resultOfRead,
   find: resultOfRead,

@@ -20,7 +20,7 @@ export class RecordedWatch implements Watch {
   }
 
   async next(): Promise<Result> {
-    // `null`, because there may never be another change, and that is no mistake of the test.
+    // `null` suppresses the warning of a stuck call: a watch may legitimately wait for ever.
     const result = await this.#time.whileAwaited(null, this.#watch.next())
     if (result.done !== true) this.#onChange(result.value)
     return result

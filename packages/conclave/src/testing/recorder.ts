@@ -1,6 +1,6 @@
 /**
- * Records the history of a test: the calls of all sessions, their results, and watch events. The times are
- * virtual, and all different, so that the order of answers and later calls is also clear in the history.
+ * Records the history of a test: the calls of all sessions, their results, and watch events. Timestamps are virtual and
+ * strictly increasing, so the order of a reply and a later call is never ambiguous.
  */
 import { CoordinationError } from '@conclave/core'
 import type { Change, Depth } from '@conclave/core'

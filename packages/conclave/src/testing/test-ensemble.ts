@@ -169,7 +169,7 @@ export class TestEnsemble implements AsyncDisposable {
     const time = this.#time
     const beganMs = time.nowMs
     const over = new AbortController()
-    // Bounds the jumps of the time.
+    // This sleep keeps virtual time from jumping past the timeout.
     if (withinMs > quietMs) time.sleep(withinMs, over.signal).catch(() => undefined)
     try {
       for (;;) {
@@ -181,7 +181,7 @@ export class TestEnsemble implements AsyncDisposable {
             `until() waited ${withinMs} ms for ${String(condition)}`,
           )
         }
-        // A condition may depend on the time itself, so only a long wait lets it jump.
+        // The condition may depend on the time itself, so allow jumps only after a long wait.
         await time.sleep(pollMs, undefined, time.nowMs > beganMs + quietMs)
       }
     } finally {

@@ -38,13 +38,13 @@ export interface MemberDependencies {
   readonly recorder: Recorder
   /** With discovery: returns the addresses that this member finds. */
   readonly discover: (member: TestMember) => Promise<readonly MemberAddress[]>
-  /** Default: a test causes its bootstraps and stops on purpose, so nobody is warned. */
+  /** Default: no warnings, because a test causes bootstraps and stops on purpose. */
   readonly warn?: Dependencies['warn']
   /** Replaces parts of each start, for simulations with other disks or clocks. */
   readonly adapt?: ((dependencies: Dependencies) => Dependencies) | undefined
 }
 
-/** The parts of a member, with which Conclave's own tests give it an endpoint. */
+/** The internals of a member. Conclave's own tests use them to attach a client endpoint. */
 export interface Inside {
   readonly started: StartedPeer
   readonly options: PeerOptions
@@ -58,14 +58,14 @@ interface Run extends StartedPeer {
 }
 
 export class TestMember {
-  /** Its place in the network: its id, or with discovery its port, which may change between two starts. */
+  /** The address in the simulated network: the id, or with discovery a port, which may change between starts. */
   place: number
-  /** Different for each member. */
+  /** Unique for each member; selects its random streams. */
   readonly #number: number
   readonly #options: PeerOptions
   readonly #dependencies: MemberDependencies
   readonly #store: MemoryStore<Replica>
-  /** From the peer that opened the store last. */
+  /** The factory of the peer that opened the store last. */
   #replicas: ReplicaFactory | undefined
   #run: Run | undefined
   #starts = 0

@@ -1,10 +1,10 @@
 /**
- * The virtual time of a test ensemble. It stops while the test's own code runs, and advances while the test
- * awaits something of the ensemble. Each turn of the event loop runs one scheduled callback. So the test's
- * code can react before the next one, and the same test with the same seed always runs the same way.
+ * The virtual clock of a test ensemble. Time stands still while the test's code runs, and advances while the test
+ * awaits a call of the ensemble. Each turn of the event loop runs one scheduled callback, so the test can react before
+ * the next one, and a run is deterministic for its seed.
  *
- * While the ensemble is idle, the time jumps to the end of the next `sleep`. Peers see that only in the times of txns,
- * so they owe no heartbeats for it.
+ * While the ensemble is idle, time jumps to the end of the next `sleep`. The peers' monotonic clock excludes jumps, so
+ * no heartbeats are missed; only the timestamps of txns include them.
  *
  * No global is replaced and no real clock is read, so this works together with a test runner's fake timers.
  */
@@ -14,8 +14,8 @@ import type { CoordinationError } from '@conclave/core'
 import { Scheduler } from '@conclave/sim'
 
 /**
- * Time stops this long after the last event that the test can see. Everything that the ensemble does by itself
- * happens earlier, because this is twice the longest session timeout.
+ * Time stops this long after the last event that the test can observe. It is twice the longest session timeout, so the
+ * ensemble has finished all background work by then.
  */
 export const quietMs = 120_000
 /** The wall clock at the start of virtual time, unless a test chooses another. */
@@ -24,14 +24,14 @@ export const defaultStartMs = 1_700_000_000_000
 const minSkipUs = 1_000_000
 /** After this time, a commit has reached all watches, and the test has reacted. */
 const settleUs = 20_000
-/** In real time, a call of the test waits at most this long for its first turn. */
+/** With `isRealTime`, the longest step of virtual time. It bounds the delay before a new call is served. */
 const realStepUs = 5_000
 
 /** How the time passes. */
 export interface TimeOptions {
   /** The wall clock at the start, in ms since 1970. */
   readonly startMs?: number
-  /** True if it must not run faster than real time. */
+  /** True if virtual time must not run faster than real time. */
   readonly isRealTime?: boolean
   /** Returns for how long the peers would do nothing but send heartbeats, in ms. Without it, time never jumps. */
   readonly idleMs?: () => number
@@ -44,15 +44,15 @@ interface Awaited {
 }
 
 export class VirtualTime {
-  /** What peers, links and disks do. Its time lacks the jumps. */
+  /** The timers of peers, links and disks, on the peers' clock, which excludes jumps. */
   readonly #scheduler = new Scheduler()
-  /** The ends of sleeps, in the time of the test. */
+  /** The timers of `sleep`, on the test's clock, which includes jumps. */
   readonly #sleeps = new Scheduler()
   readonly #options: TimeOptions
   #skippedUs = 0
-  /** The time of the peers before which it does not jump. */
+  /** No jump happens before this time on the peers' clock. */
   #settledUs = 0
-  /** In real time: the virtual time that has passed without a real wait. */
+  /** With `isRealTime`: how far virtual time is ahead of real time. */
   #owedUs = 0
   readonly #onStandstill: (calls: readonly string[]) => void
   readonly #awaited = new Set<Awaited>()
@@ -62,7 +62,7 @@ export class VirtualTime {
   /** The last turn that was scheduled, while time advances. */
   #next: NodeJS.Immediate | undefined
   #realWait: NodeJS.Timeout | undefined
-  #over: CoordinationError | undefined
+  #finalError: CoordinationError | undefined
 
   /** `onStandstill` gets the names of the waiting calls when time stops although they have no answer. */
   constructor(onStandstill: (calls: readonly string[]) => void, options: TimeOptions = {}) {
@@ -109,13 +109,13 @@ export class VirtualTime {
   }
 
   /**
-   * Resolves after `ms`. Rejects if the ensemble is closed first, and with the reason of the signal as soon as
-   * it aborts. A poll counts the time of the peers, and so lets the time jump.
+   * Resolves after `ms`. Rejects if the ensemble is closed first, or with the signal's reason when it aborts. With
+   * `isPoll`, the sleep runs on the peers' clock, so it does not prevent jumps.
    */
   sleep(ms: number, signal?: AbortSignal, isPoll = false): Promise<void> {
     const slept = new Promise<void>((resolve, reject) => {
-      if (this.#over !== undefined) {
-        reject(this.#over)
+      if (this.#finalError !== undefined) {
+        reject(this.#finalError)
         return
       }
       signal?.throwIfAborted()
@@ -146,13 +146,14 @@ export class VirtualTime {
   /** Notes an event that the test can see: time may now advance for `quietMs`, plus `ms`. */
   flow(ms = 0): void {
     this.#flowsUntilMs = Math.max(this.#flowsUntilMs, this.nowMs + ms + quietMs)
-    if (this.#next !== undefined || this.#awaited.size === 0 || this.#over !== undefined) return
+    if (this.#next !== undefined || this.#awaited.size === 0 || this.#finalError !== undefined)
+      return
     this.#next = setImmediate(this.#turn)
   }
 
   /** Stops the time permanently. Later rejections of awaited promises do not count as unhandled. */
   end(error: CoordinationError): void {
-    this.#over = error
+    this.#finalError = error
     clearImmediate(this.#next)
     clearTimeout(this.#realWait)
     for (const { settled } of this.#awaited) settled.catch(() => undefined)

@@ -1,37 +1,40 @@
-/** The driver's one timer. It rings at the core's next deadline, so that a peer with nothing to do sleeps. */
+/** The driver's only timer. It fires at the core's next deadline, so that an idle peer sleeps. */
 import type { Timing } from '@conclave/core/internal'
 import type { CancelTimer, Clock } from '@conclave/runtime'
 
-/** Number of steps per heartbeat of a peer that does not rest. */
+/** A busy peer takes this many timer steps per heartbeat interval. */
 const ticksPerHeartbeat = 4
-/** It rings at least this often, because its lateness is the measure of the event loop's delay. */
-const maxSilenceMs = 1_000
+/** The timer fires at least this often, because its lateness measures the event loop delay. */
+const maxIntervalMs = 1_000
 
 export class Alarm {
   readonly #clock: Clock
   readonly #tickMs: number
-  readonly #onRing: (dueMs: number) => void
+  readonly #onFire: (dueMs: number) => void
   #dueMs = -Infinity
-  #rungMs: number
+  #firedMs: number
   #cancel: CancelTimer | undefined
 
-  constructor(clock: Clock, { heartbeatMs }: Timing, onRing: (dueMs: number) => void) {
+  constructor(clock: Clock, { heartbeatMs }: Timing, onFire: (dueMs: number) => void) {
     this.#clock = clock
     this.#tickMs = heartbeatMs / ticksPerHeartbeat
-    this.#onRing = onRing
-    this.#rungMs = clock.nowMs()
+    this.#onFire = onFire
+    this.#firedMs = clock.nowMs()
   }
 
-  /** When it was set to ring. */
+  /** When the timer is due. */
   get dueMs(): number {
     return this.#dueMs
   }
 
-  /** Sets it to `restsUntilMs`, but at least a tick from now. Returns false if the running timer is close enough. */
+  /**
+   * Sets the timer to `restsUntilMs`, the core's next deadline, but at least one tick from now. Returns false if it
+   * keeps the pending timer.
+   */
   set(nowMs: number, restsUntilMs: number): boolean {
-    // A timer that is overdue still rings, and so tells how late it is.
+    // Let an overdue timer fire, so that its delay is measured.
     if (this.#cancel !== undefined && this.#dueMs <= nowMs) return false
-    const latestMs = this.#rungMs + maxSilenceMs
+    const latestMs = this.#firedMs + maxIntervalMs
     const dueMs = Math.max(Math.min(restsUntilMs, latestMs), nowMs + this.#tickMs)
     const isSet = this.#cancel !== undefined && dueMs >= this.#dueMs
     if (isSet && (dueMs < this.#dueMs + this.#tickMs || latestMs <= this.#dueMs)) return false
@@ -39,8 +42,8 @@ export class Alarm {
     this.#dueMs = dueMs
     this.#cancel = this.#clock.after(Math.max(0, dueMs - this.#clock.nowMs()), () => {
       this.#cancel = undefined
-      this.#rungMs = this.#clock.nowMs()
-      this.#onRing(dueMs)
+      this.#firedMs = this.#clock.nowMs()
+      this.#onFire(dueMs)
     })
     return true
   }

@@ -1,6 +1,6 @@
 /**
- * The sessions of ZooKeeper clients on this peer. Requests them, opens them, hands over their deliveries,
- * and forgets them when they end. The endpoint (`HostedClient`) translates the deliveries for the client.
+ * Tracks the sessions of ZooKeeper clients on this peer, and routes the core's deliveries (replies and watch events) to
+ * their connections. Also holds the hooks that the client ports and socket files install when they open.
  */
 import type { CallId, Delivery, SessionId, Zxid } from '@conclave/core/internal'
 import type { EndpointView, HostedClient, SessionAsker } from '@conclave/zookeeper'
@@ -12,21 +12,21 @@ import { endingIn } from '../../session/local/ending.ts'
 export class ClientSessions {
   readonly #host: SessionHost
   readonly #nextReadOnly: () => SessionId
-  readonly #asked = new Map<CallId, SessionAsker>()
+  readonly #pending = new Map<CallId, SessionAsker>()
   readonly #sessions = new Map<SessionId, HostedClient>()
   /** The open ports for clients. */
   ports: ZooKeeperPorts | undefined
-  /** Replaces the certificates that these ports show. */
+  /** Replaces the TLS certificates of these ports. */
   renew: ((credentials: Credentials) => void) | undefined
-  /** Returns what the endpoint for these clients reports. `undefined` if the peer has none. */
+  /** Returns the connections and statistics of the client endpoint. `undefined` if the peer has no endpoint. */
   view: (() => EndpointView) | undefined
   /** Why processes on this machine cannot use the socket files; `undefined` if they can. */
   socketFailure: string | undefined
-  /** Lets the clients of socket files go without a lost write, before the peer closes. */
+  /** Drains the clients that are connected through the socket file, before the peer closes. */
   dismissLocal: (() => Promise<void>) | undefined
-  /** Returns true if other processes that share the peer wait to open it after this one. */
+  /** Returns true if there are standbys: other processes that use `share()`, and would take the peer over. */
   hasStandbys: () => boolean = () => false
-  /** Is called when such a process has closed the peer, or has ended. */
+  /** Called when a standby closes its shared peer or exits. */
   onStandbyGone: () => void = () => undefined
   readonly #onGone: (() => void)[] = []
   #isGone = false
@@ -36,7 +36,9 @@ export class ClientSessions {
     this.#nextReadOnly = nextReadOnly
   }
 
-  /** Calls `act` when the peer closes or fails, before it frees its directory; at once if it already has. */
+  /**
+   * Calls `act` when the peer closes or fails, before it releases its directory, or at once if it has already stopped.
+   */
   whenGone(act: () => void): void {
     if (this.#isGone) act()
     else this.#onGone.push(act)
@@ -48,7 +50,7 @@ export class ClientSessions {
 
   ask(timeoutMs: number, password: Uint8Array, asker: SessionAsker): void {
     const call = this.#host.nextCall()
-    this.#asked.set(call, asker)
+    this.#pending.set(call, asker)
     this.#host.submit({ type: 'session-requested', call, timeoutMs, password })
   }
 
@@ -59,10 +61,10 @@ export class ClientSessions {
     this.#sessions.set(session, open(session))
   }
 
-  /** Asks to move a session here. `replaces` identifies its current host. */
+  /** Requests that a session move to this peer. `replaces` is the zxid since which its current host has had it. */
   move(session: SessionId, replaces: Zxid, asker: SessionAsker): void {
     const call = this.#host.nextCall()
-    this.#asked.set(call, asker)
+    this.#pending.set(call, asker)
     this.#host.submit({ type: 'session-move-requested', call, session, replaces })
   }
 
@@ -81,7 +83,7 @@ export class ClientSessions {
     return asker !== undefined
   }
 
-  /** Returns false if the session is not one of a client. */
+  /** Returns false if the session does not belong to a client. */
   deliver(to: SessionId, items: readonly Delivery[]): boolean {
     const session = this.#sessions.get(to)
     if (session === undefined) return false
@@ -94,14 +96,14 @@ export class ClientSessions {
     const sessions = [...this.#sessions.values()]
     this.#sessions.clear()
     for (const session of sessions) session.onHostGone()
-    for (const call of [...this.#asked.keys()]) this.onFailed(call)
+    for (const call of [...this.#pending.keys()]) this.onFailed(call)
     this.#isGone = true
     for (const act of this.#onGone.splice(0)) act()
   }
 
   #take(call: CallId): SessionAsker | undefined {
-    const asker = this.#asked.get(call)
-    this.#asked.delete(call)
+    const asker = this.#pending.get(call)
+    this.#pending.delete(call)
     return asker
   }
 }

@@ -210,7 +210,9 @@ export class Driver implements SessionHost {
     this.#enqueue(event, 'session')
   }
 
-  /** Prepares to close: resolves once the core has handed over, and does nothing more. See `close-requested`. */
+  /**
+   * Starts the graceful shutdown. Resolves once the core has handed over its duties. `close-requested` has the details.
+   */
   handOver(stays: boolean, withinMs: number, overtimeMs: number): Promise<void> {
     if (this.#isStopped) return Promise.resolve()
     return new Promise((resolve) => {
@@ -276,7 +278,7 @@ export class Driver implements SessionHost {
 
   #onAlarm(dueMs: number): void {
     this.measured.onTick(dueMs, this.clock)
-    // Not directly: after a pause of the loop, `soon` lets the messages in that arrived meanwhile.
+    // Schedule the step, so that messages which arrived during a stall of the event loop are read first.
     this.#schedule()
   }
 
@@ -306,17 +308,16 @@ export class Driver implements SessionHost {
       dueMs,
       skippedMs: this.clock.skippedMs,
     }
-    // Before the step, because it can extend deadlines: a session must notice one that has passed (S8).
+    // Check the session deadlines before the step can extend them, so that a session notices a lapse (S8).
     this.#sessions.onTime()
     this.#guests?.onTime(nowMs, wallMs)
     const hasSlept = sleptMs(this.clock, this.#wallAheadMs) > 0
     this.#wallAheadMs = wallMs - nowMs
     this.#pulse.beat(nowMs)
     if (hasSlept) {
-      // The machine slept. This step only tells the core, which shortens the deadlines; then the sessions
-      // check them again. The other events wait for the next turn, because the core decides in its
-      // second step after a pause which peers were silent. By then, everything that arrived must be
-      // read.
+      // The machine was suspended. Pass only the tick, so that the core shortens the session deadlines, and check those
+      // again. Other events wait for the next turn: in its second step after a pause, the core decides which peers were
+      // silent, and all pending messages must have been read by then.
       const effects = core.step([tick])
       this.#recorder.record(nowMs, [tick], effects)
       this.#perform(effects)

@@ -1,30 +1,30 @@
 /**
- * Ends the sessions that an earlier process of this peer has left behind, so that their locks are free as soon as the
- * peer runs again, and not after the session timeout.
+ * Closes the sessions that a crashed process of this peer left behind. Their locks are then released as soon as the
+ * peer restarts, instead of after the session timeout.
  *
- * Only sessions of the application are ended: its process is gone, so nobody can use them. Clients of ZooKeeper may
- * still connect again. The passwords tell the two apart (session-passwords.ts, ADR 0021). For the clients that use
- * `share()`, see sharer-sessions.ts.
+ * Only embedded sessions are closed, because they died with the process. ZooKeeper clients may still reconnect. The
+ * password shows which kind a session is (session-passwords.ts, ADR 0021). sharer-sessions.ts handles the sessions of
+ * `share()`.
  *
- * The peer moves each session to itself, then closes it. Leaders of every version know these requests. A session that
- * this process has opened cannot be moved, so it is never ended here.
+ * The peer moves each session to itself and then closes it; leaders of every version support both requests. The move
+ * fails for a session that the current process has opened, which protects it.
  */
 import { isOfApplication, type PeerId, type SessionId, type Zxid } from '@conclave/core/internal'
 import type { Driver } from './driver.ts'
 import { endingIn } from '../../session/local/ending.ts'
 
-/** The number of sessions that are ended at the same time. */
+/** Maximum number of sessions being closed concurrently. */
 const maxEnding = 100
 
 /**
- * Ends these sessions. Call it when the peer is ready for the first time, and only if its earlier process has certainly
- * ended.
+ * Closes the embedded sessions of the crashed process. Call this when the peer first becomes ready, and only if that
+ * process is known to be dead.
  */
 export function endEarlierSessions(driver: Driver, id: PeerId): void {
   endSessions(driver, id, ({ password }) => isOfApplication(password))
 }
 
-/** Ends the sessions of the peer `id` that nobody can use any more. */
+/** Closes the sessions hosted by peer `id` for which `isOrphan` returns true. */
 export function endSessions(
   driver: Driver,
   id: PeerId,
@@ -54,7 +54,7 @@ export function endSessions(
           onHostGone: () => undefined,
         }
       },
-      // It has ended or moved, or this process has opened it.
+      // The session has already ended or moved, or belongs to the current process.
       onFailed: endNext,
     })
   }

@@ -41,7 +41,7 @@ export class FlightRecorder {
   }
 }
 
-/** Equal events or effects of one step: their type, their subject (such as a peer), and a detail. */
+/** A count of identical events or effects in one step. `of` is their subject, such as a peer, and `why` a detail. */
 interface Counted {
   kind: string
   of: string | number

@@ -1,4 +1,7 @@
-/** Performs the effects of a peer with discovery: lookups, probes, marks in its directory, warnings, and whom it keeps links to. */
+/**
+ * Performs the I/O that the core requests to form an ensemble by discovery: DNS lookups, probes of other replicas,
+ * flags in the data directory, warnings, and updates of the peers to connect to.
+ */
 import {
   messageOf,
   type Event,
@@ -13,7 +16,7 @@ import { storageError } from './failures.ts'
 /** Returns the event that answers the effect, if it has one. Rejects if the directory cannot be written. */
 export type FormationWork = (effect: FormationEffect) => Promise<Event | null>
 
-/** Tells the operator of something that is no error. */
+/** Emits a warning for the operator. */
 export type Warn = (code: string, message: string) => void
 
 export interface FormationParts {

@@ -1,6 +1,6 @@
 /**
- * The sessions that a driver hosts for another thread. `onOpened`, `onFailed` and `deliver` return false if
- * the call or session is not one of them.
+ * The driver's interface to guest sessions: those of the application's thread, when the peer runs in a worker.
+ * `onOpened`, `onFailed` and `deliver` return false if the call or session does not belong to a guest.
  */
 import type { CallId, Delivery, Effect, Replica, SessionId } from '@conclave/core/internal'
 import type { CoordinationError } from '@conclave/core'

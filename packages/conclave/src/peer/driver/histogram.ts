@@ -1,4 +1,4 @@
-/** A histogram of durations, with the same bounds for all of them. */
+/** A histogram of durations, with fixed buckets. */
 
 /** The upper bounds of the buckets, in ms. One more bucket has all longer durations. */
 export const bucketBoundsMs: readonly number[] = [
@@ -7,7 +7,7 @@ export const bucketBoundsMs: readonly number[] = [
 
 /** The values of a histogram since the start. */
 export interface HistogramReading {
-  /** Number of durations in each bucket, not summed up. */
+  /** Number of durations in each bucket; not cumulative. */
   readonly counts: readonly number[]
   readonly sumMs: number
 }

@@ -1,13 +1,13 @@
 /**
- * What a peer measures about itself since its start, for metrics. It takes samples: one append to the log and one
- * page at a time. So the cost of a write does not grow, and nothing is allocated.
+ * Collects a peer's latency metrics. It samples: only one log append and one page (a batch of txns) are timed at any
+ * moment, so measuring allocates nothing and does not slow writes down.
  */
 import type { LogRecord, Zxid } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
 import { Histogram } from './histogram.ts'
 import { RecentMaximum } from './recent-maximum.ts'
 
-/** Read only for samples. */
+/** The clock is passed in, not the time, so that it is read only when a sample is taken. */
 type Now = Pick<Clock, 'nowMs'>
 
 /** Nothing is being timed. */
@@ -20,10 +20,7 @@ export class Measurements {
   readonly commit = new Histogram()
   /** How late the timers of the peer's event loop are, in ms. */
   readonly loopDelay = new Histogram()
-  /**
-   * For how long the event loop of the peer or that of the application was blocked at most, within about the last minute,
-   * in ms.
-   */
+  /** The longest stall of the peer's or the application's event loop in about the last minute, in ms. */
   readonly longestLoopDelay = new RecentMaximum()
   #readyEpoch = 0
   #electionCount = 0
@@ -57,7 +54,7 @@ export class Measurements {
       this.#appendedMs = clock.nowMs()
     }
     for (const record of records) {
-      // The sampled page may be among those that are removed. It is never committed then.
+      // A truncation may drop the sampled page, which then never commits.
       if (record.type === 'truncate' || record.type === 'snapshot-installed') this.#proposed = idle
       if (record.type !== 'page' || this.#proposed !== idle) continue
       this.#proposed = record.page.last

@@ -1,25 +1,25 @@
-/** The largest value within about the last minute. It keeps only two numbers. */
+/** Tracks the maximum of the last 30 to 60 s, with two consecutive windows. */
 
 const windowMs = 30_000
 
 export class RecentMaximum {
-  /** The largest value of this window, and that of the one before. */
-  #present = 0
-  #before = 0
+  /** The maxima of the current window and of the previous one. */
+  #current = 0
+  #previous = 0
   #sinceMs = -Infinity
 
   add(value: number, nowMs: number): void {
     const ageMs = nowMs - this.#sinceMs
     if (ageMs >= windowMs) {
-      this.#before = ageMs < 2 * windowMs ? this.#present : 0
-      this.#present = 0
+      this.#previous = ageMs < 2 * windowMs ? this.#current : 0
+      this.#current = 0
       this.#sinceMs = nowMs
     }
-    this.#present = Math.max(this.#present, value)
+    this.#current = Math.max(this.#current, value)
   }
 
-  /** Correct for as long as `add` is called regularly. */
+  /** The windows advance only in `add`, so this is stale unless `add` is called regularly. */
   get value(): number {
-    return Math.max(this.#present, this.#before)
+    return Math.max(this.#current, this.#previous)
   }
 }

@@ -1,8 +1,8 @@
 /**
- * The application's sessions on one peer. Requests them, opens them, hands over their deliveries, checks
- * their deadlines, and forgets them when they end.
+ * Tracks the application's sessions on one peer: opens them, routes the core's deliveries (replies and watch events) to
+ * them, and checks their deadlines. A deadline is the end of a session's lease.
  *
- * Invariant S8: a session checks its deadline before a step can extend it.
+ * Invariant S8: a session checks its deadline before a step of the core can extend it.
  */
 import {
   CoordinationError,
@@ -44,14 +44,14 @@ export class SessionRegistry {
   /** The sessions of another thread. */
   readonly #guests: GuestSessions | undefined
   readonly #sessions = new Map<SessionId, LocalSession>()
-  readonly #asked = new Map<CallId, SessionCall>()
+  readonly #pending = new Map<CallId, SessionCall>()
   readonly #awaitingApplied = new Set<SessionListener>()
   #lastApplied: Zxid | undefined
   readonly #readOnlyNumbers: ReadOnlyNumbers
   #readOnlyCount = 0
   /** Sessions whose deadline had passed at the last check. A session heartbeat can still extend it. */
   readonly #late = new Set<LocalSession>()
-  /** No other session reaches its deadline before this time. */
+  /** The earliest deadline of the sessions that are not in `#late`. */
   #nextDeadlineMs = Infinity
 
   constructor(
@@ -76,7 +76,7 @@ export class SessionRegistry {
     const call = host.nextCall()
     return new Promise((resolve, reject) => {
       const asked: SessionCall = { resolve, reject, release: undefined, cancellation: undefined }
-      this.#asked.set(call, asked)
+      this.#pending.set(call, asked)
       asked.release = onCancelled(options, host.clock, (cancellation) => {
         asked.cancellation = cancellation
         host.submit({ type: 'call-aborted', call })
@@ -171,7 +171,7 @@ export class SessionRegistry {
     this.#late.clear()
     this.#awaitingApplied.clear()
     const { code, message, cause } = error
-    for (const call of [...this.#asked.keys()]) {
+    for (const call of [...this.#pending.keys()]) {
       const outcome = unsent.has(call) ? 'not-applied' : 'unknown'
       this.#take(call)?.reject(new CoordinationError(code, message, { outcome, cause }))
     }
@@ -188,7 +188,7 @@ export class SessionRegistry {
   #add(id: SessionId, timeoutMs: number): LocalSession {
     const session = new LocalSession(this.#host, id, timeoutMs)
     this.#sessions.set(id, session)
-    this.#expect(session)
+    this.#scheduleCheck(session)
     if (sessionChannel.hasSubscribers) {
       sessionChannel.publish({ type: 'opened', session: session.id, timeoutMs })
     }
@@ -197,11 +197,11 @@ export class SessionRegistry {
 
   #checkDeadline(session: LocalSession): void {
     session.onTime()
-    this.#expect(session)
+    this.#scheduleCheck(session)
   }
 
   /** Notes when this session must be checked again. */
-  #expect(session: LocalSession): void {
+  #scheduleCheck(session: LocalSession): void {
     const deadlineMs = this.#host.deadlineMs(session.sessionId)
     if (deadlineMs <= this.#host.clock.nowMs()) {
       this.#late.add(session)
@@ -212,8 +212,8 @@ export class SessionRegistry {
   }
 
   #take(call: CallId): SessionCall | undefined {
-    const asked = this.#asked.get(call)
-    this.#asked.delete(call)
+    const asked = this.#pending.get(call)
+    this.#pending.delete(call)
     asked?.release?.()
     return asked
   }

@@ -165,7 +165,7 @@ export class SnapshotTransfers {
 /** The messages of the system for EMFILE and ENFILE. LevelDB reports errors as text only. */
 const tooManyFiles = /EMFILE|ENFILE|Too many open files|No file descriptors available/
 
-/** False if another attempt can succeed: the chunks were invalid, or other files must be closed first. */
+/** Returns true for a permanent disk error. Invalid chunks and a lack of file descriptors are retryable. */
 function isRefusedByDisk(error: unknown): boolean {
   const isInvalid = error instanceof TransferError || error instanceof CorruptionError
   return !isInvalid && !tooManyFiles.test(messageOf(error))

@@ -1,6 +1,6 @@
 /**
- * Runs the lookups of a peer's thread in the application's: a function cannot cross threads, and neither can the
- * application's settings of `node:dns`.
+ * Runs the worker's discovery lookups in the application's thread, because neither a `discover` callback nor the
+ * settings of `node:dns` can cross threads.
  */
 import { messageOf } from '@conclave/core/internal'
 import type { PeerOptions } from '../../options/options.ts'

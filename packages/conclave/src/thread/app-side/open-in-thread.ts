@@ -69,9 +69,9 @@ export async function openInThread(
   })
 }
 
-/** Starts a thread that loads the peer's program, and then waits for a peer. The caller handles its events. */
+/** Starts a worker that loads the peer's code and waits for its options. The caller handles the worker's events. */
 export async function startThread(id: number, job: 'peer' | 'spare'): Promise<Worker> {
-  // Here, its errors have their advice, and its native part stays loaded after the thread.
+  // Load LevelDB in this thread first: a load error keeps its advice, and the native addon outlives the worker.
   await loadLevel()
   try {
     return await startProgramThread(job, id)

@@ -1,14 +1,13 @@
 /**
- * Keeps the results of reads in the application's thread. Each path has a counter in the shared
- * state. While the counter is unchanged, so is the znode, and it can be read again without asking
- * the peer's thread.
+ * Caches read results in the application's thread. The peer's thread increments a version counter in shared memory
+ * whenever a path changes, so an entry is valid while its counter is unchanged.
  */
 import type { ReadResult, Stat } from '@conclave/core'
 import type { ReadType, StateAnswers, StateRead } from '../../session/local/applied-state.ts'
 
-/** Limits for all kept znodes together. */
-const maxKept = 4_096
-const maxKeptBytes = 4 * 1_024 * 1_024
+/** Limits of the whole cache. */
+const maxEntries = 4_096
+const maxBytes = 4 * 1_024 * 1_024
 /** Approximate memory for the name of a child, without its text. */
 const nameBytes = 32
 
@@ -17,8 +16,8 @@ export interface PathVersions {
   versionOf(path: string): number
 }
 
-/** The kept answers about one path. `null` means that there is no znode. */
-interface Kept {
+/** The cached results for one path. `null` means that the znode does not exist. */
+interface Entry {
   readonly version: number
   znode?: ReadResult | null
   stat?: Stat | null
@@ -28,69 +27,69 @@ interface Kept {
 
 export class ReadCache {
   readonly #versions: PathVersions
-  readonly #kept = new Map<string, Kept>()
+  readonly #entries = new Map<string, Entry>()
   #bytes = 0
 
   constructor(versions: PathVersions) {
     this.#versions = versions
   }
 
-  /** Returns the znode at a path if it is kept. Its `data` is shared, not copied. */
+  /** Returns the cached znode, if any. Its `data` is shared, not copied. */
   znode(path: string): ReadResult | undefined {
     const known = this.#current(path)?.znode
     return known ? { data: known.data, stat: { ...known.stat } } : undefined
   }
 
-  /** Returns a copy of the kept answer to a read, or `undefined` if there is none. */
+  /** Returns a copy of the cached result, or `undefined` on a miss. */
   answerTo<Type extends ReadType>({
     type,
     path,
   }: StateRead<Type>): { readonly value: StateAnswers[Type] } | undefined {
-    const kept = this.#current(path)
-    if (kept === undefined) return undefined
-    const value = valueOf(kept, type)
+    const entry = this.#current(path)
+    if (entry === undefined) return undefined
+    const value = valueOf(entry, type)
     return value === undefined ? undefined : { value: (value ?? undefined) as StateAnswers[Type] }
   }
 
-  /** Keeps an answer, if reads of this type are kept. `version` is the counter before the read was sent. */
+  /** Caches a result, if its type is cacheable. `version` is the path's counter from before the read was sent. */
   keep<Type extends ReadType>(
     { type, path }: StateRead<Type>,
     version: number,
     answer: StateAnswers[Type],
   ): void {
     const bytes = bytesOf(type, answer)
-    if (bytes === undefined || bytes > maxKeptBytes / 4) return
-    let kept = this.#kept.get(path)
-    if (kept?.version !== version) {
-      this.#forget(path)
-      kept = { version, bytes: 0 }
-      this.#kept.set(path, kept)
+    if (bytes === undefined || bytes > maxBytes / 4) return
+    let entry = this.#entries.get(path)
+    if (entry?.version !== version) {
+      this.#evict(path)
+      entry = { version, bytes: 0 }
+      this.#entries.set(path, entry)
     }
-    // Another caller has read the same at the same time, and its answer is already kept.
-    if (isKnown(kept, type)) return
-    put(kept, type, answer)
-    kept.bytes += bytes
+    // A concurrent read has already cached this result.
+    if (isKnown(entry, type)) return
+    put(entry, type, answer)
+    entry.bytes += bytes
     this.#bytes += bytes
-    for (const oldest of this.#kept.keys()) {
-      if (this.#kept.size <= maxKept && this.#bytes <= maxKeptBytes) return
-      this.#forget(oldest)
+    for (const oldest of this.#entries.keys()) {
+      if (this.#entries.size <= maxEntries && this.#bytes <= maxBytes) return
+      this.#evict(oldest)
     }
   }
 
-  #current(path: string): Kept | undefined {
-    const kept = this.#kept.get(path)
-    if (kept === undefined || kept.version === this.#versions.versionOf(path)) return kept
-    this.#forget(path)
+  #current(path: string): Entry | undefined {
+    const entry = this.#entries.get(path)
+    if (entry === undefined || entry.version === this.#versions.versionOf(path)) return entry
+    this.#evict(path)
     return undefined
   }
 
-  #forget(path: string): void {
-    this.#bytes -= this.#kept.get(path)?.bytes ?? 0
-    this.#kept.delete(path)
+  #evict(path: string): void {
+    this.#bytes -= this.#entries.get(path)?.bytes ?? 0
+    this.#entries.delete(path)
   }
 }
 
-function isKnown({ znode, stat, children }: Kept, type: ReadType): boolean {
+function isKnown({ znode, stat, children }: Entry, type: ReadType): boolean {
   switch (type) {
     case 'exists':
       return stat !== undefined
@@ -102,19 +101,19 @@ function isKnown({ znode, stat, children }: Kept, type: ReadType): boolean {
 }
 
 /** Stores a copy of the answer, because the caller may write to the original. */
-function put(kept: Kept, type: ReadType, answer: unknown): void {
+function put(entry: Entry, type: ReadType, answer: unknown): void {
   if (type === 'children') {
-    kept.children = [...(answer as readonly string[])]
+    entry.children = [...(answer as readonly string[])]
   } else if (type === 'exists') {
-    kept.stat = answer === undefined ? null : { ...(answer as Stat) }
+    entry.stat = answer === undefined ? null : { ...(answer as Stat) }
   } else {
     const znode = answer as ReadResult | undefined
-    kept.znode = znode ? { data: new Uint8Array(znode.data), stat: { ...znode.stat } } : null
+    entry.znode = znode ? { data: new Uint8Array(znode.data), stat: { ...znode.stat } } : null
   }
 }
 
-/** Returns a copy of the answer, `null` if there is no znode, or `undefined` if the answer is not kept. */
-function valueOf({ znode, stat, children }: Kept, type: ReadType): unknown {
+/** Returns a copy of the result, `null` if the znode does not exist, or `undefined` on a miss. */
+function valueOf({ znode, stat, children }: Entry, type: ReadType): unknown {
   switch (type) {
     case 'get':
       // If there is no znode, ask the peer: it returns the right error.
@@ -132,7 +131,7 @@ function valueOf({ znode, stat, children }: Kept, type: ReadType): unknown {
   }
 }
 
-/** Returns the approximate size of an answer, or `undefined` if reads of this type are not kept. */
+/** Returns the approximate size of a result, or `undefined` if its type is not cacheable. */
 function bytesOf(type: ReadType, answer: unknown): number | undefined {
   switch (type) {
     case 'get':

@@ -1,6 +1,7 @@
 /**
- * Reads the applied state from the application's thread, although the replica is in the peer's thread.
- * ADR 0018 explains how these reads keep C4, C6 and W4.
+ * Serves reads in the application's thread, from a cache or by asking the worker that holds the tree. Scans and the
+ * initial events of a watch (its *beginning*) arrive as a *series* of parts. ADR 0018 explains how the ordering
+ * guarantees C4, C6 and W4 hold.
  */
 import type { Identity, ScannedZnode, Zxid } from '@conclave/core/internal'
 import type { Depth, ReadResult } from '@conclave/core'
@@ -58,13 +59,13 @@ export class ThreadState implements AppliedState {
   readonly #source: StateSource
   readonly #cache: ReadCache
   /**
-   * Kept only for `peek`. These znodes can be newer than the changes that watches have reported, and other
-   * reads must not show a change before its watch event (W4).
+   * A separate cache for `peek`. Its entries can be newer than the watch events delivered so far, and other reads must
+   * not show a change before its watch event (W4).
    */
   readonly #peeked: ReadCache
   /**
-   * Number of reads that the peer's thread has not answered yet. Later reads must not show an older state
-   * (C4), so they are sent to the peer's thread too.
+   * Number of reads in flight to the worker. While there are any, later reads bypass the cache, which could show an
+   * older state (C4).
    */
   #unansweredCount = 0
 
@@ -79,7 +80,7 @@ export class ThreadState implements AppliedState {
   }
 
   known(path: string, identities: readonly Identity[]): ReadResult | undefined {
-    if (!isCommon(identities) || this.#unansweredCount > 0) return undefined
+    if (!isAnonymous(identities) || this.#unansweredCount > 0) return undefined
     this.#source.see()
     return this.#cache.znode(path)
   }
@@ -89,11 +90,11 @@ export class ThreadState implements AppliedState {
     identities: readonly Identity[],
   ): StateAnswers[Type] | Promise<StateAnswers[Type]> {
     this.#source.see()
-    if (!isCommon(identities)) {
+    if (!isAnonymous(identities)) {
       return this.#source.ask({ type: 'read', read, identities }) as Promise<StateAnswers[Type]>
     }
     const known = this.#unansweredCount === 0 ? this.#cache.answerTo(read) : undefined
-    return known === undefined ? this.#askAndKeep(read) : known.value
+    return known === undefined ? this.#fetchAndCache(read) : known.value
   }
 
   answerNow<Type extends ReadType>(
@@ -101,13 +102,13 @@ export class ThreadState implements AppliedState {
     identities: readonly Identity[],
   ): StateAnswers[Type] {
     this.#source.see()
-    const known = isCommon(identities)
+    const known = isAnonymous(identities)
       ? (this.#cache.answerTo(read) ?? this.#peeked.answerTo(read))
       : undefined
     if (known !== undefined) return known.value
     const version = this.#source.sharedState.versionOf(read.path)
     const value = this.#source.askNow({ type: 'read', read, identities }) as StateAnswers[Type]
-    if (isCommon(identities)) this.#peeked.keep(read, version, value)
+    if (isAnonymous(identities)) this.#peeked.keep(read, version, value)
     return value
   }
 
@@ -144,7 +145,7 @@ export class ThreadState implements AppliedState {
     return { later: { start, end: () => series.end() } }
   }
 
-  async #askAndKeep<Type extends ReadType>(read: StateRead<Type>): Promise<StateAnswers[Type]> {
+  async #fetchAndCache<Type extends ReadType>(read: StateRead<Type>): Promise<StateAnswers[Type]> {
     const request = { type: 'read', read, identities: [] } as const
     const version = this.#source.sharedState.versionOf(read.path)
     this.#unansweredCount += 1
@@ -158,8 +159,8 @@ export class ThreadState implements AppliedState {
   }
 }
 
-/** Returns true for sessions without identities. They all may read the same, so they share kept answers. */
-function isCommon(identities: readonly Identity[]): boolean {
+/** Returns true for sessions without identities. They have the same permissions, so they can share the cache. */
+function isAnonymous(identities: readonly Identity[]): boolean {
   return identities.length === 0
 }
 

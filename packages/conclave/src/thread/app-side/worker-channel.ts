@@ -1,6 +1,7 @@
 /**
- * The connection from the application's thread to the peer's thread: sends messages, receives them in order,
- * and matches answers to requests. If the peer's thread ends, the process continues.
+ * The connection from the application's thread to the peer's worker: sends messages, receives them in order, and
+ * matches replies to requests. A *mail* is the batch of messages from one turn of the worker. An *urgent* request is
+ * synchronous. A *series* is a result that is streamed in parts.
  */
 import { receiveMessageOnPort, type MessagePort, type Worker } from 'node:worker_threads'
 import { CoordinationError, zeroZxid, type Zxid, TransientMap } from '@conclave/core/internal'
@@ -28,7 +29,7 @@ import type { FollowedSeries, Reading, SeriesReader } from './thread-state.ts'
 /** Maximum time for reading messages in one turn of the application's event loop. */
 const maxTurnMs = 2
 /** Number of messages between two checks of the clock. */
-const messagesPerLook = 64
+const messagesPerClockCheck = 64
 /** Maximum time for which a request blocks the application's thread. */
 const maxUrgentMs = 5_000
 
@@ -63,7 +64,7 @@ export class WorkerChannel {
   readonly #parts: ThreadParts
   readonly #clock: Clock
   readonly #outbox: Outbox<ToPeer>
-  readonly #asked = new Map<number, OpenRequest>()
+  readonly #pending = new Map<number, OpenRequest>()
   readonly #reading = new TransientMap<number, Reading>()
   #onMessage: (message: PeerMessage) => void = () => undefined
   #afterTurn: () => void = () => undefined
@@ -78,9 +79,9 @@ export class WorkerChannel {
   #mailCount = 0
   /** The zxid of the newest state that the application may have read. */
   #lastSeen = zeroZxid
-  /** The same, if it was fixed for the current turn. */
-  #seen: Zxid | undefined
-  #over: Error | undefined
+  /** The zxid that is pinned for the current turn, if any. */
+  #pinned: Zxid | undefined
+  #finalError: Error | undefined
 
   constructor(parts: ThreadParts) {
     const { port, sharedState, clock } = parts
@@ -89,7 +90,7 @@ export class WorkerChannel {
     this.#clock = clock
     this.#outbox = new Outbox(
       (messages) => {
-        if (this.#over === undefined) port.postMessage(packRequests(messages))
+        if (this.#finalError === undefined) port.postMessage(packRequests(messages))
       },
       (callback) => clock.soon(callback),
     )
@@ -105,11 +106,11 @@ export class WorkerChannel {
    * application must not see more, or later reads would go back in time (C6).
    */
   see(): Zxid {
-    if (this.#seen !== undefined) return this.#seen
+    if (this.#pinned !== undefined) return this.#pinned
     const applied = this.sharedState.lastApplied
     // The peer sends mail before it updates `lastApplied`, so `#lastSeen` can be newer.
     const isNewer = applied > this.#lastSeen && this.sharedState.mailCount === this.#mailCount
-    return this.#sees(isNewer ? applied : this.#lastSeen)
+    return this.#pin(isNewer ? applied : this.#lastSeen)
   }
 
   /** Sets the listener for messages, and a callback for the end of each turn that had some. */
@@ -127,14 +128,14 @@ export class WorkerChannel {
    * answers.
    */
   ask(request: WorkerRequest, signal?: Call['signal']): Promise<unknown> {
-    if (this.#over !== undefined) return Promise.reject(this.#over)
+    if (this.#finalError !== undefined) return Promise.reject(this.#finalError)
     const number = (this.#lastNumber += 1)
     return new Promise((resolve, reject) => {
       this.send({ type: 'ask', number, request })
       const cancel = (): void => this.send({ type: 'cancel', number })
       const release = signal && onAbort(signal, cancel)
       if (signal?.aborted === true) cancel()
-      this.#asked.set(number, { resolve, reject, release, signal })
+      this.#pending.set(number, { resolve, reject, release, signal })
     })
   }
 
@@ -146,7 +147,7 @@ export class WorkerChannel {
    * crashed, and this thread learns that only in its next turn.
    */
   askNow(request: UrgentRequest): unknown {
-    if (this.#over !== undefined) throw this.#over
+    if (this.#finalError !== undefined) throw this.#finalError
     const number = (this.#lastNumber += 1)
     this.send({ type: 'ask-now', number, request })
     this.#outbox.flush()
@@ -207,8 +208,8 @@ export class WorkerChannel {
     const series = (this.#lastNumber += 1)
     let isOver = false
     const wait = (): void => {
-      if (this.#over === undefined) this.#reading.set(series, ownReading)
-      else this.#clock.soon(() => reading.reject(this.#over as Error))
+      if (this.#finalError === undefined) this.#reading.set(series, ownReading)
+      else this.#clock.soon(() => reading.reject(this.#finalError as Error))
     }
     const ownReading: Reading = {
       resolve: (part) => {
@@ -234,14 +235,14 @@ export class WorkerChannel {
 
   /** Ends the thread, and rejects everything unanswered with `error`. Idempotent. */
   async end(error: Error): Promise<void> {
-    if (this.#over === undefined) {
-      this.#over = error
+    if (this.#finalError === undefined) {
+      this.#finalError = error
       this.#ending.abort()
-      for (const { reject, release } of this.#asked.values()) {
+      for (const { reject, release } of this.#pending.values()) {
         release?.()
         reject(error)
       }
-      this.#asked.clear()
+      this.#pending.clear()
       for (const { reject } of this.#reading.values()) reject(error)
       this.#reading.clear()
       this.#parts.port.close()
@@ -257,10 +258,10 @@ export class WorkerChannel {
   #takeTurn(): void {
     const [mail] = this.#inbox
     if (mail === undefined) return
-    this.#sees(mail.at)
+    this.#pin(mail.at)
     const endMs = this.#clock.nowMs() + maxTurnMs
     do {
-      const count = Math.min(messagesPerLook, mail.messages.length - this.#taken)
+      const count = Math.min(messagesPerClockCheck, mail.messages.length - this.#taken)
       for (let taken = 0; taken < count; taken += 1) this.#takeOne(mail)
     } while (this.#taken < mail.messages.length && this.#clock.nowMs() < endMs)
     if (this.#taken === mail.messages.length) {
@@ -280,16 +281,16 @@ export class WorkerChannel {
     })
   }
 
-  /** Fixes the state that the application sees until the end of this turn. Returns its zxid. */
-  #sees(zxid: Zxid): Zxid {
+  /** Pins the state that the application sees until the end of this turn. Returns its zxid. */
+  #pin(zxid: Zxid): Zxid {
     this.#lastSeen = zxid
-    this.#seen = zxid
+    this.#pinned = zxid
     this.#clock.soon(this.#endTurn)
     return zxid
   }
 
   readonly #endTurn = (): void => {
-    this.#seen = undefined
+    this.#pinned = undefined
   }
 
   #takeOne({ messages }: Mail): void {
@@ -312,9 +313,9 @@ export class WorkerChannel {
   }
 
   #settle(number: number, reply: Reply): void {
-    const asked = this.#asked.get(number)
+    const asked = this.#pending.get(number)
     if (asked === undefined) return
-    this.#asked.delete(number)
+    this.#pending.delete(number)
     const { resolve, reject, release, signal } = asked
     release?.()
     if (reply.error === undefined) resolve(reply.value)

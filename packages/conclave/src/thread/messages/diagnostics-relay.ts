@@ -10,23 +10,23 @@ import { isPackedError, packError, unpackError } from './packed-errors.ts'
 
 type Message = Readonly<Record<string, unknown>>
 
-/** Maximum number of messages until the application's event loop is seen to run. Later ones are dropped. */
+/** Maximum number of messages that are sent while the application's event loop is blocked. Further ones are dropped. */
 export const maxUnheard = 10_000
 
 /** Runs in the peer's thread: sends what is published there. */
 export class DiagnosticsSource {
   readonly #listeners = new Map<string, (message: unknown) => void>()
-  readonly #tell: (channel: string, message: unknown) => void
+  readonly #send: (channel: string, message: unknown) => void
   readonly #sharedState: Pick<SharedPeerState, 'appSeenMs'>
   /** When the application's event loop last ran, and the number of messages since then. */
   #seenMs = 0
   #unheardCount = 0
 
   constructor(
-    tell: (channel: string, message: unknown) => void,
+    send: (channel: string, message: unknown) => void,
     sharedState: Pick<SharedPeerState, 'appSeenMs'>,
   ) {
-    this.#tell = tell
+    this.#send = send
     this.#sharedState = sharedState
   }
 
@@ -40,7 +40,7 @@ export class DiagnosticsSource {
     for (const name of names) {
       if (this.#listeners.has(name)) continue
       const listener = (message: unknown): void => {
-        if (this.#isHeard()) this.#tell(name, packed(message as Message))
+        if (this.#admit()) this.#send(name, packed(message as Message))
       }
       this.#listeners.set(name, listener)
       subscribe(name, listener)
@@ -48,7 +48,7 @@ export class DiagnosticsSource {
   }
 
   /** Counts a message. Returns false if the application's event loop is blocked and too many are unread. */
-  #isHeard(): boolean {
+  #admit(): boolean {
     const { appSeenMs } = this.#sharedState
     if (appSeenMs !== this.#seenMs) this.#unheardCount = 0
     this.#seenMs = appSeenMs

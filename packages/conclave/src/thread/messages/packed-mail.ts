@@ -1,4 +1,7 @@
-/** The messages to the application's thread in a packet: the replies to writes, and empty answers, field by field. */
+/**
+ * Encodes the worker's messages to the application's thread as a `Packet`. Replies to writes and empty results are
+ * frequent, so they are written field by field. Everything else uses structured cloning.
+ */
 import type {
   Delivery,
   OperationResult,

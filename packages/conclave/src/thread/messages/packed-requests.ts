@@ -1,4 +1,7 @@
-/** The messages to the peer's thread in a packet: writes, watches and reads without identities, field by field. */
+/**
+ * Encodes the application's messages to the peer's worker as a `Packet`. Writes, watches and anonymous reads are
+ * frequent, so they are written field by field. Everything else uses structured cloning.
+ */
 import type {
   CreateMode,
   Operation,
@@ -16,9 +19,9 @@ const tags = { cloned: 0, write: 1, watchAdded: 2, watchRemoved: 3, beginning: 4
 const kinds = { cloned: 0, create: 1, set: 2, delete: 3, transaction: 4 } as const
 const depths: readonly Depth[] = ['node', 'children', 'subtree']
 const reads: readonly ReadType[] = ['get', 'find', 'exists', 'children']
-/** A mode is its index here, or the negative of its TTL. */
+/** A create mode is encoded as its index in this list, and a TTL as `-ttlMs`. */
 const modes: readonly CreateMode[] = ['persistent', 'ephemeral', 'container']
-const nobody = [] as const
+const noIdentities = [] as const
 
 const writer = new PacketWriter()
 
@@ -90,12 +93,12 @@ function read(reader: PacketReader): ToPeer {
   if (tag === tags.read) {
     const number = reader.number()
     const asked = { type: reads[reader.number()] as ReadType, path: reader.text() }
-    return { type: 'ask', number, request: { type: 'read', read: asked, identities: nobody } }
+    return { type: 'ask', number, request: { type: 'read', read: asked, identities: noIdentities } }
   }
   if (tag !== tags.beginning) return { type: 'submit', event: readEvent(tag, reader) }
   const [series, since] = [reader.number(), reader.number() as Zxid]
   const [path, depth] = [reader.text(), depths[reader.number()] as Depth]
-  const request = { type: 'beginning', since, path, depth, identities: nobody } as const
+  const request = { type: 'beginning', since, path, depth, identities: noIdentities } as const
   return { type: 'begin', series, request }
 }
 

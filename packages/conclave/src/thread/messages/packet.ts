@@ -6,15 +6,15 @@ import { copyOfData } from '@conclave/core/internal'
 
 export type Packet = readonly [numbers: Float64Array, texts: string[], cloned: unknown[]]
 
-/** Larger data is cloned: that copies it once less. */
+/** Larger data is cloned, which saves one copy. */
 const maxPackedBytes = 2_048
-/** In the place of a length. */
+/** Sentinels that are written instead of a length. */
 const absent = -1
 const cloned = -2
 const firstCapacity = 4_096
 const maxKeptCapacity = 16 * firstCapacity
 
-/** Writes one packet after the other. */
+/** Builds packets, and reuses its buffer between them. */
 export class PacketWriter {
   #numbers = new Float64Array(firstCapacity)
   #bytes = new Uint8Array(this.#numbers.buffer)

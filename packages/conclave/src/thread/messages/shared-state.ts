@@ -18,8 +18,8 @@ const wordBytes = 24
 const sharedStateBytes = wordBytes + 24
 
 /**
- * Number of counters for changes of znodes. Paths share them by hash: about one in 4,096 changes of other
- * znodes makes the application read a znode again without need.
+ * Number of version counters for cache invalidation. Paths are hashed to them, so about one in 4,096 changes of
+ * unrelated znodes causes a needless cache miss.
  */
 const versionCount = 4_096
 
@@ -89,7 +89,7 @@ export class SharedPeerState {
     Atomics.add(this.#words, word.taken, bytes)
   }
 
-  /** Number of mails that the peer has sent, modulo 2 ** 32. */
+  /** Number of message batches that the peer's thread has sent, modulo 2 ** 32. */
   get mailCount(): number {
     return Atomics.load(this.#words, word.mail)
   }
@@ -117,16 +117,16 @@ export class SharedPeerState {
 
   /** Returns the counter of a path. It changes with the znode, and with others that share the counter. */
   versionOf(path: string): number {
-    return Atomics.load(this.#versions, placeOf(path))
+    return Atomics.load(this.#versions, slotOf(path))
   }
 
   noteChange(path: string): void {
-    Atomics.add(this.#versions, placeOf(path), 1)
+    Atomics.add(this.#versions, slotOf(path), 1)
   }
 
   /** Changes all counters, because a snapshot has replaced the whole tree. */
   noteChanges(): void {
-    for (let place = 0; place < versionCount; place += 1) Atomics.add(this.#versions, place, 1)
+    for (let slot = 0; slot < versionCount; slot += 1) Atomics.add(this.#versions, slot, 1)
   }
 }
 
@@ -135,18 +135,18 @@ const perMs = 1_000
 /** Represents `Infinity`; its negative represents `-Infinity`. */
 const farMs = 2 ** 52 / perMs
 
-function storeMs(longs: BigInt64Array, place: number, ms: number): void {
+function storeMs(longs: BigInt64Array, slot: number, ms: number): void {
   const boundMs = Math.max(-farMs, Math.min(farMs, ms))
-  Atomics.store(longs, place, BigInt(Math.floor(boundMs * perMs)))
+  Atomics.store(longs, slot, BigInt(Math.floor(boundMs * perMs)))
 }
 
-function loadMs(longs: BigInt64Array, place: number): number {
-  const ms = Number(Atomics.load(longs, place)) / perMs
+function loadMs(longs: BigInt64Array, slot: number): number {
+  const ms = Number(Atomics.load(longs, slot)) / perMs
   return Math.abs(ms) >= farMs ? Math.sign(ms) * Infinity : ms
 }
 
 /** Returns the index of a path's counter: FNV-1a over its UTF-16 units. */
-function placeOf(path: string): number {
+function slotOf(path: string): number {
   let hash = 0x811c9dc5
   for (let index = 0; index < path.length; index += 1) {
     hash = Math.imul(hash ^ path.charCodeAt(index), 0x01000193)

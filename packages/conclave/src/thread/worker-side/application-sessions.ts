@@ -1,9 +1,10 @@
 /**
- * The application's sessions, as the peer's thread sees them. Passes their events to the driver, and the
- * driver's deliveries to the application's thread.
+ * The worker's side of the application's sessions. Passes their requests to the driver, and the driver's deliveries
+ * (replies and watch events) to the application's thread.
  *
- * An application whose event loop is blocked reads no messages. The session limits bound its unanswered
- * calls. This file bounds its watch events: if too many are unread, each watch gets one gap instead.
+ * An application whose event loop is blocked reads no messages. The session limits bound its pending calls, and this
+ * file bounds its watch events: if too many are unread, further ones are dropped, and each affected watch gets one
+ * `gap` event.
  */
 import {
   maxClockNoiseMs,
@@ -26,17 +27,14 @@ import { costOf, type ToApplication } from '../messages/messages.ts'
 import { packError } from '../messages/packed-errors.ts'
 import { endingIn } from '../../session/local/ending.ts'
 
-/**
- * How often deadlines are written to the shared state. They are extended by a tenth of a timeout at
- * a time.
- */
+/** How often session deadlines are copied to shared memory. A heartbeat extends one by a tenth of its timeout. */
 const refreshMs = 50
 
 interface Guest {
   readonly sharedState: SharedSessionState
   isLate: boolean
   /** Watches that have missed changes. */
-  readonly overflown: Set<number>
+  readonly overflowed: Set<number>
 }
 
 export class ApplicationSessions implements GuestSessions {
@@ -49,7 +47,7 @@ export class ApplicationSessions implements GuestSessions {
   #nextPollMs = 0
   /** Bytes of all watch events that were sent, modulo 2 ** 32 like `taken` of the shared state. */
   #sentBytes = 0
-  #hasOverflown = false
+  #hasOverflowed = false
   /** True if too many watch events were unread before this step. The events of one step always fit. */
   #isFull = false
   /** The zxids that sessions wait for. */
@@ -85,7 +83,7 @@ export class ApplicationSessions implements GuestSessions {
     } else if ('call' in event) {
       const call = driver.nextCall()
       this.#names.add(event.call, call)
-      // The event was made for this thread. A copy by spread would slow down every read of it.
+      // This thread owns the event, so mutate it. V8 reads a copy made by spread more slowly.
       driver.submit(Object.assign(event, { call }))
     } else {
       if (event.type === 'read-only-session-opened') this.#add(event.session, Infinity)
@@ -100,7 +98,7 @@ export class ApplicationSessions implements GuestSessions {
 
   awaitApplied(zxid: Zxid): void {
     this.#awaited.push(zxid)
-    this.#tellApplied()
+    this.#sendApplied()
   }
 
   aliveMs(nowMs: number): number {
@@ -141,17 +139,17 @@ export class ApplicationSessions implements GuestSessions {
     return true
   }
 
-  /** Runs before each step, because it can extend deadlines: one that has passed must be counted (S8). */
+  /** Runs before each step, to count the deadlines that have lapsed before the step can extend them (S8). */
   onTime(nowMs: number, wallMs: number): void {
     const aheadMs = wallMs - nowMs
     const hasSlept = aheadMs - this.#sharedState.wallAheadMs > maxClockNoiseMs
-    this.#isFull = this.#untaken > this.#maxUntaken
+    this.#isFull = this.#unreadBytes > this.#maxUnreadBytes
     const isDue = nowMs >= this.#nextPollMs || hasSlept
     if (isDue) this.#poll(nowMs)
-    // Written after the deadlines. If the machine has slept, these are earlier now, and the application
-    // must not combine the old ones with the new offset.
+    // Write the clock offset after the deadlines. A suspension of the machine moves them earlier, and the application
+    // must not combine the old deadlines with the new offset.
     this.#sharedState.wallAheadMs = aheadMs
-    if (isDue && this.#untaken < this.#maxUntaken / 2) this.tellAllGaps()
+    if (isDue && this.#unreadBytes < this.#maxUnreadBytes / 2) this.tellAllGaps()
   }
 
   onDelivered(replica: Replica): void {
@@ -165,7 +163,7 @@ export class ApplicationSessions implements GuestSessions {
       return
     }
     this.#lastApplied = replica.lastApplied
-    this.#tellApplied()
+    this.#sendApplied()
     // Send the changes before the application can read them (W4).
     this.#outbox.flush()
     this.#sharedState.lastApplied = replica.lastApplied
@@ -183,9 +181,9 @@ export class ApplicationSessions implements GuestSessions {
 
   /** Sends a gap to each watch that has missed changes. Must run before a read that may show them (W4). */
   tellAllGaps(): void {
-    if (!this.#hasOverflown) return
-    this.#hasOverflown = false
-    for (const [to, guest] of this.#guests) this.#tellGaps(to, guest)
+    if (!this.#hasOverflowed) return
+    this.#hasOverflowed = false
+    for (const [to, guest] of this.#guests) this.#sendGaps(to, guest)
   }
 
   #deliverAll(guest: Guest, to: SessionId, items: readonly Delivery[]): void {
@@ -196,7 +194,7 @@ export class ApplicationSessions implements GuestSessions {
       } else if ('call' in item) {
         const call = this.#names.take(item.call)
         if (call === undefined) continue
-        if (guest.overflown.size > 0) sent.push(...takeGaps(guest))
+        if (guest.overflowed.size > 0) sent.push(...takeGaps(guest))
         sent.push(renamed(item, call))
       } else {
         if (item.type === 'ended') sent.push(...takeGaps(guest))
@@ -206,18 +204,18 @@ export class ApplicationSessions implements GuestSessions {
     if (sent.length > 0) this.#outbox.add({ type: 'deliver', to, items: sent })
   }
 
-  get #untaken(): number {
+  get #unreadBytes(): number {
     return (this.#sentBytes - this.#sharedState.taken) | 0
   }
 
-  get #maxUntaken(): number {
+  get #maxUnreadBytes(): number {
     return this.#driver?.limits.maxWatchBytes ?? 0
   }
 
   #add(session: SessionId, deadlineMs: number): Guest {
     const sharedState = new SharedSessionState()
     sharedState.deadlineMs = deadlineMs
-    const guest = { sharedState, isLate: false, overflown: new Set<number>() }
+    const guest = { sharedState, isLate: false, overflowed: new Set<number>() }
     this.#guests.set(session, guest)
     this.#nextPollMs = 0
     return guest
@@ -247,21 +245,21 @@ export class ApplicationSessions implements GuestSessions {
 
   /** Returns true if the application can receive this change. Otherwise its watch will get a gap. */
   #fits(guest: Guest, watch: number, bytes: number): boolean {
-    if (guest.overflown.has(watch) || this.#isFull) {
-      guest.overflown.add(watch)
-      this.#hasOverflown = true
+    if (guest.overflowed.has(watch) || this.#isFull) {
+      guest.overflowed.add(watch)
+      this.#hasOverflowed = true
       return false
     }
     this.#sentBytes = (this.#sentBytes + bytes) | 0
     return true
   }
 
-  #tellGaps(to: SessionId, guest: Guest): void {
+  #sendGaps(to: SessionId, guest: Guest): void {
     const items = takeGaps(guest)
     if (items.length > 0) this.#outbox.add({ type: 'deliver', to, items })
   }
 
-  #tellApplied(): void {
+  #sendApplied(): void {
     if (this.#awaited.length === 0) return
     const zxid = this.#lastApplied
     const left = this.#awaited.filter((awaited) => awaited > zxid)
@@ -277,10 +275,10 @@ function renamed(item: Extract<Delivery, { readonly call: CallId }>, call: CallI
 }
 
 /** Returns a gap for each watch that has missed changes. After it, the watch receives changes again. */
-function takeGaps({ overflown }: Guest): Delivery[] {
-  const gaps = Array.from(overflown, (watch) => {
+function takeGaps({ overflowed }: Guest): Delivery[] {
+  const gaps = Array.from(overflowed, (watch) => {
     return { type: 'watch-gap', watch, reason: 'overflow' } as const
   })
-  overflown.clear()
+  overflowed.clear()
   return gaps
 }

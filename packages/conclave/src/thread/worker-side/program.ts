@@ -35,7 +35,7 @@ import { unpackRequests } from '../messages/packed-requests.ts'
 import type { Packet } from '../messages/packet.ts'
 import { SeriesTable } from './series.ts'
 
-/** The first message to this program if it is for a peer. */
+/** The first message to a worker that is to run a peer. */
 export interface ProgramData {
   readonly port: MessagePort
   readonly urgentPort: MessagePort
@@ -178,13 +178,13 @@ class PeerService {
 function relayEvents(
   { peer, backend }: StartedPeer,
   sharedState: SharedPeerState,
-  tell: (message: ToApplication) => void,
+  send: (message: ToApplication) => void,
 ): void {
   const relay = (name: keyof PeerEvents, onEvent?: () => void): void => {
     peer.on(name, (...args: readonly unknown[]) => {
       onEvent?.()
       const packed = args.map((value) => (isError(value) ? packError(value) : value))
-      tell({ type: 'event', name, args: packed })
+      send({ type: 'event', name, args: packed })
     })
   }
   relay('role', () => {
@@ -201,20 +201,20 @@ function relayEvents(
 
 /** Asks the application's thread for the lookups of discovery. */
 class LookupRelay {
-  readonly #tell: (message: ToApplication) => void
+  readonly #send: (message: ToApplication) => void
   #pending: Promise<readonly MemberAddress[]> | undefined
   #settle: (found: readonly MemberAddress[] | string) => void = () => undefined
 
-  constructor(tell: (message: ToApplication) => void) {
-    this.#tell = tell
+  constructor(send: (message: ToApplication) => void) {
+    this.#send = send
   }
 
-  /** A caller that comes during a lookup gets the answer of that. */
+  /** Concurrent callers share the lookup in flight. */
   readonly lookUp = (): Promise<readonly MemberAddress[]> =>
     (this.#pending ??= new Promise((resolve, reject) => {
       this.#settle = (found) =>
         typeof found === 'string' ? reject(new Error(found)) : resolve(found)
-      this.#tell({ type: 'discover' })
+      this.#send({ type: 'discover' })
     }))
 
   onDiscovered(found: readonly MemberAddress[] | string): void {
@@ -223,7 +223,7 @@ class LookupRelay {
   }
 }
 
-/** Checks the options again. A function in them stands for one that cannot cross threads, and is never called. */
+/** Resolves the options in this thread. A `discover` callback cannot cross threads, so a placeholder replaces it. */
 function optionsOf({ options, hasFunction }: ProgramData): PeerOptions {
   const { ensemble } = options
   const discovery = hasFunction ? { ...(ensemble as object), discover: () => [] } : ensemble
@@ -238,31 +238,31 @@ async function serve(data: ProgramData): Promise<void> {
     sharedState.noteMail()
     port.postMessage(packMail({ at: guests.lastApplied, messages }))
   }, queueMicrotask)
-  const tell = (message: ToApplication): void => outbox.add(message)
+  const send = (message: ToApplication): void => outbox.add(message)
   const diagnostics = new DiagnosticsSource(
-    (channel, message) => tell({ type: 'diagnostics', channel, message }),
+    (channel, message) => send({ type: 'diagnostics', channel, message }),
     sharedState,
   )
   diagnostics.listen(channels)
   const keepsStalled = options.onAppStall === 'keep'
   const guests = new ApplicationSessions(sharedState, outbox, { keepsStalled })
-  const lookups = new LookupRelay(tell)
+  const lookups = new LookupRelay(send)
   let started: StartedPeer
   try {
     started = await openHere(optionsOf(data), adminHandler, {
       guests,
       lookUp: lookups.lookUp,
-      warn: (code, message) => tell({ type: 'warning', code, message }),
+      warn: (code, message) => send({ type: 'warning', code, message }),
     })
   } catch (error) {
-    tell({ type: 'refused', error: packError(error) })
+    send({ type: 'refused', error: packError(error) })
     // Keep the thread running until the application ends it. Otherwise `exit` could arrive before the error.
     port.on('message', () => undefined)
     return
   }
   const { peer, driver } = started
   guests.start(driver)
-  relayEvents(started, sharedState, tell)
+  relayEvents(started, sharedState, send)
   const service = new PeerService(started, guests, { sharedState, urgentPort, outbox, diagnostics })
   const onMessage = (message: ToPeer): void => {
     if (message.type === 'discovered') lookups.onDiscovered(message.found)
@@ -271,13 +271,13 @@ async function serve(data: ProgramData): Promise<void> {
   port.on('message', (packet: Packet) => unpackRequests(packet, onMessage))
   // The peer may already lead: opening the port for clients can take long, for example for a DNS lookup.
   sharedState.role = peer.role
-  tell({ type: 'opened', status: peer.status() })
+  send({ type: 'opened', status: peer.status() })
   const error = await peer.closed
   // Let the answer to `close` go out first.
   await new Promise(setImmediate)
   sharedState.role = 'looking'
   const reply = error === undefined ? { value: undefined } : { error: packError(error) }
-  tell({ type: 'closed', reply, status: peer.status() })
+  send({ type: 'closed', reply, status: peer.status() })
 }
 
 const job = workerData as ThreadJob

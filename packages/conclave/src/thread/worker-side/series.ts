@@ -21,47 +21,48 @@ interface Series {
 
 export class SeriesTable {
   readonly #state: ReplicaState
-  readonly #tell: (part: SeriesPart) => void
-  readonly #underway = new TransientMap<number, Series>()
+  readonly #send: (part: SeriesPart) => void
+  readonly #inProgress = new TransientMap<number, Series>()
 
-  constructor(state: ReplicaState, tell: (part: SeriesPart) => void) {
+  constructor(state: ReplicaState, send: (part: SeriesPart) => void) {
     this.#state = state
-    this.#tell = tell
+    this.#send = send
   }
 
   /** Starts a series on the current state, and sends its first part. */
   begin(series: number, request: SeriesRequest): void {
     try {
-      this.#underway.set(series, this.#open(request))
+      this.#inProgress.set(series, this.#open(request))
     } catch (error) {
-      this.#tell({ type: 'part', series, isLast: true, error: packError(error) })
+      this.#send({ type: 'part', series, isLast: true, error: packError(error) })
       return
     }
     this.continue(series)
   }
 
   continue(series: number): void {
-    const underway = this.#underway.get(series)
-    if (underway === undefined) return
-    const contents = underway.next()
+    const current = this.#inProgress.get(series)
+    if (current === undefined) return
+    const contents = current.next()
     if (contents.isLast) this.end(series)
-    this.#tell({ type: 'part', series, ...contents })
+    this.#send({ type: 'part', series, ...contents })
   }
 
   end(series: number): void {
-    this.#underway.get(series)?.close()
-    this.#underway.delete(series)
+    this.#inProgress.get(series)?.close()
+    this.#inProgress.delete(series)
   }
 
   #open(request: SeriesRequest): Series {
     const { path, depth, identities } = request
-    if (request.type === 'scan') return scanned(this.#state.scan(path, depth, identities), request)
+    if (request.type === 'scan')
+      return scanSeries(this.#state.scan(path, depth, identities), request)
     const beginning = this.#state.beginning(request.since, path, depth, identities)
-    return begun(beginning?.now ?? [].values())
+    return watchSeries(beginning?.now ?? [].values())
   }
 }
 
-function scanned(scan: StateScan, { identities }: SeriesRequest): Series {
+function scanSeries(scan: StateScan, { identities }: SeriesRequest): Series {
   return {
     next() {
       const znodes: FoundZnode[] = []
@@ -83,7 +84,7 @@ function scanned(scan: StateScan, { identities }: SeriesRequest): Series {
   }
 }
 
-function begun(beginning: Iterator<Change, undefined>): Series {
+function watchSeries(beginning: Iterator<Change, undefined>): Series {
   return {
     next() {
       const changes: Change[] = []
