@@ -61,7 +61,7 @@ export class LocalBackend implements PeerBackend, DriverListener {
   lastRestart: Restart | undefined
   #isReplaced = false
   readonly closed: Promise<CoordinationError | undefined>
-  readonly events = createEmitter<PeerEvents>()
+  readonly events: PeerBackend['events'] = createEmitter<PeerEvents>()
   readonly #options: PeerOptions
   readonly #clock: Clock
   readonly #entropy: Entropy

@@ -27,7 +27,7 @@ const eventNames = ['role', 'ready', 'membership', 'failed'] as const
 
 export class Reopener implements PeerLifecycle {
   readonly closed: Promise<CoordinationError | undefined>
-  readonly events = createEmitter<PeerEvents>()
+  readonly events: PeerBackend['events'] = createEmitter<PeerEvents>()
   readonly #reopening: Reopening
   /** The calls that wait for the next backend. Bounded by the number of calls that the application makes. */
   readonly #waiting = new Set<() => void>()

@@ -26,7 +26,7 @@ import { ThreadHost } from './thread-host.ts'
 
 export class ThreadBackend implements PeerBackend {
   readonly closed: Promise<CoordinationError | undefined>
-  readonly events = createEmitter<PeerEvents>()
+  readonly events: PeerBackend['events'] = createEmitter<PeerEvents>()
   readonly #options: PeerOptions
   readonly #thread: WorkerChannel
   readonly #host: ThreadHost
