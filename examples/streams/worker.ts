@@ -18,7 +18,7 @@ export interface WorkerOptions {
 
 // Control-C reaches all processes of the terminal. Only the launcher reacts to it.
 process.on('SIGINT', () => undefined)
-// Without its launcher this process must end, also if it cannot close its peer.
+// Without its launcher this process must end, even if it cannot close its peer.
 process.once('disconnect', () => void setTimeout(() => process.exit(), 5_000).unref())
 
 const {

@@ -77,7 +77,7 @@ async function ownSessions(server: string): Promise<string> {
   await assert.rejects(joinApp(address, '/shop'), /admits only authenticated clients/)
   await Promise.all([app.close(), eve.close()])
   proxy.close()
-  return 'authenticated, also after a reconnect; wrong and no credentials are refused'
+  return 'authenticated, even after a reconnect; wrong and no credentials are refused'
 }
 
 async function kafka(servers: string): Promise<string> {

@@ -18,7 +18,7 @@ afterAll(async () => {
   await group.close()
 })
 
-test('clear() of a namespace leaves those whose names begin with it, also without a prefix in the keys', async () => {
+test('clear() of a namespace leaves those whose names begin with it, even without a prefix in the keys', async () => {
   const [one, ...others] = ['a', 'a:b', 'ab'].map(
     (namespace) => new Keyv({ store: store(), namespace, useKeyPrefix: false }),
   )

@@ -69,7 +69,7 @@ function projectWithJob(): Promise<string> {
   return projectWith('job.mjs', readText(reportJob).replace('*/5 * * * * *', '* * * * * *'))
 }
 
-test('the job runs in one terminal, once over three, and goes on after the first is killed', async () => {
+test('the job runs in one terminal, once over three, and continues after the first is killed', async () => {
   const folder = await projectWithJob()
   const reports = new Reports()
   const first = startJob(folder, reports)
@@ -84,7 +84,7 @@ test('the job runs in one terminal, once over three, and goes on after the first
   reports.expectEachTimeOnce()
 })
 
-test('with ENSEMBLE and SECRET, replicas run the job once, and go on after one has closed on SIGTERM', async () => {
+test('with ENSEMBLE and SECRET, replicas run the job once, and continue after one has closed on SIGTERM', async () => {
   const ENSEMBLE = (await freePorts(3)).map((port) => `127.0.0.1:${port}`).join()
   const env = { ENSEMBLE, SECRET: 'only for this test', NODE_ENV: 'production' }
   const folders = await Promise.all([1, 2, 3].map(projectWithJob))

@@ -48,6 +48,8 @@ async function callsOf(
   await app.acquire(held)
   await app.once('shared', () => 1)
   const lock = (name: string): Promise<unknown> => app.lock(name, () => 1)
+  const lockWithSignal = (name: string): Promise<unknown> =>
+    app.lock(name, ({ signal }) => signal.aborted)
   return {
     ...moreCallsOf(app),
     ...(await realTimeCallsOf(app)),
@@ -57,8 +59,8 @@ async function callsOf(
       app.lock(name, ({ signal }) => (signal.aborted ? undefined : work())),
     'lock-mixed': lock,
     'lock-reused': lock,
-    'lock-contended': lock,
-    'lock-signal': (name) => app.lock(name, ({ signal }) => signal.aborted),
+    'lock-contended': lockWithSignal,
+    'lock-signal': lockWithSignal,
     'try-lock': (name) => app.tryLock(name, () => 1),
     once: (name) => app.once(name, () => 1, { keepMs: 5_000 }),
     'try-refused': () => app.tryLock(held, () => 1),

@@ -48,7 +48,7 @@ WRITE(pwrite64, (int fd, const void *data, size_t length, off64_t at), (fd, data
 WRITE(pwritev, (int fd, const struct iovec *parts, int count, off_t at), (fd, parts, count, at))
 WRITE(pwritev64, (int fd, const struct iovec *parts, int count, off64_t at), (fd, parts, count, at))
 
-/* Bytes on their way. An empty chunk is the end of the stream. */
+/* Bytes in flight. An empty chunk is the end of the stream. */
 struct chunk {
   struct chunk *next;
   long long due_ns;

@@ -45,7 +45,7 @@ test('the commands fail for a second ensemble, and name no address of it', async
   }
 })
 
-test('sessions names the certificate that its words need', async () => {
+test('`sessions` says that four-letter words need a client certificate on a protected port', async () => {
   const folder = await folderWith({ jaas })
   const jaasFile = join(folder, 'jaas')
   await using peer = await open({

@@ -9,7 +9,7 @@ import { folderWith } from './temporary-folder.ts'
 
 const patience = { timeout: 60_000, interval: 100 }
 
-test('a server whose log nobody reads goes on, and ends in order', async () => {
+test('a server whose log nobody reads continues, and ends in order', async () => {
   const dir = join(await folderWith({}), 'data')
   const one = conclave('serve', '--dir', dir, '--port', '0')
   await vi.waitFor(() => expect(roleOf(one)).toBe('leader'), patience)

@@ -2,7 +2,8 @@
 import { dashboard, type Dashboard } from 'conclave/dashboard'
 import { instrument, register } from 'conclave/metrics'
 import { join } from 'conclave/recipes'
-import { ensemble } from 'conclave/testing'
+import type { Peer } from 'conclave'
+import { ensemble, type TestEnsemble } from 'conclave/testing'
 import {
   AggregationTemporality,
   InMemoryMetricExporter,
@@ -36,31 +37,50 @@ test('a list of the dashboard has pages, which keep the search', async () => {
   }
 })
 
-test('the page of a job has its attempts, and buttons that only a writable dashboard obeys', async () => {
-  await using group = await ensemble({ peers: 1 })
-  const peer = group.peer(1)
-  const [pages, readOnly] = [dashboard(peer, { writable: true }), dashboard(peer)]
-  const app = await join(peer, '/shop', { clock: group.clock, onError: () => undefined })
-  const job = app.schedule('<b>', '0 3 1 1 *', () => Promise.reject(new Error('<script>')))
-  await Promise.all([job.resume(), app.once('migration', () => 1)])
+describe('the page of a job', () => {
   const path = '/shop/jobs/<b>'
-  const statusOf = async (to: Dashboard, action: string, znode = path): Promise<number> => {
-    const [headers, body] = [
-      { 'conclave-dashboard': 'change' },
-      new URLSearchParams({ action, znode }),
-    ]
+
+  /** Returns a peer with a job that fails, and with a finished `once`. */
+  async function peerWithJob(group: TestEnsemble): Promise<Peer> {
+    const app = await join(group.peer(1), '/shop', { clock: group.clock, onError: () => undefined })
+    const job = app.schedule('<b>', '0 3 1 1 *', () => Promise.reject(new Error('<script>')))
+    await Promise.all([job.resume(), app.once('migration', () => 1)])
+    return group.peer(1)
+  }
+
+  async function statusOf(to: Dashboard, action: string, znode = path): Promise<number> {
+    const headers = { 'conclave-dashboard': 'change' }
+    const body = new URLSearchParams({ action, znode })
     return (await to.fetch(new Request(base, { method: 'POST', headers, body }))).status
   }
 
-  expect(await statusOf(readOnly, 'runNow')).toBe(403)
-  expect(await statusOf(pages, 'pause', '/shop/once/migration')).toBe(409)
-  expect([await statusOf(pages, 'pause'), await statusOf(pages, 'runNow')]).toEqual([200, 200])
-  await group.advance(100)
-  const page = await read(pages, `job=${path}`)
-  expect(page).toMatch(/paused.*Resume.*<rect class="bad".*on request.*Error: &lt;script&gt;/s)
-  expect(page).not.toMatch(/<script|<b>/)
-  expect(await read(readOnly, `job=${path}`)).not.toContain('<button')
-  expect(await read(pages, 'job=/shop')).toContain('There is no job at /shop')
+  test('shows a pause and a requested run, with their texts escaped', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const pages = dashboard(await peerWithJob(group), { writable: true })
+
+    expect([await statusOf(pages, 'pause'), await statusOf(pages, 'runNow')]).toEqual([200, 200])
+    await group.advance(100)
+
+    const page = await read(pages, `job=${path}`)
+    expect(page).toMatch(/paused.*Resume.*<rect class="bad".*on request.*Error: &lt;script&gt;/s)
+    expect(page).not.toMatch(/<script|<b>/)
+  })
+
+  test('offers and accepts no action unless the dashboard is writable', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const pages = dashboard(await peerWithJob(group))
+
+    expect(await statusOf(pages, 'runNow')).toBe(403)
+    expect(await read(pages, `job=${path}`)).not.toContain('<button')
+  })
+
+  test('refuses a znode that is not a job', async () => {
+    await using group = await ensemble({ peers: 1 })
+    const pages = dashboard(await peerWithJob(group), { writable: true })
+
+    expect(await statusOf(pages, 'pause', '/shop/once/migration')).toBe(409)
+    expect(await read(pages, 'job=/shop')).toContain('There is no job at /shop')
+  })
 })
 
 test('the dashboard has stored schedules page by page, and those that have failed before them', async () => {

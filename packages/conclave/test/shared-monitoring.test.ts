@@ -29,7 +29,7 @@ async function page(peer: SharedPeer, query: string): Promise<string> {
   return (await dashboard(peer).fetch(new Request(`http://127.0.0.1/${query}`))).text()
 }
 
-test('all routes answer in both processes, also while the peer moves', async () => {
+test('all routes answer in both processes, even while the peer moves', async () => {
   const [host, other] = await sharedTwice()
   await other.ready()
   const paths = ['/livez', '/readyz', '/metrics', '/commands/ruok', '/v1/status', '/v1/sessions']

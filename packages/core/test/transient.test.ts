@@ -1,4 +1,4 @@
-/** The transient collections behave like a `Map` and a `Set`, also when they move. */
+/** The transient collections behave like a `Map` and a `Set`, even when they move. */
 import { expect, test } from 'vitest'
 import { TransientMap, TransientSet } from '../src/transient.ts'
 

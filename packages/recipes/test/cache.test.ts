@@ -47,7 +47,7 @@ describe('a cache', () => {
     expect(cache.isLive).toBe(false)
   })
 
-  test('gives a slow loop only the latest state, also after a gap', async () => {
+  test('gives a slow loop only the latest state, even after a gap', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await memberOf(group)
     const session = await app.session()

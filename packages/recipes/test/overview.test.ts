@@ -39,7 +39,7 @@ describe('overview', () => {
     await Promise.all(waiting)
   })
 
-  test('a leader has the name of its process, also after it has published', async () => {
+  test('a leader has the name of its process, even after it has published', async () => {
     await using group = await ensemble()
     const [app] = (await joinAll(group)) as [App]
     app.lead('poller', async ({ publish, signal }) => {

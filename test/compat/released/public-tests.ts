@@ -15,6 +15,8 @@ const internal = /^@conclave\/|^\..*\/(src|build)\//
 const timeLimit = /,\{timeout:\d+e4\}(?=,)|(?<=\btimeout:)(\d+e4|15e3)|(?<=[})]),\d+e4(?=\))/g
 /** Matches the `timeoutMs` of `ready`. */
 const readyLimit = /(?<=\.ready\(\{timeoutMs:)\d+e[34]/g
+/** Matches the title of a test or of a `describe` block. */
+const title = /(?<=\b(?:test|describe)\d*(?:\.each\(\w+\))?\()"(?:[^"\\]|\\.)*"(?=,)/g
 
 /** Bundles a test with what it uses of its helpers. Of all other imports, only those remain that this code uses. */
 function usedCode(checkout: string): Plugin {
@@ -40,8 +42,8 @@ function usedCode(checkout: string): Plugin {
 }
 
 /**
- * Returns the path of each such test file, and a hash of the code that it runs. Types, comments, time limits, and the
- * places of its helpers do not change the hash.
+ * Returns the path of each such test file, and a hash of the code that it runs. Types, comments, titles, time limits, and
+ * the locations of its helpers do not change the hash.
  */
 export async function publicTests(checkout: string): Promise<Map<string, string>> {
   const folders = readdirSync(join(checkout, 'packages')).map((name) => `packages/${name}/test`)
@@ -71,7 +73,7 @@ export async function publicTests(checkout: string): Promise<Map<string, string>
     const names = imports.map((one) => one.path)
     if (names.some((name) => internal.test(name))) continue
     if (!names.some((name) => /^conclave(\/|$)/.test(name))) continue
-    const code = text.replace(timeLimit, '').replace(readyLimit, '')
+    const code = text.replace(timeLimit, '').replace(readyLimit, '').replace(title, '')
     found.set(entryPoint!, createHash('sha256').update(code).digest('hex'))
   }
   return found

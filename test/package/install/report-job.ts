@@ -1,6 +1,6 @@
 /**
  * The README's first program, as it is pasted, in three processes with the installed package. Checks that no planned
- * time runs twice, also while a process is killed and started again.
+ * time runs twice, even while a process is killed and started again.
  */
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'

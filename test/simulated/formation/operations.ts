@@ -10,7 +10,7 @@ import type { Policy, Replica, World } from './world.ts'
 export type Loss = 'crashes took the quorum' | 'all left before a successor came'
 
 const maxReplicas = 7
-/** A leader has noticed a crash after this time, also if it had to be elected first. */
+/** A leader has noticed a crash after this time, even if it had to be elected first. */
 const noticedMs = 2_000
 /** After this time, a dead voter has lost its vote to an observer that was ready. */
 const movedMs = 4_000
@@ -222,7 +222,7 @@ class Run {
         one.createdMs <= last.stoppedMs &&
         one.startsMs < last.stoppedMs + awaitedMs,
     )
-    return awaited === undefined ? null : `F11: although port ${awaited.port} was on its way`
+    return awaited === undefined ? null : `F11: although port ${awaited.port} was expected`
   }
 }
 

@@ -27,7 +27,7 @@ describe('bootstrap', () => {
     },
   )
 
-  test('F3: empty newcomers do not outvote a survivor (hashicorp/raft#122), also once it is stopped', async () => {
+  test('F3: empty newcomers do not outvote a survivor (hashicorp/raft#122), even once it is stopped', async () => {
     const world = await settled(3)
     const [survivor, ...lost] = world.running
     for (const replica of lost) world.lose(replica)
@@ -213,7 +213,7 @@ describe('members', () => {
     expect(statusOf(last!).members.some(({ hasLeft }) => hasLeft)).toBe(false)
   })
 
-  test('a removed replica stays removed, also after a snapshot and a new leader (KAFKA-19850)', async () => {
+  test('a removed replica stays removed, even after a snapshot and a new leader (KAFKA-19850)', async () => {
     const world = await settled(5)
     const observer = world.running.find((one) => !world.voters.includes(one))!
     await retire(world, [observer])
@@ -227,7 +227,7 @@ describe('members', () => {
     await world.settle()
   })
 
-  test('a leader that has given its vote away does not go on leading (canonical/raft#234)', async () => {
+  test('a leader that has given its vote away does not continue leading (canonical/raft#234)', async () => {
     const world = await settled(4)
     const leader = world.leader!
 
@@ -348,7 +348,7 @@ describe('members', () => {
     expect(world.voters).toHaveLength(3)
   })
 
-  test('an ensemble goes on while discovery fails, is empty or hangs, and shows the failure', async () => {
+  test('an ensemble continues while discovery fails, is empty or hangs, and shows the failure', async () => {
     const world = await settled(3)
     world.dns = () => Promise.reject(new Error('SERVFAIL'))
     await world.advance(6_000)

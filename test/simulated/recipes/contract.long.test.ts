@@ -222,7 +222,7 @@ const rows: Readonly<Record<string, Row>> = {
     },
     expected: {
       call: 'TIMEOUT; told: abandoned, maxRunMs)',
-      // Its block goes on without the lock.
+      // Its block continues without the lock.
       handle: 'told: abandoned, maxRunMs)',
       run: 'failed; told: abandoned, maxRunMs); failing',
     },

@@ -15,7 +15,7 @@ export interface Member {
   readonly entropy: Entropy
   /** Aborts when the faults have ended. Begin nothing new then, finish the rest, and return. */
   readonly quiet: AbortSignal
-  /** True while a fault blocks the event loop of its sessions. The workload itself goes on. */
+  /** True while a fault blocks the event loop of its sessions. The workload itself continues. */
   readonly isBlocked: () => boolean
   /**
    * Opens a session on the member's peer, as soon as that runs. Some of the session's writes reject with

@@ -31,7 +31,7 @@ export interface Outcome {
   readonly trace: readonly string[]
 }
 
-/** Runs one seed. Resolves also if the run fails. */
+/** Runs one seed. Resolves even if the run fails. */
 export async function runSeed(
   recipe: Recipe,
   seed: number,

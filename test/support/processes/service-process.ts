@@ -1,6 +1,6 @@
 /**
  * Runs a program for a test or a bench: sends it requests and signals, reads its output, and kills it. It never outlives
- * this process, also after an error or `process.exit` in a signal's handler. ipc.ts is the other end.
+ * this process, even after an error or `process.exit` in a signal's handler. ipc.ts is the other end.
  */
 import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process'
 import { createInterface } from 'node:readline'

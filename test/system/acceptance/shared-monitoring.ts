@@ -54,7 +54,7 @@ export const sharedMonitoring: Program = async (_extent, say) => {
   }
 }
 
-/** Asks all routes, kills the host, and goes on asking until the peer runs here. Returns the number of those answers. */
+/** Asks all routes, kills the host, and continues asking until the peer runs here. Returns the number of those answers. */
 async function askAcrossKill(
   peer: SharedPeer,
   host: ServiceProcess<'place'>,

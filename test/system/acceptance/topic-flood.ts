@@ -1,6 +1,6 @@
 /**
  * Ten million messages from three replicas, which all subscribe. Memory, znodes and disk stay within a bound, no session
- * ends, there is no election, and locks go on. `--short` sends 300,000.
+ * ends, there is no election, and locks continue. `--short` sends 300,000.
  */
 import assert from 'node:assert/strict'
 import { readdirSync, statSync } from 'node:fs'

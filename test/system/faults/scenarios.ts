@@ -193,7 +193,7 @@ const withOpen: readonly Scenario[] = [
   single('emptied', 'follower'),
   single('emptied', 'leader'),
   {
-    name: 'snapshots while writes go on',
+    name: 'snapshots while writes continue',
     network: 'loopback',
     limits: { maxRetainedBytes: 64 * 1024, maxWindowBytes: 32 * 1024, checkpointMs: 500 },
     disturb: snapshots,
@@ -216,7 +216,7 @@ const alsoShared = [
   'clock-ahead leader',
   'rotten-segment follower',
   'emptied leader',
-  'snapshots while writes go on',
+  'snapshots while writes continue',
 ]
 
 export const scenarios: readonly Scenario[] = [
@@ -235,7 +235,7 @@ const smoke = [
   'sync-refused leader',
   'disk-full follower',
   'rotten-segment follower',
-  'snapshots while writes go on',
+  'snapshots while writes continue',
   'shared: killed all',
   'shared: isolated leader',
 ]

@@ -129,7 +129,7 @@ describe('the adapter for Socket.IO', () => {
     expect([...a.errors, ...b.errors]).toEqual([])
   })
 
-  test('fetches the sockets of all servers, also if they do not fit in one message', async () => {
+  test('fetches the sockets of all servers, even if they do not fit in one message', async () => {
     const [a, b, c] = await three()
     b.io.on('connection', (socket) =>
       Object.assign(socket.data as object, { bio: 'x'.repeat(700_000) }),
@@ -163,7 +163,7 @@ describe('the adapter for Socket.IO', () => {
     expect(await a.io.serverSideEmitWithAck('count')).toEqual([2])
   })
 
-  test('reports what it cannot send or read, and the error of a listener, and goes on', async () => {
+  test('reports what it cannot send or read, and the error of a listener, and continues', async () => {
     const [a, b] = await three()
     const far = await b.client()
     const cycle: unknown[] = []

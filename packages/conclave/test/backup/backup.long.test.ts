@@ -95,7 +95,7 @@ test('a backup that is taken during writes is the tree at its zxid', async () =>
   expect(digests.size).toBeGreaterThan(0)
 })
 
-test('breaking off a backup frees it, and the peer goes on', async () => {
+test('breaking off a backup frees it, and the peer continues', async () => {
   const folder = await temporaryFolder()
   const peer = await openPeer({ id: 1, dir: join(folder, 'peer'), ensemble: 'standalone' })
   const session = await peer.session()

@@ -75,7 +75,7 @@ test('over TLS, a newcomer needs a certificate for the name of the replicas', as
   expect(first!.peer.status().members).toHaveLength(3)
 })
 
-test('F2: a copy of a running replica’s directory is refused, and the replica goes on', async () => {
+test('F2: a copy of a running replica’s directory is refused, and the replica continues', async () => {
   const replicas = new Replicas()
   const [first, second] = await replicas.add(3)
   await first!.peer.close(atOnce)

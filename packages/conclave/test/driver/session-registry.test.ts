@@ -28,7 +28,7 @@ function hostOf(deadlines: readonly number[]): { host: CountingHost; sessions: S
   return { host, sessions }
 }
 
-test('W8: a session is forgotten at its end, also if a late call fails after that in the same step', () => {
+test('W8: a session is forgotten at its end, even if a late call fails after that in the same step', () => {
   const { sessions } = hostOf([5_000])
   sessions.deliver(idOf(1), [
     { type: 'ended', reason: 'expired' },

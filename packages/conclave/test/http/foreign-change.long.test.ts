@@ -19,7 +19,7 @@ describe('a change', () => {
     for (const headers of accepted) expect(problemOf(headers)).toBeUndefined()
   })
 
-  test('is refused from a page of another site, also if the browser does not name the site', () => {
+  test('is refused from a page of another site, even if the browser does not name the site', () => {
     const refused = [
       { host: '10.0.0.7', origin: 'http://10.0.0.8' },
       { host: '10.0.0.7', origin: 'null' },

@@ -151,7 +151,7 @@ export function wireSuite(name: string, servers: () => string | Promise<string>)
       await Promise.all(apps.map((app) => app.close()))
     })
 
-    test('schedule: each scheduled time runs in one member, and goes on after one has left', async () => {
+    test('schedule: each scheduled time runs in one member, and continues after one has left', async () => {
       const address = await servers()
       const apps = await Promise.all([join(address, '/billing'), join(address, '/billing')])
       const times: number[] = []

@@ -15,7 +15,7 @@ export class OlderServer {
   readonly znodes = new Map<string, Znode>([['/', { czxid: 0, mzxid: 0, cversion: 0 }]])
   readonly #world: ScriptedWorld
   readonly #requests: Asked[] = []
-  /** Answers and events on their way to the client. */
+  /** Answers and events in flight to the client. */
   readonly #frames: (() => void)[] = []
   readonly #dataWatches = new Set<string>()
   readonly #childWatches = new Set<string>()

@@ -41,7 +41,7 @@ export class SwitchedProxy {
     })
   }
 
-  /** Cuts all connections. Data on its way is lost. */
+  /** Cuts all connections. Data in flight is lost. */
   cut(): void {
     for (const socket of this.#sockets) socket.destroy()
     this.#sockets.clear()

@@ -70,7 +70,7 @@ async function lostSessionsIn(dir: string): Promise<readonly unknown[]> {
 const wellWorking = { sessionState: 'connected', failedReads: [], failedWrites: [] }
 
 describe('processes that share a peer', () => {
-  test('go on with what they own when the process of the peer is killed', async () => {
+  test('continue with what they own when the process of the peer is killed', async () => {
     const dir = join(await temporaryFolder(), 'peer')
     const services = await Service.start(dir, ['1', '2', '3', '4', '5', '6', '7', '8'])
     const host = await hostOf(services)

@@ -49,7 +49,7 @@ test('a turn of a process that has ended is free', async () => {
   expect(await takeTurn(dir)).toBe(true)
 })
 
-test('a turn is free after its process was killed, also if the parent does not notice', async () => {
+test('a turn is free after its process was killed, even if the parent does not notice', async () => {
   const dir = await temporaryFolder()
   const parent = spawn('sh', ['-c', 'true & echo $!; exec sleep 60'])
   onTestFinished(() => void parent.kill())

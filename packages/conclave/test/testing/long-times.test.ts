@@ -59,7 +59,7 @@ test('time jumps over no TTL, no emptied container and no expiry after a crash',
   expect(await session.exists('/lock')).toBeUndefined()
 })
 
-test('until() gives up on time, also if the time jumps', async () => {
+test('until() gives up on time, even if the time jumps', async () => {
   await using group = await ensemble()
   const beganMs = group.nowMs
 

@@ -111,7 +111,7 @@ test('R2: after a refusal by the peer itself, the connection ends and the client
   expect(isAnswered).toBe(false)
 })
 
-test('C1: an answer that the peer does not know is lost, and the connection goes on', async () => {
+test('C1: an answer that the peer does not know is lost, and the connection continues', async () => {
   const dir = await temporaryFolder()
   await openIn(dir)
   const path = readFileSync(join(dir, 'clients.address'), 'utf8').trimEnd()

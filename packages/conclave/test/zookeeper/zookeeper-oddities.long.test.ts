@@ -25,7 +25,7 @@ function multi(client: WireClient, ...parts: readonly MultiPart[]): Promise<Repl
   return client.ask(opcodes.multi, (writer) => writeMultiRequest(writer, parts))
 }
 
-test('a multiRead without a path is refused, and the peer goes on', async () => {
+test('a multiRead without a path is refused, and the peer continues', async () => {
   const { peer, port } = await served()
   const { client } = await WireClient.open(port)
   const request = { path: null, watch: false }

@@ -94,7 +94,7 @@ describe('the policy', () => {
     expect(plan([], { 2: leaves(), 3: leaves() }, { shrink: false })).toBe('1v, 2v left, 3v left')
   })
 
-  test('F11: lets the last voters go only if no successor is on its way', () => {
+  test('F11: lets the last voters go only if no successor is expected', () => {
     const all = { 1: leaves(), 2: leaves(), 3: leaves() }
     const pressed = { ...all, 1: leaves(0, true) }
 

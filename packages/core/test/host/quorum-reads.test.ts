@@ -15,7 +15,7 @@ function sync(peers: TestPeers, at: number, session: SessionId, call: number): v
   peers.step(peers.peer(at))
 }
 
-/** Number of requests on their way to the leader. */
+/** Number of requests in flight to the leader. */
 function requestCount(peers: TestPeers): number {
   return peers.mail.filter(({ message }) => message.type === 'sync-request').length
 }

@@ -26,7 +26,7 @@ describe('move requests at the leader', () => {
     expect(leader.draftAll().map(wordOf)).toEqual(['move to 1'])
   })
 
-  test('R2: a repeated move request moves the session once, also after a change of leader', () => {
+  test('R2: a repeated move request moves the session once, even after a change of leader', () => {
     const leader = new LoneLeader()
     const session = leader.session()
     const replaces = leader.replica.sessions.get(session)!.hostedSince

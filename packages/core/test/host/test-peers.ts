@@ -232,7 +232,7 @@ export class TestPeers {
     this.collect(leader)
   }
 
-  /** Ends the leadership. Messages on their way are lost. */
+  /** Ends the leadership. Messages in flight are lost. */
   lose(): void {
     this.leader = null
     this.mail = []

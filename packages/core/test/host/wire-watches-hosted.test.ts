@@ -139,7 +139,7 @@ test('exceeding maxSessionWatches ends all watches of the connection', () => {
   expect(told()).toEqual(['wire gap', '10 create'])
 })
 
-test('a watch above maxHostedWatches is never silently not set, also if it is the only one', () => {
+test('a watch above maxHostedWatches is never silently not set, even if it is the only one', () => {
   const { peers, watch, told } = hosted({ maxHostedWatches: 1 })
   const other = peers.session(2)
   const { server } = peers.peer(2)

@@ -118,7 +118,7 @@ describe('the reaper', () => {
     expect(after(leader, 1e6)).toEqual([])
   })
 
-  test('deletes up to maxReaped znodes at a time, and goes on as soon as they are gone', () => {
+  test('deletes up to maxReaped znodes at a time, and continues as soon as they are gone', () => {
     const leader = leading({ maxReaped: 2 })
     const session = leader.session()
     leader.write(

@@ -198,7 +198,7 @@ describe('before UPTODATE', () => {
     const peer = wiped(ensemble)
     const leader = ensemble.leader()
     const other = ensemble.followers().find(({ id }) => id !== peer.id)!
-    // A round has begun, and its answer is on its way, when the peer joins.
+    // A round has begun, and its answer is in flight, when the peer joins.
     ensemble.network.holdLane(other.id, leader.id, 'liveness')
     ensemble.run(100)
     ensemble.network.holdLane(leader.id, other.id, 'liveness')

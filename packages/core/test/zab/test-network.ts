@@ -1,6 +1,6 @@
 /**
  * Links between peers that do what the test says. Each direction has two lanes. Each lane keeps its
- * order, but one can overtake the other. Messages that are on their way when a link breaks may
+ * order, but one can overtake the other. Messages that are in flight when a link breaks may
  * still arrive before the receiver notices, or never. Each end of a link notices separately that it
  * is up or down.
  */
@@ -121,7 +121,7 @@ export class TestNetwork {
     }
   }
 
-  /** Sends a message. Returns whether it is on its way, held, or lost. */
+  /** Sends a message. Returns whether it is in flight, held, or lost. */
   send(from: PeerId, to: PeerId, message: Message): 'sent' | 'held' | 'lost' {
     const own = this.#endsAt(from, to)[0]
     if (own === undefined || own.up !== null || own.link.broken) return 'lost'

@@ -10,7 +10,7 @@ const broken: readonly (() => unknown)[] = [
   async () => Promise.reject(new Error('no connection')),
 ]
 
-test.each(broken)('a job and a partition go on if onError fails (%#)', async (onError) => {
+test.each(broken)('a job and a partition continue if onError fails (%#)', async (onError) => {
   await using group = await ensemble({ peers: 1 })
   const session = await group.peer(1).session()
   const options = { clock: group.clock, onError }

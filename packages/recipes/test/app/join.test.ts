@@ -73,7 +73,7 @@ describe('eachSession', () => {
 })
 
 describe('lock', () => {
-  test('goes on waiting in the next session after an expiry', async () => {
+  test('continues waiting in the next session after an expiry', async () => {
     await using group = await ensemble()
     const { app, sessions } = await joinOn(group.peer(1))
     await using other = await join(group.peer(2), '/billing')

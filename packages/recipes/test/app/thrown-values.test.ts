@@ -1,4 +1,4 @@
-/** Work goes on, and reports, whatever its function throws or returns. */
+/** Work continues, and reports, whatever its function throws or returns. */
 import { ensemble } from 'conclave/testing'
 import { expect, onTestFinished, test } from 'vitest'
 import { hang, memberOf } from '../members-of.ts'
@@ -28,7 +28,7 @@ const odd: readonly (readonly [string, () => unknown])[] = [
   ],
 ]
 
-test.each(odd)('all work goes on and reports when its function throws %s', async (_, make) => {
+test.each(odd)('all work continues and reports when its function throws %s', async (_, make) => {
   await using group = await ensemble({ peers: 1 })
   const thrown = make()
   const reports: string[] = []
@@ -56,7 +56,7 @@ test.each(odd)('all work goes on and reports when its function throws %s', async
   expect(await app.tryLock('a', () => 'free')).toEqual({ result: 'free' })
 })
 
-test('the default onError names the work, also if its error cannot be read', async () => {
+test('the default onError names the work, even if its error cannot be read', async () => {
   await using group = await ensemble({ peers: 1 })
   const { app } = await memberOf(group, { onError: undefined })
   const warnings: string[] = []
@@ -81,7 +81,7 @@ test('a result that the ensemble refuses ends the run, and the function does not
   await expect(second.app.once('a', hang)).rejects.toMatchObject(refused)
 })
 
-test('a job goes on if the ensemble refuses the record of its error', async () => {
+test('a job continues if the ensemble refuses the record of its error', async () => {
   await using group = await ensemble({ peers: 1, limits: { maxDataBytes: 1_024 } })
   const { app, errors } = await memberOf(group)
   let runCount = 0

@@ -8,7 +8,7 @@ async function appOn(group: TestEnsemble, id: number, address?: string) {
   return join(group.peer(id), '/billing', options)
 }
 
-test('memberChanges goes on after an expiry, and ends when the app closes', async () => {
+test('memberChanges continues after an expiry, and ends when the app closes', async () => {
   await using group = await ensemble()
   const sessions: Awaited<ReturnType<ReturnType<typeof group.peer>['session']>>[] = []
   const app = await join(

@@ -51,7 +51,7 @@ describe('a job with retry', () => {
     expect(app.jobStats()).toMatchObject([{ name: 'a', attemptCount: 4, failureCount: 4 }])
   })
 
-  test('goes on in another member after a crash, under a higher token', async () => {
+  test('continues in another member after a crash, under a higher token', async () => {
     await using group = await ensemble({ peers: 1 })
     const [first, second] = [await memberOf(group, { id: 'x' }), await memberOf(group, { id: 'y' })]
     const tokens: bigint[] = []
@@ -217,7 +217,7 @@ describe('a paused job', () => {
     expect([await job.history(), await job.nextRun()]).toEqual([[], undefined])
   })
 
-  test('runs in no member, also after a restart, and is not overdue', async () => {
+  test('runs in no member, even after a restart, and is not overdue', async () => {
     await using group = await ensemble({ peers: 1 })
     const [first, second] = [await memberOf(group), await memberOf(group)]
     await first.app.schedule('a', { everyMs: 10_000 }, fail).pause()

@@ -44,7 +44,7 @@ describe('once of an app', () => {
     await app.close()
   })
 
-  test('timeoutMs counts from the call, also if the session ends during the wait', async () => {
+  test('timeoutMs counts from the call, even if the session ends during the wait', async () => {
     await using group = await ensemble()
     const [one, two] = [await joinOn(group, 1), await joinOn(group, 2)]
     let isRunning = false
@@ -108,7 +108,7 @@ describe('once of an app', () => {
 })
 
 describe('schedule of an app', () => {
-  test('a job goes on in the next session, and its errors are reported', async () => {
+  test('a job continues in the next session, and its errors are reported', async () => {
     await using group = await ensemble()
     const { app, sessions, errors } = await joinOn(group, 1)
     const times: string[] = []

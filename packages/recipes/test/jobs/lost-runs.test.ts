@@ -55,7 +55,7 @@ describe('a job', () => {
     expect([(await job.history()).filter(({ skipped }) => skipped), errors]).toEqual([[], []])
   })
 
-  test('that stops itself is done, also if it handles the errors of stop()', async () => {
+  test('that stops itself is done, even if it handles the errors of stop()', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app, errors } = await memberOf(group)
     const job = app.schedule('a', everySecond, async (): Promise<void> => {

@@ -28,7 +28,7 @@ function noting(): { fn: JobFunction; times: string[] } {
 }
 
 describe('Schedule', () => {
-  test('each scheduled time runs in one member, also if all begin at the same moment', async () => {
+  test('each scheduled time runs in one member, even if all begin at the same moment', async () => {
     await using group = await ensemble()
     const { fn, times } = noting()
     const entropy = { fraction: () => 0, id: () => randomBytes(16).toString('hex') }
@@ -143,7 +143,7 @@ describe('Schedule', () => {
     expect(times).toEqual(['22:15:00'])
   })
 
-  test('the signal of run() aborts the function, and the job goes on in another member', async () => {
+  test('the signal of run() aborts the function, and the job continues in another member', async () => {
     await using group = await ensemble()
     const stopping = new AbortController()
     const one = new Schedule(await group.peer(1).session(), path, '* * * * *', {

@@ -78,7 +78,7 @@ describe.each<
 })
 
 describe('a holder', () => {
-  test('that hangs is reported once, also if each waiter gives up soon, and only until it has gone', async () => {
+  test('that hangs is reported once, even if each waiter gives up soon, and only until it has gone', async () => {
     await using group = await ensemble({ peers: 1 })
     const held = await (await memberOf(group, { id: 'web-1' })).app.acquire('a')
     const { app, errors } = await memberOf(group)

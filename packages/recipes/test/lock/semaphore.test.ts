@@ -27,7 +27,7 @@ describe('Semaphore', () => {
     expect(owners.map(([index]) => index)).toEqual([0, 1, 2, 3, 4, 5])
   })
 
-  test('waiters of a session share one list, also if later reads overtake earlier ones', async () => {
+  test('waiters of a session share one list, even if later reads overtake earlier ones', async () => {
     await using group = await ensemble({ peers: 1 })
     const { clock } = group
     const session = await group.peer(1).session()

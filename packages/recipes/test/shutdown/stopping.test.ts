@@ -14,7 +14,7 @@ const works: readonly (readonly [string, Begin])[] = [
 ]
 
 describe.each(works)('the function of %s', (_, begin) => {
-  test('can await the stop of its own work, and another member goes on', async () => {
+  test('can await the stop of its own work, and another member continues', async () => {
     await using group = await ensemble({ peers: 1 })
     const [first, second] = [await memberOf(group), await memberOf(group)]
     const steps: string[] = []

@@ -101,7 +101,7 @@ test('waiting calls go in their order, and a cancelled one takes nothing', async
   expect(order).toEqual(['a in window 0', 'large in window 1', 'b in window 2', 'c in window 2'])
 })
 
-test('a flood of new keys is refused at maxKeys, while known keys go on', async () => {
+test('a flood of new keys is refused at maxKeys, while known keys continue', async () => {
   await using group = await ensemble()
   const limiter = (await appsOf(group))[0]!.limiter('l', { limit: 2, perMs: 1_000, maxKeys: 50 })
   const takes = await Promise.allSettled(

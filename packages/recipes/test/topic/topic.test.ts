@@ -70,7 +70,7 @@ describe('a topic', () => {
     }
   })
 
-  test('goes on without a gap after a failover and in a new session', async () => {
+  test('continues without a gap after a failover and in a new session', async () => {
     await using group = await ensemble()
     const leader = group.leader?.id ?? 0
     const peer = group.peer(leader === 1 ? 2 : 1)
@@ -158,7 +158,7 @@ describe('a topic', () => {
     expect(await messagesOf(subscription, 2)).toEqual(['gap: unknown-offset', 'd'])
   })
 
-  test('refuses bad input at the call, and goes on', async () => {
+  test('refuses bad input at the call, and continues', async () => {
     await using group = await ensemble({ peers: 1 })
     const { app } = await memberOf(group)
     const topic = app.topic('orders')

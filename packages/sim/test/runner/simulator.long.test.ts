@@ -24,7 +24,7 @@ describe('a run', () => {
     expect(hashes[0]).toBe(hashes[1])
   })
 
-  test('depends only on its scenario, also after a round trip through JSON', () => {
+  test('depends only on its scenario, even after a round trip through JSON', () => {
     const scenario = drawScenario(8, 5)
     const copy = JSON.parse(JSON.stringify(scenario)) as Scenario
 

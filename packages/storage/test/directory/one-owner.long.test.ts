@@ -1,5 +1,5 @@
 /**
- * A data directory has one owner at a time, also if the next one uses another path, process or thread.
+ * A data directory has one owner at a time, even if the next one uses another path, process or thread.
  */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,4 +1,4 @@
-/** A store is set aside and taken back while its directory stays locked, and also if that stops at any step. */
+/** A store is set aside and taken back while its directory stays locked, and even if that stops at any step. */
 import fs from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'

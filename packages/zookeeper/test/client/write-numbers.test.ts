@@ -92,7 +92,7 @@ test('ports do not count, because other servers have no such version', () => {
   expect(world.up().protocolVersion).toBe(0)
 })
 
-test('the number of a write follows from its xid, also after 2 ** 31 writes', () => {
+test('the number of a write follows from its xid, even after 2 ** 31 writes', () => {
   const last = 2 ** 31 - 1
   for (const near of [0, 5, last - 1, last, last + 1, 5 * 2 ** 31 + 3]) {
     for (const number of [near, near + 1, near + 1_024, Math.max(0, near - 1_024)]) {

@@ -123,7 +123,7 @@ describe('a survivor', () => {
     expect(reopeningsIn(service)).toEqual([])
   })
 
-  test('F15: the newest log continues, also if it is an observer that is not listed', async () => {
+  test('F15: the newest log continues, even if it is an observer that is not listed', async () => {
     const service = await deployed(5)
     const { world } = service
     const observers = service.running.filter(({ replica }) => !world.voters.includes(replica))

@@ -107,7 +107,7 @@ export const endingMutants: readonly Mutant[] = [
       from: 'Math.min(this.sinceMs, backlog.sinceMs)',
       to: 'this.sinceMs',
     },
-    unit('jobs/plans/plans-as-jobs', 'also if a deploy moves them'),
+    unit('jobs/plans/plans-as-jobs', 'even if a deploy moves them'),
   ),
   mutant(
     'X309',

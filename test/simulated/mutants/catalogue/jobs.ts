@@ -21,7 +21,7 @@ export const jobMutants: readonly Mutant[] = [
         to: "state !== 'failed') return undefined",
       },
     ],
-    found: failing(runs, 'goes on in another member after a crash'),
+    found: failing(runs, 'continues in another member after a crash'),
   },
   {
     id: 'X151',
@@ -105,7 +105,7 @@ export const jobMutants: readonly Mutant[] = [
         to: "if (step.type === 'paused') return clock.sleep(3_600_000, turn.signal)",
       },
     ],
-    found: failing(runs, 'runs in no member, also after a restart'),
+    found: failing(runs, 'runs in no member, even after a restart'),
   },
   {
     id: 'X157',

@@ -100,7 +100,7 @@ export const planMutants: readonly Mutant[] = [
         to: "if (record.state === 'running' && nowMs < 0) return",
       },
     ],
-    found: unit('let a run go on while its plan moves'),
+    found: unit('let a run continue while its plan moves'),
   },
   {
     id: 'X176',

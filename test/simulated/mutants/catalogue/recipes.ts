@@ -127,7 +127,7 @@ export const recipeMutants: readonly Mutant[] = [
     mask: 'the same transaction checks the version of the details',
     found: failing(
       `${tests}/jobs/schedule.test.ts`,
-      'each scheduled time runs in one member, also if all begin at the same moment',
+      'each scheduled time runs in one member, even if all begin at the same moment',
     ),
   },
   {

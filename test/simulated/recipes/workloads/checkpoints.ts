@@ -1,7 +1,7 @@
 /**
  * Members count in the checkpoints of partitions. An owner begins with a checkpoint that is at least the last one whose
  * commit has resolved, and that was given to a commit. No commit takes effect after the next owner has begun, although
- * former owners go on committing.
+ * former owners continue committing.
  *
  * Liveness: after the faults, each partition has a commit again.
  */

@@ -1,4 +1,4 @@
-/** Members count together. In the end the counter has exactly what they have added, also after lost replies. */
+/** Members count together. In the end the counter has exactly what they have added, even after lost replies. */
 import { Counter, join } from 'conclave/recipes'
 import { entropyOf, type Recipe } from '../recipe.ts'
 

@@ -2,7 +2,7 @@
  * Members distribute partitions. No partition ever has two owners whose signals have not aborted, and tokens rise. Some
  * members leave and join again, and some functions end by themselves or are slow to end.
  *
- * Liveness: after the faults all partitions are served, also if all functions of one member fail for ever.
+ * Liveness: after the faults all partitions are served, even if all functions of one member fail for ever.
  */
 import { join, type App, type PartitionOwner } from 'conclave/recipes'
 import { entropyOf, type Member, type Recipe } from '../recipe.ts'

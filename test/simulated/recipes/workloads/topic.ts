@@ -147,7 +147,7 @@ async function write(
   )
 }
 
-/** Reads until it has a last message. Pauses, and goes on in a new subscription. */
+/** Reads until it has a last message. Pauses, and continues in a new subscription. */
 async function read(
   { clock, random }: Member,
   topic: Topic<Message>,

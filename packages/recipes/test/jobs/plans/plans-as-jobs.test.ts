@@ -137,7 +137,7 @@ test('a run whose process has died is reported by the next owner of its plan, an
   ])
 })
 
-test('plans that wait for their turn all run, also if a deploy moves them', async () => {
+test('plans that wait for their turn all run, even if a deploy moves them', async () => {
   await using group = await ensemble({ peers: 1 })
   const billed = new Set<string>()
   const bill = async ({ key }: PlanRun): Promise<unknown> =>

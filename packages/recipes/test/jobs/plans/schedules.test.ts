@@ -117,7 +117,7 @@ describe('stored schedules', () => {
     expect([await plans.get('a'), errors]).toEqual([undefined, []])
   })
 
-  test('let a run go on while its plan moves, and begin no other meanwhile', async () => {
+  test('let a run continue while its plan moves, and begin no other meanwhile', async () => {
     await using group = await ensemble({ peers: 1 })
     const [one, two] = [await memberOf(group), await memberOf(group)]
     const runs: PlanRun[] = []

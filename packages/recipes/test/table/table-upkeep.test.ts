@@ -5,7 +5,7 @@ import { join } from 'conclave/recipes'
 import { ensemble, type TestEnsemble } from 'conclave/testing'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { earliestExpiryAfter, formatBounds, parseBounds } from '../src/table/expiry-bounds.ts'
+import { earliestExpiryAfter, formatBounds, parseBounds } from '../../src/table/expiry-bounds.ts'
 
 const hourMs = 3_600_000
 
