@@ -172,7 +172,7 @@ export type {
   HostStatus,
   LeaderFigures,
   SessionAsker,
-} from './endpoint/words/endpoint-host.ts'
+} from './endpoint/host/endpoint-host.ts'
 export { defaultEndpointLimits, type EndpointLimits } from './endpoint/endpoint-limits.ts'
 export {
   adminCommands,

@@ -4,7 +4,7 @@
  * limit it was.
  */
 import type { Socket } from 'node:net'
-import type { EndpointHost } from './words/endpoint-host.ts'
+import type { EndpointHost } from './host/endpoint-host.ts'
 import { clientAddress, localAddress } from './client-connection.ts'
 import type { EndpointLimits } from './endpoint-limits.ts'
 

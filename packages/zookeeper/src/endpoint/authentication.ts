@@ -9,7 +9,7 @@ import { readAuthRequest, readSaslToken, writeSaslToken } from '../messages/conn
 import { opcodes, wireErrors, xids } from '../messages/headers.ts'
 import type { ClientConnection } from './client-connection.ts'
 import { digestIdentity } from './digest-identity.ts'
-import type { EndpointHost } from './words/endpoint-host.ts'
+import type { EndpointHost } from './host/endpoint-host.ts'
 
 /** A session, or a client that has none yet. */
 export interface IdentityHolder {

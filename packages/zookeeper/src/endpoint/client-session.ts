@@ -15,7 +15,7 @@ import {
 import { eventTypes } from '../messages/watches.ts'
 import { grant } from './authentication.ts'
 import type { ClientConnection } from './client-connection.ts'
-import type { EndpointHost, HostedClient } from './words/endpoint-host.ts'
+import type { EndpointHost, HostedClient } from './host/endpoint-host.ts'
 import { OpenRequests, type PeerRequest } from './open-requests.ts'
 import type { Outstanding } from './outstanding.ts'
 import type { ReadContext, WireRead } from './read-requests.ts'

@@ -30,7 +30,7 @@ import { ClientConnection, localAddress, type ConnectionListener } from './clien
 import { ClientListener, type ListenerOwner, type ListenPlace } from './client-listener.ts'
 import { ClientSession, type SessionListener, type SharedBySessions } from './client-session.ts'
 import { dismissLocal } from './dismissal.ts'
-import type { EndpointHost } from './words/endpoint-host.ts'
+import type { EndpointHost } from './host/endpoint-host.ts'
 import type { EndpointLimits } from './endpoint-limits.ts'
 import { Gate, type Outcomes } from './gate.ts'
 import type { Long } from '../jute/long.ts'

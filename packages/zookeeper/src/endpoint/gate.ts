@@ -14,7 +14,7 @@ import { opcodes, wireErrors } from '../messages/headers.ts'
 import { takeAuth, takeSasl, type IdentityHolder } from './authentication.ts'
 import { localAddress, type ClientConnection } from './client-connection.ts'
 import type { EndpointLimits } from './endpoint-limits.ts'
-import type { EndpointHost } from './words/endpoint-host.ts'
+import type { EndpointHost } from './host/endpoint-host.ts'
 
 /** What follows for a stranger that has got the response to its handshake. Exactly one of them is called. */
 export interface Outcomes {

@@ -40,7 +40,7 @@ import {
   type ReadContext,
   type WireRead,
 } from './read-requests.ts'
-import type { ClientEvent, EndpointHost } from './words/endpoint-host.ts'
+import type { ClientEvent, EndpointHost } from './host/endpoint-host.ts'
 
 /** A request that the peer answers later, with a delivery. */
 export type PeerRequest =

@@ -1,5 +1,5 @@
 /** The data that the four-letter words report: the peer, connections, statistics and settings. */
-import type { EndpointHost, HostStatus } from './endpoint-host.ts'
+import type { EndpointHost, HostStatus } from '../host/endpoint-host.ts'
 import type { ConnectionStatistics, Statistics } from './statistics.ts'
 
 /** Settings, as `conf` reports them. */
