@@ -75,11 +75,6 @@ export const jobMetrics: readonly JobMetric[] = [
   },
 ]
 
-/** Returns true for an `App`, also for one of another copy of the package. */
-export function isApp(source: unknown): source is App {
-  return typeof (source as Partial<App> | null | undefined)?.jobStats === 'function'
-}
-
 /** Returns one value for each job, also if the apps schedule it more than once: a scrape fails on a repeated series. */
 export function jobValues(metric: JobMetric, apps: Iterable<App>): readonly JobValue[] {
   const values = new Map<string, JobValue>()

@@ -1,6 +1,6 @@
 /** A store for Keyv on the maps of an app. Keyv only looks at the shape of a store, so nothing of it is imported. */
 import type { Call, ReadOptions } from '@conclave/core'
-import type { CoordinationError } from '@conclave/core/internal'
+import { maxTtlMs, type CoordinationError } from '@conclave/core/internal'
 import { systemClock, type App, type MapOptions, type SharedMap } from '@conclave/recipes'
 import { checkCallOptions, checkOptions, wordOption } from '@conclave/runtime'
 import { checkHostVersion } from './host-versions.ts'
@@ -8,7 +8,6 @@ import { PendingWrites } from './pending-writes.ts'
 import { requireApp } from './require-app.ts'
 import { RunningClear } from './running-clear.ts'
 
-const maxTtlMs = 2 ** 40 - 1
 const optionKeys = ['ttlMs', 'maxKeys', 'maxBytes', 'evict', 'read', 'timeoutMs']
 /** The errors with which a working ensemble turns a value down. */
 const refusals: readonly unknown[] = ['LIMIT_EXCEEDED', 'QUOTA_EXCEEDED', 'BAD_ARGUMENT', 'BUSY']

@@ -11,7 +11,8 @@ import type { Peer } from '../peer/peer.ts'
 import type { SharedPeer } from '../peer/shared-peer.ts'
 import { metricDefinitions, type MetricDefinition, type Metrics } from '../peer/metrics.ts'
 import { checkHostVersion } from './host-versions.ts'
-import { isApp, jobMetrics, jobValues } from './job-metrics.ts'
+import { jobMetrics, jobValues } from './job-metrics.ts'
+import { isApp } from './require-app.ts'
 import { storeMetrics, storesOf } from './store-metrics.ts'
 
 /** Options of `instrument`. */

@@ -16,7 +16,8 @@ import {
 } from '../peer/metrics.ts'
 import { histogramSamples, prometheusName } from '../admin/metrics/prometheus-text.ts'
 import { checkHostVersion } from './host-versions.ts'
-import { isApp, jobMetrics, jobValues } from './job-metrics.ts'
+import { jobMetrics, jobValues } from './job-metrics.ts'
+import { isApp } from './require-app.ts'
 import { storeMetrics, storesOf } from './store-metrics.ts'
 
 /** The peers of a registry. Their ids are a label of each value. */

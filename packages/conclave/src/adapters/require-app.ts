@@ -1,6 +1,11 @@
-/** Checks the first argument of a store. */
+/** Checks that the argument of an adapter or store is an `App`. */
 import { CoordinationError, showType } from '@conclave/core/internal'
-import { isApp } from './job-metrics.ts'
+import type { App } from '@conclave/recipes'
+
+/** Returns true for an `App`, even if another copy of this package created it. */
+export function isApp(source: unknown): source is App {
+  return typeof (source as Partial<App> | null | undefined)?.jobStats === 'function'
+}
 
 /** Throws `BAD_ARGUMENT` unless the value is an app. `what` is the function that the application has called. */
 export function requireApp(value: unknown, what: string): void {

@@ -3,7 +3,7 @@ import { childPath, validatePath } from '@conclave/core/internal'
 import type { Session } from '@conclave/core'
 import type { App } from '@conclave/recipes'
 import type { RunCoordinator } from 'node-cron'
-import { integerOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
+import { durationOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
 import { claimFire } from './fires.ts'
 import { checkHostVersion } from './host-versions.ts'
 
@@ -37,11 +37,7 @@ export function runCoordinator(
   const parent = 'eachSession' in source ? source.path : '/'
   const { path = childPath(parent, 'fires') } = options
   validatePath(path)
-  const timeoutMs = integerOption(options.timeoutMs ?? 4_000, 'timeoutMs', {
-    min: 1,
-    max: 10_000,
-    what: 'a time in ms',
-  })
+  const timeoutMs = durationOption(options.timeoutMs ?? 4_000, 'timeoutMs', 1, 10_000)
   return {
     // There is no `onComplete`: a process that asks late must still find the znode.
     shouldRun: (key, ttlMs) =>

@@ -12,6 +12,7 @@ import {
 } from '@conclave/core/internal'
 import {
   badOption,
+  durationOption,
   flagOption,
   hostOption,
   integerOption,
@@ -251,8 +252,7 @@ export function zoneOption({ zone }: { readonly zone?: unknown }): string | unde
 }
 
 function replaceAfterOption({ replaceAfterMs = defaultReplaceAfterMs }: Bag): number {
-  const bounds = { min: 1_000, max: Number.MAX_SAFE_INTEGER, what: 'a time in ms' }
-  return integerOption(replaceAfterMs, 'ensemble.replaceAfterMs', bounds)
+  return durationOption(replaceAfterMs, 'ensemble.replaceAfterMs', 1_000, Number.MAX_SAFE_INTEGER)
 }
 
 /** Checks `tls.servername`, and returns the names of which each certificate must have one. */
