@@ -30,7 +30,7 @@ async function application(): Promise<FastifyInstance> {
   const app = fastify()
   onTestFinished(() => app.close())
   const handler = httpHandler(peer, { basePath: '/conclave', writable: true })
-  const mount = compileFunction(codeAfter('Fastify. The parser'), ['app', 'handler'])
+  const mount = compileFunction(codeAfter('Fastify. The parser'), ['server', 'handler'])
   Reflect.apply(mount, undefined, [app, handler])
   return app
 }

@@ -5,10 +5,10 @@ import { expect, test } from 'vitest'
 
 test('members shows addresses, discover picks one, changes reports a leave', async () => {
   await using group = await ensemble()
-  const peer = group.peer(1)
+  const source = group.peer(1)
   const lines: string[] = []
   const log = (line: string): void => void lines.push(line)
-  const app = await join(peer, '/shop', {
+  const app = await join(source, '/shop', {
     id: 'web-1',
     member: { address: 'http://10.0.0.7:8080', version: '1.4.0' },
   })

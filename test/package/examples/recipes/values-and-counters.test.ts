@@ -18,10 +18,10 @@ test('a value and a counter are the same everywhere', async () => {
   const others = await other.value('settings', { initial: { batchSize: 100 } })
   const stopping = new AbortController()
   const { signal } = stopping
-  const follow = async (): Promise<void> => {
-    for await (const { batchSize } of others.changes({ signal })) resize(batchSize)
+  const follow = async (settings: typeof others): Promise<void> => {
+    for await (const { batchSize } of settings.changes({ signal })) resize(batchSize)
   }
-  const following = follow()
+  const following = follow(others)
   await settings.update((current) => ({ ...current, batchSize: current.batchSize * 2 }))
   await group.until(() => seen.includes(200))
   stopping.abort()
