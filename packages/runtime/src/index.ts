@@ -21,7 +21,7 @@ export {
   flagOption,
   hostOption,
   integerOption,
-  isBag,
+  isRecord,
   portOption,
   readKeys,
   refuseUnknownKeys,

@@ -17,13 +17,13 @@ export function badSecretOption(key: string, value: unknown, advice: string): Co
 }
 
 /** Returns true for an object that can hold options. */
-export function isBag(value: unknown): value is Bag {
+export function isRecord(value: unknown): value is Bag {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 /** Returns the value if it is an object, or throws `BAD_OPTION`. `where` names it in the error. */
 export function requireBag(value: unknown, where: string): Bag {
-  if (isBag(value)) return value
+  if (isRecord(value)) return value
   throw new CoordinationError('BAD_OPTION', `${where} is ${showType(value)}: expected an object`)
 }
 
@@ -49,7 +49,7 @@ function unknownKey(bag: Bag, key: string, known: readonly string[], prefix = ''
  */
 export function checkOptions(options: unknown, known: readonly string[], where: string): void {
   if (options === undefined) return
-  if (isBag(options)) return refuseUnknownKeys(options, known)
+  if (isRecord(options)) return refuseUnknownKeys(options, known)
   const message = `the options of ${where} are ${showType(options)}: expected an object`
   throw new CoordinationError('BAD_OPTION', message)
 }

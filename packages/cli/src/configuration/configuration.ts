@@ -122,20 +122,20 @@ export async function readJsonFile(file: string): Promise<Configuration> {
     bag['secret'] = await secretsIn(files, key)
   }
   const { tls, zookeeper } = bag
-  const sasl = isBag(zookeeper) ? zookeeper['sasl'] : undefined
-  if (isBag(sasl) && sasl['jaasFile'] !== undefined) {
+  const sasl = isRecord(zookeeper) ? zookeeper['sasl'] : undefined
+  if (isRecord(sasl) && sasl['jaasFile'] !== undefined) {
     sasl['jaasFile'] = pathOf(sasl['jaasFile'], folder, `${file}: zookeeper.sasl.jaasFile`)
   }
-  const secure = isBag(zookeeper) ? zookeeper['secure'] : undefined
+  const secure = isRecord(zookeeper) ? zookeeper['secure'] : undefined
   const renewal = async (): Promise<Renewed> => ({
-    ...(isBag(secure)
+    ...(isRecord(secure)
       ? { zookeeper: await credentialsIn(secure, folder, `${file}: zookeeper.secure.`) }
       : {}),
-    ...(isBag(tls) ? { tls: await credentialsIn(tls, folder, `${file}: tls.`) } : {}),
+    ...(isRecord(tls) ? { tls: await credentialsIn(tls, folder, `${file}: tls.`) } : {}),
   })
   const read = await renewal()
-  if (isBag(tls)) bag['tls'] = { ...tls, ...read.tls }
-  if (isBag(zookeeper) && isBag(secure)) {
+  if (isRecord(tls)) bag['tls'] = { ...tls, ...read.tls }
+  if (isRecord(zookeeper) && isRecord(secure)) {
     bag['zookeeper'] = { ...zookeeper, secure: { ...secure, ...read.zookeeper } }
   }
   const options = { dir: 'conclave-data', ensemble: 'standalone', ...bag } as ServeOptions
@@ -144,7 +144,7 @@ export async function readJsonFile(file: string): Promise<Configuration> {
     notes: [],
     source: file,
     http: undefined,
-    renewal: isBag(tls) || isBag(secure) ? renewal : undefined,
+    renewal: isRecord(tls) || isRecord(secure) ? renewal : undefined,
   }
 }
 
@@ -164,10 +164,10 @@ function parse(file: string, text: string): unknown {
 }
 
 function bagOf(value: unknown, file: string): Bag {
-  if (isBag(value)) return value
+  if (isRecord(value)) return value
   throw new UsageError(`${file} must contain a JSON object with the options of open()`)
 }
 
-function isBag(value: unknown): value is Bag {
+function isRecord(value: unknown): value is Bag {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -23,7 +23,7 @@ import {
   checkOptions,
   durationOption,
   flagOption,
-  isBag,
+  isRecord,
   onAbort,
   refuseUnknownKeys,
   requireBag,
@@ -115,13 +115,13 @@ export async function join(
 
 /** Returns the options of the close at a signal; `undefined` if there is none. Throws `BAD_OPTION`. */
 function signalLimitsOf(given: unknown, source: JoinSource): CloseOptions | undefined {
-  if (!isBag(given) && !flagOption(given, 'closeOnSignals')) return undefined
+  if (!isRecord(given) && !flagOption(given, 'closeOnSignals')) return undefined
   if (typeof source === 'object' && !isPeerOptions(source)) {
     const advice =
       'the process would end with this peer still open; pass join() the options of share() in place of the peer'
     throw badOption('closeOnSignals', given, advice)
   }
-  return isBag(given) ? closeLimitsOf(given, 'closeOnSignals') : {}
+  return isRecord(given) ? closeLimitsOf(given, 'closeOnSignals') : {}
 }
 
 /** Checks the options for a later `close()`: at the shutdown it is too late to correct them. Throws `BAD_OPTION`. */

@@ -1,6 +1,6 @@
 /** A peer that closes with an app: the one that `join` opens, and that of an adapter. */
 import type { OwnedPeer } from '@conclave/recipes'
-import { isBag, planPeerClose, systemClock, voterWorkMs } from '@conclave/runtime'
+import { isRecord, planPeerClose, systemClock, voterWorkMs } from '@conclave/runtime'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
 import { CloseBudget } from '../peer/close-budget.ts'
 import type { Peer } from '../peer/peer.ts'
@@ -8,7 +8,7 @@ import type { SharedPeer } from '../peer/shared-peer.ts'
 
 /** Returns true if the source of `join` is the options of `share()`. */
 export function isPeerOptions(source: unknown): source is OpenOptions | ReplicaOptions {
-  return isBag(source) && !('session' in source) && ('dir' in source || 'ensemble' in source)
+  return isRecord(source) && !('session' in source) && ('dir' in source || 'ensemble' in source)
 }
 
 /** Opens a shared peer. Imports lazily, so that clients never load LevelDB. */

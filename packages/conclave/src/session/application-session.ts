@@ -25,7 +25,7 @@ import type {
   Watch,
   WatchOptions,
 } from '@conclave/core'
-import { callKeys, checkCallOptions, isBag, withCaller } from '@conclave/runtime'
+import { callKeys, checkCallOptions, isRecord, withCaller } from '@conclave/runtime'
 import {
   checkBag,
   checkPath,
@@ -216,7 +216,7 @@ export class ApplicationSession implements Session {
     // Not traced: every call returns the same promise.
     return attempt(() => {
       // A listener of a signal or an event passes something else.
-      const checked: Call = checkCallOptions(isBag(call) ? call : undefined)
+      const checked: Call = checkCallOptions(isRecord(call) ? call : undefined)
       return this.#backend.perform({ type: 'close-session' }, checked)
     })
   }

@@ -59,7 +59,7 @@ export class PeerKeeper {
   #failure: string | undefined
   /** Set once this process can never open the peer. */
   #refusal: CoordinationError | undefined
-  #hopeless = new AbortController()
+  #fatal = new AbortController()
   /** The last failure that the process was warned of, without its numbers. */
   #warnedOf: string | undefined
   #isFound = false
@@ -100,8 +100,8 @@ export class PeerKeeper {
   }
 
   /** Aborts, with the error as its reason, when this process can never open the peer and no other one runs it. */
-  get hopeless(): AbortSignal {
-    return this.#hopeless.signal
+  get fatal(): AbortSignal {
+    return this.#fatal.signal
   }
 
   /**
@@ -166,7 +166,7 @@ export class PeerKeeper {
       if (this.#refusal !== undefined) {
         // Another process may have other options, or a newer version.
         this.#failure = this.#refusal.message
-        this.#hopeless.abort(this.#refusal)
+        this.#fatal.abort(this.#refusal)
         await this.#pause(queueAfterMs)
         continue
       }
@@ -294,7 +294,7 @@ export class PeerKeeper {
     this.#lostMs = undefined
     this.#failure = undefined
     if (place === 'elsewhere') this.#backoffMs = pollAfterMs
-    if (this.hopeless.aborted) this.#hopeless = new AbortController()
+    if (this.fatal.aborted) this.#fatal = new AbortController()
     if (this.#isFound) return
     this.#isFound = true
     this.#listener.onFound()

@@ -105,7 +105,7 @@ class KeptPeer implements SharedPeer, InspectedPeer {
     const { signal } = this.#closed
     this.#options = options
     this.#keeper = keeper
-    this.#requests = new HostRequests(dir, systemClock, signal, () => keeper.hopeless)
+    this.#requests = new HostRequests(dir, systemClock, signal, () => keeper.fatal)
     this.#inspection = new SharedInspection(id, this.#requests, keeper, signal)
     this.closed = new Promise((resolve) => {
       this.#settleClosed = () => resolve(undefined)
@@ -217,10 +217,10 @@ class KeptPeer implements SharedPeer, InspectedPeer {
   async #connect(options: SharedSessionOptions | undefined): Promise<Session> {
     checkCall({ ...options })
     const either = new AbortController()
-    const { hopeless } = this.#keeper
-    hopeless.throwIfAborted()
+    const { fatal } = this.#keeper
+    fatal.throwIfAborted()
     const forgets = this.#onEither(options?.signal, (reason) => either.abort(reason))
-    forgets.push(onAbort(hopeless, () => either.abort()))
+    forgets.push(onAbort(fatal, () => either.abort()))
     try {
       // The same in the process of the peer: then its sessions, too, live on when another process takes over.
       return await connect(`unix:${this.#options.dir}:/`, {
@@ -232,7 +232,7 @@ class KeptPeer implements SharedPeer, InspectedPeer {
       })
     } catch (error) {
       this.#closed.signal.throwIfAborted()
-      hopeless.throwIfAborted()
+      fatal.throwIfAborted()
       throw error
     } finally {
       for (const forget of forgets) forget()

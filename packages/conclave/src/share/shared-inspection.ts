@@ -22,14 +22,14 @@ export class SharedInspection {
   /** True once the peer was ready, in whichever process. */
   wasReady = false
   readonly #requests: HostRequests
-  readonly #keeper: Pick<PeerKeeper, 'place' | 'failure' | 'nowhereMs' | 'hopeless'>
+  readonly #keeper: Pick<PeerKeeper, 'place' | 'failure' | 'nowhereMs' | 'fatal'>
   readonly #closed: AbortSignal
   #hasWarned = false
 
   constructor(
     id: number,
     requests: HostRequests,
-    keeper: Pick<PeerKeeper, 'place' | 'failure' | 'nowhereMs' | 'hopeless'>,
+    keeper: Pick<PeerKeeper, 'place' | 'failure' | 'nowhereMs' | 'fatal'>,
     closed: AbortSignal,
   ) {
     this.id = id
@@ -74,8 +74,8 @@ export class SharedInspection {
       return { isReady, hasFailed: false, reason: health.reason }
     } catch (error) {
       if (this.#closed.aborted) return healthOfEnded(this.#closed.reason as CoordinationError)
-      const { place, failure, nowhereMs, hopeless } = this.#keeper
-      if (hopeless.aborted) return healthOfEnded(hopeless.reason as CoordinationError)
+      const { place, failure, nowhereMs, fatal } = this.#keeper
+      if (fatal.aborted) return healthOfEnded(fatal.reason as CoordinationError)
       const reason = messageOf(error)
       if (isFromOlderHost(error)) return { isReady: this.wasReady, hasFailed: false, reason }
       // Its thread hangs. Only the restart of its own process helps.

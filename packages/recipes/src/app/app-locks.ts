@@ -21,13 +21,13 @@ import { readRequest } from '../lock/read-write-lock.ts'
 import { checkSize, permitRequest } from '../lock/semaphore.ts'
 import {
   after,
-  follow,
+  link,
   listen,
   whenAborted,
   type Abortable,
-  type FollowingSignal,
+  type LinkedSignal,
 } from '../support/abort-signals.ts'
-import { attempt, resultOf, type Ending, type Task } from '../support/ownership/attempt.ts'
+import { attempt, resultOf, type Ending, type Invocation } from '../support/ownership/attempt.ts'
 import { Deadline } from '../support/calls/deadline.ts'
 import { codeOf } from '../support/error-codes.ts'
 import type { Holder } from '../support/calls/long-waits.ts'
@@ -223,7 +223,7 @@ export class AppLocks {
 
   #callWith<T>(
     locks: ReadonlyMap<string, Held>,
-    signal: FollowingSignal,
+    signal: LinkedSignal,
     fn: (held: HeldLocks) => T | PromiseLike<T>,
     isReentrant: boolean,
   ): Promise<T> {
@@ -296,7 +296,7 @@ export class AppLocks {
   /** Holds an acquired lock until it is released, its session ends, or the app has waited for it long enough. */
   async #keep(what: string, held: Holding, call: CheckedHoldCall): Promise<void> {
     const { clock, closing, onError } = this.#reconnecting
-    const over = follow(held.sessionAlive)
+    const over = link(held.sessionAlive)
     held.onRelease(() => over.abort(undefined))
     // Nobody waits for a handle whose znode is deleted.
     over.onRelease(
@@ -332,18 +332,18 @@ export class AppLocks {
   /** Runs the function of a call. Its signal aborts when the app closes, and with the owner that was passed as the options. */
   #attempt<T>(
     name: string,
-    kind: Task['kind'],
-    signal: FollowingSignal,
+    kind: Invocation['kind'],
+    signal: LinkedSignal,
     limits: CheckedHoldCall,
     fn: () => T | PromiseLike<T>,
   ): Promise<Ending<T>> {
     const { calls, closing, present } = this.#reconnecting
     const { ownerSignal } = limits
-    const either = ownerSignal && follow(closing, ownerSignal)
+    const either = ownerSignal && link(closing, ownerSignal)
     // A close frees a handle that is never released.
     const session = kind === 'handle' ? undefined : present
-    const task = { name, kind, session, signal, stopping: either ?? closing, limits }
-    const ended = attempt(calls, task, fn)
+    const invocation = { name, kind, session, signal, stopping: either ?? closing, limits }
+    const ended = attempt(calls, invocation, fn)
     return either === undefined ? ended : ended.finally(() => either.release())
   }
 

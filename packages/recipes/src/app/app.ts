@@ -10,7 +10,7 @@ import {
   checkOptions,
   defaultWorkMs,
   durationOption,
-  isBag,
+  isRecord,
 } from '@conclave/runtime'
 import { Barrier } from '../barrier/barrier.ts'
 import { Cache, cacheKeys, type CacheOptions } from '../cache/cache.ts'
@@ -35,7 +35,7 @@ import { SharedMap, type MapOptions } from '../map/shared-map.ts'
 import { FoundStores, type StoreState } from '../overview/stores.ts'
 import type { PartitionWork } from '../partitions/partition-run.ts'
 import { checkPartitions, Partitioner, type PartitionOptions } from '../partitions/partitioner.ts'
-import { follow, orAborted } from '../support/abort-signals.ts'
+import { link, orAborted } from '../support/abort-signals.ts'
 import { attempt } from '../support/ownership/attempt.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
@@ -180,9 +180,9 @@ export class App<Peer = any> implements AsyncDisposable {
 
   #eachSession(name: string, work: SessionWork, options?: WorkOptions): RepeatedWork {
     const supervised: SupervisedWork = async (session, signal, supervisor) => {
-      const own = follow(session.alive)
-      const task = { name, kind: 'lasting', signal: own, stopping: signal } as const
-      const ending = await attempt(supervisor, task, () => work(session, own.signal))
+      const own = link(session.alive)
+      const invocation = { name, kind: 'lasting', signal: own, stopping: signal } as const
+      const ending = await attempt(supervisor, invocation, () => work(session, own.signal))
       own.release()
       if (ending.state === 'failed') throw ending.error
     }
@@ -574,7 +574,7 @@ export class App<Peer = any> implements AsyncDisposable {
    */
   async close(call: CloseOptions = {}): Promise<void> {
     // A listener of a signal or an event passes something else.
-    const given = isBag(call) ? call : {}
+    const given = isRecord(call) ? call : {}
     const checked: CloseOptions = checkCallOptions(given, [...callKeys, 'graceMs'])
     const { signal, graceMs = 0, timeoutMs } = checked
     durationOption(graceMs, 'graceMs')

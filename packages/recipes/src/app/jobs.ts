@@ -87,7 +87,7 @@ export async function runOnce<T>(
   const { result, ended } = new OnceRun(fn, call, context).begin(reconnecting)
   reconnecting.keepOwning(what, ended)
   return withCaller(result).catch((error: unknown) => {
-    reconnecting.cuts.onFailure()
+    reconnecting.interruptions.onFailure()
     throw error
   })
 }

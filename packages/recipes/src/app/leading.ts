@@ -37,7 +37,7 @@ export class Leading {
     for (;;) {
       const leadership = await election.campaign({ signal })
       assert(leadership instanceof HeldLeadership, 'an election grants its own kind of leadership')
-      const task = {
+      const invocation = {
         name: this.#name,
         kind: 'lasting',
         session: leadership.session,
@@ -45,7 +45,7 @@ export class Leading {
         stopping: signal,
       } as const
       this.#beganMs = this.#clock.now()
-      const ending = await attempt(supervisor, task, () => this.#fn(leadership))
+      const ending = await attempt(supervisor, invocation, () => this.#fn(leadership))
       this.#onEnded(ending, supervisor)
       // After a suspension, the next campaign keeps the place in the queue.
       if (ending.abort !== undefined && !signal.aborted) continue

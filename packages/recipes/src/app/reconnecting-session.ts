@@ -7,16 +7,16 @@ import { messageOf, TransientMap } from '@conclave/core/internal'
 import { checkCallOptions, onAbort, readKeys, withCaller } from '@conclave/runtime'
 import {
   after,
-  follow,
+  link,
   orAborted,
   type Abortable,
-  type FollowingSignal,
+  type LinkedSignal,
 } from '../support/abort-signals.ts'
 import { safely } from '../support/application-callbacks.ts'
-import type { Task } from '../support/ownership/attempt.ts'
+import type { Invocation } from '../support/ownership/attempt.ts'
 import { Backoff } from '../support/backoff.ts'
 import type { Clock } from '../support/clock.ts'
-import { Cuts } from '../support/calls/cuts.ts'
+import { CloseInterruptions } from '../support/calls/close-interruptions.ts'
 import { Deadline } from '../support/calls/deadline.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { codeOf, isEnding } from '../support/error-codes.ts'
@@ -61,15 +61,15 @@ export class ReconnectingSession {
   readonly calls: Supervisor
   readonly longWaits: LongWaits
   /** Aborts when the app closes. Then all work ends, and no other session is opened. */
-  readonly closing = follow()
+  readonly closing = link()
   /** Aborts after that, when all work has ended. Until then, functions can use the session to finish. */
-  readonly drained = follow()
-  readonly cuts = new Cuts(this.closing)
+  readonly drained = link()
+  readonly interruptions = new CloseInterruptions(this.closing)
   /** How long `close` waits for handles. Set before `closing` aborts. */
   handleMs = 0
   readonly #options: KeepingOptions
   /** Aborts when the writes from before `closing` have had their time. */
-  readonly #flushed = follow()
+  readonly #flushed = link()
   /** The present session, or the next one. Rejects only when the app closes. */
   #session: Promise<Session>
   #present: Session | undefined
@@ -86,7 +86,7 @@ export class ReconnectingSession {
     this.#options = options
     this.grace = new Grace(options.clock)
     this.onError = safely('onError', options.onError)
-    this.calls = new Supervisor(options.clock, this.onError, this.cuts)
+    this.calls = new Supervisor(options.clock, this.onError, this.interruptions)
     this.longWaits = new LongWaits(options.clock, this.onError, this.closing)
     if (first === undefined) {
       this.#session = this.#reopen()
@@ -119,13 +119,13 @@ export class ReconnectingSession {
     return this.closing.aborted
   }
 
-  get tasks(): Task[] {
-    return this.#supervisors().flatMap(({ tasks }) => tasks)
+  get invocations(): Invocation[] {
+    return this.#supervisors().flatMap(({ invocations }) => invocations)
   }
 
   /** The names of the running callbacks. */
   get callbacks(): string[] {
-    return this.tasks.flatMap(({ kind, name }) => (kind === 'handle' ? [] : [name]))
+    return this.invocations.flatMap(({ kind, name }) => (kind === 'handle' ? [] : [name]))
   }
 
   /** The names of all calls and work that have not ended. */
@@ -160,7 +160,7 @@ export class ReconnectingSession {
       signal.throwIfAborted()
       return this.#present
     }
-    const either = follow(this.closing, signal)
+    const either = link(this.closing, signal)
     try {
       for (;;) {
         const session = await orAborted(this.#session, either)
@@ -239,7 +239,7 @@ export class ReconnectingSession {
   /** Throws `SESSION_CLOSED` if the app is closed or closing. */
   refuseClosed(name: string): void {
     if (!this.isClosing) return
-    this.cuts.onFailure()
+    this.interruptions.onFailure()
     throw new CoordinationError('SESSION_CLOSED', `${name} failed: the app is closed; join again`)
   }
 
@@ -316,7 +316,7 @@ export class ReconnectingSession {
   async #run<T>(
     name: string,
     call: Call | undefined,
-    ending: FollowingSignal,
+    ending: LinkedSignal,
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     checkCallOptions(call, readKeys)
@@ -329,12 +329,12 @@ export class ReconnectingSession {
   #limited<T>(
     name: string,
     call: Call | undefined,
-    ending: FollowingSignal,
+    ending: LinkedSignal,
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     if (call?.signal === undefined && call?.timeoutMs === undefined) return task(ending.signal)
     return new Deadline(call, this.clock, name).during((limits) => {
-      const either = follow(ending, limits)
+      const either = link(ending, limits)
       return task(either.signal).finally(() => either.release())
     })
   }
@@ -347,7 +347,7 @@ export class ReconnectingSession {
       },
       (error: unknown) => {
         this.#running.delete(settled)
-        this.cuts.onFailure()
+        this.interruptions.onFailure()
         throw error
       },
     )

@@ -4,7 +4,7 @@
  * Invariant: of the calls that one function makes, one at a time is inside. Each of them is the outer function of its own calls.
  */
 import type { HeldLock, Holding } from '../lock/held-lock.ts'
-import { follow, orAborted, type Abortable } from '../support/abort-signals.ts'
+import { link, orAborted, type Abortable } from '../support/abort-signals.ts'
 import { CallerValue } from '../support/calls/caller.ts'
 
 /** A lock as one function has it. */
@@ -36,7 +36,7 @@ export class Entry {
     let leave = (): void => undefined
     const left = new Promise<void>((resolve) => (leave = resolve))
     this.#left = earlier.then(() => left)
-    const either = follow(this.held.ending, signal)
+    const either = link(this.held.ending, signal)
     try {
       await orAborted(earlier, either)
     } catch (error) {

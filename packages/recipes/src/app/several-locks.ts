@@ -3,7 +3,7 @@
  * that waits for it. If a lock is lost during the wait for a later one, all are released, and the wait begins again.
  */
 import { CoordinationError } from '@conclave/core'
-import { follow, type Abortable, type FollowingSignal } from '../support/abort-signals.ts'
+import { link, type Abortable, type LinkedSignal } from '../support/abort-signals.ts'
 import type { Owner } from '../support/ownership/owner.ts'
 import type { Held } from './reentry.ts'
 
@@ -27,7 +27,7 @@ export async function takeAll(
   const sorted = [...new Set(names)].sort()
   for (;;) {
     const locks = new Map<string, Held>()
-    const lost = follow()
+    const lost = link()
     try {
       for (const name of sorted) {
         const held = await take(name, lost)
@@ -57,9 +57,9 @@ export async function releaseAll(locks: ReadonlyMap<string, Held>): Promise<void
 }
 
 /** Returns a signal that aborts with that of any lock. A time limit and the end of the call's app or owner abort all of them. */
-export function signalOfAll(locks: ReadonlyMap<string, Held>): FollowingSignal {
+export function signalOfAll(locks: ReadonlyMap<string, Held>): LinkedSignal {
   const endings = Array.from(locks.values(), ({ ending }) => ending)
-  const all = follow(...endings)
+  const all = link(...endings)
   all.onAbort(() => {
     const isForAll = all.why === 'timeout' || all.why === 'stopped'
     if (isForAll) for (const ending of endings) ending.abort(all.reason, all.why)
@@ -68,10 +68,7 @@ export function signalOfAll(locks: ReadonlyMap<string, Held>): FollowingSignal {
 }
 
 /** Returns what the function gets. */
-export function heldLocksOf(
-  locks: ReadonlyMap<string, Held>,
-  { signal }: FollowingSignal,
-): HeldLocks {
+export function heldLocksOf(locks: ReadonlyMap<string, Held>, { signal }: LinkedSignal): HeldLocks {
   const owner = (name: string): Owner => {
     const held = locks.get(name)
     if (held !== undefined) return held

@@ -36,7 +36,7 @@ export async function shutDown(
   // 1. Calls and runs may finish. Without a quorum, only a running callback has a use for the time.
   if (graceMs > 0 && !app.isClosing) {
     const cannotFinish = (): boolean =>
-      app.present?.state !== 'connected' && app.tasks.every(({ kind }) => kind === 'lasting')
+      app.present?.state !== 'connected' && app.invocations.every(({ kind }) => kind === 'lasting')
     const over = app.grace.give(planShutdown(options, facts).grace, cannotFinish)
     await (signal === undefined ? over : orAborted(over, signal)).catch(() => undefined)
   }
@@ -67,7 +67,7 @@ async function awaitWork(
   closed: Promise<void>,
   call: Call,
 ): Promise<void> {
-  const hasHandles = app.tasks.some(({ kind }) => kind === 'handle')
+  const hasHandles = app.invocations.some(({ kind }) => kind === 'handle')
   const cause = await new Deadline(call, app.clock, 'close').during((signal) =>
     orAborted(closed, signal).catch((error: unknown) => {
       if (!signal.aborted) throw error

@@ -1,11 +1,11 @@
 /** Work that an `App` does for as long as it lives: it runs again in each new session, and after each failure. */
 import type { Session } from '@conclave/core'
 import type { JobFigures } from '../jobs/runs/reports.ts'
-import { follow, type Abortable } from '../support/abort-signals.ts'
+import { link, type Abortable } from '../support/abort-signals.ts'
 import { Backoff } from '../support/backoff.ts'
 import { isTraceable } from '../support/calls/call-stack.ts'
 import type { Clock } from '../support/clock.ts'
-import type { Cuts } from '../support/calls/cuts.ts'
+import type { CloseInterruptions } from '../support/calls/close-interruptions.ts'
 import { Deadline } from '../support/calls/deadline.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { isEnding } from '../support/error-codes.ts'
@@ -81,7 +81,7 @@ export interface RepeatedWorkOptions extends WorkOptions {
 export interface WorkDependencies {
   readonly clock: Clock
   readonly entropy: Entropy
-  readonly cuts: Cuts
+  readonly interruptions: CloseInterruptions
   /** Waits for a session that lives. Rejects if the signal aborts. */
   session(signal: AbortSignal): Promise<Session>
   readonly onError: (error: unknown, work: string) => void
@@ -98,7 +98,7 @@ export class RepeatedWork {
   readonly identity: RepeatedWorkOptions['identity']
   readonly supervisor: Supervisor
   readonly #dependencies: WorkDependencies
-  readonly #stopping: ReturnType<typeof follow>
+  readonly #stopping: ReturnType<typeof link>
   readonly #problem: RepeatedWorkOptions['problem']
   #state: WorkHealth['state'] = 'waiting'
   #error: unknown
@@ -118,8 +118,12 @@ export class RepeatedWork {
   ) {
     this.name = name
     this.#dependencies = dependencies
-    this.#stopping = follow(closing)
-    this.supervisor = new Supervisor(dependencies.clock, dependencies.onError, dependencies.cuts)
+    this.#stopping = link(closing)
+    this.supervisor = new Supervisor(
+      dependencies.clock,
+      dependencies.onError,
+      dependencies.interruptions,
+    )
     this.#problem = problem
     this.stats = stats
     this.identity = identity
@@ -136,7 +140,7 @@ export class RepeatedWork {
   /** Returns what the application gets. */
   handle(): Work {
     const stop = (): Promise<void> => this.stop()
-    this.#dependencies.cuts.onBackgroundStarted(this.#stopping)
+    this.#dependencies.interruptions.onBackgroundStarted(this.#stopping)
     this.supervisor.trace(true)
     unreachable.register(stop, this.supervisor)
     return { name: this.name, stop, [Symbol.asyncDispose]: stop }
@@ -192,7 +196,7 @@ export class RepeatedWork {
   }
 
   async #runIn(session: Session, work: SupervisedWork): Promise<'done' | 'failed' | 'interrupted'> {
-    const either = follow(session.alive, this.#stopping.signal)
+    const either = link(session.alive, this.#stopping.signal)
     const { signal } = either
     this.#state = 'running'
     this.#error = undefined

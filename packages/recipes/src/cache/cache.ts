@@ -2,7 +2,7 @@
 import { CoordinationError, type Call, type ReadResult, type Session } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
 import { checkCallOptions, checkOptions, wordOption } from '@conclave/runtime'
-import { follow, orAborted } from '../support/abort-signals.ts'
+import { link, orAborted } from '../support/abort-signals.ts'
 import { systemClock, type Clock } from '../support/clock.ts'
 import { systemEntropy, type Entropy } from '../support/entropy.ts'
 import { Feed } from '../support/feed.ts'
@@ -28,7 +28,7 @@ export class Cache implements AsyncDisposable {
   readonly #path: string
   readonly #depth: NonNullable<CacheOptions['depth']>
   readonly #sessions: Sessions
-  readonly #closing = follow()
+  readonly #closing = link()
   /** The last view that has read the subtree. */
   #view: ZnodeView | undefined
   #znodes: ReadonlyMap<string, ReadResult> = new Map()
@@ -89,7 +89,7 @@ export class Cache implements AsyncDisposable {
     checkCallOptions(options, ['signal'])
     const pending = new PendingChanges(() => this.#znodes)
     const followChanges = async (ended: AbortSignal, wake: () => void): Promise<void> => {
-      const either = follow(ended, this.#closing.signal)
+      const either = link(ended, this.#closing.signal)
       const listener: Listener = {
         onChange: (path) => {
           pending.note(path)
@@ -147,7 +147,7 @@ export class Cache implements AsyncDisposable {
 
   async #untilRead(session: Session, signal: AbortSignal): Promise<void> {
     if (this.#watchedIn === session) return
-    const either = follow(signal, session.alive, this.#closing.signal)
+    const either = link(signal, session.alive, this.#closing.signal)
     const listener: Listener = {
       onChange: () => undefined,
       onError: (error) => either.abort(error),

@@ -1,7 +1,7 @@
 /** The leadership that `campaign` returns: a held lock whose znode can be written. */
 import type { Session } from '@conclave/core'
 import type { HeldLock, Holding } from '../lock/held-lock.ts'
-import type { Abortable, FollowingSignal } from '../support/abort-signals.ts'
+import type { Abortable, LinkedSignal } from '../support/abort-signals.ts'
 import { isOutcomeUnknown } from '../support/error-codes.ts'
 import type { OwnershipProof } from '../support/ownership/owner.ts'
 
@@ -39,7 +39,7 @@ export class HeldLeadership implements Leadership {
   }
 
   /** See `Holding.ending`. */
-  get ending(): FollowingSignal {
+  get ending(): LinkedSignal {
     return this.#holding.ending
   }
 

@@ -1,6 +1,6 @@
 /** Picks members to send requests to, evenly or at random, and leaves out those that have just failed. */
 import { checkOptions, integerOption, wordOption } from '@conclave/runtime'
-import { follow } from '../support/abort-signals.ts'
+import { link } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import type { Member } from './member.ts'
@@ -37,7 +37,7 @@ export class Discovery implements Disposable {
   readonly #restMs: number
   readonly #clock: Clock
   readonly #entropy: Entropy
-  readonly #closing = follow()
+  readonly #closing = link()
   #reachable: readonly ReachableMember[] = []
   /** When the rest of a failed member ends, by its id. */
   readonly #restingUntil = new Map<string, number>()

@@ -4,7 +4,7 @@
  */
 import { CoordinationError } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { follow } from '../support/abort-signals.ts'
+import { link } from '../support/abort-signals.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { retry, type Dependencies } from '../support/writes/retry.ts'
 import { ZnodeView } from '../support/ownership/znode-view.ts'
@@ -60,7 +60,7 @@ export class Membership implements AsyncDisposable {
    */
   async stay(signal: AbortSignal): Promise<void> {
     const view = new ZnodeView(this.#dependencies.session, this.path, 'node')
-    const removed = follow(signal)
+    const removed = link(signal)
     await view.follow(removed.signal, () => {
       if (!view.znodes.has(this.path)) removed.abort(removedError(this.path))
     })

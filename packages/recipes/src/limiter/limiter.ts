@@ -6,6 +6,7 @@ import {
   checkCallOptions,
   checkOptions,
   flagOption,
+  durationOption,
   integerOption,
 } from '@conclave/runtime'
 import { orAborted } from '../support/abort-signals.ts'
@@ -29,7 +30,6 @@ import { ExactCounts } from './exact-counts.ts'
 import type { LocalLimiters } from './local-limiters.ts'
 
 const limitBounds = { min: 1, max: Number.MAX_SAFE_INTEGER, what: 'a number of takes' }
-const windowBounds = { min: 1, max: maxWindowMs, what: 'a time in ms' }
 /** The longest time for which a request waits for the turn of its process, and the interval at which it tries. */
 const hold = { maxMs: 1_000, retryMs: 20 }
 const takeKeys = ['cost', ...callKeys]
@@ -81,7 +81,7 @@ export class Limiter {
     const { limit, perMs, exact = true, maxBytes } = { ...options }
     this.#rate = {
       limit: integerOption(limit, 'limit', limitBounds),
-      perMs: integerOption(perMs, 'perMs', windowBounds),
+      perMs: durationOption(perMs, 'perMs', 1, maxWindowMs),
     }
     this.#costBounds = { min: 1, max: limit, what: 'a part of limit' }
     const capacity = capacityOf(options)

@@ -2,7 +2,7 @@
 import type { Call } from '@conclave/core'
 import { assert } from '@conclave/core/internal'
 import { callKeys, checkCallOptions } from '@conclave/runtime'
-import { orAborted, type FollowingSignal } from '../support/abort-signals.ts'
+import { orAborted, type LinkedSignal } from '../support/abort-signals.ts'
 import { safely, warnOfError } from '../support/application-callbacks.ts'
 import {
   attempt,
@@ -72,7 +72,7 @@ const mistakenKeys = ['ttl', 'ttlMs', 'lockTimeout', 'maxHoldMs']
  */
 export async function contend(
   request: LockRequest,
-  signal: FollowingSignal,
+  signal: LinkedSignal,
   { waits, timeoutMs, onQueued }: Omit<Acquisition, 'what' | 'findBlocker' | 'isMarked'>,
 ): Promise<Holding | undefined> {
   const { queue, kind, what, findBlocker, size, onEntering, onEntered } = request
@@ -121,7 +121,7 @@ export async function contend(
 /** Most tries at a lock that is held end here, without a write. */
 async function isTaken(
   { queue, findBlocker }: LockRequest,
-  signal: FollowingSignal,
+  signal: LinkedSignal,
 ): Promise<boolean> {
   const { session, path } = queue
   // Otherwise each try would leave its requests behind for as long as there is no quorum.
@@ -185,7 +185,7 @@ export class LockSide {
     const limits = checkHoldCall(call)
     const held = await acquire(this.#request, this.#deadline(limits))
     const supervisor = new Supervisor(queue.clock, safely('onError', this.#onError ?? warnOfError))
-    const task = {
+    const invocation = {
       name,
       kind: 'call',
       session: queue.session,
@@ -193,7 +193,7 @@ export class LockSide {
       stopping: limits.ownerSignal,
       limits,
     } as const
-    const ending = await attempt(supervisor, task, () => fn(held))
+    const ending = await attempt(supervisor, invocation, () => fn(held))
     await held.release()
     return resultOf(ending)
   }

@@ -1,5 +1,5 @@
 /** What a contender holds after its turn has come. contend.ts has the way there. */
-import { listen, type Abortable, type FollowingSignal } from '../support/abort-signals.ts'
+import { listen, type Abortable, type LinkedSignal } from '../support/abort-signals.ts'
 import { Deadline } from '../support/calls/deadline.ts'
 import type { Owner, OwnershipProof } from '../support/ownership/owner.ts'
 import type { Ownership } from '../support/ownership/ownership.ts'
@@ -43,7 +43,7 @@ export class Holding implements HeldLock {
   }
 
   /** The same as `signal`. To abort it keeps the lock until `release`. */
-  get ending(): FollowingSignal {
+  get ending(): LinkedSignal {
     return this.#ownership.ending
   }
 

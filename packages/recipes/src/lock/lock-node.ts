@@ -222,11 +222,11 @@ export class LockNode {
     const within = (timeoutMs: number): Promise<true | undefined> =>
       new Deadline({ timeoutMs }, clock, acquisition.what).awaitAtMost(left)
     // A try times out only because there is no answer.
-    const isHopeless = code === 'TIMEOUT' && !acquisition.waits
-    let known = isHopeless ? undefined : await within(briefLeavingMs)
+    const isTimedOutTry = code === 'TIMEOUT' && !acquisition.waits
+    let known = isTimedOutTry ? undefined : await within(briefLeavingMs)
     const isWorthWaiting =
       this.#znode !== undefined && holder === undefined && !session.certain().aborted
-    if (!isHopeless && isWorthWaiting) known ??= await within(leavingMs - briefLeavingMs)
+    if (!isTimedOutTry && isWorthWaiting) known ??= await within(leavingMs - briefLeavingMs)
     if (code === 'TIMEOUT') {
       const wait = { ...acquisition, path, clock }
       const outcome = known === undefined ? 'unknown' : 'not-applied'

@@ -5,7 +5,7 @@ import {
   checkCallOptions,
   checkOptions,
   flagOption,
-  integerOption,
+  durationOption,
   readKeys,
   wordOption,
 } from '@conclave/runtime'
@@ -17,7 +17,7 @@ import { unexpired, type Mutation, type Capacity } from '../table/write-set.ts'
 import { capacityOf, type SizeLimits, type Table, type Tables } from '../table/table.ts'
 
 const maxValueBytes = 512 * 1024
-const ttlBounds = { min: 1, max: 2 ** 40 - 1, what: 'a time in ms' }
+const maxTtlMs = 2 ** 40 - 1
 const writeKeys = ['ttlMs', ...callKeys]
 
 /** Options of a map. Give all processes the same. */
@@ -219,7 +219,7 @@ export class SharedMap<T = unknown> {
       }
       const { next, result } = decide(old, nowMs)
       if (next === undefined) return { entry, result }
-      const ttlMs = Math.min(Math.ceil(next.ttlMs), ttlBounds.max)
+      const ttlMs = Math.min(Math.ceil(next.ttlMs), maxTtlMs)
       return { entry: ttlMs > 0 ? this.#entryOf(next.value, ttlMs) : undefined, result }
     }
     return this.#write('update', key, apply, 0, options, options.read === 'linearizable')
@@ -281,7 +281,7 @@ export class SharedMap<T = unknown> {
 }
 
 function ttlOf({ ttlMs }: MapOptions): number | undefined {
-  return ttlMs === undefined ? undefined : integerOption(ttlMs, 'ttlMs', ttlBounds)
+  return ttlMs === undefined ? undefined : durationOption(ttlMs, 'ttlMs', 1, maxTtlMs)
 }
 
 function writeTtlOf(options: MapWriteOptions | undefined): number | undefined {

@@ -11,7 +11,7 @@
 import type { Session } from '@conclave/core'
 import { onAbort } from '@conclave/runtime'
 import { removedError, type Membership } from '../group/membership.ts'
-import { follow } from '../support/abort-signals.ts'
+import { link } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import type { Owner } from '../support/ownership/owner.ts'
@@ -105,8 +105,8 @@ export class PartitionMember {
   async run(signal: AbortSignal): Promise<void> {
     const { session, clock } = this.#options
     const { wake } = this.#wakeup
-    const ending = follow()
-    const viewing = follow(ending.signal)
+    const ending = link()
+    const viewing = link(ending.signal)
     this.#view.follow(ending.signal, wake).catch((error: unknown) => {
       viewing.abort(error)
       wake()

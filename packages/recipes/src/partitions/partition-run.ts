@@ -81,8 +81,8 @@ export class PartitionRun {
     const { signal, token, proof, ending } = this.#ownership
     await caughtUp(session, ending)
     if (ending.aborted) return { isEarly: false, failure: undefined }
-    const task = { name, kind: 'lasting', session, signal: ending } as const
-    const ended = await attempt(supervisor, task, () => work({ signal, token, proof }))
+    const invocation = { name, kind: 'lasting', session, signal: ending } as const
+    const ended = await attempt(supervisor, invocation, () => work({ signal, token, proof }))
     this.stop('the function of this partition has ended')
     return {
       isEarly: ended.abort === undefined,

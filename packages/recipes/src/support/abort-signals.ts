@@ -8,7 +8,7 @@ import { startTimer, type Clock } from './clock.ts'
 type Callback = () => void
 
 /** What a wait can be cancelled by. */
-export type Abortable = AbortSignal | FollowingSignal
+export type Abortable = AbortSignal | LinkedSignal
 
 /**
  * Why the signal of a function has aborted. `asked`: by the function itself, with `release()`, `stop()` or `delete()`.
@@ -20,8 +20,8 @@ export type Abort = 'asked' | 'stopped' | 'timeout' | 'lost'
  * Aborts with others, or when `abort` is called. Its `AbortSignal` is only made for those who ask: making and aborting
  * one costs more than all else that a lock does in this thread.
  */
-export class FollowingSignal {
-  #leaders: readonly Abortable[]
+export class LinkedSignal {
+  #sources: readonly Abortable[]
   #releases: Callback[] = []
   #callbacks: TransientSet<Callback> | undefined
   #controller: AbortController | undefined
@@ -30,15 +30,15 @@ export class FollowingSignal {
   #reason: unknown
   #why: Abort = 'lost'
 
-  constructor(leaders: readonly Abortable[]) {
-    this.#leaders = leaders
+  constructor(sources: readonly Abortable[]) {
+    this.#sources = sources
     if (this.aborted) return
-    for (const leader of leaders) this.#releases.push(listen(leader, () => this.#abortWith(leader)))
+    for (const source of sources) this.#releases.push(listen(source, () => this.#abortWith(source)))
   }
 
   /** Also asks the signals that it follows. */
   get aborted(): boolean {
-    this.#ask()
+    this.#pollSources()
     return this.#reasonOf !== undefined
   }
 
@@ -55,7 +55,7 @@ export class FollowingSignal {
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
       const isAborted = this.aborted
-      this.#controller = createAskingController(() => this.#ask())
+      this.#controller = createAskingController(() => this.#pollSources())
       if (isAborted) this.#controller.abort(this.reason)
     }
     return this.#controller.signal
@@ -89,7 +89,7 @@ export class FollowingSignal {
   /** Stops following the others. */
   release(): void {
     const releases = this.#releases
-    this.#leaders = []
+    this.#sources = []
     this.#releases = []
     for (const release of releases) release()
   }
@@ -108,30 +108,30 @@ export class FollowingSignal {
     return () => this.#callbacks?.delete(once)
   }
 
-  #ask(): void {
-    for (const leader of this.#leaders) if (leader.aborted) this.#abortWith(leader)
+  #pollSources(): void {
+    for (const source of this.#sources) if (source.aborted) this.#abortWith(source)
   }
 
-  #abortWith(leader: Abortable): void {
-    this.abort(leader.reason, leader instanceof FollowingSignal ? leader.why : 'lost')
+  #abortWith(source: Abortable): void {
+    this.abort(source.reason, source instanceof LinkedSignal ? source.why : 'lost')
   }
 }
 
 /**
- * Returns a signal that aborts with the first of `leaders`, and with its reason. A signal of `session.certain()` looks
+ * Returns a signal that aborts with the first of `sources`, and with its reason. A signal of `session.certain()` looks
  * at the clock whenever `aborted` is read; so does the new one. `AbortSignal.any` would not.
  */
-export function follow(...leaders: readonly Abortable[]): FollowingSignal {
-  return new FollowingSignal(leaders)
+export function link(...sources: readonly Abortable[]): LinkedSignal {
+  return new LinkedSignal(sources)
 }
 
 /** Calls back when the signal aborts, unless the returned function is called first. Check `aborted` before. */
 export function listen(signal: Abortable, callback: Callback): Callback {
-  return signal instanceof FollowingSignal ? signal.onAbort(callback) : onAbort(signal, callback)
+  return signal instanceof LinkedSignal ? signal.onAbort(callback) : onAbort(signal, callback)
 }
 
 /** Calls back after `ms`, unless `over` aborts or is released first, or the clock of a test ends with its ensemble. */
-export function after(clock: Clock, ms: number, over: FollowingSignal, callback: Callback): void {
+export function after(clock: Clock, ms: number, over: LinkedSignal, callback: Callback): void {
   over.onRelease(startTimer(clock, ms, callback))
 }
 
@@ -154,7 +154,7 @@ export function orAborted<T>(promise: Promise<T>, signal: Abortable): Promise<T>
 
 /** Resolves when the first of the signals aborts. */
 export async function whenAborted(...signals: readonly Abortable[]): Promise<void> {
-  const either = follow(...signals)
+  const either = link(...signals)
   if (!either.aborted) {
     await new Promise<void>((resolve) => {
       either.onAbort(resolve)

@@ -2,7 +2,7 @@
  * An async iterator over something that changes. It has no queue: it asks for the next item when the loop does, so a
  * slow loop misses what is out of date already, and never the last state.
  */
-import { follow } from './abort-signals.ts'
+import { link } from './abort-signals.ts'
 import { codeOf } from './error-codes.ts'
 
 /** Where the items of a feed come from. */
@@ -18,7 +18,7 @@ type Result<Item> = IteratorResult<Item, undefined>
 /** Begins with the first `next()`. Leaving the loop ends it. */
 export class Feed<Item> implements AsyncIterableIterator<Item>, AsyncDisposable {
   readonly #source: FeedSource<Item>
-  readonly #stop: ReturnType<typeof follow>
+  readonly #stop: ReturnType<typeof link>
   #following: Promise<void> | undefined
   #isOver = false
   #failure: { readonly error: unknown } | undefined
@@ -28,7 +28,7 @@ export class Feed<Item> implements AsyncIterableIterator<Item>, AsyncDisposable 
   /** Ends without an error when the signal aborts. */
   constructor(source: FeedSource<Item>, signal?: AbortSignal) {
     this.#source = source
-    this.#stop = signal === undefined ? follow() : follow(signal)
+    this.#stop = signal === undefined ? link() : link(signal)
   }
 
   async next(): Promise<Result<Item>> {

@@ -1,7 +1,7 @@
 /** The check of a recipe's function. `@conclave/runtime` has those of options. */
 import { CoordinationError, type Call } from '@conclave/core'
 import { show } from '@conclave/core/internal'
-import { callKeys, checkCallOptions, isBag } from '@conclave/runtime'
+import { callKeys, checkCallOptions, isRecord } from '@conclave/runtime'
 
 /** Throws `BAD_ARGUMENT` unless the value is a function. `what` says what needs it. */
 export function checkFunction(value: unknown, what: string): void {
@@ -17,7 +17,7 @@ export function splitCall<Options extends Call>(
   options: Options,
   known: readonly string[],
 ): { readonly call: Call | undefined; readonly own: Options } {
-  const { signal, timeoutMs }: Call = isBag(options) ? options : {}
+  const { signal, timeoutMs }: Call = isRecord(options) ? options : {}
   if (signal === undefined && timeoutMs === undefined) return { call: undefined, own: options }
   const bag = checkCallOptions(options, [...known, ...callKeys])
   const own = Object.fromEntries(known.flatMap((key) => (key in bag ? [[key, bag[key]]] : [])))

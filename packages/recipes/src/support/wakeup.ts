@@ -1,5 +1,5 @@
 /** Lets a loop sleep until there is something to do. */
-import { follow } from './abort-signals.ts'
+import { link } from './abort-signals.ts'
 import type { Clock } from './clock.ts'
 
 /** Without a reason, each abort makes a `DOMException` with its stack. */
@@ -23,7 +23,7 @@ export class Wakeup {
 
   /** Resolves after the next `wake()`, or at a time of the clock. */
   async wait(untilMs: number): Promise<void> {
-    const timer = follow()
+    const timer = link()
     if (!this.#isDue) {
       await new Promise<void>((resolve, reject) => {
         this.#wake = resolve

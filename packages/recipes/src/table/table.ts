@@ -58,7 +58,7 @@ export class Table {
     const call = context.timeouts.begin<Entry | undefined>(what, options)
     const read = options?.read
     const inAnySession = (): void =>
-      this.#ask(call, (session, signal) => this.#find(session, path, { read, signal }))
+      this.#read(call, (session, signal) => this.#find(session, path, { read, signal }))
     const { present } = context.sessions
     if (present?.state === 'connected' && !call.isSettled) {
       // Creating a signal costs more than a local read does. So only a read that waits for a quorum gets a signal.
@@ -140,14 +140,14 @@ export class Table {
     return entry.expiresMs > clock.latestMs ? entry : undefined
   }
 
-  #step<T>(what: string, options: Call | undefined, task: Task<T>): Promise<T> {
+  #step<T>(what: string, options: Call | undefined, read: SessionRead<T>): Promise<T> {
     const call = this.reader.context.timeouts.begin<T>(what, options)
-    this.#ask(call, task)
+    this.#read(call, read)
     return call.promise
   }
 
   /** Settles the call with the result of the task, in a session that is certain to live. */
-  #ask<T>(call: PendingCall<T>, task: Task<T>): void {
+  #read<T>(call: PendingCall<T>, read: SessionRead<T>): void {
     if (call.isSettled) return
     const { sessions } = this.reader.context
     const options = { signal: call.over.signal }
@@ -155,7 +155,7 @@ export class Table {
       .during(call.what, options, (signal) =>
         inSession(sessions, signal, async (session) => {
           await certainty(session, signal)
-          return orAborted(task(session, signal), signal)
+          return orAborted(read(session, signal), signal)
         }),
       )
       .then(
@@ -165,7 +165,7 @@ export class Table {
   }
 }
 
-type Task<T> = (session: Session, signal: AbortSignal) => Promise<T>
+type SessionRead<T> = (session: Session, signal: AbortSignal) => Promise<T>
 
 /** The tables that an app uses. One that is no longer used or swept is forgotten. */
 export class Tables {

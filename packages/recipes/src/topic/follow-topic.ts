@@ -2,7 +2,7 @@
 import { CoordinationError, type Session } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import { checkCallOptions } from '@conclave/runtime'
-import { follow } from '../support/abort-signals.ts'
+import { link } from '../support/abort-signals.ts'
 import { systemClock as clock } from '../support/clock.ts'
 import { systemEntropy as entropy } from '../support/entropy.ts'
 import { sessionsOf } from '../support/calls/sessions.ts'
@@ -30,6 +30,6 @@ export async function followTopic<T = unknown>(
   const sessions = sessionsOf(session, clock, entropy)
   const guest = { sessions, clock, entropy, onError: () => undefined, isGuest: true }
   const topic = new Topic<T>(new Topics(parentOf(path), guest), path, undefined)
-  const over = signal === undefined ? session.alive : follow(session.alive, signal).signal
+  const over = signal === undefined ? session.alive : link(session.alive, signal).signal
   return topic.subscribe({ since, signal: over, timeoutMs })
 }

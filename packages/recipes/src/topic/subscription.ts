@@ -3,7 +3,7 @@
  * ensemble what it has not taken yet, and delays nobody.
  */
 import type { Session } from '@conclave/core'
-import { listen, orAborted, type FollowingSignal } from '../support/abort-signals.ts'
+import { listen, orAborted, type LinkedSignal } from '../support/abort-signals.ts'
 import { isEnding } from '../support/error-codes.ts'
 import type { Gate } from '../support/gate.ts'
 import { retry } from '../support/writes/retry.ts'
@@ -68,7 +68,7 @@ export class Subscriber<T> implements Subscription<T> {
   offset: string
   readonly #tail: Tail
   readonly #shared: SubscriberDependencies
-  readonly #over: FollowingSignal
+  readonly #over: LinkedSignal
   #isOver = false
   /** The place of the next batch. */
   #at: Position
@@ -84,7 +84,7 @@ export class Subscriber<T> implements Subscription<T> {
   #wake: (() => void) | undefined
 
   /** Ends when `over` aborts, and aborts it when it ends. */
-  constructor(tail: Tail, from: Cursor, over: FollowingSignal, shared: SubscriberDependencies) {
+  constructor(tail: Tail, from: Cursor, over: LinkedSignal, shared: SubscriberDependencies) {
     this.#tail = tail
     this.#at = from
     this.#lossCount = tail.lossCount
@@ -110,7 +110,7 @@ export class Subscriber<T> implements Subscription<T> {
       }
       await (this.#filling ??= this.#fill().finally(() => (this.#filling = undefined)))
     }
-    this.#shared.sessions.cuts?.onEndRead(this.#over.reason)
+    this.#shared.sessions.interruptions?.onEndRead(this.#over.reason)
     return { done: true, value: undefined }
   }
 

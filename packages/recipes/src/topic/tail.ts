@@ -3,7 +3,7 @@
  * subscriber gets depends on its own place alone, so a lost event loses no message.
  */
 import type { Change, Session } from '@conclave/core'
-import { follow, orAborted, whenAborted } from '../support/abort-signals.ts'
+import { link, orAborted, whenAborted } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { isEnding } from '../support/error-codes.ts'
@@ -51,7 +51,7 @@ export class Tail {
     this.#retention = retention
     this.#shared = shared
     this.#work = shared.sessions.eachSession(`topic ${path}`, async (session, signal) => {
-      const own = follow(signal)
+      const own = link(signal)
       try {
         await Promise.race([this.#follow(session, own.signal), this.#keep(session, own.signal)])
       } catch (error) {

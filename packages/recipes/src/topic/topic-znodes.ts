@@ -6,7 +6,7 @@
  */
 import { CoordinationError, type Session, type Stat } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
-import { isBag } from '@conclave/runtime'
+import { isRecord } from '@conclave/runtime'
 import { codeOf, ignoring } from '../support/error-codes.ts'
 import { ensureZnode, isConflict, retry, type Dependencies } from '../support/writes/retry.ts'
 import { maxTopics } from './limits.ts'
@@ -205,7 +205,7 @@ export function headerOf(data: Uint8Array): Header | undefined {
     return undefined
   }
   const isValid =
-    isBag(header) &&
+    isRecord(header) &&
     /^[\da-f]{12}$/.test(String(header['incarnation'])) &&
     Array.isArray(header['sweptTo']) &&
     [header['maxAgeMs'], header['maxBytes'], header['first']].every(Number.isSafeInteger)

@@ -1,6 +1,6 @@
 /** What all topics of one process share: the bounds on memory and on requests, the watches, and the sweeper. */
 import type { Call, Session } from '@conclave/core'
-import { follow, orAborted } from '../support/abort-signals.ts'
+import { link, orAborted } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import { codeOf } from '../support/error-codes.ts'
@@ -81,9 +81,9 @@ export class Topics {
     const { header, end } = await this.#open(path, retention, call)
     this.#sweeper.onOpened(header.maxAgeMs)
     const from = since === 'oldest' ? startOf(header, header.first) : (since ?? end)
-    const { closing, cuts } = this.#shared.sessions
-    const over = call.signal === undefined ? follow(closing) : follow(closing, call.signal)
-    cuts?.onSubscribed(over)
+    const { closing, interruptions } = this.#shared.sessions
+    const over = call.signal === undefined ? link(closing) : link(closing, call.signal)
+    interruptions?.onSubscribed(over)
     over.throwIfAborted()
     const tail = this.#tails.get(path) ?? new Tail(path, retention, this.#shared)
     this.#tails.set(path, tail)

@@ -157,10 +157,10 @@ export class ExactWriter {
       change.open = undefined
       return { text, znode: stat && { data: new TextEncoder().encode(text), stat } }
     } catch (error) {
-      if (!isConflict(error)) turn.onWrite('unknown')
+      if (!isRetryableRefusal(error)) turn.onWrite('unknown')
       if (isOutcomeUnknown(error)) change.open = { text, before: stored }
       else if (codeOf(error) === 'NO_NODE') await this.#createParent(session)
-      else if (!isConflict(error)) throw error
+      else if (!isRetryableRefusal(error)) throw error
       if (session.alive.aborted) throw error
       return undefined
     }
@@ -245,7 +245,7 @@ export function textOf(znode: ReadResult | undefined): string | undefined {
 }
 
 /** Returns true if another writer was faster, or the peer was too busy: then the change can begin again. */
-function isConflict(error: unknown): boolean {
+function isRetryableRefusal(error: unknown): boolean {
   const code = codeOf(error)
   return code === 'BAD_VERSION' || code === 'NODE_EXISTS' || code === 'BUSY'
 }

@@ -13,8 +13,8 @@ export const recipeMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/lock/contend.ts`,
-        from: 'task, () => fn(held))',
-        to: 'task, () => [fn(held)] as T)',
+        from: 'invocation, () => fn(held))',
+        to: 'invocation, () => [fn(held)] as T)',
       },
     ],
     found: failing(

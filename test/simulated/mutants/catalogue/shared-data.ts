@@ -120,8 +120,8 @@ export const sharedDataMutants: readonly Mutant[] = [
     'the signal of several locks does not abort when one is lost',
     {
       file: 'app/several-locks.ts',
-      from: 'const all = follow(...endings)',
-      to: 'const all = follow()',
+      from: 'const all = link(...endings)',
+      to: 'const all = link()',
     },
     workload('several-locks'),
   ),

@@ -32,11 +32,11 @@ export class HostRequests {
   readonly #dir: string
   readonly #clock: Clock
   readonly #closed: AbortSignal
-  readonly #hopeless: () => AbortSignal
+  readonly #fatal: () => AbortSignal
 
-  /** When `closed` aborts, all requests reject with its reason. Once `hopeless` has, they are not repeated. */
-  constructor(dir: string, clock: Clock, closed: AbortSignal, hopeless: () => AbortSignal) {
-    this.#hopeless = hopeless
+  /** When `closed` aborts, all requests reject with its reason. Once `fatal` has, they are not repeated. */
+  constructor(dir: string, clock: Clock, closed: AbortSignal, fatal: () => AbortSignal) {
+    this.#fatal = fatal
     this.#dir = dir
     this.#clock = clock
     this.#closed = closed
@@ -91,7 +91,7 @@ export class HostRequests {
           const isMoving = error.code === 'PEER_CLOSED' || error.code === 'PEER_FAILED'
           const mayBeApplied = asked.isChange === true && error.outcome !== 'not-applied'
           if (!isMoving || mayBeApplied || asked.isUrgent === true) throw error
-          this.#hopeless().throwIfAborted()
+          this.#fatal().throwIfAborted()
           outcome = 'not-applied'
           so = `no process runs the peer (${messageOf(thrown)})`
         }

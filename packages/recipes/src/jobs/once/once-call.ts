@@ -1,6 +1,6 @@
 /** The options of a call of `once`. */
 import type { Call } from '@conclave/core'
-import { callKeys, checkCallOptions, integerOption, wordOption } from '@conclave/runtime'
+import { callKeys, checkCallOptions, durationOption, wordOption } from '@conclave/runtime'
 import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../../support/ownership/attempt.ts'
 
 /**
@@ -31,7 +31,7 @@ export interface OnceCall extends Call, TimeLimits {
   readonly keepMs?: number | undefined
 }
 
-const keepBounds = { min: 1_000, max: 2 ** 40 - 1, what: 'a time in ms' }
+const maxKeepMs = 2 ** 40 - 1
 
 /** The options with their defaults. */
 export type CheckedOnceCall = Pick<OnceCall, 'signal' | 'timeoutMs' | 'keepMs'> &
@@ -51,7 +51,7 @@ export function checkOnceCall(given: OnceCall = {}): CheckedOnceCall {
     signal,
     timeoutMs,
     ...checkTimeLimits(given),
-    keepMs: keepMs === undefined ? undefined : integerOption(keepMs, 'keepMs', keepBounds),
+    keepMs: keepMs === undefined ? undefined : durationOption(keepMs, 'keepMs', 1_000, maxKeepMs),
     others: wordOption(others, 'others', ['wait', 'skip']),
     interrupted: wordOption(interrupted, 'interrupted', ['again', 'skip']),
     failed: wordOption(failed, 'failed', ['again', 'keep']),

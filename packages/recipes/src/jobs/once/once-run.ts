@@ -11,11 +11,11 @@ import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import {
   after,
-  follow,
+  link,
   listen,
   orAborted,
   type Abortable,
-  type FollowingSignal,
+  type LinkedSignal,
 } from '../../support/abort-signals.ts'
 import { attempt } from '../../support/ownership/attempt.ts'
 import { caughtUp } from '../../support/ownership/copies.ts'
@@ -46,7 +46,7 @@ interface Unstored<T> {
   readonly stored: StoredRun
   readonly outcome: Outcome<T> | undefined
   /** Release it when the end is stored. */
-  readonly storing: FollowingSignal
+  readonly storing: LinkedSignal
 }
 
 /** What a call needs of its app or its class. */
@@ -68,7 +68,7 @@ export class OnceRun<T> {
   /** Limits all waits for other members and for sessions, but not the function. */
   readonly #deadline: Deadline
   /** Aborts when the caller cancels, or the app closes. */
-  readonly #cancelled: FollowingSignal
+  readonly #cancelled: LinkedSignal
   #unstored: Unstored<T> | undefined
   /** The member that ran the function when the record was read last. */
   #holder: string | undefined
@@ -88,7 +88,7 @@ export class OnceRun<T> {
     this.#call = call
     this.#context = context
     this.#deadline = new Deadline(call, runner.clock, name, closing)
-    this.#cancelled = follow(...[call.signal, closing].filter((one) => one !== undefined))
+    this.#cancelled = link(...[call.signal, closing].filter((one) => one !== undefined))
   }
 
   /**
@@ -156,7 +156,7 @@ export class OnceRun<T> {
     znode: RunZnode,
     giving: Abortable,
   ): Promise<Run | Outcome<T> | undefined> {
-    const either = follow(giving, session.alive)
+    const either = link(giving, session.alive)
     try {
       const found = await this.#wait(session, znode, either)
       if (found !== undefined && !('version' in found)) return found
@@ -201,7 +201,7 @@ export class OnceRun<T> {
   async #wait(
     session: Session,
     znode: RunZnode,
-    signal: FollowingSignal,
+    signal: LinkedSignal,
   ): Promise<RunReading | Outcome<T> | undefined> {
     const { name, path, beginWait } = this.#context
     let changes: RunChanges | undefined
@@ -255,7 +255,7 @@ export class OnceRun<T> {
     const { ownership } = run
     const reasonOf = (cause: unknown): Error =>
       new CoordinationError('ABORTED', `${name} was cancelled: its signal aborted`, { cause })
-    const task = {
+    const invocation = {
       name,
       kind: 'call',
       session,
@@ -263,10 +263,14 @@ export class OnceRun<T> {
       stopping: this.#cancelled,
       rerun: `delete its record with \`conclave rm ${path} --recursive\` to run it again`,
     } as const
-    const ending = await attempt(supervisor, { ...task, reasonOf, limits: this.#call }, () => {
-      ownership.ending.throwIfAborted()
-      return this.#fn(ownership.owner())
-    })
+    const ending = await attempt(
+      supervisor,
+      { ...invocation, reasonOf, limits: this.#call },
+      () => {
+        ownership.ending.throwIfAborted()
+        return this.#fn(ownership.owner())
+      },
+    )
     const stored = endedRecord(run.stored, ending, runner.clock.now())
     const ended =
       ending.state === 'done'
@@ -275,13 +279,13 @@ export class OnceRun<T> {
             stored,
             outcome: ending.state === 'failed' ? { error: ending.error } : this.#interruption(run),
           }
-    this.#unstored = { run, ...ended, storing: follow() }
+    this.#unstored = { run, ...ended, storing: link() }
     if (ended.outcome !== undefined)
       this.#limitStoring(session, ended.outcome, this.#unstored.storing)
   }
 
   /** Lets the caller go on if the end of the run cannot be stored in time. */
-  #limitStoring(session: Session, outcome: Outcome<T>, storing: FollowingSignal): void {
+  #limitStoring(session: Session, outcome: Outcome<T>, storing: LinkedSignal): void {
     const { timeoutMs = Infinity } = this.#call
     const leave = (): void => {
       this.#hasLeft = true
@@ -298,8 +302,8 @@ export class OnceRun<T> {
   #interruption({ ownership }: Run): Outcome<T> | undefined {
     const { reason } = ownership.ending
     // The session has too many watches to notice the end of an ownership. So the next run would end at once, too.
-    const isHopeless = codeOf(reason) === 'LIMIT_EXCEEDED'
-    return this.#cancelled.aborted || isHopeless ? { error: reason } : undefined
+    const isFatal = codeOf(reason) === 'LIMIT_EXCEEDED'
+    return this.#cancelled.aborted || isFatal ? { error: reason } : undefined
   }
 
   /** Returns the error for the caller. A timeout says why. */

@@ -8,7 +8,7 @@
 import { CoordinationError, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { Partitioner } from '../../partitions/partitioner.ts'
-import { follow, whenAborted } from '../../support/abort-signals.ts'
+import { link, whenAborted } from '../../support/abort-signals.ts'
 import { isEnding } from '../../support/error-codes.ts'
 import { ensureZnode, retry } from '../../support/writes/retry.ts'
 import type { Supervisor } from '../../support/ownership/supervisor.ts'
@@ -105,7 +105,7 @@ export class PlanMember {
       entropy,
       onError: (error, bucket) => monitor.onRefused(bucketPath(path, bucket), error),
     })
-    const leaving = follow(this.#signal)
+    const leaving = link(this.#signal)
     leaving.onAbort(this.#wakeup.wake)
     const buckets = partitioner.run(
       ({ partition, signal }) => this.#watches.followBucket(bucketPath(path, partition), signal),
@@ -119,7 +119,7 @@ export class PlanMember {
       while (!leaving.aborted && !grace.hasBegun) await this.#step()
     } finally {
       this.#hasLeft = true
-      const sessionEnd = follow(this.#session.alive)
+      const sessionEnd = link(this.#session.alive)
       leaving.abort(new CoordinationError('ABORTED', `this member leaves the plans at ${path}`))
       // One long run must not keep the other plans from the next session.
       const runs = Promise.race([Promise.all(worker.inProgress.values()), whenAborted(sessionEnd)])

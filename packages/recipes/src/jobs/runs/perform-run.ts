@@ -92,7 +92,7 @@ export async function performRun(
   }
   const rerun = 'call runNow() to run it again'
   const { session } = znode
-  const task = {
+  const invocation = {
     name,
     kind: 'run',
     session,
@@ -101,8 +101,10 @@ export async function performRun(
     reasonOf,
     rerun,
   } as const
-  const ending = await attempt(supervisor, { ...task, limits: rules, onError: onFailure }, () =>
-    fn(given),
+  const ending = await attempt(
+    supervisor,
+    { ...invocation, limits: rules, onError: onFailure },
+    () => fn(given),
   )
   let ended = endedRecord(stored, ending, supervisor.clock.now())
   if (ending.state === 'interrupted' && ending.abort === 'stopped') ended = uncounted(ended)

@@ -1,5 +1,5 @@
 /** The options that say how long a run of a job may last, how often it is tried, and how many runs are kept. */
-import { badOption, checkOptions, integerOption } from '@conclave/runtime'
+import { badOption, checkOptions, durationOption, integerOption } from '@conclave/runtime'
 import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../../support/ownership/attempt.ts'
 import type { StoredRun } from './run-record.ts'
 
@@ -35,7 +35,6 @@ export interface RunRules extends TimeLimits {
   readonly historySize: number
 }
 
-const timeBounds = { min: 0, max: 2 ** 31 - 1, what: 'a time in ms' }
 const attemptBounds = { min: 1, max: 1_000, what: 'the number of attempts in all' }
 const historyBounds = { min: 0, max: 100, what: 'a number of attempts' }
 const hourMs = 3_600_000
@@ -47,15 +46,12 @@ export function checkRules(options: RunOptions): RunRules {
     throw badOption('retry', retry, 'expected an object such as { attempts: 3 }')
   }
   checkOptions(retry, ['attempts', 'backoffMs', 'maxBackoffMs'], 'retry')
-  const backoffMs = integerOption(retry.backoffMs ?? 1_000, 'retry.backoffMs', timeBounds)
+  const backoffMs = durationOption(retry.backoffMs ?? 1_000, 'retry.backoffMs')
   const { maxBackoffMs = Math.max(hourMs, backoffMs) } = retry
   return {
     attempts: integerOption(retry.attempts, 'retry.attempts', attemptBounds),
     backoffMs,
-    maxBackoffMs: integerOption(maxBackoffMs, 'retry.maxBackoffMs', {
-      ...timeBounds,
-      min: backoffMs,
-    }),
+    maxBackoffMs: durationOption(maxBackoffMs, 'retry.maxBackoffMs', backoffMs),
     ...checkTimeLimits(options),
     historySize: integerOption(historySize, 'historySize', historyBounds),
   }

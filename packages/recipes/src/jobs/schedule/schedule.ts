@@ -1,7 +1,7 @@
 /** `Schedule`: a job with scheduled times, in one session. job-loop.ts has the steps of a member. */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { validatePath } from '@conclave/core/internal'
-import { checkOptions, integerOption, wordOption } from '@conclave/runtime'
+import { checkOptions, durationOption, wordOption } from '@conclave/runtime'
 import { safely } from '../../support/application-callbacks.ts'
 import { systemClock, type Clock } from '../../support/clock.ts'
 import { systemEntropy, type Entropy } from '../../support/entropy.ts'
@@ -50,7 +50,6 @@ export interface ScheduleOptions extends JobOptions {
 
 /** The options that `JobOptions` has. */
 export const jobKeys = ['timeZone', 'missed', 'maxLateMs', ...runKeys]
-const lateBounds = { min: 1_000, max: Number.MAX_SAFE_INTEGER, what: 'a time in ms' }
 
 /** A job at a path. One member runs each scheduled time. It ends with its session. */
 export class Schedule {
@@ -159,6 +158,6 @@ export function checkPlan(when: When, options: JobOptions, clock: Clock): Plan {
   return {
     times: scheduledTimes(when, timeZone, clock.now()),
     missed: wordOption(missed, 'missed', ['skip', 'once', 'all']),
-    maxLateMs: integerOption(maxLateMs, 'maxLateMs', lateBounds),
+    maxLateMs: durationOption(maxLateMs, 'maxLateMs', 1_000, Number.MAX_SAFE_INTEGER),
   }
 }

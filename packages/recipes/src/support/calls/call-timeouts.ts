@@ -4,7 +4,7 @@
  */
 import { CoordinationError, type Call, type CoordinationErrorDetails } from '@conclave/core'
 import { messageOf, TransientSet } from '@conclave/core/internal'
-import { after, follow, listen, type Abortable, type FollowingSignal } from '../abort-signals.ts'
+import { after, link, listen, type Abortable, type LinkedSignal } from '../abort-signals.ts'
 import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
 import { noQuorum } from './wait-timeout.ts'
@@ -31,7 +31,7 @@ export class PendingCall<T> {
   readonly #onSettled: () => void
   #resolve: (result: T) => void = ignore
   #reject: (error: unknown) => void = ignore
-  #over: FollowingSignal | undefined
+  #over: LinkedSignal | undefined
 
   constructor(what: string, path: string | undefined, onSettled: () => void) {
     this.what = what
@@ -44,8 +44,8 @@ export class PendingCall<T> {
   }
 
   /** Is released when the call resolves, and aborts when it rejects. */
-  get over(): FollowingSignal {
-    return (this.#over ??= follow())
+  get over(): LinkedSignal {
+    return (this.#over ??= link())
   }
 
   resolve(result: T): void {
@@ -116,7 +116,7 @@ export class CallTimeouts {
   readonly #isCertain: (() => boolean) | undefined
   /** True from a timeout until the session is seen to be certain. */
   #hasTimedOut = false
-  #timer: FollowingSignal | undefined
+  #timer: LinkedSignal | undefined
 
   /** After `closing` has aborted, no timer outlasts the last call. */
   constructor(
@@ -184,7 +184,7 @@ export class CallTimeouts {
   }
 
   #startTimer(): void {
-    this.#timer = follow()
+    this.#timer = link()
     after(this.#clock, tickMs, this.#timer, () => {
       this.#tick += 1
       const lastTick = this.#tick - 1 - this.#limitMs / tickMs

@@ -3,11 +3,11 @@ import { CoordinationError, type Call } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import {
   after,
-  follow,
+  link,
   listen,
   orAborted,
   type Abortable,
-  type FollowingSignal,
+  type LinkedSignal,
 } from '../abort-signals.ts'
 import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
@@ -30,8 +30,8 @@ export class Deadline {
   }
 
   /** Waits with a signal that aborts with `ABORTED` when the caller cancels, and with `TIMEOUT` when no time is left. */
-  async during<T>(wait: (signal: FollowingSignal) => Promise<T>): Promise<T> {
-    const limits = follow()
+  async during<T>(wait: (signal: LinkedSignal) => Promise<T>): Promise<T> {
+    const limits = link()
     for (const signal of this.#signals) if (signal !== undefined) this.#cancelWith(signal, limits)
     const isLimited = this.#leftMs !== Infinity
     const beganMs = isLimited ? this.#clock.now() : 0
@@ -63,7 +63,7 @@ export class Deadline {
     )
   }
 
-  #cancelWith(signal: Abortable, limits: FollowingSignal): void {
+  #cancelWith(signal: Abortable, limits: LinkedSignal): void {
     const cancel = (): void => {
       const why = signal === this.#signals[0] ? 'its signal aborted' : messageOf(signal.reason)
       const message = `${this.#what} was cancelled: ${why}`

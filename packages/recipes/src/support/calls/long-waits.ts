@@ -4,7 +4,7 @@
  */
 import { CoordinationError } from '@conclave/core'
 import { TransientMap } from '@conclave/core/internal'
-import type { FollowingSignal } from '../abort-signals.ts'
+import type { LinkedSignal } from '../abort-signals.ts'
 import type { Clock } from '../clock.ts'
 import { stuckMs, type Problem } from '../problem.ts'
 
@@ -41,14 +41,14 @@ interface Waited {
 export class LongWaits {
   readonly #clock: Clock
   readonly #onError: (error: unknown, work: string) => void
-  readonly #closing: FollowingSignal
+  readonly #closing: LinkedSignal
   readonly #waited = new TransientMap<string, Waited>()
   #isLooking = false
 
   constructor(
     clock: Clock,
     onError: (error: unknown, work: string) => void,
-    closing: FollowingSignal,
+    closing: LinkedSignal,
   ) {
     this.#clock = clock
     this.#onError = onError

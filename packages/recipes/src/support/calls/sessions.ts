@@ -5,10 +5,10 @@
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import { checkCallOptions, readKeys } from '@conclave/runtime'
-import { follow, whenAborted, type Abortable, type FollowingSignal } from '../abort-signals.ts'
+import { link, whenAborted, type Abortable, type LinkedSignal } from '../abort-signals.ts'
 import { Backoff } from '../backoff.ts'
 import type { Clock } from '../clock.ts'
-import type { Cuts } from './cuts.ts'
+import type { CloseInterruptions } from './close-interruptions.ts'
 import { Deadline } from './deadline.ts'
 import type { Entropy } from '../entropy.ts'
 import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
@@ -20,13 +20,13 @@ const afterFailure = { fromMs: 100, upToMs: 10_000 }
 /** Sessions that follow each other. `join` has one of these for each app. */
 export interface Sessions {
   /** Set for an app. */
-  readonly cuts?: Cuts
+  readonly interruptions?: CloseInterruptions
   readonly clock: Clock
   readonly entropy: Entropy
   /** Aborts when the app begins to close. */
-  readonly closing: FollowingSignal
+  readonly closing: LinkedSignal
   /** Aborts after that, when all its work has ended. */
-  readonly drained: FollowingSignal
+  readonly drained: LinkedSignal
   /** Returns a session that lives. Rejects if there will be none, and if the signal aborts. */
   readonly session: (signal: Abortable) => Promise<Session>
   /**
@@ -89,7 +89,7 @@ export async function untilOver(sessions: Sessions, signal: AbortSignal): Promis
 class OneSession implements Sessions {
   readonly clock: Clock
   readonly entropy: Entropy
-  readonly closing = follow()
+  readonly closing = link()
   readonly drained = this.closing
   readonly #session: Session
 
@@ -121,7 +121,7 @@ class OneSession implements Sessions {
     name: string,
     work: (session: Session, signal: AbortSignal) => Promise<void>,
   ): { stop(): Promise<void> } {
-    const stopping = follow(this.#session.alive)
+    const stopping = link(this.#session.alive)
     const ended = this.#repeat(work, stopping.signal).catch(() => undefined)
     return {
       stop: () => {

@@ -4,16 +4,16 @@
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
-import { integerOption } from '@conclave/runtime'
+import { durationOption } from '@conclave/runtime'
 import {
   after,
-  follow,
+  link,
   listen,
   type Abort,
   type Abortable,
-  type FollowingSignal,
+  type LinkedSignal,
 } from '../abort-signals.ts'
-import type { CutWatch } from '../calls/cuts.ts'
+import type { InterruptionWatch } from '../calls/close-interruptions.ts'
 import { codeOf, isCausedBy, isEnding } from '../error-codes.ts'
 import type { Supervisor } from './supervisor.ts'
 
@@ -34,9 +34,7 @@ export const timeLimitKeys = ['maxRunMs', 'abandonAfterMs']
 /** Checks the limits. Throws `BAD_OPTION`. */
 export function checkTimeLimits({ maxRunMs, abandonAfterMs }: TimeLimits): TimeLimits {
   const optional = (value: number | undefined, key: string, min: number): number | undefined =>
-    value === undefined
-      ? undefined
-      : integerOption(value, key, { min, max: 2 ** 31 - 1, what: 'a time in ms' })
+    value === undefined ? undefined : durationOption(value, key, min)
   return {
     maxRunMs: optional(maxRunMs, 'maxRunMs', 1),
     abandonAfterMs: optional(abandonAfterMs, 'abandonAfterMs', 0),
@@ -44,7 +42,7 @@ export function checkTimeLimits({ maxRunMs, abandonAfterMs }: TimeLimits): TimeL
 }
 
 /** A function, as its recipe describes it. */
-export interface Task {
+export interface Invocation {
   /** For reports, such as `lock invoice/7`. */
   readonly name: string
   /**
@@ -55,7 +53,7 @@ export interface Task {
   /** The session in which the function owns something. A peer that closes leaves it open while the function runs. */
   readonly session?: Session | undefined
   /** The signal of the function. */
-  readonly signal: FollowingSignal
+  readonly signal: LinkedSignal
   /** Aborts that signal, because the work is stopped, the app closes, or the owner that has called it ends. */
   readonly stopping?: Abortable | undefined
   /** Makes the reason of the signal from that of `stopping`. Default: it is the same. */
@@ -85,11 +83,11 @@ const errorsOfLoss: readonly unknown[] = [
 /** Calls the function, and waits until it has settled or is abandoned. Never rejects. */
 export async function attempt<T>(
   supervisor: Supervisor,
-  task: Task,
+  invocation: Invocation,
   fn: () => T | PromiseLike<T>,
 ): Promise<Ending<T>> {
-  const current = new Attempt(supervisor, task)
-  const letGo = task.session?.keepOpen?.()
+  const current = new Attempt(supervisor, invocation)
+  const letGo = invocation.session?.keepOpen?.()
   try {
     const running = current.call(fn)
     const { abandoned } = current
@@ -111,22 +109,23 @@ export function resultOf<T>(ending: Ending<T>): T {
 
 /** A function that runs. */
 export class Attempt {
-  readonly task: Task
+  readonly invocation: Invocation
   /** Aborts when the attempt has ended. */
-  readonly over = follow()
+  readonly over = link()
   /** Rejects when the function is abandoned; `undefined` if it never is. */
   readonly abandoned: Promise<never> | undefined
   readonly #supervisor: Supervisor
-  readonly #cutWatch: CutWatch | undefined
+  readonly #interruptionWatch: InterruptionWatch | undefined
   #abort: Abort | undefined
   #abandon: ((error: Error) => void) | undefined
   #abandonment: CoordinationError | undefined
 
-  constructor(supervisor: Supervisor, task: Task) {
+  constructor(supervisor: Supervisor, invocation: Invocation) {
     this.#supervisor = supervisor
-    this.task = task
-    const { kind, rerun, signal, stopping, limits } = task
-    if (kind === 'run' || rerun !== undefined) this.#cutWatch = supervisor.cuts?.watch()
+    this.invocation = invocation
+    const { kind, rerun, signal, stopping, limits } = invocation
+    if (kind === 'run' || rerun !== undefined)
+      this.#interruptionWatch = supervisor.interruptions?.watch()
     if (limits?.abandonAfterMs !== undefined) {
       this.abandoned = new Promise((_, reject) => (this.#abandon = reject))
     }
@@ -138,18 +137,19 @@ export class Attempt {
   }
 
   call<T>(fn: () => T | PromiseLike<T>): T | PromiseLike<T> {
-    const [supervisor, watch] = [this.#supervisor, this.#cutWatch]
-    if (watch === undefined || supervisor.cuts === undefined) return supervisor.begin(this, fn)
-    return supervisor.cuts.call(watch, this.over, () => supervisor.begin(this, fn))
+    const [supervisor, watch] = [this.#supervisor, this.#interruptionWatch]
+    if (watch === undefined || supervisor.interruptions === undefined)
+      return supervisor.begin(this, fn)
+    return supervisor.interruptions.call(watch, this.over, () => supervisor.begin(this, fn))
   }
 
   /** Notes that the function itself is about to abort its signal. */
   onAsked(): void {
-    if (!this.task.signal.aborted) this.#abort = 'asked'
+    if (!this.invocation.signal.aborted) this.#abort = 'asked'
   }
 
   returned<T>(value: T): Ending<T> {
-    const { name, kind, signal, rerun } = this.task
+    const { name, kind, signal, rerun } = this.invocation
     const abort = signal.aborted ? this.#abort : undefined
     if (abort === 'lost' && (kind === 'call' || kind === 'handle')) {
       const message = `${name} was lost before its ${kind === 'call' ? 'function had ended' : 'release'}, so another owner may have run at the same time: ${messageOf(signal.reason)}; stop when the signal aborts, and fence writes with the token${this.#keptNote}`
@@ -170,7 +170,7 @@ export class Attempt {
   }
 
   threw(error: unknown): Ending<never> {
-    const { kind, signal } = this.task
+    const { kind, signal } = this.invocation
     const abort = signal.aborted ? this.#abort : undefined
     const isExpected =
       abort !== undefined && error !== this.#abandonment && this.#isCausedByAbort(error)
@@ -186,19 +186,20 @@ export class Attempt {
 
   /** The end of a report about an abort after which a result is kept. */
   get #keptNote(): string {
-    const { rerun } = this.task
+    const { rerun } = this.invocation
     if (rerun === undefined) return ''
     return `. A function that returns counts as finished; if it has stopped early, ${rerun}`
   }
 
   #isReachedByClose(): boolean {
     return (
-      this.#cutWatch !== undefined && this.#supervisor.cuts?.hasReached(this.#cutWatch) === true
+      this.#interruptionWatch !== undefined &&
+      this.#supervisor.interruptions?.hasReached(this.#interruptionWatch) === true
     )
   }
 
   #isCausedByAbort(error: unknown): boolean {
-    const { kind, signal } = this.task
+    const { kind, signal } = this.invocation
     if (isCausedBy(signal, error)) return true
     if (this.#abort === 'lost') return isEnding(error) || errorsOfLoss.includes(codeOf(error))
     return kind === 'lasting' && isEnding(error)
@@ -210,14 +211,14 @@ export class Attempt {
   }
 
   #onStopping(cause: unknown): void {
-    const { kind, signal, reasonOf } = this.task
+    const { kind, signal, reasonOf } = this.invocation
     if (signal.aborted) return
-    if (kind === 'call' || kind === 'handle') this.#supervisor.cuts?.onAborted(signal)
+    if (kind === 'call' || kind === 'handle') this.#supervisor.interruptions?.onAborted(signal)
     signal.abort(reasonOf === undefined ? cause : reasonOf(cause), 'stopped')
   }
 
   #onTimeout(maxRunMs: number): void {
-    const { name, signal } = this.task
+    const { name, signal } = this.invocation
     if (signal.aborted) return
     const message = `${name} has lasted ${String(maxRunMs)} ms (maxRunMs), so its signal aborted; make it faster, or raise that${this.#keptNote}`
     const timeout = new CoordinationError('TIMEOUT', message)
@@ -226,10 +227,15 @@ export class Attempt {
   }
 
   #onAborted(): void {
-    const { name, signal, limits } = this.task
+    const { name, signal, limits } = this.invocation
     this.#abort ??= signal.why
     // After its own `release()`, a function keeps nobody waiting.
-    if (this.#abort === 'asked' && this.task.kind !== 'run' && this.task.kind !== 'lasting') return
+    if (
+      this.#abort === 'asked' &&
+      this.invocation.kind !== 'run' &&
+      this.invocation.kind !== 'lasting'
+    )
+      return
     this.#supervisor.onAborted(this)
     const ms = limits?.abandonAfterMs
     if (ms === undefined) return
@@ -241,7 +247,7 @@ export class Attempt {
   }
 
   #report(error: unknown): void {
-    const { name, onError } = this.task
+    const { name, onError } = this.invocation
     if (onError === undefined) this.#supervisor.onError(error, name)
     else onError(error)
   }

@@ -6,7 +6,7 @@
  * all those changes, and a copy only has to take in what its watch has queued. Usually that is nothing.
  */
 import type { Session } from '@conclave/core'
-import { follow, whenAborted, type Abortable } from '../abort-signals.ts'
+import { link, whenAborted, type Abortable } from '../abort-signals.ts'
 
 /** Follows znodes with a watch. */
 export interface Copy {
@@ -34,7 +34,7 @@ export function caughtUp(
     if (done !== undefined) lagging.push(done)
   }
   if (lagging.length === 0) return undefined
-  const over = follow(...signals)
+  const over = link(...signals)
   void Promise.all(lagging).then(() => over.abort(undefined))
   return whenAborted(over)
 }

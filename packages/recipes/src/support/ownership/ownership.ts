@@ -3,7 +3,7 @@
  * the ownership to another member.
  */
 import { CoordinationError, type Session, type Stat, type Watch } from '@conclave/core'
-import { follow, orAborted, type Abortable, type FollowingSignal } from '../abort-signals.ts'
+import { link, orAborted, type Abortable, type LinkedSignal } from '../abort-signals.ts'
 import type { Owner, OwnershipProof } from './owner.ts'
 
 /** Returns the fencing token of a znode: its czxid, which rises with every creation in the ensemble. */
@@ -15,7 +15,7 @@ export function tokenOf(stat: Stat): bigint {
 export class Ownership implements Owner {
   readonly token: bigint
   readonly proof: OwnershipProof
-  readonly #following: FollowingSignal
+  readonly #linked: LinkedSignal
   readonly #czxid: Stat['czxid']
 
   /**
@@ -23,32 +23,32 @@ export class Ownership implements Owner {
    * at that znode, so that no loss of the session between the two goes unnoticed.
    */
   constructor(certain: AbortSignal, path: string, stat: Stat) {
-    this.#following = follow(certain)
+    this.#linked = link(certain)
     this.#czxid = stat.czxid
     this.token = tokenOf(stat)
     this.proof = { path, version: stat.version }
   }
 
   get signal(): AbortSignal {
-    return this.#following.signal
+    return this.#linked.signal
   }
 
   /** The same, for `attempt`. */
-  get ending(): FollowingSignal {
-    return this.#following
+  get ending(): LinkedSignal {
+    return this.#linked
   }
 
   /** The same as `signal.aborted`, without making the signal. */
   get hasEnded(): boolean {
-    return this.#following.aborted
+    return this.#linked.aborted
   }
 
   /** Returns what a function of the application gets: a plain object. */
   owner(): Owner {
-    const following = this.#following
+    const linked = this.#linked
     return {
       get signal() {
-        return following.signal
+        return linked.signal
       },
       token: this.token,
       proof: this.proof,
@@ -66,7 +66,7 @@ export class Ownership implements Owner {
     watch = session.watch(this.proof.path, { since: this.#czxid }),
   ): Promise<void> {
     const { path } = this.proof
-    this.#following.onRelease(() => endWatch(watch))
+    this.#linked.onRelease(() => endWatch(watch))
     try {
       for await (const { type } of watch) {
         const isGone = type === 'deleted' || (type === 'gap' && !(await session.exists(path)))
@@ -83,12 +83,12 @@ export class Ownership implements Owner {
 
   /** Ends the ownership for the application. The znode must still exist, so that no other member has it yet. */
   end(reason: unknown): void {
-    this.#following.abort(reason)
+    this.#linked.abort(reason)
   }
 
   /** Ends it in the usual way: with `ABORTED` and this message. */
   finish(message: string): void {
-    this.#following.abortLazily(() => new CoordinationError('ABORTED', message), 'asked')
+    this.#linked.abortLazily(() => new CoordinationError('ABORTED', message), 'asked')
   }
 }
 
@@ -113,7 +113,7 @@ export async function certainty(session: Session, signal: Abortable): Promise<Ab
 
 /** Resolves after the next change of the session's state. */
 async function connected(session: Session, signal: Abortable): Promise<void> {
-  const either = follow(session.alive, signal)
+  const either = link(session.alive, signal)
   let onState = (): void => undefined
   const changed = new Promise<void>((resolve) => (onState = () => resolve()))
   session.on('state', onState)

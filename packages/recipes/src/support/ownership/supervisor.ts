@@ -5,11 +5,11 @@
 import { CoordinationError } from '@conclave/core'
 import { TransientSet } from '@conclave/core/internal'
 import { after, whenAborted } from '../abort-signals.ts'
-import type { Attempt, Task } from './attempt.ts'
+import type { Attempt, Invocation } from './attempt.ts'
 import { isOnStack, nameFrame } from '../calls/call-stack.ts'
 import { CallerValue } from '../calls/caller.ts'
 import type { Clock } from '../clock.ts'
-import type { Cuts } from '../calls/cuts.ts'
+import type { CloseInterruptions } from '../calls/close-interruptions.ts'
 import { stuckMs, type Problem } from '../problem.ts'
 
 /** The attempt that the running code belongs to. */
@@ -21,7 +21,7 @@ export class Supervisor {
   /** Never throws. */
   readonly onError: (error: unknown, work: string) => void
   /** What the close of its app has cut short; `undefined` without an app. */
-  readonly cuts: Cuts | undefined
+  readonly interruptions: CloseInterruptions | undefined
   readonly #running = new TransientSet<Attempt>()
   readonly #stuck = new Map<Attempt, Problem>()
   /** Calls and awaits each function while tracing is on, so that a stack trace shows it. */
@@ -29,20 +29,27 @@ export class Supervisor {
   /** Set while tracing is on. */
   #frameName: string | undefined
 
-  constructor(clock: Clock, onError: (error: unknown, work: string) => void, cuts?: Cuts) {
+  constructor(
+    clock: Clock,
+    onError: (error: unknown, work: string) => void,
+    interruptions?: CloseInterruptions,
+  ) {
     this.clock = clock
-    this.cuts = cuts
+    this.interruptions = interruptions
     this.onError = onError
   }
 
   /** The functions that run, and are not abandoned. */
-  get tasks(): readonly Task[] {
-    return Array.from(this.#running, ({ task }) => task)
+  get invocations(): readonly Invocation[] {
+    return Array.from(this.#running, ({ invocation }) => invocation)
   }
 
   /** Those of them that are stuck. */
   get stuck(): readonly { readonly name: string; readonly problem: Problem }[] {
-    return Array.from(this.#stuck, ([{ task }, problem]) => ({ name: task.name, problem }))
+    return Array.from(this.#stuck, ([{ invocation }, problem]) => ({
+      name: invocation.name,
+      problem,
+    }))
   }
 
   /** Turns on or off what `callingAttempt` and `isOnStack` need. */
@@ -59,8 +66,8 @@ export class Supervisor {
 
   /** Returns true if the function of this name runs, and may have started the caller. Without tracing, nothing rules that out. */
   mayBeCalledBy(name: string): boolean {
-    if (this.#frameName !== undefined) return this.callingAttempt()?.task.name === name
-    return this.tasks.some((task) => task.name === name)
+    if (this.#frameName !== undefined) return this.callingAttempt()?.invocation.name === name
+    return this.invocations.some((invocation) => invocation.name === name)
   }
 
   /** Returns true if one of the functions is known to call or await the caller. */
@@ -84,7 +91,7 @@ export class Supervisor {
 
   /** Reports the function as stuck unless it ends soon. */
   onAborted(one: Attempt): void {
-    const { name, kind, signal } = one.task
+    const { name, kind, signal } = one.invocation
     after(this.clock, stuckMs, one.over, () => {
       const [state, advice] =
         kind === 'handle'

@@ -40,8 +40,8 @@ export async function retry<T>(
       return await attempt()
     } catch (error) {
       await confirmEnding(error, signal, session.alive)
-      const mayPass = isTransient(error) || (onConflict === 'retry' && isConflict(error))
-      if (!mayPass || signal.aborted || session.alive.aborted) throw error
+      const isRetryable = isTransient(error) || (onConflict === 'retry' && isConflict(error))
+      if (!isRetryable || signal.aborted || session.alive.aborted) throw error
     }
     await backoff.wait(signal)
   }

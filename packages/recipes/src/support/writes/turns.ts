@@ -9,7 +9,7 @@
 import { TextDecoder } from 'node:util'
 import type { Session, Transaction } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
-import { follow } from '../abort-signals.ts'
+import { link } from '../abort-signals.ts'
 import type { Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
 import { Wakeup } from '../wakeup.ts'
@@ -110,7 +110,7 @@ export class Turn {
     // The usual case needs no watch.
     let first = await this.#firstAhead(signal, upTo)
     if (first === undefined) return
-    const over = follow(signal, this.#session.alive)
+    const over = link(signal, this.#session.alive)
     const wakeup = new Wakeup(this.#clock)
     over.signal.addEventListener('abort', wakeup.wake)
     try {

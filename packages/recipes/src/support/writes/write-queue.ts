@@ -203,7 +203,7 @@ export class Lane<
       } catch (error) {
         for (const { call } of this.waiting) call.fail(error)
         this.#sent = undefined
-        sessions.cuts?.onFailure()
+        sessions.interruptions?.onFailure()
       }
       // The callers that a batch has woken together make their next calls meanwhile, and share a batch again.
       if (this.#wokenCount > 1)

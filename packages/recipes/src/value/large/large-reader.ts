@@ -1,7 +1,7 @@
 /** Reads and follows the text of a large value. It also sweeps after writers that have died. */
 import { TextDecoder } from 'node:util'
 import { CoordinationError, type ReadResult, type Stat } from '@conclave/core'
-import { follow, orAborted } from '../../support/abort-signals.ts'
+import { link, orAborted } from '../../support/abort-signals.ts'
 import { ignoring } from '../../support/error-codes.ts'
 import { Wakeup } from '../../support/wakeup.ts'
 import { ZnodeView } from '../../support/ownership/znode-view.ts'
@@ -81,7 +81,7 @@ export class LargeReader {
     onSynced()
     const view = new ZnodeView(value.session, value.path, 'children')
     const wakeup = new Wakeup(value.clock)
-    const ending = follow(value.signal)
+    const ending = link(value.signal)
     const { signal } = ending
     const viewing = view.follow(signal, wakeup.wake).finally(() => {
       ending.abort(undefined)

@@ -4,27 +4,27 @@
  *
  * Calls are not attributed to callbacks, so a rejected call counts for all of them: a repeated run is better than a lost one.
  */
-import type { Abortable, FollowingSignal } from '../abort-signals.ts'
+import type { Abortable, LinkedSignal } from '../abort-signals.ts'
 import { CallerValue } from './caller.ts'
 
 /** What the shutdown has done to one callback. */
-export interface CutWatch {
+export interface InterruptionWatch {
   /** The number of subscriptions and tasks that were started before the callback. */
   readonly startedCount: number
   /** True if the callback has read the end of a subscription that the shutdown has ended. */
   hasReadEnd: boolean
 }
 
-export class Cuts {
+export class CloseInterruptions {
   readonly #closing: Abortable
   /** The watches of the calling callback, and of the callbacks around it. */
-  readonly #callers = new CallerValue<readonly CutWatch[]>()
+  readonly #callers = new CallerValue<readonly InterruptionWatch[]>()
   /** The signals of locks and `once` that the shutdown has aborted. */
-  readonly #signals: FollowingSignal[] = []
-  #hasCutCall = false
+  readonly #signals: LinkedSignal[] = []
+  #hasFailedCall = false
   /** Subscriptions and tasks are numbered from 1. */
   #startedCount = 0
-  #newestCut = 0
+  #newestInterrupted = 0
   #subscriptionCount = 0
 
   constructor(closing: Abortable) {
@@ -33,24 +33,24 @@ export class Cuts {
 
   /** Notes a call that was refused or has failed. */
   onFailure(): void {
-    this.#hasCutCall ||= this.#closing.aborted
+    this.#hasFailedCall ||= this.#closing.aborted
   }
 
   /** Notes that the signal of a call's callback was aborted. */
-  onAborted(signal: FollowingSignal): void {
+  onAborted(signal: LinkedSignal): void {
     if (this.#closing.aborted) this.#signals.push(signal)
   }
 
   /** Notes the start of background work that a shutdown ends without an error. It runs until `over` aborts or is released. */
-  onBackgroundStarted(over: FollowingSignal): void {
+  onBackgroundStarted(over: LinkedSignal): void {
     const number = (this.#startedCount += 1)
     over.onRelease(() => {
-      if (this.#closing.aborted) this.#newestCut = Math.max(this.#newestCut, number)
+      if (this.#closing.aborted) this.#newestInterrupted = Math.max(this.#newestInterrupted, number)
     })
   }
 
   /** The same for a subscription, which a callback that starts later can read. */
-  onSubscribed(over: FollowingSignal): void {
+  onSubscribed(over: LinkedSignal): void {
     this.onBackgroundStarted(over)
     this.#subscriptionCount += 1
     over.onRelease(() => (this.#subscriptionCount -= 1))
@@ -63,23 +63,23 @@ export class Cuts {
   }
 
   /** Begins to watch a callback. Invoke it with `call`. */
-  watch(): CutWatch {
+  watch(): InterruptionWatch {
     return { startedCount: this.#startedCount, hasReadEnd: false }
   }
 
   /** Invokes the callback, which runs until `over` aborts. Only an app with open subscriptions pays for tracing it. */
-  call<T>(watch: CutWatch, over: FollowingSignal, fn: () => T): T {
+  call<T>(watch: InterruptionWatch, over: LinkedSignal, fn: () => T): T {
     if (this.#subscriptionCount === 0) return fn()
     over.onRelease(() => this.#callers.end())
     return this.#callers.begin([...(this.#callers.get() ?? []), watch], fn)
   }
 
   /** Returns true if the callback may have noticed the shutdown. */
-  hasReached({ startedCount, hasReadEnd }: CutWatch): boolean {
+  hasReached({ startedCount, hasReadEnd }: InterruptionWatch): boolean {
     return (
       hasReadEnd ||
-      this.#hasCutCall ||
-      this.#newestCut > startedCount ||
+      this.#hasFailedCall ||
+      this.#newestInterrupted > startedCount ||
       this.#signals.some(({ isExposed }) => isExposed)
     )
   }
