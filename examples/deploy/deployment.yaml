@@ -53,7 +53,7 @@ spec:
           matchLabelKeys: [pod-template-hash]
       containers:
         - name: shop
-          image: conclave:0.4.0
+          image: conclave:0.5.0
           # Not `command`, which would replace the image's init.
           args: [node, service.mjs]
           env:

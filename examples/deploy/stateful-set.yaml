@@ -101,7 +101,7 @@ spec:
                 matchLabels: { app: conclave }
       containers:
         - name: peer
-          image: conclave:0.4.0
+          image: conclave:0.5.0
           ports:
             - { name: peers, containerPort: 2888 }
             - { name: clients, containerPort: 2181 }
