@@ -1,4 +1,4 @@
-/** The plugin for Fastify. hosted-app.ts opens and closes what it needs. */
+/** The Fastify plugin, which provides the `App` as `fastify.conclave`. hosted-app.ts opens and closes the app. */
 import { CoordinationError } from '@conclave/core'
 import type { App } from '@conclave/recipes'
 import type { FastifyPluginAsync } from 'fastify'
@@ -42,7 +42,7 @@ export const conclave: FastifyPluginAsync<FastifyAdapterOptions> = async (fastif
   const given = Object.fromEntries(hostedAppKeys.map((key) => [key, options[key]]))
   const closing = new AbortController()
   const starting = startApp(given as unknown as AdapterOptions, closing.signal)
-  // Before the start has ended: Fastify gives up on it after its `pluginTimeout`.
+  // Add the hook before awaiting the start, because Fastify abandons a plugin after its `pluginTimeout`.
   fastify.addHook('onClose', async () => {
     closing.abort()
     await (await starting.catch(() => undefined))?.close()
@@ -50,7 +50,7 @@ export const conclave: FastifyPluginAsync<FastifyAdapterOptions> = async (fastif
   fastify.decorate(name, (await starting).app)
 }
 
-// What the package fastify-plugin does: the decorator belongs to the application, not only to this plugin.
+// Equivalent to fastify-plugin: makes the decorator visible to the whole application, not only to this plugin.
 Object.assign(conclave, {
   [Symbol.for('skip-override')]: true,
   [Symbol.for('fastify.display-name')]: 'conclave',

@@ -1,11 +1,12 @@
 /**
- * Fires of jobs: every process has the same timer, and one of them runs the job.
+ * Decides which process runs a *fire*: one scheduled time of a node-cron or NestJS job, whose timer runs in every
+ * process.
  *
- * Whoever creates the znode of a fire runs it. The znode stays after the run, because a process can ask late: its event
- * loop was busy, or its clock differs. It is deleted after `keepMs`. A fire runs at most once: if its process dies, no
- * other one takes over.
+ * The process that creates the fire's znode runs the job. The znode stays for `keepMs`, because other processes can
+ * claim late, after a busy event loop or with clock skew. A fire runs at most once: if its process dies, no other
+ * process takes over.
  *
- * Apache ZooKeeper has no TTLs by default. There the znode is persistent and says how long to keep it, and the processes
+ * Apache ZooKeeper disables TTLs by default. There the znode is persistent and stores its `keepMs`, and the processes
  * that run later fires delete it.
  */
 import { randomUUID } from 'node:crypto'
@@ -13,15 +14,15 @@ import { CoordinationError, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { Deadline, encodeName, systemClock, type App } from '@conclave/recipes'
 
-/** A fire that a process asks for. */
+/** A fire that a process wants to claim. */
 export interface Fire {
-  /** The path above its znode. */
+  /** The parent path of the fire's znode. */
   readonly parent: string
   /** The job and the scheduled time, such as `backup:2026-12-19T03:00:00.000Z`. */
   readonly key: string
-  /** Time until the znode is deleted, in ms. Nobody may ask after that. */
+  /** Time until the znode is deleted, in ms. A later claim would run the fire again. */
   readonly keepMs: number
-  /** The longest time for the answer, in ms. */
+  /** The timeout of the claim, in ms. */
   readonly timeoutMs: number
 }
 
@@ -31,8 +32,8 @@ const repeatMs = 50
 const claimText = /^[0-9a-f-]{36} keepMs=(\d+)$/
 
 /**
- * Returns true if this process shall run the fire, and false if another one does, or the app closes. Rejects with `TIMEOUT` if that is not certain in time: then nobody
- * may run it.
+ * Returns true if this process should run the fire, and false if another process has claimed it or the app is closed.
+ * Rejects with `TIMEOUT` if the outcome is not known in time; the fire may then not run at all.
  */
 export async function claimFire(source: App | Session, fire: Fire): Promise<boolean> {
   const { key, timeoutMs } = fire
@@ -55,24 +56,24 @@ export async function claimFire(source: App | Session, fire: Fire): Promise<bool
           return await claimIn(session, signal, path, owner, fire)
         } catch (error) {
           if (signal.aborted) throw timeout()
-          // The app asks again in its next session.
+          // If an app's session has ended, retry in its next session.
           const hasNext = 'eachSession' in source && session?.alive.aborted === true
           if (!hasNext && !isClosed(source)) throw error
         }
       }
     },
   )
-  // A paused process can read the answer before its timers run. By now the znode of another one may be gone.
+  // A paused process can see the reply before its timeout fires. Another process's claim may have expired by then.
   if (isOwn && systemClock.now() - askedMs > timeoutMs) throw timeout()
   return isOwn
 }
 
-/** A process that leaves runs nothing. */
+/** Returns true for a closed app, which must not start a job. */
 function isClosed(source: App | Session): boolean {
   return 'eachSession' in source && source.health().state === 'closed'
 }
 
-/** Creates the znode, until it is known whose it is. */
+/** Tries to create the fire's znode, retrying until its owner is known. Returns true if this process owns it. */
 async function claimIn(
   session: Session,
   signal: AbortSignal,
@@ -85,7 +86,7 @@ async function claimIn(
     try {
       const mode = hasTtls ? { ttlMs: keepMs } : 'persistent'
       const { stat } = await session.create(path, owner, { mode, parents: true, signal })
-      // If this fails, the next fire deletes them.
+      // If the cleanup fails, the next fire repeats it.
       if (!hasTtls) deleteExpired(session, parent, stat.ctime).catch(() => undefined)
       return true
     } catch (error) {
@@ -103,11 +104,11 @@ async function claimIn(
   }
 }
 
-/** Deletes the fires whose time to be kept is over at `nowMs`, by the clock of the ensemble's leader. */
+/** Deletes the znodes of fires that have expired at `nowMs`, a time on the leader's clock. */
 async function deleteExpired(session: Session, parent: string, nowMs: number): Promise<void> {
   for await (const { path, data, stat } of session.scan(parent, { depth: 'children' })) {
     const keepMs = Number(claimText.exec(Buffer.from(data).toString())?.[1] ?? Infinity)
-    // Another process can be faster.
+    // Another process may have deleted the znode already.
     if (stat.ctime + keepMs < nowMs) await session.delete(path).catch(() => undefined)
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Warns of a host package whose version an adapter was not tested with. The package's manifest accepts every version,
- * because npm would otherwise refuse to install it into services that use no adapter (ADR 0022).
+ * Warns if the installed version of a host (the framework that an adapter plugs into) is untested. Conclave's
+ * package.json accepts every version, because npm would otherwise refuse to install Conclave into services that use no
+ * adapter (ADR 0022).
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -41,7 +42,7 @@ const shortcomings: Partial<Record<Host, { readonly before: string; readonly eff
 
 const checked = new Set<Host>()
 
-/** Warns once for each host. It only warns, since another version may well work. */
+/** Warns once for each host whose installed version is untested. Never throws, since that version may well work. */
 export function checkHostVersion(host: Host): void {
   if (checked.has(host)) return
   checked.add(host)
@@ -50,13 +51,15 @@ export function checkHostVersion(host: Host): void {
   emitWarning(message, { type: 'ConclaveWarning', code: 'CONCLAVE_HOST_VERSION' })
 }
 
-/** Returns the major version that the service would load, or `undefined` if it has no manifest of the host. */
+/**
+ * Returns the major version of the host that the service would load, or `undefined` if its package.json is not found.
+ */
 export function installedMajor(host: Host): number | undefined {
   const version = installedVersion(host, ownImporters())
   return version === undefined ? undefined : parseInt(version)
 }
 
-/** Returns the warning about the version that the first of these files would load, if there is one. */
+/** Returns a warning if the version of the host, resolved from `importers`, is untested or lacks a guarantee. */
 export function untestedHost(host: Host, importers: readonly string[]): string | undefined {
   const version = installedVersion(host, importers)
   if (version === undefined) return undefined
@@ -77,7 +80,7 @@ function ownImporters(): string[] {
   return [argv[1] ?? 'package.json', 'package.json']
 }
 
-/** Looks for the manifest itself, since a package's `exports` can hide it. A bundled host has none. */
+/** Reads the host's package.json directly, since `exports` can hide it. Returns `undefined` for a bundled host. */
 function installedVersion(host: Host, importers: readonly string[]): string | undefined {
   try {
     const manifest = importers

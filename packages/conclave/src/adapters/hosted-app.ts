@@ -1,4 +1,4 @@
-/** An `App` with its peer, which begin and end with a web framework. */
+/** Ties an `App` and its peer to the lifecycle of a web framework. The Fastify plugin and the NestJS module use it. */
 import { CoordinationError } from '@conclave/core'
 import type { App, CloseOptions } from '@conclave/recipes'
 import { checkCall, refuseUnknownKeys, requireBag } from '@conclave/runtime'
@@ -57,7 +57,7 @@ export class HostedApp {
     this.#peer = peer
   }
 
-  /** Ends all work of the app, then closes its peer. The peer also closes if a function does not end in time. */
+  /** Stops the app's tasks, then closes its peer. The peer closes even if a callback does not finish in time. */
   close(): Promise<void> {
     if (this.#peer === undefined) return this.app.close(this.#closing)
     return this.app.closeWith(ownedPeer(this.#peer, 'timeoutMs'), this.#closing)

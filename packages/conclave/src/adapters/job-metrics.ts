@@ -75,7 +75,7 @@ export const jobMetrics: readonly JobMetric[] = [
   },
 ]
 
-/** Returns one value for each job, also if the apps schedule it more than once: a scrape fails on a repeated series. */
+/** Returns one value for each job, even if the apps schedule it more than once: a scrape fails on a repeated series. */
 export function jobValues(metric: JobMetric, apps: Iterable<App>): readonly JobValue[] {
   const values = new Map<string, JobValue>()
   for (const app of apps) {

@@ -1,4 +1,4 @@
-/** A store for Keyv on the maps of an app. Keyv only looks at the shape of a store, so nothing of it is imported. */
+/** A Keyv store backed by an app's maps. Keyv accepts any object with the right methods, so it is not imported. */
 import type { Call, ReadOptions } from '@conclave/core'
 import { maxTtlMs, type CoordinationError } from '@conclave/core/internal'
 import { systemClock, type App, type MapOptions, type SharedMap } from '@conclave/recipes'
@@ -9,7 +9,7 @@ import { requireApp } from './require-app.ts'
 import { RunningClear } from './running-clear.ts'
 
 const optionKeys = ['ttlMs', 'maxKeys', 'maxBytes', 'evict', 'read', 'timeoutMs']
-/** The errors with which a working ensemble turns a value down. */
+/** The error codes with which a healthy ensemble rejects a value. */
 const refusals: readonly unknown[] = ['LIMIT_EXCEEDED', 'QUOTA_EXCEEDED', 'BAD_ARGUMENT', 'BUSY']
 
 /** Options of `KeyvConclave`, beside those of `app.map`. */
@@ -30,7 +30,10 @@ export interface KeyvOptions extends MapOptions {
 export class KeyvConclave {
   /** The namespace, which Keyv sets. */
   namespace: string | undefined = undefined
-  /** Keyv 4 and 5 offer `iterator()` only if `dialect` or `url` names a database on their list. That of 4.5.0 lacks etcd. */
+  /**
+   * Keyv 4 and 5 offer `iterator()` only if `dialect` or `url` names a database on their list. The list of 4.5.0 lacks
+   * etcd.
+   */
   readonly opts: Readonly<Record<string, string>> = { dialect: 'etcd', url: 'like-redis' }
   readonly #app: App
   readonly #name: string
@@ -71,7 +74,7 @@ export class KeyvConclave {
     return this.#read('get', key).catch(this.#emit)
   }
 
-  /** Tells a listener of the errors of reads. Keyv passes them on as its own `error` event, and emits those of writes itself. */
+  /** Adds a listener for read errors, which Keyv re-emits as its `error` event. Keyv emits write errors itself. */
   on(event: string, listener: (error: unknown) => void): this {
     if (event === 'error') this.#listeners.add(listener)
     return this
@@ -93,12 +96,12 @@ export class KeyvConclave {
   }
 
   /**
-   * Stores a value for `ttl` ms. Keyv takes any number: 0 means no `ttl`, and a negative one has passed already. If the value
-   * is refused, the old one is deleted: Keyv does not throw, so its caller would go on reading that. Keyv 6 passes the time of
-   * expiry instead, in ms since 1970.
+   * Stores a value for `ttl` ms: 0 means no TTL, and a negative TTL deletes the key. Keyv 6 passes an absolute expiry
+   * instead, in ms since 1970. If the value is rejected, the old value is deleted: Keyv does not throw, so its caller
+   * would keep reading stale data.
    */
   async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
-    // No map takes so long a duration, and as a time it has passed in 2004.
+    // Durations and timestamps cannot be confused: no TTL exceeds `maxTtlMs`, which as a timestamp lies in 2004.
     const isTime = this.#isKeyv6 && ttl !== undefined && ttl > maxTtlMs
     return this.#set(key, value, isTime ? ttl - systemClock.now() : ttl || undefined)
   }
@@ -110,7 +113,7 @@ export class KeyvConclave {
     for (const clear of this.#clears) clear.beforeWrite(map, key)
     const stored = map.set(key, value, { ...this.#call, ttlMs })
     const writing: Promise<void> = stored.catch(async (error: unknown) => {
-      // A later write of the key replaces the old value by itself.
+      // Skip the deletion if a later write of the key is in flight, because that replaces the old value.
       if (refusals.includes(codeOf(error)) && this.#pending.isLast(key, writing)) {
         await map.delete(key, this.#call).catch((failure: unknown) => {
           if (codeOf(failure) !== codeOf(error)) this.#tell(failure)
@@ -177,13 +180,14 @@ export class KeyvConclave {
   #read(method: 'get' | 'has', key: string, options = this.#reading): Promise<unknown> {
     const map = this.#map
     const reading = this.#pending.after(key, () => map[method](key, options))
-    // A hidden key is read all the same, because `#readMany` relies on the first read.
+    // A running clear turns the result into a miss. The read still happens, because `#readMany` relies on its first
+    // read.
     for (const clear of this.#clears)
       if (clear.hides(map, key)) return reading.then(() => undefined)
     return reading
   }
 
-  /** Only the first read asks a quorum. The local reads after it see at least as much. */
+  /** Reads several keys. Only the first read needs a quorum, because later local reads are at least as fresh. */
   async #readMany(method: 'get' | 'has', [first, ...rest]: readonly string[]): Promise<unknown[]> {
     if (first === undefined) return []
     const one = await this.#read(method, first)

@@ -1,4 +1,4 @@
-/** The module for NestJS. hosted-app.ts opens and closes what it needs, once-jobs.ts has `@Once()`. */
+/** The NestJS module. hosted-app.ts opens and closes its app, and once-jobs.ts implements `@Once()`. */
 import { Module, type DynamicModule, type FactoryProvider } from '@nestjs/common'
 import { DiscoveryModule, DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core'
 import {
@@ -24,11 +24,11 @@ export interface ConclaveModuleAsyncOptions extends Pick<DynamicModule, 'imports
 
 /** What a health check says about the `App`, in the form of `@nestjs/terminus`. */
 export interface ConclaveHealthResult {
-  /** `degraded` without a session that is certain to live, and after an error of some work. `down` when closed. */
+  /** `degraded` without a confirmed session, or after a task has failed. `down` once the app is closed. */
   readonly status: 'up' | 'degraded' | 'down'
   /** The state of the session. */
   readonly state: string
-  /** Why there is no session, or the work that has failed or has a problem. A problem leaves the status `up`. */
+  /** Why there is no session, or the task that has failed or has a problem. A problem leaves the status `up`. */
   readonly message?: string
 }
 
@@ -42,8 +42,8 @@ export class ConclaveHealth {
   }
 
   /**
-   * Returns the state of the `App` under this key. It is only `degraded` without a quorum: all processes are, and to
-   * restart them or to take away their requests does not help.
+   * Returns the state of the `App` under this key. A lost quorum is `degraded`, not `down`: it affects all processes,
+   * so restarting them or withdrawing their traffic would not help.
    */
   check(key = 'conclave'): Record<string, ConclaveHealthResult> {
     const { ok, state, error, works } = this.#app.health()

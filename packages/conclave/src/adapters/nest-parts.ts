@@ -1,6 +1,6 @@
 /**
- * Everything of ours that the files for NestJS use. They import nothing else, because they are ES modules in the
- * installed package, as NestJS is, and everything else is CommonJS (ADR 0022).
+ * Re-exports everything that the NestJS adapter needs from Conclave. The adapter imports Conclave only through this
+ * file, because it ships as ES modules, like NestJS, while the rest of the package is CommonJS (ADR 0022).
  */
 export { CoordinationError } from '@conclave/core'
 export { messageOf } from '@conclave/core/internal'

@@ -1,6 +1,7 @@
 /**
  * `@Once()` for jobs of `@nestjs/schedule`. Without options, the timer of NestJS calls the method, and fires.ts decides
- * which process runs it. With options, it is a job of `app.schedule`, because an attempt after a crash has no timer.
+ * which process runs it. With options, the method becomes a job of `app.schedule`, because no NestJS timer would
+ * trigger a retry after a crash. A *fire* is one scheduled time of a job.
  */
 import type { DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core'
 import type { SchedulerRegistry } from '@nestjs/schedule'
@@ -20,13 +21,13 @@ type Method = (this: object, ...args: unknown[]) => unknown
 /** Options of `@Once()`: those of `app.schedule`. The time zone is that of `@Cron()`. */
 export type OnceJobOptions = Omit<JobOptions, 'timeZone'>
 
-/** What `@Once()` notes about a method. */
+/** The metadata that `@Once()` stores for a method. */
 interface OnceMetadata {
   readonly target: object
   readonly options: OnceJobOptions | undefined
 }
 
-/** What `@Cron()` notes about it. */
+/** The metadata that `@Cron()` stores for a method. */
 interface CronMetadata {
   readonly name: string
   readonly cronTime: string | { valueOf(): number }
@@ -40,17 +41,19 @@ interface CronMetadata {
  * another decorator can replace.
  */
 const onceMetadata = Symbol('@Once()')
-/** The jobs that the methods of an object belong to. */
+/** Maps each provider or controller to the `OnceJobs` of its application. */
 const jobsOf = new WeakMap<object, OnceJobs>()
-/** The runs that have not reached their method yet. They tell a call of `app.schedule` from one of the timer. */
+/** Runs that `app.schedule` is passing to their method. This distinguishes its calls from those of the NestJS timer. */
 const admitted = new WeakSet<object>()
 
 /** The metadata with the options of `@Cron()`. */
 const cronMetadata = 'SCHEDULE_CRON_OPTIONS'
 const timeoutMs = 4_000
-/** For the differences of the clocks. */
+/** Extra time for which a claim is kept, to allow for clock skew. */
 const minKeepMs = 60_000
-/** For the fire of a job with options. Only a timer asks for it, and that is at most seconds late. */
+/**
+ * How long a job with options keeps its claim. Only NestJS timers compete for it, and they are at most seconds late.
+ */
 const scheduledKeepMs = 600_000
 
 /**
@@ -75,7 +78,7 @@ export function Once(options?: OnceJobOptions): MethodDecorator {
         return jobs.fire(cronOf(this, key).name, () => method.apply(this, args))
       return admitted.delete(args[0] as object) ? method.apply(this, args) : undefined
     }
-    // Decorators below this one have left it there.
+    // Copy the metadata that inner decorators have attached to the original method.
     for (const name of Reflect.getMetadataKeys(method) as unknown[]) {
       Reflect.defineMetadata(name, Reflect.getMetadata(name, method), once)
     }
@@ -84,7 +87,7 @@ export function Once(options?: OnceJobOptions): MethodDecorator {
   }
 }
 
-/** What `@Once()` needs of a NestJS application. */
+/** Finds and runs the `@Once()` methods of one NestJS application. */
 export class OnceJobs {
   readonly #app: App
   readonly #discovery: DiscoveryService
@@ -116,7 +119,7 @@ export class OnceJobs {
       for (const key of keys) cronOf(instance, key)
       this.#methods.push(...keys.map((key) => [instance, key] as const))
       jobsOf.set(instance, this)
-      // Only now: applications without such jobs need not have the package.
+      // Import lazily: applications without such jobs need not install the package.
       const { SchedulerRegistry } = await import('@nestjs/schedule')
       this.#registry ??= this.#moduleRef.get(SchedulerRegistry, { strict: false })
     }
@@ -152,7 +155,7 @@ export class OnceJobs {
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
 
-  /** Calls the method if this process shall run the current fire of the job. The grace of `close()` covers it. */
+  /** Calls the method if this process wins the job's current fire. The grace period of `close()` covers the call. */
   fire(name: string, method: () => unknown): Promise<unknown> {
     return this.#app.duringGrace(async () => ((await this.#claim(name)) ? method() : undefined))
   }
@@ -177,7 +180,7 @@ export class OnceJobs {
 
   async #perform(instance: object, key: string, run: JobRun): Promise<void> {
     const { name } = cronOf(instance, key)
-    // During the deploy that adds the options, the timers of other processes still run the job.
+    // Claim the fire too: during the deploy that adds the options, old processes still run the job from their timers.
     const hasTimer = run.attempt === 1 && !run.isManual
     if (hasTimer && !(await this.#claimFire(name, run.plannedAt, scheduledKeepMs))) {
       // A claim also fails if the app closes.
@@ -185,7 +188,7 @@ export class OnceJobs {
       return
     }
     admitted.add(run)
-    // Through the decorators above ours.
+    // Call through the instance, so that outer decorators run too.
     await (Reflect.get(instance, key) as Method).call(instance, run)
     if (!admitted.has(run)) return
     const message = `the method ${key} did not run: a decorator above @Once() must call it with its arguments, and await it`
@@ -203,7 +206,7 @@ export class OnceJobs {
   }
 }
 
-/** Returns the plan of the job. As NestJS does, it looks at the function that the outermost decorator has left. */
+/** Returns the `@Cron()` metadata of a method. Like NestJS, reads it from the outermost decorator's function. */
 function cronOf(instance: object, key: string | symbol): CronMetadata {
   const method = Reflect.get(instance, key) as object
   const options = Reflect.getMetadata(cronMetadata, method) as Partial<CronMetadata> | undefined

@@ -1,6 +1,7 @@
 /**
- * The metrics of a peer and of jobs for OpenTelemetry. It has no instrument for a histogram that was counted elsewhere, so
- * durations are two gauges, as for the delay of Node's event loop: median and 99th percentile of about the last minute.
+ * Reports the metrics of peers, jobs and stores to OpenTelemetry. OpenTelemetry has no instrument for pre-aggregated
+ * histograms, so each duration becomes two gauges, as for Node's event loop delay: the median and the 99th percentile
+ * of about the last minute.
  */
 import type { BatchObservableCallback, Meter, MeterProvider, Observable } from '@opentelemetry/api'
 import type { App } from '@conclave/recipes'
@@ -22,8 +23,8 @@ export interface InstrumentOptions {
 }
 
 /**
- * A quantile covers at least this time, the default interval of an export. A callback cannot tell which of several readers
- * calls it, so the time since the last call could leave out what one of them has not seen.
+ * The minimum window of a quantile, equal to the default export interval. The time since the last callback would not
+ * do: several readers can share the callback, and each would miss the samples that the others have collected.
  */
 const windowMs = 60_000
 
@@ -94,7 +95,7 @@ function instrumentJobs(app: App, meter: Meter): void {
 
 function instrumentPeer(peer: MonitoredPeer, meter: Meter): void {
   const instruments = new Map(metricDefinitions.flatMap((metric) => instrumentsOf(meter, metric)))
-  /** The oldest first. Only the first one can be older than the window. */
+  /** Earlier readings, oldest first. Only the first can be older than the window. */
   const reported: Reported[] = []
 
   const report: BatchObservableCallback = async (result) => {
@@ -130,7 +131,7 @@ function instrumentPeer(peer: MonitoredPeer, meter: Meter): void {
 }
 
 async function globalProvider(): Promise<MeterProvider> {
-  // Only here: applications with prom-client need not have the package.
+  // Import lazily: applications that use prom-client need not install the package.
   const { metrics } = await import('@opentelemetry/api')
   return metrics.getMeterProvider()
 }
@@ -155,7 +156,7 @@ function countsSince(
   return counts.map((count, index) => count - (before?.counts[index] ?? 0))
 }
 
-/** Estimates a quantile as Prometheus does: evenly within its bucket, and at most the last bound. */
+/** Estimates a quantile as Prometheus does: by linear interpolation within its bucket, capped at the last bound. */
 export function quantileMs(counts: readonly number[], share: number): number {
   let rank = share * counts.reduce((sum, count) => sum + count, 0)
   for (const [index, count] of counts.entries()) {

@@ -2,7 +2,7 @@
 import type { CoordinationError } from '@conclave/core'
 
 export class PendingWrites {
-  /** The last write of each key that is in flight. The write queue of the app bounds it. */
+  /** The latest in-flight write of each key. The app's write queue bounds the size of this map. */
   readonly #last = new Map<string, Promise<unknown>>()
 
   async track<T>(key: string, write: Promise<T>): Promise<T> {

@@ -1,6 +1,6 @@
 /**
- * The metrics of peers and jobs in a registry of prom-client. The registry asks each metric for its values, so its classes
- * are not needed: they cannot take a histogram that was counted elsewhere.
+ * Registers the metrics of peers, jobs and stores with prom-client. The metrics are plain objects with a `get` method,
+ * because prom-client's own classes cannot take a pre-aggregated histogram.
  */
 import type { App } from '@conclave/recipes'
 import type { Metric, Registry } from 'prom-client'
@@ -26,10 +26,10 @@ class RegisteredPeers {
   readonly #failed = new WeakSet<MonitoredPeer>()
   #reading: Promise<readonly Metrics[]> | undefined
 
-  /** Adds a peer until it is closed. One that has failed stays, and is shown as not ready. */
+  /** Adds a peer until it is closed. A failed peer stays registered, and is shown as not ready. */
   add(peer: Peer | SharedPeer): void {
     const added = inspected(peer)
-    // One that is opened again replaces the failed one. With discovery, it has no id yet.
+    // A reopened peer replaces its failed predecessor. With discovery it has no id yet, so drop all failed peers.
     for (const other of this.#peers) {
       if (peer.id === 0 ? this.#failed.has(other) : other.id === peer.id) this.#peers.delete(other)
     }
@@ -45,7 +45,7 @@ class RegisteredPeers {
     return [...this.#peers].some(isShared)
   }
 
-  /** Reads all peers. The registry asks all metrics at once, and they share one reading. */
+  /** Reads all peers. The metrics of one scrape are collected concurrently, and share one reading. */
   read(): Promise<readonly Metrics[]> {
     this.#reading ??= Promise.all(Array.from(this.#peers.values(), readingsOf)).finally(() => {
       this.#reading = undefined
@@ -110,7 +110,10 @@ function lacks(registry: Registry, metrics: readonly MetricDefinition[]): boolea
   return metrics.every((metric) => registry.getSingleMetric(prometheusName(metric)) === undefined)
 }
 
-/** `isRepeated` returns true if all processes have the same values, which must not be added up. */
+/**
+ * Builds a prom-client metric. `isRepeated` returns true if all processes report the same values, which must not be
+ * summed.
+ */
 function metricOf(
   metric: MetricDefinition,
   labelNames: readonly string[],
@@ -119,7 +122,7 @@ function metricOf(
 ): Metric {
   const name = prometheusName(metric)
   const { kind: type, description: help } = metric
-  // Over several processes, sums of states would be wrong.
+  // When a cluster aggregates its processes, the sum of a gauge would be wrong.
   const shape = { name, help, type, aggregator: type === 'gauge' ? 'max' : 'sum' }
   const registeredMetric = {
     ...shape,
@@ -131,7 +134,7 @@ function metricOf(
       aggregator: isRepeated() ? 'max' : shape.aggregator,
       values: await values(),
     }),
-    /** Counters are those of the peer or the app: only its restart resets them. */
+    /** The peer or app owns the counters, so only its restart resets them. */
     reset: () => undefined,
   }
   return registeredMetric as unknown as Metric

@@ -7,7 +7,7 @@ export function isApp(source: unknown): source is App {
   return typeof (source as Partial<App> | null | undefined)?.jobStats === 'function'
 }
 
-/** Throws `BAD_ARGUMENT` unless the value is an app. `what` is the function that the application has called. */
+/** Throws `BAD_ARGUMENT` unless the value is an app. `what` names the public function, for the message. */
 export function requireApp(value: unknown, what: string): void {
   if (isApp(value)) return
   const message = `${what} got ${showType(value)}: expected the app that join() resolves with`

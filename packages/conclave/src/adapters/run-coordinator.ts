@@ -1,4 +1,6 @@
-/** `runCoordinator`: lets node-cron ask which process runs a fire. fires.ts has the answer. */
+/**
+ * The node-cron adapter: lets only one process run each fire (a scheduled time of a task). fires.ts makes the claim.
+ */
 import { childPath, validatePath } from '@conclave/core/internal'
 import type { Session } from '@conclave/core'
 import type { App } from '@conclave/recipes'
@@ -9,7 +11,7 @@ import { checkHostVersion } from './host-versions.ts'
 
 /** Options of `runCoordinator`. */
 export interface RunCoordinatorOptions {
-  /** The znode above those of the fires. Default: `fires` below the path of the app, or `/fires` for a session. */
+  /** The parent of the fires' znodes. Default: `fires` below the path of the app, or `/fires` for a session. */
   readonly path?: string | undefined
   /**
    * The longest time for the answer to node-cron, which would wait forever. Without an answer, this process
@@ -18,7 +20,7 @@ export interface RunCoordinatorOptions {
   readonly timeoutMs?: number | undefined
 }
 
-/** A process can ask after the others by its lateness, the difference of the clocks and `timeoutMs`. */
+/** The minimum lifetime of a claim. It must cover a late timer, clock skew and `timeoutMs`. */
 const minKeepMs = 30_000
 
 /**

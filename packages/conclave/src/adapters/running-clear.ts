@@ -1,4 +1,7 @@
-/** A `clear()` of the Keyv store. It takes many writes, but to the store's other calls it looks as if it had ended when it began. */
+/**
+ * A `clear()` of the Keyv store that is in progress. It needs many writes, but appears instantaneous to the store's
+ * other calls.
+ */
 import type { Call } from '@conclave/core'
 import type { SharedMap } from '@conclave/recipes'
 
@@ -23,7 +26,10 @@ export class RunningClear {
     return map === this.#map && !this.#removals.has(key)
   }
 
-  /** Clears the key ahead of its turn, so that the new value stays, and the old one goes even if the write fails. */
+  /**
+   * Removes the key right away, so that the clear spares the new value, and the old value is gone even if the write
+   * fails.
+   */
   beforeWrite(map: SharedMap, key: string): void {
     if (!this.hides(map, key)) return
     const removal = this.#clear.removeNow(key)

@@ -1,19 +1,19 @@
 /**
- * The scheduled time of a fire of `@nestjs/schedule`, whose jobs only know when they really ran.
- * That time differs between processes, so they would not agree on the fire.
+ * Computes the scheduled time of a fire (one triggering of a job) of `@nestjs/schedule`. Its jobs only know when they
+ * actually ran, which differs between processes, and so cannot identify the fire.
  */
 import type { SchedulerRegistry } from '@nestjs/schedule'
 
 type CronJob = ReturnType<SchedulerRegistry['getCronJob']>
 
-/** A fire as its plan has it. It is the same in every process. */
+/** A fire according to the cron expression, which is the same in every process. */
 export interface ScheduledFire {
   readonly plannedMs: number
   /** Time until the next scheduled fire, in ms. */
   readonly periodMs: number
 }
 
-/** For a job that runs once, at a date: its fire has no next one. */
+/** The period assumed for a one-off job, which has no next fire. */
 const dayMs = 86_400_000
 const minuteMs = 60_000
 
@@ -21,17 +21,18 @@ const minuteMs = 60_000
 export function scheduledFire({ cronTime }: CronJob, firedMs: number): ScheduledFire {
   const { source } = cronTime
   if (typeof source !== 'string') return { plannedMs: source.toMillis(), periodMs: dayMs }
-  // A date in the time zone of the plan.
+  // Any date in the job's time zone.
   const inZone = cronTime.sendAt()
   const nextAfter = (ms: number): number => {
-    // In an hour that the clocks repeat, `cron` can answer with a time in the past. The search below would never end.
+    // In the repeated hour at the end of DST, `cron` can return a past time. Skip ahead, or the search below never
+    // ends.
     for (let fromMs = ms; ; fromMs += minuteMs) {
       const from = inZone.plus({ milliseconds: fromMs - inZone.toMillis() })
       const nextMs = cronTime.getNextDateFrom(from).toMillis()
       if (nextMs > ms) return nextMs
     }
   }
-  // The plan only leads forwards, and a fire is rarely late: begin a little before it.
+  // `cron` can only search forwards. A fire is rarely late, so start 1 s earlier, and go further back as needed.
   let backMs = 1_000
   while (nextAfter(firedMs - backMs) > firedMs) backMs *= 4
   let plannedMs = nextAfter(firedMs - backMs)

@@ -2,7 +2,7 @@
 import type { App, StoreState } from '@conclave/recipes'
 import type { MetricDefinition } from '../peer/metrics.ts'
 
-/** A scrape goes on without the sizes after this time. */
+/** A scrape continues without the sizes after this time. */
 const timeoutMs = 1_000
 
 /** A metric with one value for each store; none if `read` returns `undefined`. */
@@ -31,7 +31,7 @@ export const storeMetrics: readonly StoreMetric[] = [
 /** The metrics of one scrape share a reading. */
 const readings = new WeakMap<App, Promise<readonly StoreState[]>>()
 
-/** Returns each store of these apps once, and none of an app that gets no answer. */
+/** Returns the stores of these apps without duplicates. Skips apps that are disconnected or time out. */
 export async function storesOf(apps: Iterable<App>): Promise<readonly StoreState[]> {
   const all = await Promise.all(Array.from(apps, read))
   return [...new Map(all.flat().map((store) => [store.path, store])).values()]

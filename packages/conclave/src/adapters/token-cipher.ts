@@ -1,4 +1,7 @@
-/** Stores data for the holder of a random token, such as a session id: found by the token's digest, and readable only with the token. */
+/**
+ * Hashes and encrypts with a random token, such as a session id. Data is stored under the token's digest, and only the
+ * holder of the token can decrypt it.
+ */
 import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from 'node:crypto'
 
 const cipherName = 'aes-256-gcm'
@@ -22,7 +25,10 @@ export function decrypt(bytes: Uint8Array, token: string): Buffer {
   return Buffer.concat([cipher.update(bytes.subarray(ivBytes, -tagBytes)), cipher.final()])
 }
 
-/** The token is the message, not the key: HMAC replaces a long key by its digest, which is stored. */
+/**
+ * Derives the key. The token is HMAC's message: as HMAC's key, a long token would be reduced to its digest, which is
+ * stored.
+ */
 function keyOf(token: string): Buffer {
   return createHmac('sha256', 'conclave token').update(token).digest()
 }

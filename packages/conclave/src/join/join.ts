@@ -1,6 +1,6 @@
 /**
- * `join` as applications call it: also with the options of a peer or the address of servers, with credentials, TLS and an
- * ACL, and with signals. The recipes know nothing of these. They get a function that opens sessions.
+ * The public `join`. It extends the `join` of the recipes, which only takes a function that opens sessions, with peer
+ * options and server addresses as sources, and with credentials, TLS, a default ACL and `closeOnSignals`.
  */
 import { emitWarning } from 'node:process'
 import type { AclLine, Call, Session } from '@conclave/core'
@@ -68,10 +68,10 @@ export type JoinSource = OpenOptions | ReplicaOptions | SessionSource | string
 type Opener = (options: OpeningOptions) => Promise<Session>
 type Access = Pick<JoinOptions, 'auth' | 'sasl' | 'tls'>
 
-/** How long a stop waits for a peer that is being opened, so that it can leave in order. */
+/** How long a shutdown waits for a peer that is still opening, so that the peer can leave its ensemble cleanly. */
 const openingMs = 5_000
 
-/** For a source of the type `any`, the only type that matches: nothing is known about its peer. */
+/** This overload only matches a source of type `any`, for which the type of `app.peer` is unknown. */
 export function join(
   source: string & { readonly isAny: true },
   path: string,
@@ -113,7 +113,7 @@ export async function join(
   return starting
 }
 
-/** Returns the options of the close at a signal; `undefined` if there is none. Throws `BAD_OPTION`. */
+/** Returns the `close()` options for `closeOnSignals`, or `undefined` if that is off. Throws `BAD_OPTION`. */
 function signalLimitsOf(given: unknown, source: JoinSource): CloseOptions | undefined {
   if (!isRecord(given) && !flagOption(given, 'closeOnSignals')) return undefined
   if (typeof source === 'object' && !isPeerOptions(source)) {
@@ -133,7 +133,7 @@ export function closeLimitsOf(given: unknown, key: string): CloseOptions {
   return bag
 }
 
-/** Opens the peer if the source has its options, and joins. `stopping` ends that in order. */
+/** Opens a peer if `source` is peer options, and joins. Aborting `stopping` cancels the start cleanly. */
 async function start(
   source: JoinSource,
   path: string,
@@ -169,7 +169,7 @@ async function start(
   }
 }
 
-/** Joins through something that opens sessions. `call` limits the wait for the first one. */
+/** Joins through a session source or a server address. `call` limits the wait for the first session. */
 function joinWith(
   source: SessionSource | string,
   path: string,
@@ -178,7 +178,7 @@ function joinWith(
   owned?: OwnedPeer,
 ): Promise<App> {
   const { acl, auth, sasl, tls } = options
-  // By name: a rest pattern would drop inherited options, such as the getters of a class.
+  // Copy by name: a rest pattern would drop inherited options, such as the getters of a class.
   const others: AppOptions = {
     ...Object.fromEntries(joinKeys.map((key) => [key, options[key as keyof AppOptions]])),
     ...call,
@@ -204,11 +204,11 @@ function anyOf(...signals: readonly (AbortSignal | undefined)[]): AbortSignal | 
 }
 
 function connecting(servers: string, access: Access): Opener {
-  // Now, because with `waitForSession: false` no caller would get the error.
+  // Validate early: with `waitForSession: false`, no caller would see the error later.
   if (Object.values(access).some((one) => one !== undefined)) resolveConnect(servers, access)
   return async (options) => {
     const session = await connect(servers, { ...options, ...access })
-    // Only the reply to a request says that a server wants credentials.
+    // Send a request, because only its reply reveals that the server requires credentials.
     return access.sasl === undefined
       ? prepared(session, options, (call) => session.sync(call))
       : session
@@ -233,7 +233,10 @@ function opening(source: SessionSource, access: Access): Opener {
   }
 }
 
-/** Returns the session after a first step, and closes it if that fails. The app replaces one that has expired. */
+/**
+ * Runs a setup step on a new session, and closes the session if the step fails. An expired session is returned anyway,
+ * because the app replaces it.
+ */
 async function prepared(
   session: Session,
   { signal, timeoutMs }: Call,

@@ -1,4 +1,4 @@
-/** A peer that closes with an app: the one that `join` opens, and that of an adapter. */
+/** Peers that an app owns and closes at its shutdown: those that `join` opens, or that a framework adapter is given. */
 import type { OwnedPeer } from '@conclave/recipes'
 import { isRecord, planPeerClose, systemClock, voterWorkMs } from '@conclave/runtime'
 import type { OpenOptions, ReplicaOptions } from '../options/options.ts'
@@ -24,7 +24,9 @@ export async function sharePeer(
   return { peer, owned: ownedPeer(peer, hasDiscovery ? voterWorkMs : undefined) }
 }
 
-/** Returns the peer as a shutdown needs it. `workMs` is how long its close waits for functions. */
+/**
+ * Wraps a peer for the app's shutdown. `workMs` is how long the shutdown waits for callbacks before it closes the peer.
+ */
 export function ownedPeer(peer: Peer | SharedPeer, workMs: OwnedPeer['workMs']): OwnedPeer {
   const close: OwnedPeer['close'] = ({ signal, timeoutMs }) =>
     peer.close(new CloseBudget({ signal, ...planPeerClose(timeoutMs) }, systemClock))

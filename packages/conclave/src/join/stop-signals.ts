@@ -12,18 +12,20 @@ import { warn } from '../platform/warning.ts'
 
 const signals = ['SIGTERM', 'SIGINT'] as const
 
-/** A terminal sends Ctrl-C to all processes of a command, and npm passes it on as well. That is one signal. */
+/**
+ * Signals within this time count as one: a terminal sends Ctrl-C to the whole process group, and npm forwards it too.
+ */
 const echoMs = 100
-/** What the calls of an app reject with because it closes. */
+/** The error codes with which a shutdown rejects pending calls. */
 const codesOfClose: readonly string[] = ['SESSION_CLOSED', 'ABORTED', 'PEER_CLOSED']
 
 const closers = new Set<() => Promise<void>>()
 let signalledMs: number | undefined
 let hasFailed = false
 
-/** Calls `close` at the first signal, unless the returned function is called before. */
+/** Registers `close` to run at the first stop signal. Returns a function that unregisters it. */
 export function onStopSignal(close: () => Promise<void>): () => void {
-  // This listener runs first: later, it could not count a listener of the application that was added with `once`.
+  // Run first: the application's `once` listeners would otherwise be removed before `hasOwnListener` counts them.
   if (closers.size === 0) for (const signal of signals) process.prependListener(signal, onSignal)
   closers.add(close)
   return () => {
@@ -43,7 +45,7 @@ function onSignal(signal: NodeJS.Signals): void {
 }
 
 async function closeAll(endsProcess: boolean): Promise<void> {
-  // The close rejects calls, such as one that the main module awaits. That must not end the process before its vote is gone.
+  // Shutdown rejects pending calls. An unhandled rejection must not end the process before its vote is handed over.
   const holdsErrors = process.listenerCount('uncaughtException') === 0
   if (holdsErrors) process.on('uncaughtException', onUncaught)
   if (!endsProcess) process.once('exit', onEarlyExit)
@@ -52,7 +54,7 @@ async function closeAll(endsProcess: boolean): Promise<void> {
     warn('CONCLAVE_CLOSE_FAILED', messageOf(result.reason))
     process.exitCode ??= 1
   }
-  // Warnings are printed, and rejections noticed, after this turn.
+  // Let Node print warnings and report unhandled rejections first.
   await nextTurn()
   process.off('uncaughtException', onUncaught)
   if (hasFailed) exit(1)
@@ -85,7 +87,10 @@ function onUncaught(error: unknown): void {
   warn('CONCLAVE_CLOSE_FAILED', `nothing has caught this error during the close: ${inspect(error)}`)
 }
 
-/** The package `signal-exit`, which many libraries load, does not count: it only acts if nobody else listens. */
+/**
+ * Returns true if the application listens for the signal too. Ignores the listeners of `signal-exit`, which many
+ * libraries load, and which only acts if there is no other listener.
+ */
 function hasOwnListener(signal: NodeJS.Signals): boolean {
   const emitters: unknown[] = [
     Reflect.get(globalThis, Symbol.for('signal-exit emitter')),

@@ -168,7 +168,7 @@ export class ApplicationSession implements Session {
   }
 
   scan(path: string, options?: ScanOptions): Scan {
-    // By name: a rest pattern would drop the signal of an owner, which is a getter of its class.
+    // Copy by name: a rest pattern would drop an inherited getter, such as the `signal` of a lock's owner.
     const { depth, read, signal, timeoutMs }: ScanOptions = checkBag(options, scanKeys)
     const call = { read, signal, timeoutMs }
     checkRead(path, call, this.#limits)
@@ -215,7 +215,7 @@ export class ApplicationSession implements Session {
   close(call?: Call): Promise<void> {
     // Not traced: every call returns the same promise.
     return attempt(() => {
-      // A listener of a signal or an event passes something else.
+      // When `close` is used as an event or signal listener, its argument need not be an options object.
       const checked: Call = checkCallOptions(isRecord(call) ? call : undefined)
       return this.#backend.perform({ type: 'close-session' }, checked)
     })
@@ -244,7 +244,7 @@ export class ApplicationSession implements Session {
     return this.#backend.limits
   }
 
-  /** A known znode has a legal path, so the most frequent reads need no checks. */
+  /** The fast path of `get` and `find`. A znode that the backend knows has a valid path, so no validation is needed. */
   #known(path: string, options: ReadOptions | undefined): Promise<ReadResult> | undefined {
     const known = options === undefined ? this.#backend.known(path) : undefined
     return known && Promise.resolve({ data: new Uint8Array(known.data), stat: known.stat })
@@ -272,7 +272,7 @@ export class ApplicationSession implements Session {
   }
 }
 
-/** Begins a call that never throws, and whose error shows the caller. */
+/** Runs a call, turns a throw into a rejection, and adds the caller to the error's stack trace. */
 function traced<T>(begin: () => Promise<T>): Promise<T> {
   return withCaller(attempt(begin))
 }

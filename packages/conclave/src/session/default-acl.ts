@@ -18,7 +18,8 @@ export function withDefaultAcl(session: Session, acl: readonly AclLine[]): Sessi
   const protect = <Options extends { readonly acl?: unknown; readonly signal?: unknown }>(
     options: Options | undefined,
   ) =>
-    // The session refuses options that are no object. The signal of an owner is inherited, so a spread drops it.
+    // Pass invalid options on for the session to reject. Copy `signal` by name, because a spread drops inherited
+    // getters.
     typeof (options ?? {}) === 'object'
       ? { ...options, signal: options?.signal, acl: options?.acl ?? lines }
       : options
@@ -32,7 +33,9 @@ export function withDefaultAcl(session: Session, acl: readonly AclLine[]): Sessi
   })
 }
 
-/** Returns `target` with other methods. A method that returns `this` returns the proxy, so that a chain stays in it. */
+/**
+ * Returns a proxy of `target` with some methods overridden. Methods that return `this` return the proxy, for chaining.
+ */
 function overriding<T extends object>(target: T, methods: Partial<T>): T {
   const proxy: T = new Proxy(target, {
     get(_, key) {

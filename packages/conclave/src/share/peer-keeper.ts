@@ -1,7 +1,9 @@
 /**
- * Keeps one peer of a data directory open on this machine: in this process, unless another one has it. The lock of the
- * directory decides which process that is. The others hold a connection to its socket file. The system closes that when
- * the process ends in any way. Then one of them opens the peer: the next in line, which has the turn and a thread ready.
+ * Keeps the peer of a data directory running in exactly one process of this machine, the host. The directory lock
+ * decides which process that is.
+ *
+ * The other processes stay connected to the host's socket, and so notice when the host exits or crashes. The standby
+ * then opens the peer: it is the process that holds the turn (turn.ts), and keeps a worker thread ready.
  */
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
@@ -18,28 +20,25 @@ import { openWith } from '../open.ts'
 import { SpareThread } from './spare-thread.ts'
 import { endTurn, isNextOld, replaceTurn, takeTurn } from './turn.ts'
 
-/** Backoff between two polls for the next in line, while another process has the peer. */
+/** The interval between attempts to become the standby, while another process hosts the peer. */
 const queueAfterMs = 1_000
-/** First backoff before the next poll for a process that is opening the peer. */
+/** The initial poll interval while another process is opening the peer. */
 const pollAfterMs = 20
-/**
- * The backoff doubles up to here, because the polls of many processes delay the one that opens the
- * peer.
- */
+/** The poll interval doubles up to this limit, because frequent polls slow down the process that opens the peer. */
 const maxPollAfterMs = 100
-/** After so many polls, the directory is tried in any case: the files that say who has it can be wrong. */
+/** After this many polls, try to open the directory anyway: the files that name its owner can be stale. */
 const maxPolls = 100
-/** Maximum backoff after an attempt to open the peer has failed. It doubles up to here. */
+/** The maximum backoff after a failed attempt to open the peer. */
 const maxBackoffMs = 5_000
-/** A peer that fails sooner after its start counts as an attempt that has failed. */
+/** A peer must run for this long to reset the backoff. */
 const provenMs = 10_000
-/** No further attempt mends these: the directory and the options do not fit. */
+/** Errors that no retry can fix: the directory does not match the options. */
 const lastingCodes: readonly string[] = ['CONFIG_MISMATCH', 'DIR_FOREIGN', 'DIR_FORMAT']
 
 export interface KeeperListener {
   /** The peer was found or opened for the first time. */
   onFound(): void
-  /** The first attempt to open the peer has failed for a reason that stays. Nothing is open. */
+  /** The first attempt to open the peer has failed, and is not retried. Nothing is open. */
   onRefused(error: unknown): void
 }
 
@@ -54,13 +53,13 @@ export class PeerKeeper {
   /** Since when `#place` is `nowhere`. */
   #lostMs: number | undefined
   #peer: Peer | undefined
-  /** Set while this process is the next in line. */
+  /** Set while this process is the standby. */
   #spare: SpareThread | undefined
   #failure: string | undefined
   /** Set once this process can never open the peer. */
   #refusal: CoordinationError | undefined
   #fatal = new AbortController()
-  /** The last failure that the process was warned of, without its numbers. */
+  /** The last warning with its digits removed, to suppress repeats. */
   #warnedOf: string | undefined
   #isFound = false
   #wasElsewhere = false
@@ -105,8 +104,9 @@ export class PeerKeeper {
   }
 
   /**
-   * Waits until some process runs the peer and has not begun to go. One that closes while others still share the peer does
-   * not leave the ensemble, so the last of them must open it once more. Warns if that fails within `withinMs`.
+   * Waits until some process hosts the peer and is not closing it. A host that closes while other processes share the
+   * peer does not leave the ensemble, so the last process must reopen the peer in order to leave. Warns if no process
+   * hosts the peer within `withinMs`.
    */
   async inherit(withinMs: number, signal: AbortSignal | undefined): Promise<void> {
     if (!this.#wasElsewhere || this.#refusal !== undefined) return
@@ -128,7 +128,9 @@ export class PeerKeeper {
     }
   }
 
-  /** A closing peer stops that as soon as it has decided who leaves the ensemble. */
+  /**
+   * Returns true if the peer accepts clients. A closing peer stops once it has decided whether to leave the ensemble.
+   */
   #takesClients(): Promise<boolean> {
     const socket = connectToFile(join(this.#dir, clientsSocket))
     return new Promise<boolean>((resolve) => {
@@ -164,7 +166,7 @@ export class PeerKeeper {
       }
       this.#onLost()
       if (this.#refusal !== undefined) {
-        // Another process may have other options, or a newer version.
+        // Keep polling: a process with other options or a newer version may still open the peer.
         this.#failure = this.#refusal.message
         this.#fatal.abort(this.#refusal)
         await this.#pause(queueAfterMs)
@@ -187,14 +189,14 @@ export class PeerKeeper {
       const socket = connectToFile(join(this.#dir, adminSocket))
       socket.once('connect', () => resolve(socket))
       socket.on('error', (error) => {
-        // That nobody listens says less than why the last peer has ended.
+        // Keep an earlier failure, which is more informative than a refused connection.
         this.#failure ??= error.message
         resolve(undefined)
       })
     })
   }
 
-  /** Becomes the next in line if it can, and has a thread ready as long as it is that. Ends with the connection. */
+  /** Tries to become the standby, and keeps a spare thread while it is. Returns once the connection has closed. */
   async #queue(connection: Socket): Promise<void> {
     if (this.#options.thread === 'inline' || this.#refusal !== undefined) return
     const isOver = (): boolean => this.#isStopped || connection.destroyed
@@ -206,7 +208,7 @@ export class PeerKeeper {
       if (isOver()) return
       if (isNext || isBetter) this.#spare ??= new SpareThread(this.#options.id ?? 0)
       else this.#endSpare()
-      // Only now, so that at any time one process has a thread that is ready.
+      // Replace the standby only when our thread is ready, so that some process always has a ready thread.
       if (isBetter && this.#spare?.isReady === true) await replaceTurn(this.#dir)
     }
   }
@@ -254,7 +256,7 @@ export class PeerKeeper {
     this.#backoffMs = Math.min(2 * this.#backoffMs, maxBackoffMs)
   }
 
-  /** Tells why the peer has ended or could not be opened: the caller of `share()` if it still waits, or else the process. */
+  /** Reports a failure of the peer: rejects `share()` if that is still pending, and otherwise emits a warning. */
   #onFailed(error: unknown): void {
     const failure = messageOf(error)
     const known = error instanceof CoordinationError ? error : undefined

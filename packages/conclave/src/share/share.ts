@@ -51,7 +51,7 @@ export async function share(options: OpenOptions | ReplicaOptions): Promise<Shar
     throw cancellationError(early, what, { outcome: 'not-applied', so: 'nothing was opened' })
   }
   await assertOwner(dir, id).catch((error: unknown) => {
-    // Other errors concern the directory itself: `open` says more about them.
+    // Ignore file system errors here, because `open` reports them in more detail.
     if (error instanceof CoordinationError) throw error
   })
   let keeper: PeerKeeper
@@ -93,9 +93,9 @@ class KeptPeer implements SharedPeer, InspectedPeer {
   readonly #requests: HostRequests
   readonly #inspection: SharedInspection
   readonly #waitReports: WaitReports
-  /** Aborts when `close()` is called, with the error of later calls. Calls that wait then reject. */
+  /** Aborted by `close()`. Pending and later calls reject with its reason. */
   readonly #closed = new AbortController()
-  /** Its open sessions. The application decides how many it opens. */
+  /** The open sessions. Unbounded, because the application decides how many it opens. */
   readonly #sessions = new Set<ApplicationSession>()
   #closing: Promise<void> | undefined
   #settleClosed: () => void = () => undefined
@@ -165,7 +165,7 @@ class KeptPeer implements SharedPeer, InspectedPeer {
   }
 
   #change(name: string, path: string, change: object, call: Call): Promise<unknown> {
-    // So that the peer gives up, too. JSON has no `Infinity`.
+    // Pass the timeout on, so that the peer gives up too. JSON cannot represent `Infinity`.
     const body = { ...change, timeoutMs: call.timeoutMs === Infinity ? undefined : call.timeoutMs }
     const asked = { what: this.#named(name), path, body, isChange: true }
     return this.#reported(name, this.#requests.json(asked, call))
@@ -179,12 +179,12 @@ class KeptPeer implements SharedPeer, InspectedPeer {
     return `${call} of ${this.#name}`
   }
 
-  /** With discovery, a peer has no number until it has joined. */
+  /** The name for messages. With discovery, a peer has no server id until it has joined. */
   get #name(): string {
     return this.id === 0 ? 'the shared peer' : `the shared peer ${String(this.id)}`
   }
 
-  /** Calls back when `signal` aborts or `close()` is called. Returns the functions that end that. */
+  /** Calls `stop` when `signal` aborts or `close()` is called. Returns functions that remove the listeners. */
   #onEither(signal: AbortSignal | undefined, stop: (reason: unknown) => void): (() => void)[] {
     const signals = [this.#closed.signal, signal].filter((one) => one !== undefined)
     for (const one of signals) if (one.aborted) stop(one.reason)
@@ -222,12 +222,12 @@ class KeptPeer implements SharedPeer, InspectedPeer {
     const forgets = this.#onEither(options?.signal, (reason) => either.abort(reason))
     forgets.push(onAbort(fatal, () => either.abort()))
     try {
-      // The same in the process of the peer: then its sessions, too, live on when another process takes over.
+      // Use the socket even in the hosting process, so that its sessions also survive a move of the peer.
       return await connect(`unix:${this.#options.dir}:/`, {
         ...options,
         signal: either.signal,
         maxFrameBytes: clientLimitsOf(this.#options.limits).maxFrameBytes,
-        // The reasons of the peer say more than those of its socket.
+        // `#reported` already gives the peer's reasons for the wait, which are more informative than the socket's.
         onWait: () => undefined,
       })
     } catch (error) {
@@ -252,7 +252,7 @@ class KeptPeer implements SharedPeer, InspectedPeer {
     return this.close()
   }
 
-  /** Returns the options of `close()`. Throws if the peer would refuse them, while nothing is closed yet. */
+  /** Validates the options of `close()` before anything is closed, and returns its time budget. */
   #checkedClose(given: Call | undefined): CloseBudget {
     const defaultMs = Math.max(closeTimeoutMs(this.#options), defaultCloseMs)
     try {
@@ -270,10 +270,11 @@ class KeptPeer implements SharedPeer, InspectedPeer {
 
   async #close(budget: CloseBudget): Promise<void> {
     const { signal } = budget
-    // While the peer is still there. If it is not, they expire.
+    // Close the sessions while the peer still runs. If it is already gone, they expire.
     const closing = Array.from(this.#sessions, (session) => {
       const close = (): Promise<void> => session.close({ signal, timeoutMs: budget.stepMs })
-      // A callback can keep its session open, and another process would serve its heartbeats for ever.
+      // A callback can keep its session open, and the next host would keep it alive for ever. So force the close after
+      // one session timeout.
       const expire = (): void => void close().catch(() => undefined)
       onAbort(session.alive, systemClock.after(session.timeoutMs, expire))
       return session.backend.life.closeWithPeer(close, budget.stepMs)

@@ -1,6 +1,7 @@
 /**
- * The queries of probes, metrics and the dashboard, in any process that shares a peer. The process that runs the peer
- * answers them. Only health belongs to this process: a move of the peer must not take all processes out of service.
+ * Answers the queries of health probes, metrics and the dashboard in any process that shares a peer, by forwarding them
+ * to the process that hosts the peer. Health is finally decided locally, so that a move of the peer to another process
+ * does not take all processes out of service.
  */
 import { CoordinationError, messageOf } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
@@ -11,13 +12,13 @@ import { warn } from '../platform/warning.ts'
 import type { HostRequests } from '../admin/http/host-requests.ts'
 import type { PeerKeeper } from './peer-keeper.ts'
 
-/** Enough for a usual move, and less than the 10 s that Prometheus waits. */
+/** The query timeout: enough for a typical move of the peer, and below Prometheus' scrape timeout of 10 s. */
 const answerMs = 5_000
 /** A process is no longer ready if no process has run the peer for this long. */
 const maxMoveMs = 30_000
 
 export class SharedInspection {
-  /** The id of the peer, as it has said last. */
+  /** The server id that the peer last reported. */
   id: number
   /** True once the peer was ready, in whichever process. */
   wasReady = false
@@ -38,7 +39,7 @@ export class SharedInspection {
     this.#closed = closed
   }
 
-  /** Waits until the peer is `ready()`, also if it moves in the meantime. */
+  /** Waits until the peer is `ready()`, even if it moves to another process in the meantime. */
   async ready(call: Call): Promise<void> {
     this.id = ((await this.#ask({ about: 'ready' }, call)) as Status).id
     this.wasReady = true
@@ -47,7 +48,7 @@ export class SharedInspection {
   async inspect(query: Query): Promise<unknown> {
     if (query.about === 'health') return this.#health()
     const found = await this.#ask(query, { timeoutMs: answerMs }).catch((error: unknown) => {
-      // A registry of metrics has no place for an error.
+      // A metrics registry cannot report an error, so emit a warning.
       if (query.about === 'metrics' && isFromOlderHost(error)) this.#warnOnce(error)
       throw error
     })
@@ -69,7 +70,7 @@ export class SharedInspection {
     try {
       const health = (await this.#ask({ about: 'health' }, { timeoutMs: answerMs })) as Health
       this.wasReady ||= health.isReady
-      // A peer that has failed or closes is opened again, and then cannot know that it was ready before.
+      // A reopened peer does not know that it was ready before, so this process remembers that.
       const isReady = this.wasReady && health.hasRival !== true
       return { isReady, hasFailed: false, reason: health.reason }
     } catch (error) {
@@ -78,7 +79,7 @@ export class SharedInspection {
       if (fatal.aborted) return healthOfEnded(fatal.reason as CoordinationError)
       const reason = messageOf(error)
       if (isFromOlderHost(error)) return { isReady: this.wasReady, hasFailed: false, reason }
-      // Its thread hangs. Only the restart of its own process helps.
+      // The peer's thread hangs. Only the hosting process reports a failure, because only its restart helps.
       if (error instanceof CoordinationError && error.code === 'TIMEOUT') {
         return { isReady: false, hasFailed: place === 'here', reason }
       }

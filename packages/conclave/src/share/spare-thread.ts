@@ -1,6 +1,6 @@
 /**
- * A thread that has loaded the peer's program. The process that is next in line keeps one, because starting it takes half
- * of the time in which no process has the peer.
+ * A preloaded worker thread for a shared peer. The standby process, which opens the peer when the current host exits,
+ * keeps one ready: starting a thread would take half of the failover time.
  */
 import type { Worker } from 'node:worker_threads'
 import { startThread } from '../thread/app-side/open-in-thread.ts'
@@ -10,7 +10,7 @@ export class SpareThread {
   #isReady = false
   #isOver = false
 
-  /** Starts the thread. If that fails, there is none: opening the peer then reports why. */
+  /** Starts the thread. A failure is ignored here, because opening the peer reports it later. */
   constructor(id: number) {
     startThread(id, 'spare').then(
       (worker) => {
@@ -18,7 +18,7 @@ export class SpareThread {
         // Without a listener, an error would end the process.
         worker.on('error', () => undefined)
         worker.once('exit', () => (this.#worker = undefined))
-        // The program says so once.
+        // The worker posts one message when it has loaded.
         worker.once('message', () => (this.#isReady = true))
         if (this.#isOver) this.end()
       },
@@ -31,7 +31,7 @@ export class SpareThread {
     return this.#isReady
   }
 
-  /** Returns the thread to a caller that uses it, if it has started. */
+  /** Hands the thread over to the caller. Returns `undefined` if it has not started. */
   take(): Worker | undefined {
     const worker = this.#worker
     this.#worker = undefined

@@ -1,10 +1,10 @@
 /**
- * The next in line: the process of the machine that opens the peer when the current one ends. Each attempt to open a peer
- * takes much time, and several at once would delay each other. This only saves work. The lock of the directory decides who
- * has the peer, so a mistake does no harm.
+ * Chooses the standby: the process that opens a shared peer when its current host exits. The standby holds the *turn*,
+ * an advisory lock file in the data directory. Opening a peer is expensive, and concurrent attempts would slow each
+ * other down. This is only an optimization: the directory lock decides who hosts the peer.
  *
- * A young process replaces an old one. During a deployment, the old ones end soon: if each of them had the peer for a
- * moment, calls would wait for all of them.
+ * A much younger process replaces an older standby. During a deploy the old processes exit soon, and if the peer moved
+ * through each of them, calls would wait for every move.
  */
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -12,22 +12,22 @@ import { isElsewhere, ownProcess } from '@conclave/storage'
 
 /** Hidden, so that a directory that contains nothing else still counts as empty. */
 const fileName = '.opening.json'
-/** A process that was started so much later replaces the next in line. */
+/** A process replaces the standby if it started this much later. */
 const muchYoungerMs = 10_000
-/** Unit of the start of a process, on Linux. */
+/** The clock tick in which Linux reports the start time of a process. */
 const tickMs = 10
 
-/** Takes the turn if no other process has it. Returns true if this one has it. It then calls `endTurn`. */
+/** Takes the turn if it is free. Returns true if this process holds it, and so must call `endTurn` later. */
 export async function takeTurn(dir: string): Promise<boolean> {
   if (await isNew(dir)) return true
   const holder = await readTurn(dir)
   if (holder === undefined || isElsewhere(holder)) return false
   if (isOwn(holder)) return true
-  // Its process has ended.
+  // The holder has exited.
   return replaceTurn(dir)
 }
 
-/** Returns true if the process that has the turn is so much older than this one that this one should replace it. */
+/** Returns true if the standby started more than `youngerMs` before this process, and so should be replaced. */
 export async function isNextOld(dir: string, youngerMs = muchYoungerMs): Promise<boolean> {
   const holder = await readTurn(dir)
   return holder !== undefined && ageBeforeMs(holder) > youngerMs
@@ -39,7 +39,7 @@ export async function replaceTurn(dir: string): Promise<boolean> {
   return isNew(dir)
 }
 
-/** Lets another process try, if this one has the turn. Never rejects. */
+/** Releases the turn if this process holds it. Never rejects. */
 export async function endTurn(dir: string): Promise<void> {
   const holder = await readTurn(dir)
   if (holder !== undefined && isOwn(holder)) await removeTurn(dir)
@@ -60,7 +60,7 @@ async function isNew(dir: string): Promise<boolean> {
   }
 }
 
-/** Returns the description of the process that has the turn; `undefined` if there is none, or it is being written. */
+/** Returns the holder of the turn, or `undefined` if the file is missing or still being written. */
 async function readTurn(dir: string): Promise<Record<string, unknown> | undefined> {
   try {
     return JSON.parse(await readFile(join(dir, fileName), 'utf8')) as Record<string, unknown>
@@ -74,7 +74,7 @@ function isOwn({ pid, host, process: start }: Record<string, unknown>): boolean 
   return pid === own.pid && host === own.host && start === own.process
 }
 
-/** Returns how much earlier the process was started than this one; 0 if the system does not say it. */
+/** Returns how much older the given process is than this one, or 0 if the system does not report start times. */
 function ageBeforeMs({ process: start }: Record<string, unknown>): number {
   const own = ownProcess().process
   return own === null || typeof start !== 'string' ? 0 : (Number(own) - Number(start)) * tickMs

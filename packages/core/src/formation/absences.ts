@@ -36,7 +36,7 @@ export class Absences {
     this.#unknown = []
   }
 
-  /** Records where empty replicas agree on this view. */
+  /** Records the addresses of the empty replicas that agree on `dataView`, the hash of the replicas with data. */
   noteEmpty(dataView: number): void {
     const isEmpty = (address: MemberAddress): boolean => {
       const result = this.#discovered.contactAt(address)?.last?.result
@@ -46,7 +46,10 @@ export class Absences {
     this.#empty = new Set(this.#discovered.recent.filter(isEmpty).map(formatAddress))
   }
 
-  /** An empty peer forgets the others at each restart, so it leaves refusing addresses to the replicas with data. */
+  /**
+   * Applies the table above. An empty peer forgets the other replicas whenever it restarts, so it treats every refusing
+   * address as restarting, and leaves the decision to the replicas with data.
+   */
   classify(gaps: Roll['gaps'], isOwnEmpty: boolean): Absent {
     const discovered = this.#discovered
     const dropped = this.#unknown.find((address) => !discovered.isDiscovered(address))

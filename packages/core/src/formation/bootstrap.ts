@@ -1,5 +1,5 @@
 /**
- * The decisions of a peer without data: which ensemble it joins, and whether it may begin a new one.
+ * Rules for a peer without data: which ensemble to join, and whether it may bootstrap a new one.
  *
  * Invariant F3: a bootstrap needs enough empty peers that all answer, all see each other, and know of no ensemble.
  */
@@ -11,15 +11,15 @@ import { oddUpTo, placed, takeFromEmptiestZone } from './policy.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
 import { freshProbeMs } from './timing.ts'
 
-/** The cause of the first configuration, unless that comes from a recovery. */
+/** The `cause` recorded in the first configuration of a bootstrapped ensemble. */
 export const bootstrapCause = 'bootstrap'
-/** The cause if replicas without volumes have waited for the data of a former ensemble first (F15). */
+/** The `cause` of a renewal: replicas without volumes bootstrap again, because none has the former data (F15). */
 export const renewalCause = 'bootstrap, because no replica has data any more'
 
 /** A peer that has answered at a discovered address. */
 export type Answer = Announcement & { readonly address: MemberAddress }
 
-/** Returns true if both have a name, and not the same one (F9). */
+/** Returns true if both peers have an ensemble name, and the names differ (F9). */
 export function hasOtherName(own: string | undefined, { name }: Announcement): boolean {
   return own !== undefined && name !== undefined && name !== own
 }
@@ -28,7 +28,7 @@ export function hasOtherName(own: string | undefined, { name }: Announcement): b
 export interface Roll {
   /** The peers that answer, each once and ordered by directory. */
   readonly answers: Answer[]
-  /** The addresses without a usable answer. Only those of the last lookup must answer. */
+  /** The addresses in the last lookup that gave no usable answer, and peers with data under another name. */
   readonly gaps: readonly { readonly address: MemberAddress; readonly gap: Gap }[]
 }
 
@@ -55,7 +55,7 @@ export function rollCall(own: Announcement, discovered: DiscoveredPeers, nowMs: 
   return { answers: sorted, gaps }
 }
 
-/** Returns all peers that discovery has listed lately, or why some are unknown. */
+/** Returns the answers of all recently discovered peers, or the reason why the list is incomplete. */
 export function survey(
   own: Announcement,
   discovered: DiscoveredPeers,
@@ -67,14 +67,14 @@ export function survey(
   return gaps[0]?.gap ?? answers
 }
 
-/** Returns a hash of the directories, which is never 0. Their ids are random, so a sum of their digits is enough. */
+/** Returns a view: a non-zero hash of the peers' directory ids. The ids are random, so a sum is enough. */
 export function viewOf(answers: readonly Answer[]): number {
   const add = (sum: number, { directoryId }: Answer): number =>
     (sum + Number.parseInt(directoryId.slice(0, 12), 16)) % 2 ** 48
   return answers.reduce(add, 0) + 1
 }
 
-/** Returns why `own` must not bootstrap with the peers of its survey now, or `null`. */
+/** Returns why this peer must not bootstrap with the surveyed peers yet, or `null` if they all agree. */
 export function disagreement(own: Announcement, answers: readonly Answer[]): SearchObstacle | null {
   if (answers.length < own.founderCount) {
     return { type: 'too-few', found: answers.length, needed: own.founderCount }
@@ -110,19 +110,19 @@ export function foundersAmong(answers: readonly Answer[], voterCount: number): r
 }
 
 /**
- * Returns the ensembles that a peer without data could join: those with a leader, or else those with data, or else the
- * bootstrap with the lowest id. It must not guess among several.
+ * Returns the ensembles that a peer without data could join. Prefers ensembles with a leader, then ensembles with data,
+ * then the bootstrap in progress with the lowest id. If several are returned, the caller must not guess.
  */
 export function bestEnsembles(
   own: Announcement,
   discovered: DiscoveredPeers,
 ): readonly EnsembleId[] {
   const known = [own, ...discovered.introduced]
-  // Without volumes, an ancestor continues if only empty members are left of its successor (F17).
+  // Without volumes, an ensemble only counts as superseded while a member of its successor has data (F17).
   const heirs = own.healing === undefined ? known : known.filter(({ hasData }) => hasData)
   const superseded = new Set(heirs.flatMap(({ configuration }) => configuration?.supersedes ?? []))
   const all = known.filter(({ ensembleId }) => ensembleId !== 0 && !superseded.has(ensembleId))
-  // The stale discovery of another service may list this peer. What its own discovery says comes first.
+  // Another service's stale discovery may list this peer, so prefer the ensembles that our own discovery lists.
   const listed = all.filter(
     ({ directoryId, hasData }) => hasData && discovered.isListed(directoryId),
   )
@@ -135,7 +135,7 @@ export function bestEnsembles(
   if (led.length > 0) return led
   const filled = idsOf(live.filter(({ hasData }) => hasData))
   if (filled.length > 0) return filled
-  // A peer that has seen data takes part in no other bootstrap than the one that it has entered, or a renewal.
+  // A peer that has seen data joins only a bootstrap that it has already entered, or a renewal.
   const isOpen = (one: Announcement): boolean =>
     one === own || (own.healing !== undefined && one.configuration?.cause === renewalCause)
   return idsOf(own.hasSeenData ? live.filter(isOpen) : live).slice(0, 1)

@@ -1,8 +1,9 @@
 /**
- * Decides whether a peer without volumes may vote again under its server id. Its ensemble may have been recovered while the
- * peer was stopped, or after the peer agreed to a recovery. A quorum of such peers would be a second ensemble.
+ * Decides whether a peer without volumes may vote again under its server id. Its ensemble may have been recovered while
+ * the peer was stopped, or after the peer agreed to a recovery. A quorum of such peers would be a second ensemble.
  *
- * Invariant F16: the peer votes only after a voting member has answered, or every listed address that can hide a successor.
+ * Invariant F16: the peer votes only after a voting member has answered, or after every listed address at which the
+ * recovered ensemble (the successor) could run has answered.
  */
 import { sameAddress } from '../ensemble/configuration.ts'
 import type { Announcement } from '../step/announcement.ts'
@@ -12,15 +13,15 @@ import { freshProbeMs } from './timing.ts'
 import { beats } from './lineage.ts'
 import { isManualSeed } from './recovery.ts'
 
-/** A time in which a peer does not vote. */
+/** A period during which a peer does not vote. */
 export interface Abstention {
-  /** Only later lookups and probes count. */
+  /** The start of the period. Earlier lookups and probes are ignored. */
   readonly sinceMs: number
   /** True if the peer has restarted in less time than an automatic recovery needs. */
   readonly followsBriefStop: boolean
 }
 
-/** Returns the peers that are introduced, or may be soon: an introduction takes a lookup and a probe. */
+/** Returns the introduced peers, plus peers first heard so recently that a lookup may still introduce them. */
 export function possibleRivals(discovered: DiscoveredPeers, nowMs: number): readonly Heard[] {
   const { heard, introduced } = discovered
   return heard.filter((one) => introduced.includes(one) || nowMs - one.firstMs < freshProbeMs)
@@ -52,7 +53,7 @@ export function voteBlockerOf(
     if (last === null || last.askedMs < sinceMs) return { type: 'no-answer', address }
     const { result } = last
     if (!('failure' in result) || result.isVacant || !discovered.isDiscovered(address)) continue
-    // An operator can recover a member at any moment.
+    // An operator can run `conclave recover` on a member at any time, so even a brief stop may have missed that.
     const isMember = members.some((one) => sameAddress(one.address, address))
     const mayHideSuccessor = !isFinal && (isMember || !followsBriefStop)
     if (mayHideSuccessor) return { type: 'probe-failed', ...result }

@@ -1,10 +1,11 @@
 /**
- * Decides when a closing member may go.
+ * Decides when a member that is shutting down may stop.
  *
- * Invariant F5: it goes once a quorum of the present voters has on disk that it is removed, or marked as left. Before
- * that, an election may still need its vote. It also goes if there is no quorum to ask, or its time is over.
+ * Invariant F5: the member stops once a quorum of the current voters has persisted a configuration that removes it, or
+ * marks it as left. Until then, an election may still need its vote. It also stops if no quorum is reachable, or at its
+ * deadline.
  *
- * The last voters may get overtime, because the data would end with them.
+ * The last voters may get overtime, an extension of the deadline, because the data would be lost with them.
  */
 import { memberWith, type Configuration, type Member } from '../ensemble/configuration.ts'
 import { quorumOf } from '../ensemble/quorum.ts'
@@ -12,8 +13,10 @@ import type { Announcement } from '../step/announcement.ts'
 import { afterSuccessorMs, defaultCloseMs, maxReserveMs } from './timing.ts'
 
 /**
- * How a member goes. `released`: the others have a quorum without it. `last`: it keeps its vote, and so do too many others
- * that have left. `unconfirmed`: it keeps its vote, and the others may not know that it is gone.
+ * The outcome of a departure:
+ * - `released`: the other members have a quorum without this one.
+ * - `last`: the member keeps its vote, and so many voters have left that the rest are no quorum.
+ * - `unconfirmed`: the member keeps its vote, and the others may not know that it has left.
  */
 export type DepartureResult = 'released' | 'last' | 'unconfirmed'
 
@@ -23,7 +26,7 @@ export class Departure {
   readonly #regularUntilMs: number
   readonly #overtimeMs: number
   #untilMs: number
-  /** The first version that is known to need this member no more. */
+  /** The first known configuration version that removes this member, or marks it as left. */
   #version = Infinity
 
   constructor(nowMs: number, withinMs = defaultCloseMs, overtimeMs = 0) {
@@ -35,12 +38,12 @@ export class Departure {
     this.#overtimeMs = overtimeMs
   }
 
-  /** True once the departure is committed. Then only the voters' knowledge of it is missing. */
+  /** True once the departure is committed. A quorum of voters must still confirm that it has persisted this. */
   get isCommitted(): boolean {
     return this.#version < Infinity
   }
 
-  /** Returns true if the leader should wait no longer for something better than what it can do now. */
+  /** Returns true once the deadline is so near that the leader should stop waiting for a replacement. */
   isNearDeadline(nowMs: number): boolean {
     return nowMs >= this.#nearDeadlineMs
   }
@@ -49,14 +52,17 @@ export class Departure {
     return nowMs >= this.#regularUntilMs && this.#untilMs > this.#regularUntilMs
   }
 
-  /** Takes overtime, because the data would end with this peer. Returns false if no time is left. */
+  /** Extends the deadline into overtime, to avoid losing the data. Returns false if no time is left. */
   extend(nowMs: number): boolean {
     const lastMs = this.#regularUntilMs + this.#overtimeMs
     this.#untilMs = Math.max(this.#untilMs, Math.min(nowMs + afterSuccessorMs, lastMs))
     return nowMs < this.#untilMs
   }
 
-  /** `announcements` are those of this ensemble, `own` included; `newest` is their newest configuration. */
+  /**
+   * Returns true if the member may stop. `announcements` come from the peers of this ensemble, including `own`, and
+   * `newest` is the newest configuration among them.
+   */
   isOver(
     own: Announcement,
     announcements: readonly Announcement[],
@@ -73,7 +79,8 @@ export class Departure {
     const knowing = announcements
       .filter((one) => one.isDurable && (one.configuration?.version ?? 0) >= this.#version)
       .flatMap(({ directoryId }) => memberWith(newest, directoryId)?.id ?? [])
-    // In a full stop the others go too, often before this peer has asked them. No election follows that could need it.
+    // When all replicas shut down together, some exit before this peer has probed them. Count them as confirmed: no
+    // election follows that could need this peer's vote.
     const gone =
       own.isDurable && departureResultOf(own, newest) === 'last'
         ? newest.members.filter((one) => one.hasLeft === true && isGone(one)).map(({ id }) => id)
@@ -85,7 +92,7 @@ export class Departure {
   }
 }
 
-/** Returns how the member with this announcement goes, if `newest` is the last configuration that it knows. */
+/** Returns the outcome of a member's departure, given the newest configuration that the member knows. */
 export function departureResultOf(
   { directoryId }: Announcement,
   newest: Configuration,

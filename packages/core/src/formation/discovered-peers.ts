@@ -1,10 +1,12 @@
 /**
- * What a peer has heard from outside its links: the addresses that discovery returns, the result of the last probe of
- * each, and the last announcement of each directory. It issues lookups and probes, at most one at a time for each
- * address. `neighbours.ts` decides whom to probe, and how often.
+ * Tracks what a peer learns through discovery: the addresses that lookups return, the last probe of each address, and
+ * the last announcement (a peer's description of itself) for each data directory. Issues lookups and probes, with at
+ * most one probe in flight for each address. `neighbours.ts` decides whom to probe, and how often.
+ *
+ * Two peers are *introduced* if the discovery of either lists the other.
  *
  * Invariant F9: a stored address is no introduction. Addresses are reused, so discovery introduces the directory that
- * answers at an address while that is listed, and never the address itself.
+ * answers at an address while the address is listed, never the address itself.
  */
 import { formatAddress, sameAddress, type MemberAddress } from '../ensemble/configuration.ts'
 import type { DirectoryId } from '../ids.ts'
@@ -20,37 +22,37 @@ import { listingMs, rememberMs, sightingMs, slowLookupMs } from './timing.ts'
 /** An announcement, with the address at which its sender is reached. */
 export interface Heard extends Announcement {
   readonly atMs: number
-  /** When this start of it was first heard. */
+  /** When the sender was first heard with its current boot id. */
   readonly firstMs: number
-  /** When it has last said that its discovery lists this peer. */
+  /** When the sender last announced that its discovery lists this peer. */
   readonly listsUsMs: number
 }
 
 /** An address that is listed or probed. */
 export interface Contact {
   readonly address: MemberAddress
-  /** When the last lookup that listed it has ended. */
+  /** When a lookup last returned this address. */
   listedMs: number
   /** When the last probe began. */
   askedMs: number
   isAsked: boolean
-  /** The result of the last probe that has ended, and when that began. */
+  /** The result and start time of the last completed probe. */
   last: { readonly result: ProbeResult; readonly askedMs: number } | null
   /** The last directory that has answered here. */
   directoryId: DirectoryId | undefined
 }
 
 export class DiscoveredPeers {
-  /** The last addresses that discovery has returned. They stay while it fails. */
+  /** The result of the last successful lookup. */
   listed: readonly MemberAddress[] = []
   discoveredMs = -Infinity
-  /** When the lookup began that has returned `listed`. */
+  /** The start time of the lookup that returned `listed`. */
   listedAsOfMs = -Infinity
-  /** When the last lookup has ended, with an answer or without. */
+  /** When the last lookup ended, successfully or not. */
   lookupEndedMs = -Infinity
-  /** The number of lookups that were answered. */
+  /** The number of successful lookups. */
   answerCount = 0
-  /** True if all of them had the same addresses. */
+  /** True if all lookups have returned the same addresses. */
   isUnchanged = true
   /** Why the last lookup has failed, or `null`. */
   failure: string | null = null
@@ -60,7 +62,7 @@ export class DiscoveredPeers {
   readonly #heard = new Map<DirectoryId, Heard>()
   /** The directories that this peer's discovery has listed, and when. */
   readonly #sightings = new Map<DirectoryId, Sighting & { readonly atMs: number }>()
-  /** Those that the discovery of introduced peers without an ensemble has listed. */
+  /** Second-hand sightings, reported by introduced peers that have no ensemble yet. */
   #told = new Map<DirectoryId, Sighting>()
   #nowMs = 0
   #lookedUpMs = -Infinity
@@ -76,18 +78,18 @@ export class DiscoveredPeers {
     return [...this.#heard.values()]
   }
 
-  /** The same for the peers that discovery lists, and for those whose discovery lists this one. */
+  /** The last announcements of the peers that our discovery lists, or whose discovery lists this peer. */
   get introduced(): readonly Heard[] {
     return this.heard.filter((one) => this.isListed(one.directoryId) || this.#listsUs(one))
   }
 
-  /** What this peer tells others of its discovery. */
+  /** The directories that this peer's discovery has listed, for its announcement. */
   get sightings(): readonly Sighting[] {
     const latest = [...this.#sightings.values()].slice(-maxSightings)
     return latest.map(({ directoryId, address }) => ({ directoryId, address }))
   }
 
-  /** The addresses that discovery has listed lately, to this peer or to one that has told it. */
+  /** The recently listed addresses, including second-hand sightings. */
   get recent(): readonly MemberAddress[] {
     const own = [...this.#contacts.values()].filter((one) => this.#counts(one.listedMs))
     const all = [...own, ...this.#told.values()].map(({ address }) => address)
@@ -95,14 +97,15 @@ export class DiscoveredPeers {
   }
 
   /**
-   * True after a departure, while all answers have been the same. The record of the leaver may vanish only briefly, until a
-   * successor gets its address. A peer that misses this takes the records for static ones, and waits less for that successor (F11).
+   * True if a peer is leaving, and no lookup has ever returned a change. Lookups must then be frequent: the leaving
+   * peer's DNS record may vanish only briefly, until a successor gets its address. A peer that misses the change
+   * assumes static records, and waits less for the successor (F11).
    */
   get awaitsFirstChange(): boolean {
     return this.isUnchanged && this.heard.some(({ isLeaving }) => isLeaving)
   }
 
-  /** Why there is no current answer of discovery, or `null`. */
+  /** Describes a failed or slow lookup; otherwise `null`. */
   get trouble(): string | null {
     const isSlow = this.#isLookingUp && this.#nowMs - this.#lookedUpMs > slowLookupMs
     return this.failure ?? (isSlow ? `no answer within ${String(slowLookupMs)} ms` : null)
@@ -126,7 +129,7 @@ export class DiscoveredPeers {
     return this.recent.some((one) => sameAddress(one, address))
   }
 
-  /** Returns true if discovery has listed this directory lately, to this peer or to one that has told it. */
+  /** Returns true if discovery has recently listed this directory, including second-hand sightings. */
   isListed(directoryId: DirectoryId): boolean {
     return this.#sightings.has(directoryId) || this.#told.has(directoryId)
   }
@@ -181,12 +184,13 @@ export class DiscoveredPeers {
     this.#noteSighting(contact)
   }
 
-  /** Notes the announcement of another peer. `reachedAt` is where this peer has probed it, if it was not the other way. */
+  /** Records another peer's announcement. `reachedAt` is the probed address, or `undefined` for an incoming probe. */
   hear(announcement: Announcement, reachedAt: MemberAddress | undefined, nowMs: number): void {
     const { directoryId, sightings } = announcement
     const before = this.#heard.get(directoryId)
     const address = announcement.address ?? reachedAt ?? before?.address
-    // An older version does not say why it probes. It may be the last one with data, and must prevent a bootstrap.
+    // Older versions send no sightings, so assume that a peer which probes us also lists us. That peer may hold the
+    // last copy of the data, and must prevent a bootstrap.
     const listsUs =
       sightings?.some((one) => one.directoryId === this.#own) ?? reachedAt === undefined
     const formerMs = sightings === undefined ? before?.listsUsMs : undefined
@@ -195,7 +199,7 @@ export class DiscoveredPeers {
     this.#heard.set(directoryId, { ...announcement, address, atMs: nowMs, firstMs, listsUsMs })
   }
 
-  /** Forgets what is old, so that replicas that are gone take no memory. `listens` takes over what others have found. */
+  /** Expires old entries, to bound memory. If `listens` is true, also adopts the sightings of other peers. */
   update(nowMs: number, listens: boolean): void {
     this.#nowMs = nowMs
     for (const [directoryId, { atMs }] of this.#heard) {
@@ -208,7 +212,7 @@ export class DiscoveredPeers {
       const isUsed = isAsked || nowMs - askedMs <= rememberMs || this.#counts(listedMs)
       if (!isUsed) this.#contacts.delete(key)
     }
-    // Only at first hand. Otherwise two peers that discovery lists no longer would keep introducing each other.
+    // Trust only peers introduced at first hand. Otherwise two unlisted peers would keep introducing each other.
     const tellers = (listens ? this.heard : []).filter(
       (one) => one.ensembleId === 0 && (this.#sightings.has(one.directoryId) || this.#listsUs(one)),
     )
@@ -216,7 +220,7 @@ export class DiscoveredPeers {
     this.#told = new Map(told.map((one) => [one.directoryId, one]))
   }
 
-  /** Counts from the last answer, so that nothing expires while discovery is slow or fails. */
+  /** Returns true for a recent listing. Age counts from the last successful lookup, so an outage expires nothing. */
   #counts(listedMs: number): boolean {
     return this.discoveredMs - listedMs <= listingMs
   }
@@ -243,7 +247,7 @@ export class DiscoveredPeers {
     if (last === null || 'failure' in last.result) return
     if (Math.abs(listedMs - last.askedMs) > sightingMs) return
     const { directoryId } = last.result.announcement
-    // The latest is last.
+    // Re-insert the entry, to keep the map ordered by recency.
     this.#sightings.delete(directoryId)
     this.#sightings.set(directoryId, { directoryId, address, atMs: listedMs })
   }

@@ -1,20 +1,24 @@
 /**
- * The first epoch of an ensemble that replicas without volumes begin or recover.
+ * Chooses the first epoch when replicas without volumes bootstrap or recover an ensemble, so that fencing tokens keep
+ * rising even if data was lost.
  *
- * Invariant F18: it is above every epoch that they have heard of, and a bootstrap's is at least that of the time of day.
+ * Invariant F18: the first epoch exceeds every epoch that the replicas have heard of. After a bootstrap, it is also at
+ * least the epoch derived from the wall clock.
  */
 import { maxEpoch } from '../zxid.ts'
 
-/** A majority that is cut off, and still runs, would need this many elections to reach a token of its successor. */
+/** A partitioned majority of the old ensemble would need this many elections to reach the new one's fencing tokens. */
 export const epochsSkippedByRestart = 20
 
 /** 2026-01-01 UTC. One epoch for every ten minutes since then lasts for 40 years. */
 const originMs = 1_767_225_600_000
 const epochMs = 600_000
-/** The epoch of November 2055. A later clock is taken for wrong, so that it cannot use up the last quarter of the epochs. */
+/**
+ * The epoch of November 2055. Later clocks are treated as wrong, so they cannot use up the last quarter of the epochs.
+ */
 const maxClockEpoch = Math.floor(0.75 * maxEpoch)
 
-/** Returns the epoch of this time of day, or 0 if the clock must be wrong. */
+/** Converts wall-clock time to an epoch. Returns 0 if the time is implausible. */
 export function clockEpochOf(wallMs: number): number {
   const epoch = Math.floor((wallMs - originMs) / epochMs)
   return epoch > 0 && epoch <= maxClockEpoch ? epoch : 0
@@ -27,7 +31,7 @@ export function bootstrapEpoch(clockEpochs: readonly number[], heardEpoch: numbe
   return Math.max(median, heardEpoch === 0 ? 0 : heardEpoch + epochsSkippedByRestart)
 }
 
-/** Returns the id of an ensemble that is recovered now. Later ones get higher ids, and so win (`lineage.ts`). */
+/** Returns an id for a recovered ensemble. Later recoveries get higher ids, and so take precedence (`lineage.ts`). */
 export function recoveredIdOf(wallMs: number, random: number): number {
   const seconds = clockEpochOf(wallMs) === 0 ? 1 : Math.floor((wallMs - originMs) / 1_000)
   return seconds * 2 ** 21 + (random % 2 ** 21)

@@ -82,9 +82,9 @@ export interface FormationView {
   }[]
   /** True once a closing voter has stayed beyond the time of `close()`, to wait for a successor. */
   readonly isInOvertime: boolean
-  /** When this peer has helped to bootstrap its ensemble, in ms since 1970; 0 if not since its start. */
+  /** When this peer took part in bootstrapping its ensemble, in ms since 1970; 0 if it has not since it started. */
   readonly bootstrappedAtMs: number
-  /** How the replicas will start the ensemble again, and when, unless something changes. */
+  /** The pending automatic recovery: its kind, and the time until it starts. */
   readonly restart: { readonly type: 'recover' | 'bootstrap'; readonly inMs: number } | null
 }
 
@@ -105,7 +105,7 @@ export class Formation {
   readonly #healing: Healing | null
   readonly #boot: number
   readonly #address: OwnAddress
-  /** The marks of the directory: `true` once they are durable. */
+  /** The flags written to the data directory. A value is `true` once the write is durable. */
   readonly #marks = new Map<DirectoryMark, boolean>()
   #phase: Phase
   #obstacle: Obstacle | null = { type: 'no-lookup' }
@@ -114,11 +114,14 @@ export class Formation {
   #nextDecisionMs = 0
   /** The committed configuration in the last round of decisions. */
   #known: Configuration | null
-  /** Where a copy of this directory would run. The peer takes its server id only after it has looked there (F2). */
+  /**
+   * The stored address of this member, until it is probed. A copy of this directory could be running there, so the peer
+   * does not use its server id before that probe (F2).
+   */
   #unchecked: MemberAddress | undefined
-  /** The ensemble that this peer belongs to or wants to, or 0. */
+  /** The ensemble that this peer belongs to or wants to join, or 0. */
   #chosen: EnsembleId = 0
-  /** When the peer was last synced with a leader or had links to a quorum, and since when it is synced or not. */
+  /** When the peer was last synced with a leader, or had links to a quorum. */
   #quorumMs = -Infinity
   #synced = { is: false, sinceMs: Infinity }
   #reconciler: Reconciler | null = null
@@ -205,7 +208,7 @@ export class Formation {
     }
   }
 
-  /** Adds what formation knows to the status of agreement. */
+  /** Adds formation's state to the status that Zab reports. */
   amend(status: CoreStatus): CoreStatus {
     const hasJoined = this.#hasJoined
     if (hasJoined && status.ready) return status
@@ -236,22 +239,22 @@ export class Formation {
     }
   }
 
-  /** Leaves the ensemble, and then closes agreement. */
+  /** Starts leaving the ensemble. Zab is closed once the departure is complete. */
   leave(withinMs: number | undefined, overtimeMs: number | undefined): void {
     if ('hasJoined' in this.#phase) return
-    // Without `shrink` the replicas have volumes, so the data outlasts them.
+    // Without `shrink` the replicas have volumes: the data survives a shutdown, so no overtime is needed.
     const grantedMs = this.#options.shrink ? overtimeMs : 0
     const departure = new Departure(this.#state.nowMs, withinMs, grantedMs)
     this.#phase = { type: 'leaving', departure, hasJoined: this.#hasJoined }
     this.#nextDecisionMs = 0
   }
 
-  /** True if decisions can wait for the steps of heartbeats. */
+  /** True in the steady state, when `step` only needs to run as often as heartbeats. */
   get isSettled(): boolean {
     return this.#phase.type === 'serving' && this.#obstacle === null
   }
 
-  /** Makes all decisions, if it is time or something has happened. */
+  /** Runs one round of decisions: every `decideMs`, and after each event or change of the configuration. */
   step(): void {
     const { nowMs, configurations } = this.#state
     if (nowMs < this.#nextDecisionMs && configurations.committed === this.#known) return
@@ -265,7 +268,7 @@ export class Formation {
     else this.#obstacle = null
     if (phase.type !== 'searching' && this.#hasData) this.#chosen = this.#state.ensembleId
     this.#learn()
-    // A member that leaves keeps its server id: the sessions of its clients move on, and must not end here.
+    // A leaving member keeps its server id: its clients' sessions must be able to move to other peers.
     if (phase.type !== 'leaving') this.#takeServerId()
     else if (this.#state.id === 0 && this.#isLastCopy(phase.departure)) this.#takeServerId()
     const leading = this.#findLeader()
@@ -323,14 +326,14 @@ export class Formation {
       if ((Math.sign(id) - Math.sign(other.id) || other.boot - this.#boot) > 0) return
       return this.#fail('DIR_FOREIGN', copyDetail(other.address ?? reachedAt))
     }
-    // The members of one ensemble have two names while a rolling restart changes it.
+    // Accept members of our own ensemble under any name, because a rolling restart may be changing the name.
     const isSameEnsemble = ensembleId !== 0 && other.ensembleId === ensembleId
     if (isSameEnsemble || !hasOtherName(this.#options.name, other)) {
       this.#discovered.hear(other, reachedAt, nowMs)
     }
   }
 
-  /** Writes down what introduced peers prove: that there is data (F3), or that this peer's ensemble is replaced (F13). */
+  /** Persists what introduced peers prove: that data exists (F3), or that this peer's ensemble is superseded (F13). */
   #recordEvidence(): void {
     const { ensembleId } = this.#state
     for (const { hasData, configuration, address } of this.#discovered.introduced) {
@@ -365,7 +368,7 @@ export class Formation {
     this.#state.outbox.add({ type: 'mark-directory', mark })
   }
 
-  /** Chooses the ensemble, or begins one. Returns what prevents that. */
+  /** Chooses an ensemble to join, or bootstraps one. Returns the obstacle if neither is possible yet. */
   #search(search: Search): Obstacle | null {
     const { ensembleId, nowMs, outbox } = this.#state
     const before = this.#chosen
@@ -383,12 +386,12 @@ export class Formation {
     const choice = search.choose(this.announcement, nowMs)
     if (choice.type === 'found') this.#enter(choice.configuration)
     else this.#chosen = choice.type === 'join' ? choice.ensembleId : 0
-    // The ensemble gets its time to elect a leader, however long this peer has searched.
+    // Restart the timer, so that the newly chosen ensemble gets the full time to elect a leader.
     if (this.#chosen !== before) this.#synced = { is: false, sinceMs: nowMs }
     return choice.type === 'wait' ? choice.obstacle : null
   }
 
-  /** Takes over the newest configuration: of its own ensemble, or of one that has made this peer a member. */
+  /** Adopts the newest announced configuration of this peer's ensemble, or of an ensemble that has admitted it. */
   #learn(): void {
     const newest = this.#newest
     const { ensembleId, configurations } = this.#state
@@ -406,7 +409,7 @@ export class Formation {
     this.#changes = [change, ...this.#changes].slice(0, maxChanges)
   }
 
-  /** Durably makes this the peer's ensemble. A peer without data has acknowledged nothing in its former one. */
+  /** Durably switches to this ensemble. That is safe, because a peer without data has acknowledged nothing. */
   #enter(configuration: Configuration): void {
     this.#chosen = configuration.ensembleId
     this.#parts.zab.renumber(0)
@@ -451,7 +454,7 @@ export class Formation {
     this.#reconciler.step(this.announcement, learners)
   }
 
-  /** Lets a peer that is synced serve. Returns what prevents that. */
+  /** Moves a synced peer from `joining` to `serving`. Returns the obstacle if it is not ready yet. */
   #join(leading: Member | undefined): Obstacle | null {
     const { id, members, isBound: areBound } = this.#state
     if (!areBound) {
@@ -471,7 +474,7 @@ export class Formation {
   }
 
   #leaderObstacle(): Obstacle | null {
-    // A quorum has promised this epoch. Before that, elections can repeat for ever although the quorum is lost.
+    // Synchronization proves that a quorum has promised this epoch. Earlier phases can repeat for ever without one.
     if (this.#parts.zab.status.phase === 'synchronization') return null
     const chosen = {
       own: this.announcement,
@@ -501,7 +504,7 @@ export class Formation {
     const own = this.announcement
     const newest = this.#newest
     if (id !== 0 && newest !== null && isBound(newest)) {
-      // Links break in every election, and return slowly on a busy machine. To go then could cost the quorum.
+      // Links break in every election, and reconnect slowly on a busy machine. Stopping then could cost the quorum.
       const isAlone = nowMs - this.#quorumMs > 3 * silence.ms
       const isGone = (member: Member): boolean => this.#neighbours.reachOf(member) === 'vacant'
       const announcements = [own, ...this.#otherMembers]
@@ -531,14 +534,14 @@ export class Formation {
       doubtful: neighbours.addressesOf(this.#reconciler?.doubtful ?? []),
       watched: this.#healing?.watched ?? [],
       own: isUnlisted ? watched : undefined,
-      // Some platforms unlist a replica that stops. Its probes must still keep newcomers from a bootstrap.
+      // Some platforms unlist a terminating replica. It must keep probing, so that new replicas do not bootstrap.
       isSearching: leading === undefined || !areBound || this.#phase.type === 'leaving',
       probesLinked: this.#reconciler !== null,
       members: this.#chosen === ensembleId ? members : (this.#newest?.members ?? []),
     })
   }
 
-  /** Returns the members that this peer wants something of. */
+  /** Returns the members to probe urgently, because this peer needs them to admit, update or release it. */
   #askedOf(leading: Member | undefined): readonly Member[] {
     const members = this.#newest?.members ?? []
     const { id } = this.#state

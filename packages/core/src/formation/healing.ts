@@ -42,7 +42,7 @@ export class Healing {
   readonly #hold: Hold
   /** `null` while the peer is synced with a leader. */
   #restart: Pending | RestartBlock | null = null
-  /** A replica of an ensemble that beats this peer's; one with a leader, if there is one. */
+  /** A replica of an ensemble that takes precedence over this peer's, preferably a replica with a leader. */
   #successor: Heard | undefined
   /** `null` while the peer may vote. */
   #abstention: (Abstention & { readonly blocker: VoteBlocker | null }) | null
@@ -81,12 +81,12 @@ export class Healing {
     return this.#abstention === null
   }
 
-  /** The restart whose time runs. */
+  /** The automatic recovery that is counting down, if any. */
   get pending(): Pending | null {
     return this.#restart !== null && 'actor' in this.#restart ? this.#restart : null
   }
 
-  /** The addresses that must be probed for it. */
+  /** The addresses to keep probing during the hold. */
   get watched(): readonly MemberAddress[] {
     return this.#hold.addresses
   }
@@ -108,11 +108,14 @@ export class Healing {
     return this.#maybeSetAside(own) ?? this.#maybeRestart(own)
   }
 
-  /** F19: returns true if the peer, closing since `closingMs`, has no leader and the only data that empty replicas can get. */
+  /**
+   * Returns true if this peer, shutting down since `closingMs`, has no leader and holds the last copy of the data that
+   * empty replicas could get (F19).
+   */
   isLastCopy(own: Announcement, closingMs: number): boolean {
     const { state, discovered } = this.#parts
     if (own.leader !== 0 || !own.hasData || state.damaged !== null) return false
-    // A seed that has just reopened knows nobody yet.
+    // The seed (the only voter) of a just recovered ensemble has not discovered the other replicas yet.
     if (isSeed(own.configuration) && this.#successor === undefined) return true
     const staying = discovered.introduced.filter(
       ({ isLeaving, atMs }) => !isLeaving && state.nowMs - atMs < leaderlessMs,
@@ -124,14 +127,14 @@ export class Healing {
     return this.#hold.isRunning || staying.some(({ hasData }) => !hasData)
   }
 
-  /** Returns what the peer waits for, given what it would wait for with volumes. */
+  /** Replaces the general obstacle with a more specific one if automatic recovery explains the wait. */
   amend(obstacle: Obstacle | null): Obstacle | null {
     const { pending } = this
     const restart = this.#restart
     const blocker = this.#abstention?.blocker ?? null
     const isLost = obstacle?.type === 'leaderless' || obstacle?.type === 'seen-data'
     if (this.#successor?.leader) return { type: 'superseded', by: this.#successor.ensembleId }
-    // A first bootstrap does not wait that long.
+    // Report no countdown for a first bootstrap, which does not wait for the hold.
     if (pending !== null && (isLost || pending.type === 'recover')) {
       const { type: how, actor, inMs } = pending
       return { type: 'restarting', how, address: actor.address, inMs }
@@ -147,7 +150,10 @@ export class Healing {
     return obstacle
   }
 
-  /** F18: the next epoch that this peer chooses is above all that it has heard of. A winner ends a lower one (F17). */
+  /**
+   * Makes this peer's next epoch exceed all epochs that it has heard of (F18). If an ensemble that loses to ours has an
+   * equal or higher epoch, ends the current epoch to get above it (F17).
+   */
   #raiseEpochs(own: Announcement, introduced: readonly Heard[]): void {
     const { state, zab } = this.#parts
     for (const { epoch, healing } of [own, ...introduced]) {
@@ -168,7 +174,7 @@ export class Healing {
 
   #maybeNoteLed(own: Announcement): void {
     const { nowMs, outbox, checksSilence } = this.#parts.state
-    // In the first step after a pause, the leader may be long gone.
+    // In the first step after a process pause, `own.leader` may be stale.
     if (own.leader === 0 || !this.mayVote || !checksSilence || nowMs < this.#nextNoteMs) return
     this.#nextNoteMs = nowMs + noteLedMs
     outbox.add({ type: 'note-led', wallMs: this.#wallMs })
@@ -177,7 +183,7 @@ export class Healing {
   #decideVote(own: Announcement): void {
     const { state, zab, discovered, options } = this.#parts
     const { nowMs } = state
-    // A successor that starts at the same moment may have seen this peer without its server id, and taken its own (F16).
+    // A successor that starts at the same time may have seen this peer abstain, and begun to vote itself (F16).
     const isBeaten =
       this.#successor !== undefined ||
       (own.leader === 0 && possibleRivals(discovered, nowMs).some((one) => beats(one, own)))
@@ -195,8 +201,8 @@ export class Healing {
   }
 
   /**
-   * F17: the files stay in use until the successor serves above their epoch. A successor without `volumes=false` never raises
-   * its epoch for that, so it is not waited for.
+   * Sets this peer's files aside once the successor has a leader in a higher epoch (F17). A successor without
+   * `volumes=false` never raises its epoch for this purpose, so its epoch is not checked.
    */
   #maybeSetAside(own: Announcement): RecoveryAction | null {
     const successor = this.#successor
@@ -205,7 +211,10 @@ export class Healing {
     return { type: 'set-aside', successorId: successor.ensembleId }
   }
 
-  /** F15: files that are set aside may be the only data if the successor is lost before this peer has synced. */
+  /**
+   * Restores the files that were set aside if the successor is lost before this peer syncs: they may be the only data
+   * (F15).
+   */
   #maybeTakeBack(introduced: readonly Heard[]): RecoveryAction | null {
     const { nowMs } = this.#parts.state
     if (this.#ledMs === undefined || introduced.some((one) => this.#isLed(one))) this.#ledMs = nowMs

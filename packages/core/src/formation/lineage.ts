@@ -1,7 +1,9 @@
 /**
- * Which of two ensembles continues. Both sides compute the same answer, and a further recovery does not change it.
+ * Decides which of two related ensembles takes precedence after a recovery. An ensemble's lineage lists the ensembles
+ * that it was recovered from, and then its own id. Both sides compute the same answer, and a further recovery does not
+ * change it.
  *
- * Invariant F17: a recovered ensemble beats its ancestors, and the higher id decides where two lines have parted.
+ * Invariant F17: a recovered ensemble beats its ancestors. Where two lineages fork, the higher id wins.
  */
 import type { EnsembleId } from '../ids.ts'
 import type { Announcement } from '../step/announcement.ts'

@@ -1,4 +1,7 @@
-/** Where the other members are, whom a peer keeps links to, whom it probes how often, and what its probes show. */
+/**
+ * Resolves the addresses of the other members, tells the transport which links to keep, and schedules lookups and
+ * probes. A probe is a short connection in which two peers exchange announcements of their state.
+ */
 import {
   formatAddress,
   isWildcard,
@@ -12,24 +15,24 @@ import type { DiscoveredPeers } from './discovered-peers.ts'
 import { leaderlessMs, lookupMs, probeMs, searchMsPerReplica } from './timing.ts'
 
 /**
- * What the last probe of a member's address has shown. `vacant`: nothing listens there, or another directory does.
- * `failed`: the member may still run there.
+ * The result of the last probe of a member's address. `vacant`: nothing listens there, or a peer with another data
+ * directory does. `failed`: the probe failed, but the member may still be running.
  */
 export type Reach = 'answered' | 'pending' | 'failed' | 'vacant'
 
-/** Whom a peer wants probed, besides the addresses that discovery has listed. */
+/** The addresses to probe in addition to those that discovery lists, and the facts that set the probe rate. */
 export interface ProbeTargets {
-  /** It asks something of these. */
+  /** Peers that must act on a request of this peer. */
   readonly urgent: readonly MemberAddress[]
-  /** The peer does not know whether these answer. */
+  /** Peers whose reachability is unknown. */
   readonly doubtful: readonly MemberAddress[]
   /** These are probed as if discovery listed them. */
   readonly watched: readonly MemberAddress[]
-  /** Its own address, if discovery does not list that. */
+  /** This peer's own address, if discovery does not list it. */
   readonly own: MemberAddress | undefined
-  /** It has no leader, or leaves. */
+  /** True if this peer has no leader, or is leaving. */
   readonly isSearching: boolean
-  /** It leads, and so must know whom it can reach. */
+  /** True on the leader, which also probes linked members to learn whether their addresses are reachable. */
   readonly probesLinked: boolean
   readonly members: readonly Member[]
 }
@@ -56,7 +59,7 @@ export class Neighbours {
     this.#discovered = discovered
   }
 
-  /** Tells the transport this peer's server id and the members of all configurations that count, if they have changed. */
+  /** Tells the transport about a change of this peer's server id, or of the current and previous members. */
   connect(): void {
     const { id, ensembleId, configuration, configurations } = this.#state
     const members = [...(configurations.before?.members ?? []), ...this.#state.members]
@@ -76,8 +79,8 @@ export class Neighbours {
   }
 
   /**
-   * Begins the lookups and probes that are due. A peer that is not searching leaves out the members that it has links
-   * to: it only looks for peers that have moved, and for a second ensemble.
+   * Starts the lookups and probes that are due. A peer that is not searching skips linked members: it only looks for
+   * peers that have moved, and for a second ensemble.
    */
   probe({
     urgent,
@@ -119,14 +122,14 @@ export class Neighbours {
     if ('announcement' in result && result.announcement.directoryId === member.directoryId) {
       return result.announcement.boot === heard?.boot ? 'answered' : 'pending'
     }
-    // Discovery lists a replica before it listens.
+    // The probe is older than the member's first announcement: discovery lists a replica before it listens.
     if (heard !== undefined && last.askedMs < heard.firstMs) return 'pending'
     return 'failure' in result && !result.isVacant ? 'failed' : 'vacant'
   }
 
   /**
-   * Returns why a quorum may run although these members do not answer, or `null`. An address that is listed and silent
-   * suggests a firewall. One that is not listed any more suggests that its machine is gone.
+   * Returns a reason why these silent members may still be running, or `null`. A silent address that is still listed
+   * suggests a firewall, while an unlisted address suggests that its machine is gone.
    */
   hindranceAmong(members: readonly Member[]): string | null {
     const discovered = this.#discovered
@@ -139,12 +142,12 @@ export class Neighbours {
         if (mayRun && !result.isVacant) return result.failure
       } else if (this.#state.nowMs - askedMs >= leaderlessMs) unanswered ??= address
     }
-    // Until that probe has timed out, the last answer is from before a partition.
+    // While a probe hangs, the last recorded answer may predate a network partition.
     if (unanswered !== undefined) return `${formatAddress(unanswered)} has not answered yet`
     return discovered.failure === null ? null : `discovery fails: ${discovered.failure}`
   }
 
-  /** Returns where these members are: where each has last said, or else where the configuration has it. */
+  /** Returns each member's last announced address, falling back to its address in the configuration. */
   addressesOf(members: readonly Member[]): MemberAddress[] {
     const { ensembleId } = this.#state
     return members.flatMap(({ id, directoryId, address }) => {

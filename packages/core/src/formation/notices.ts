@@ -1,4 +1,4 @@
-/** The warnings and errors of formation. What a peer waits for is in reasons.ts. */
+/** The texts of the warnings and errors about bootstrapping and leaving an ensemble. Status texts are in reasons.ts. */
 import { formatAddress, type MemberAddress } from '../ensemble/configuration.ts'
 import type { EnsembleId } from '../ids.ts'
 import type { FormationEffect } from '../step/effects.ts'

@@ -1,4 +1,4 @@
-/** What keeps a peer with discovery from being ready. Decisions use the facts; only reasons.ts makes sentences of them. */
+/** The reasons why a peer with discovery is not ready, as data. reasons.ts turns them into sentences for the status. */
 import type { MemberAddress } from '../ensemble/configuration.ts'
 import type { EnsembleId, PeerId } from '../ids.ts'
 
@@ -15,7 +15,7 @@ export type Gap =
     }
   | { readonly type: 'other-name'; readonly address: MemberAddress; readonly name: string }
 
-/** Why a peer without data neither joins an ensemble nor begins one. */
+/** Why a peer without data can neither join nor bootstrap an ensemble. */
 export type SearchObstacle =
   | Gap
   | { readonly type: 'bootstrap-off'; readonly gap: Gap | null }
@@ -26,7 +26,7 @@ export type SearchObstacle =
   | { readonly type: 'agreeing'; readonly count: number }
   | { readonly type: 'several-ensembles'; readonly ensembleIds: readonly EnsembleId[] }
 
-/** Why replicas without volumes do not start their ensemble again. */
+/** Why replicas without volumes cannot recover their ensemble automatically. */
 export type RestartBlock =
   | SearchObstacle
   | { readonly type: 'quorum' | 'none-listed' | 'damaged' | 'not-bound' }
@@ -36,12 +36,15 @@ export type RestartBlock =
       readonly address: MemberAddress | undefined
     }
 
-/** Why a peer without volumes does not vote yet. `rival`: another line of its ensemble answers, and one must stop first. */
+/**
+ * Why a peer without volumes does not vote yet. `rival`: a related ensemble answers, and one of the two must stop
+ * first.
+ */
 export type VoteBlocker =
   | Gap
   | { readonly type: 'rival'; readonly address: MemberAddress | undefined }
 
-/** What only a peer without volumes waits for. */
+/** Obstacles that only occur with `volumes=false`. */
 export type HealingObstacle =
   | { readonly type: 'superseded'; readonly by: EnsembleId }
   | { readonly type: 'abstaining'; readonly blocker: VoteBlocker }
@@ -53,7 +56,7 @@ export type HealingObstacle =
   | {
       readonly type: 'restarting'
       readonly how: 'recover' | 'bootstrap'
-      /** The replica that does it. */
+      /** The replica that will perform the recovery or bootstrap. */
       readonly address: MemberAddress | undefined
       readonly inMs: number
     }
@@ -71,8 +74,8 @@ export interface Leaderless {
   readonly ensembleId: EnsembleId
   /** The voters that answer neither on a link nor to a probe. */
   readonly missing: readonly PeerId[]
-  /** True if the others are a quorum. */
+  /** True if the voters that do answer form a quorum. */
   readonly hasQuorum: boolean
-  /** A failure that may hide voters which run, such as a firewall or another secret. */
+  /** A failure that could hide running voters, such as a firewall or a mismatched secret. */
   readonly hindrance: string | null
 }

@@ -1,11 +1,17 @@
-/** The address at which the others reach this peer. Unless an option gives it, it can change while the peer runs. */
+/**
+ * Tracks the address at which other peers reach this peer. Unless configured, it is learned from probes, and can
+ * change.
+ */
 import { sameAddress, type MemberAddress } from '../ensemble/configuration.ts'
 import type { ProbeResult } from '../step/announcement.ts'
 
 export class OwnAddress {
   readonly #given: MemberAddress | undefined
   readonly #boot: number
-  /** A listed address at which this peer has found itself, or one that only a connection suggests. */
+  /**
+   * `found`: a probe of this listed address reached this peer. `guessed`: the address is unlisted, or inferred from a
+   * connection. `failing`: a probe of the address no longer reached this peer.
+   */
   #known:
     | { readonly address: MemberAddress; readonly is: 'found' | 'guessed' | 'failing' }
     | undefined
@@ -19,12 +25,12 @@ export class OwnAddress {
     return this.#given ?? this.#known?.address
   }
 
-  /** The address that this peer must probe now and then, to notice that it has lost it. */
+  /** The learned address, which must be probed periodically to notice when it stops reaching this peer. */
   get watched(): MemberAddress | undefined {
     return this.#given === undefined ? this.#known?.address : undefined
   }
 
-  /** Keeps an address as long as it leads here: a peer with two must not change between them. */
+  /** Updates the address from a probe. A working address is kept, so that a peer with two addresses does not flap. */
   onProbed(address: MemberAddress, result: ProbeResult, isListed: boolean): void {
     const known = this.#known
     if ('announcement' in result && result.announcement.boot === this.#boot) {
@@ -34,7 +40,7 @@ export class OwnAddress {
     }
     if (sameAddress(address, known?.address)) this.#known = { address, is: 'failing' }
     if ('failure' in result || result.ownAddress === undefined) return
-    // A failure may pass, so only another peer at the address is a reason to guess again.
+    // A failure may be transient, so guess again only if another peer answers at the address.
     const isTaken = sameAddress(address, known?.address)
     if (known === undefined || isTaken) this.#known = { address: result.ownAddress, is: 'guessed' }
   }

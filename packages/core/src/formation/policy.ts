@@ -1,11 +1,12 @@
 /**
- * The policy: a pure function from what the leader knows of the replicas to at most one reconfiguration. It admits
- * newcomers as observers, keeps the number of voters, spreads them over zones, and gives the vote of a replica that has
- * gone to an observer in the same step.
+ * The membership policy: a pure function from what the leader knows of the replicas to at most one reconfiguration. It
+ * admits newcomers as observers, keeps the number of voters, spreads them over zones, and gives the vote of a replica
+ * that has gone to an observer in the same step.
  *
- * Invariants: F4, only an observer that has caught up, stays and is reached gets a vote; F10, a departure never ends the
- * quorum of those who stay; F11, if nobody stays, the voters wait for a successor that is on its way; F12, a voter that
- * does not leave loses its vote only if it is seen to be gone, or after a stabilization time.
+ * Invariants: F4, only an observer that has caught up, is not leaving and is reachable gets a vote; F10, a departure
+ * never costs the remaining voters their quorum; F11, if all are leaving, the voters wait for a successor (a new
+ * replica) that is starting; F12, a voter that does not leave loses its vote only if it is seen to be gone, or after a
+ * stabilization time.
  */
 import {
   maxCauseLength,
@@ -20,7 +21,7 @@ import { awaitedMs, deadMs, fullStopMs, stabilizationMs } from './timing.ts'
 
 export const defaultVoterCount = 3
 
-/** What a replica has recently said of itself. */
+/** The relevant fields of a replica's latest announcement. */
 export interface Claims {
   readonly directoryId: DirectoryId
   readonly address: MemberAddress | undefined
@@ -30,7 +31,7 @@ export interface Claims {
 
 /** A member as the leader sees it. */
 export interface Condition {
-  /** For how long it has been no learner of this leader; 0 if it is one. */
+  /** How long the member has not been following this leader; 0 while it is. */
   readonly silentMs: number
   /** For how long it has been synced with this leader; `null` if it is not. */
   readonly syncedMs: number | null
@@ -39,7 +40,7 @@ export interface Condition {
   /** For a silent member, only probes since it fell silent count. */
   readonly reach: Reach
   readonly claims: Claims | undefined
-  /** If it leaves: for how long this leader has known that, and whether its time is nearly over. */
+  /** Set if the member is leaving: how long this leader has known that, and whether the member's deadline is near. */
   readonly leaving: { readonly forMs: number; readonly isNearDeadline: boolean } | null
 }
 
@@ -53,9 +54,9 @@ export interface Situation {
   readonly hasSessions: (id: PeerId) => boolean
   /** How many voters there should be. */
   readonly voterCount: number
-  /** Whether departures may lower their number. */
+  /** Whether departures may reduce the number of voters. */
   readonly shrink: boolean
-  /** Whether a replica that is no member yet is on its way. `unknown` is worth a wait, but no overtime. */
+  /** Whether a new replica is about to join. Leaving voters also wait for `unknown`, but not beyond their deadline. */
   readonly successor: 'coming' | 'unknown' | 'none'
   /** Time since this leader has last moved a vote to another zone. */
   readonly sinceSpreadMs: number
@@ -65,8 +66,9 @@ export interface Situation {
 }
 
 /**
- * The rows of the table "Leaving" in docs/discovery.md. `a-minority` is no quorum, or would tolerate more failures alone.
- * Without `shrink`, voters that are no quorum count as nobody.
+ * Who remains after the current departures, as in the table "Leaving" in docs/discovery.md. `a-minority`: the remaining
+ * voters are no quorum, or would tolerate more failures after shrinking. Without `shrink`, voters that are no quorum
+ * count as nobody.
  */
 type WhoStays = 'a-quorum' | 'a-minority' | 'a-successor' | 'perhaps-a-successor' | 'nobody'
 
@@ -76,7 +78,7 @@ export interface Planned {
   readonly spreads: boolean
 }
 
-/** Returns the next configuration, or `null` if the present one should stay. */
+/** Returns the next configuration, or `null` if the current one should stay. */
 export function planMembers(situation: Situation): Planned | null {
   const plan = new Plan(situation)
   plan.updateMembers()
@@ -89,7 +91,7 @@ export function planMembers(situation: Situation): Planned | null {
   return configuration && { configuration, spreads }
 }
 
-/** Returns the most voters that make sense among so many replicas: an even number tolerates no more failures. */
+/** Rounds down to an odd number, because four voters tolerate no more failures than three. */
 export function oddUpTo(count: number): number {
   return count % 2 === 1 ? count : count - 1
 }
@@ -143,7 +145,7 @@ class Plan {
     return [...this.#members.values()].filter(({ role }) => role === 'voter')
   }
 
-  /** Takes over what members say of themselves, and removes the observers that have gone. */
+  /** Applies announced changes of address and zone, removes absent observers, and collects the promotable ones. */
   updateMembers(): void {
     for (const listed of [...this.#members.values()]) {
       const { silentMs, isCaughtUp, reach, claims } = this.#situation.conditionOf(listed)
@@ -167,7 +169,7 @@ class Plan {
     }
   }
 
-  /** Gives the votes of those that have gone to observers. Silent voters are first: those that leave still count. */
+  /** Promotes observers in place of absent voters. Silent voters come first, because leaving voters can still vote. */
   replaceVoters(): void {
     const { conditionOf } = this.#situation
     const silenceOf = (voter: Member): number => conditionOf(voter).silentMs
@@ -179,14 +181,17 @@ class Plan {
         this.#members.delete(voter.id)
         this.#promote(`instead of ${name}, which ${absence}`)
       } else if (silenceOf(voter) >= deadMs && conditionOf(voter).reach === 'vacant') {
-        // It stays a member: a removal would end its sessions, and its process may only be restarting.
+        // Demote the voter: removing it would end its sessions, and its process may only be restarting.
         this.#members.set(voter.id, asObserver(voter))
         this.#promote(`instead of ${name}, which no longer runs at its address`)
       }
     }
   }
 
-  /** Lets the voters go that leave and have no successor, or makes them wait. Shrinks if fewer voters tolerate more. */
+  /**
+   * Handles leaving voters that have no replacement: makes them wait, marks them as left, or shrinks the set of voters
+   * if a smaller set tolerates more failures.
+   */
   releaseVoters(): void {
     const { conditionOf } = this.#situation
     const present = this.#voters.filter(({ hasLeft }) => hasLeft === undefined)
@@ -210,7 +215,7 @@ class Plan {
     }
   }
 
-  /** Brings the voters to their number, or to the highest odd one that the replicas allow. */
+  /** Promotes or demotes members to reach `voterCount`, or the highest odd number that the replicas allow. */
   adjustVoters(): void {
     const { voterCount, leader, conditionOf } = this.#situation
     const count = oddUpTo(Math.min(voterCount, this.#voters.length + this.#spares.length))
@@ -248,7 +253,7 @@ class Plan {
   /** `others` are the voters that do not leave, and `staying` the synced ones among them. */
   #whoStays(staying: readonly Member[], others: readonly Member[]): WhoStays {
     const { shrink, successor } = this.#situation
-    // How many more of them may fail; below 0 they are no quorum.
+    // How many staying voters may still fail. Negative if they are no quorum.
     const margin = staying.length - Math.floor(this.#voters.length / 2) - 1
     const mayShrink = shrink && staying.length > 0
     if (mayShrink && margin < (oddUpTo(staying.length) - 1) / 2) return 'a-minority'
@@ -258,7 +263,7 @@ class Plan {
     return successor === 'unknown' ? 'perhaps-a-successor' : 'nobody'
   }
 
-  /** Takes the votes of all but an odd number of those that stay, in one step. */
+  /** Reduces the voters to an odd number of the staying ones, in one reconfiguration. */
   #shrinkTo(staying: readonly Member[]): void {
     const { leader, conditionOf } = this.#situation
     const kept = staying.filter(({ id }) => id === leader)
@@ -275,7 +280,7 @@ class Plan {
     this.#causes.push(`the voters shrink to ${peers}, because too many replicas leave`)
   }
 
-  /** Returns true if a member that cannot help now may soon. */
+  /** Returns true if a member that is not usable yet may be soon, and so is worth waiting for. */
   #isAwaited(member: Member): boolean {
     const { silentMs, reach } = this.#situation.conditionOf(member)
     return silentMs < awaitedMs && (reach === 'answered' || reach === 'pending')
@@ -307,12 +312,12 @@ class Plan {
     this.#set({ ...spare, role: 'voter' }, `peer ${String(spare.id)} votes ${why}`)
   }
 
-  /** Returns a server id that is free. The search begins at the version, so that a server id rests long before its reuse. */
+  /** Returns a free server id. The search starts at the configuration version, which delays the reuse of ids. */
   #freeServerId(): PeerId | null {
     const { configuration, hasSessions, maxId } = this.#situation
     for (let step = 0; step < maxId; step += 1) {
       const id = ((configuration.version + step) % maxId) + 1
-      // A server id that this plan removes still counts in the configuration before.
+      // An id that this plan removes is still in use in the previous configuration.
       const isTaken = this.#members.has(id) || configuration.members.some((one) => one.id === id)
       if (!isTaken && !hasSessions(id)) return id
     }

@@ -1,5 +1,5 @@
 /**
- * Why a peer that has chosen its ensemble is not ready.
+ * Determines why a peer that has chosen its ensemble is not ready.
  *
  * Invariant F6: a newcomer is ready once its leader has reached it, and either it votes or all voters are synced.
  */
@@ -24,7 +24,10 @@ export interface Chosen {
   readonly rival: Heard | undefined
 }
 
-/** Returns why the next replica must not be stopped yet, although this peer has been synced since `syncedMs`. */
+/**
+ * Returns why this peer, synced since `syncedMs`, is not ready yet, or `null`. Readiness tells a rolling deploy that it
+ * may stop the next replica.
+ */
 export function joiningObstacle(
   own: Announcement,
   { id, heard }: { readonly id: PeerId; readonly heard: Heard | undefined },
@@ -41,7 +44,7 @@ export function joiningObstacle(
   return votes || heard.isStable ? null : { type: 'unstable' }
 }
 
-/** Returns why the peer has had no leader since `sinceMs`, if there is more to say than an election does. */
+/** Returns why the peer has had no leader since `sinceMs`, or `null` if an ordinary election explains that. */
 export function leaderObstacle(
   state: ZabState,
   neighbours: Neighbours,

@@ -1,4 +1,4 @@
-/** The sentences of the status: what a peer waits for, what blocks that, and what a person can do. */
+/** Turns an `Obstacle` into a sentence for the status: what the peer waits for, why, and what an operator can do. */
 import { formatAddress } from '../ensemble/configuration.ts'
 import { nameOf } from './notices.ts'
 import type {
@@ -112,7 +112,7 @@ function describeHealing(obstacle: HealingObstacle): string {
       return `does not vote until it knows that its ensemble was not replaced: ${why}`
     }
     case 'restarting': {
-      // In steps, because every change of the status is reported.
+      // Round up to 5 s, because every change of the status text is reported.
       const time = `in about ${String(5 * Math.max(1, Math.ceil(obstacle.inMs / 5_000)))} s`
       return obstacle.how === 'recover'
         ? `the quorum is lost: ${time}, the ensemble starts again with the data of ${nameOf(obstacle.address)}, unless its voters return`

@@ -1,6 +1,6 @@
 /**
- * The leader's part of formation: observes the members, and proposes what the policy plans. Every leadership has its own
- * object, so a new leader gives each member the whole `replaceAfterMs`.
+ * The leader's reconciliation loop: observes the members, and proposes the reconfigurations that policy.ts plans. Each
+ * epoch gets a new `Reconciler`, so a new leader gives each member the full `replaceAfterMs`.
  */
 import { isBound, memberWith, sameAddress, votersOf } from '../ensemble/configuration.ts'
 import type { Configuration, Member, MemberAddress } from '../ensemble/configuration.ts'
@@ -21,7 +21,7 @@ export interface ReconcilerParts {
   readonly discovered: DiscoveredPeers
   readonly neighbours: Neighbours
   readonly replica: () => Replica
-  /** `undefined` keeps more than the default if there are more. */
+  /** The target number of voters. `undefined` means the default or the current number, whichever is higher. */
   readonly voters: number | undefined
   readonly shrink: boolean
   readonly volumes?: boolean | undefined
@@ -55,18 +55,18 @@ export class Reconciler {
   readonly epoch: number
   /** True if all voters are synced, and no change is pending. */
   isStable = false
-  /** See `Announcement`. */
+  /** The boot ids of the members that this leader's probes have reached. */
   reached: readonly number[] = []
-  /** The members of which a probe should soon show whether they run, and can be reached. */
+  /** The members to probe soon, because they are not known to be running and reachable. */
   doubtful: readonly Member[] = []
   readonly #parts: ReconcilerParts
-  /** The members that are no learners, those that are synced, and those that say that they leave. */
+  /** Since when each member has been silent (not following this leader), synced, or leaving. */
   readonly #silent = new SinceTimes()
   readonly #synced = new SinceTimes()
   readonly #leaving = new SinceTimes()
   readonly #leadsSinceMs: number
   #spreadMs = -Infinity
-  /** The commits at the last two marks in time. */
+  /** The last two samples of the committed zxid, taken every `lagMs`. */
   #commits: { readonly older: number; readonly newer: number; readonly atMs: number }
 
   constructor(parts: ReconcilerParts) {
@@ -77,7 +77,7 @@ export class Reconciler {
     this.#commits = { older: lastCommitted, newer: lastCommitted, atMs: nowMs }
   }
 
-  /** Proposes the next configuration, if there should be one and the last one is applied. */
+  /** Proposes the next configuration, if a change is needed and no reconfiguration is in flight. */
   step(own: Announcement, learners: Learners): void {
     const { state, zab } = this.#parts
     const { configuration, isReconfiguring } = state.machine
@@ -119,7 +119,7 @@ export class Reconciler {
       ({ joins, directoryId, atMs }) =>
         joins === ensembleId &&
         state.nowMs - atMs < freshRequestMs &&
-        // A former leader may have admitted an earlier applicant, and seen it leave.
+        // Ignore requests from before this epoch: the applicant may have joined and left under a former leader.
         atMs >= this.#leadsSinceMs &&
         memberWith(configuration, directoryId) === undefined,
     )
@@ -171,7 +171,7 @@ export class Reconciler {
       silentMs: silentSinceMs === undefined ? 0 : Math.max(1, state.nowMs - silentSinceMs),
       syncedMs: syncedSinceMs === undefined ? null : state.nowMs - syncedSinceMs,
       isCaughtUp: learner?.stage === 'synced' && learner.ackedUpTo >= this.#commits.older,
-      // A member with a link runs, whatever is at its address.
+      // A linked member is running, even if its address looks vacant.
       reach: reach === 'vacant' && state.isLinked(id) ? 'failed' : reach,
       claims,
       leaving: this.#leavingOf(id, claims),
@@ -185,12 +185,12 @@ export class Reconciler {
     return { forMs, isNearDeadline: claims?.isNearDeadline ?? forMs >= olderNearDeadlineMs }
   }
 
-  /** Returns whether a successor is on its way (F11). Begins lookups after a departure. */
+  /** Returns whether a new replica is about to replace a leaving one (F11). Starts extra lookups after a departure. */
   #successor(configuration: Configuration): Situation['successor'] {
     const { state, discovered, isListFixed } = this.#parts
     const sinceMs = this.#leaving.latestMs
     if (sinceMs === -Infinity) return 'none'
-    // Without volumes the data would end here, and DNS may list a successor only later.
+    // Without volumes, always wait: the data would be lost, and DNS may list a successor late.
     if (this.#parts.volumes === false) return 'coming'
     const isFresh = discovered.lookupEndedMs >= sinceMs + successorLookups.forMs
     if (!isFresh) discovered.lookUp(state.nowMs, successorLookups.everyMs)
@@ -208,23 +208,26 @@ export class Reconciler {
       const { last = null, directoryId, listedMs = -Infinity } = discovered.contactAt(address) ?? {}
       if (listedMs < sinceMs && !discovered.isDiscovered(address)) return false
       if (last !== null && 'announcement' in last.result && last.askedMs >= sinceMs) {
-        // If the last answers were samples without it, it is not introduced yet.
+        // A lookup may return only a sample of the replicas, so this replica may not be introduced yet.
         return isSuccessor(discovered.heardOf(directoryId))
       }
-      // A replica that closes with this one is listed for a while after its removal.
+      // Exclude closing replicas too: discovery still lists them for a while after their removal.
       return ![...configuration.members, ...closing].some(
         (one) => sameAddress(one.address, address) || one.directoryId === directoryId,
       )
     }
     const starting = isListFixed ? [] : discovered.recent.filter(isStarting)
-    // Static records list a replica that has gone for ever. Its successor at the same address would look the same.
+    // Static DNS records keep listing a departed replica, which looks the same as a successor starting at its address.
     const mayBeStatic = (address: MemberAddress): boolean =>
       discovered.isUnchanged && discovered.contactAt(address)?.directoryId !== undefined
     if (hasAnswered || !starting.every(mayBeStatic)) return 'coming'
     return isFresh && starting.length === 0 ? 'none' : 'unknown'
   }
 
-  /** Returns the listed members, bound to their directories; `null` until each of them can read that (F7). */
+  /**
+   * Migrates a listed ensemble to discovery: returns a configuration that binds each server id to a directory id.
+   * Returns `null` until every member can read such a configuration (F7).
+   */
   #binding(configuration: Configuration, own: Announcement): Configuration | null {
     const known = [own, ...this.#parts.discovered.heard].filter(
       ({ ensembleId, mayBind }) => ensembleId === configuration.ensembleId && mayBind,

@@ -1,7 +1,8 @@
 /**
- * Decides whether a stopped survivor may become the seed of a new ensemble, from the peers that answer.
+ * Rules for recovering an ensemble that has lost its quorum. Decides whether a survivor (a stopped peer with data) may
+ * become the seed (the only voter) of a new ensemble, given the announcements of the peers that answer.
  *
- * Invariant F8: no recovery while a quorum, a survivor with a newer log, or a successor answers.
+ * Invariant F8: no recovery while a quorum, a survivor with a newer log, or an already recovered ensemble answers.
  */
 import {
   formatAddress,
@@ -14,7 +15,7 @@ import type { DirectoryId, EnsembleId, PeerId } from '../ids.ts'
 import { formatZxid, zeroZxid, type Zxid } from '../zxid.ts'
 import type { Announcement } from '../step/announcement.ts'
 
-/** A configuration names this many of the ensembles that it was recovered from. */
+/** The maximum number of ancestors that the configuration of a recovered ensemble lists. */
 export const maxSuperseded = 16
 
 const manualSuffix = ', by an operator'
@@ -43,7 +44,7 @@ export interface Survivor {
   readonly last: Zxid
 }
 
-/** Returns the announcement of a tool that only asks. No peer acts on it. */
+/** Returns a neutral announcement, with which a tool can probe peers without affecting them. */
 export function silentAnnouncement(directoryId: DirectoryId): Announcement {
   const identity = { directoryId, boot: 0, id: 0, address: undefined, zone: undefined }
   const store = { ensembleId: 0, configuration: null, isDurable: false, hasData: false, epoch: 0 }

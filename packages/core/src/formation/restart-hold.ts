@@ -1,8 +1,10 @@
 /**
- * The hold: the time for which all replicas must agree before they recover or bootstrap a lost ensemble.
+ * The hold: the waiting period during which all replicas without volumes must agree before they recover or bootstrap a
+ * lost ensemble.
  *
- * Invariant F14: the same processes with data agree without a break. A failed lookup resets the hold, and so does a silent
- * address that may have data (absences.ts). Empty replicas may come and go: they only delay a recovery until they agree.
+ * Invariant F14: the same processes with data agree without a break. A failed lookup resets the hold, and so does a
+ * silent address that may have data (absences.ts). Empty replicas may come and go: they only delay a recovery until
+ * they agree.
  */
 import { memberWith, sameAddress, type MemberAddress } from '../ensemble/configuration.ts'
 import type { Replica } from '../state/replica.ts'
@@ -22,11 +24,11 @@ export interface HoldParts {
   readonly voterCount: number
 }
 
-/** A restart that all replicas agree on. */
+/** An automatic recovery that all replicas agree on. */
 export interface Pending extends RestartPlan {
   readonly inMs: number
   readonly listed: readonly Answer[]
-  /** True if the time is over for each of the others too, and none of them votes any more. */
+  /** True once the hold has also elapsed on all other replicas, and they have stopped voting. */
   readonly isConfirmed: boolean
 }
 
@@ -48,7 +50,7 @@ export class Hold {
     this.#absences = new Absences(parts.discovered)
   }
 
-  /** The addresses of the other replicas. They are probed even if the last lookups were samples without them. */
+  /** The addresses of the other replicas. They are probed even if a lookup returns a sample that omits them. */
   get addresses(): readonly MemberAddress[] {
     return this.#others.flatMap(({ address }) => address ?? [])
   }
@@ -86,7 +88,7 @@ export class Hold {
     if (!('actor' in plan) && plan.type !== 'too-few-to-restart') {
       return this.#resetFor(delay ?? plan)
     }
-    // Before a bootstrap nobody has data, so every replica keeps the time.
+    // Only a change among these replicas resets the hold: the non-empty ones in a recovery, and all in a bootstrap.
     const timekeepers = isRecovery ? replicas.filter((one) => !isEmpty(one)) : replicas
     this.#adopt(viewOf(timekeepers), own.isLeaving && isRecovery)
     this.view = gaps.length === 0 && 'actor' in plan ? viewOf(replicas) : 0
@@ -101,7 +103,7 @@ export class Hold {
     const told = timekeepers.includes(own) ? undefined : plan.actor.healing?.leftMs
     if (told === null) return gaps[0]?.gap ?? { type: 'disagrees', address: plan.actor.address }
     const inMs = told ?? Math.max(0, Math.ceil(endMs - nowMs))
-    // A member that returns within the hold relies on being found (F16), so the last lookup must be later.
+    // A member that returns during the hold relies on being found (F16), so require a lookup from after the hold.
     const isCurrent = !isRecovery || discovered.listedAsOfMs >= endMs
     if (inMs === 0 && plan.actor === own && !isCurrent) discovered.lookUp(nowMs, 0)
     const isConfirmed = isCurrent && others.every(({ healing }) => healing?.hasAgreed === true)
@@ -135,7 +137,7 @@ export class Hold {
     return this.view !== 0 && healing?.view === this.view
   }
 
-  /** Returns the others that answer: listed or introduced ones, members, and those that have counted so far. */
+  /** Returns the other replicas that answer and are listed, introduced, members, or already part of this hold. */
   #gather(own: Announcement, listed: readonly Answer[]): readonly Announcement[] {
     const { state, discovered } = this.#parts
     const known = [own, ...listed, ...discovered.introduced, ...this.#others]
@@ -149,7 +151,7 @@ export class Hold {
     return this.#others
   }
 
-  /** Returns a time in which every session of the log has reached its deadline, so that nobody holds a lock any more. */
+  /** Returns the longest session timeout in the log, plus a margin. After that time, no process holds a lock. */
   #sessionsEndMs(): number {
     const { state, replica } = this.#parts
     let longestMs = 0
@@ -169,7 +171,7 @@ function isEmpty({ healing }: Announcement): boolean {
   return healing?.isEmpty === true
 }
 
-/** Returns a hash of the boot ids and their ensembles, which is never 0. Boots are random, so a sum is enough. */
+/** Returns a non-zero hash of the boot ids and ensemble ids. Boot ids are random, so a sum is enough. */
 function viewOf(replicas: readonly Announcement[]): number {
   const span = 2 ** 48
   const add = (sum: number, { boot, ensembleId }: Announcement): number =>

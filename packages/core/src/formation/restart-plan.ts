@@ -1,8 +1,10 @@
 /**
- * Whether the replicas that answer may start their ensemble again, and which of them does it. `restart-hold.ts` keeps the time.
+ * Decides whether replicas without volumes may recover or bootstrap their lost ensemble, and which replica does so.
+ * `restart-hold.ts` enforces the waiting period.
  *
- * Invariants: F14, they are enough, all have the setting, and among them is neither a leader nor a quorum; F15, the newest
- * log continues, and only replicas of which none has data bootstrap.
+ * Invariants:
+ * - F14: enough replicas answer, all have `volumes=false`, and they have neither a leader nor a quorum.
+ * - F15: recovery uses the newest log, and the replicas bootstrap only if none has data.
  */
 import { isBound, memberWith } from '../ensemble/configuration.ts'
 import type { Quorum } from '../ensemble/quorum.ts'
@@ -13,19 +15,19 @@ import { compareLineages } from './lineage.ts'
 
 export interface RestartPlan {
   readonly type: 'recover' | 'bootstrap'
-  /** The replica that does it. */
+  /** The replica that performs the recovery or bootstrap. */
   readonly actor: Announcement
 }
 
 export interface Gathering {
   readonly own: Announcement
-  /** All that count, `own` included. */
+  /** All participating replicas, including `own`. */
   readonly replicas: readonly Announcement[]
-  /** The empty replicas that are listed, and between two starts. */
+  /** The number of listed empty replicas that are restarting. */
   readonly restartingCount: number
   /** Those of `replicas` that discovery lists. */
   readonly listed: readonly Answer[]
-  /** The quorum by this peer's log, and the number of voters that there should be. */
+  /** The quorum according to this peer's log. */
   readonly quorum: Quorum
   readonly voterCount: number
 }
@@ -80,7 +82,7 @@ function planBootstrap({ own, replicas, listed }: Gathering): RestartPlan | Rest
   return { type: 'bootstrap', actor }
 }
 
-/** Orders logs as an election does, after their ensembles. */
+/** Orders replicas by lineage, and then by their logs, as an election does. */
 function newestFirst(a: Announcement, b: Announcement): number {
   const byLog = (compareLineages(b, a) ?? 0) || b.epoch - a.epoch || b.last - a.last
   return byLog || (a.directoryId < b.directoryId ? -1 : 1)

@@ -1,4 +1,7 @@
-/** The search of a peer without data for its ensemble. It keeps the time; bootstrap.ts has the rules. */
+/**
+ * Chooses the ensemble that a peer without data joins, or bootstraps one once the discovered peers have agreed for long
+ * enough. bootstrap.ts has the stateless rules.
+ */
 import type { Configuration } from '../ensemble/configuration.ts'
 import type { EnsembleId } from '../ids.ts'
 import type { Random } from '../random.ts'
@@ -29,10 +32,10 @@ export interface SearchParts {
   readonly voterCount: number
 }
 
-/** So many lookups must confirm the agreement: more if fewer replicas than the voters may begin. */
+/** How many lookups must confirm the agreement. `ofFew` applies if fewer replicas than `voterCount` may bootstrap. */
 const confirmations = { usual: 1, ofFew: 4 }
 
-/** Since when the peers have agreed on a view, and how many lookups were answered before. */
+/** The view that the peers agree on, with the time and the lookup count at which the agreement began. */
 interface Agreement {
   readonly view: number
   readonly sinceMs: number
@@ -40,7 +43,7 @@ interface Agreement {
 }
 
 export class Search {
-  /** See `Announcement`. */
+  /** A hash of the peers that discovery finds, or 0 if unknown. Peers announce it to compare their findings. */
   view = 0
   readonly #parts: SearchParts
   #agreement: Agreement | null = null
@@ -49,7 +52,7 @@ export class Search {
     this.#parts = parts
   }
 
-  /** Chooses an ensemble, which may be the one that the peer has entered already, or begins one. */
+  /** Chooses an ensemble to join, preferring the one that the peer has already entered, or bootstraps one. */
   choose(own: Announcement, nowMs: number): Choice {
     const before = this.#agreement
     this.view = 0

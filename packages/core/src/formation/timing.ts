@@ -1,95 +1,105 @@
 /**
- * Every time of formation, in ms. Those that follow from others are derived. Options have the rest: `replaceAfterMs`, and
- * the heartbeats of agreement.
+ * The intervals and timeouts of formation (finding, joining and leaving an ensemble), in ms. `replaceAfterMs` and Zab's
+ * heartbeats are options instead.
  */
 
-// How often a peer polls.
+// Polling intervals.
 
 /** Time between two rounds of decisions, unless something happens. */
 export const decideMs = 100
-/** Time between two lookups: while a peer has no leader, leaves or expects a change, and otherwise. */
+/** The lookup interval. `searching` applies while a peer has no leader, is leaving, or expects a change. */
 export const lookupMs = { searching: 1_000, settled: 5_000 }
-/** Time between two probes of an address: while something is asked of that peer, during a search or a doubt, and otherwise. */
+/**
+ * The probe interval for one address. `urgent` applies while a request to that peer is pending, and `searching` during
+ * a search or while its reachability is unknown.
+ */
 export const probeMs = {
   urgent: decideMs,
   searching: 500,
   slowestSearch: 3_000,
   settled: lookupMs.settled,
 }
-/** The time between the probes of a search grows by this for each replica, so that many replicas that start together do not only probe. */
+/**
+ * The probe interval of a search grows by this much for each replica, to limit load: 20 replicas probe every 1,000 ms.
+ */
 export const searchMsPerReplica = 50
 /** The status reports a lookup that takes longer. Its answer still counts. */
 export const slowLookupMs = lookupMs.settled
 
-// How long a finding counts.
+// Expiry of lookup and probe results.
 
 /** An announcement is forgotten after this time, which outlasts one lost probe. */
 export const rememberMs = 2 * probeMs.settled + 2_000
-/** An answer of discovery may be a sample, so what it has listed counts this long. */
+/** How long an address counts as listed. A lookup may return only a sample of the replicas. */
 export const listingMs = 2 * lookupMs.settled
 /** A lookup and a probe that are further apart may concern different replicas at one address. */
 export const sightingMs = lookupMs.searching
-/** During a search, a probe that began earlier says nothing about the present. */
+/** During a search, a probe older than this is stale. */
 export const freshProbeMs = probeMs.slowestSearch + 1_000
-/** A request to the leader counts this long. A peer repeats it with every urgent probe. */
+/** A request to the leader expires after this time. A peer repeats its request with every urgent probe. */
 export const freshRequestMs = 20 * probeMs.urgent
 
-// Beginning and joining.
+// Bootstrapping and joining.
 
 /** All peers must agree for this long before a bootstrap, so that discovery can catch up with replicas that start. */
 export const agreementMs = 2 * lookupMs.searching
-/** An election may take this long. An announcement that is older says nothing about the present. */
+/** The time allowed for an election. An older announcement is stale. */
 export const leaderlessMs = 3_000
 /** A leader usually reaches a newcomer within this time. */
 export const reachMs = 3 * probeMs.searching
-/** A learner has caught up if it has what was committed this long ago, at most twice as long. */
+/** A learner counts as caught up if it has everything that was committed one to two of these intervals ago. */
 export const lagMs = 500
 
 // Moving votes.
 
 /** A voter that leaves waits for a member that has been silent for less than this. */
 export const awaitedMs = 2_000
-/** A voter whose address is vacant is dead after this time. Within it, another process that shares it usually takes over. */
+/**
+ * A voter whose address is vacant counts as dead after this time. A shared peer usually moves to another process
+ * sooner.
+ */
 export const deadMs = 1_000
-/** A vote moves to another zone only when the observer has been synced this long, and as long after the last such move. */
+/** To move a vote to another zone, the observer must be synced for this long, and the last move at least this old. */
 export const stabilizationMs = 60_000
 
 // Leaving.
 
-/** The time of `close()`, unless its caller gives another. A voter may have to wait until its successor has caught up. */
+/** The default timeout of `close()`. A voter may have to wait until its successor has caught up. */
 export const defaultCloseMs = 10_000
 /**
- * The last fifth of that time, but at most this much, is for handing over the leadership. In the fifth before it, the leader
- * stops waiting for an observer that could take the vote, and does what it can without one.
+ * The last fifth of the close timeout, up to this limit, is reserved for handing over the leadership. The leader stops
+ * waiting for a replacement voter another such period earlier: by default, after 6 s of 10 s.
  */
 export const maxReserveMs = defaultCloseMs / 5
 /** With this overtime, the last voters close after 25 s, within the 30 s that Kubernetes gives a pod by default. */
 export const defaultOvertimeMs = 25_000 - (defaultCloseMs - maxReserveMs)
-/** The time that is left to a voter in overtime once a successor votes: it must still give its own vote away. */
+/** The time that a voter in overtime still gets once a successor votes, to hand over its own vote. */
 export const afterSuccessorMs = 2 * maxReserveMs
-/** An older version does not say when its time is nearly over. It has the default time. */
+/** Older versions do not announce that their deadline is near, so assume the default close timeout. */
 export const olderNearDeadlineMs = defaultCloseMs - 2 * maxReserveMs
-/** Replicas that begin to close within this time of each other are a full stop, and no reason to shrink. */
+/** Replicas that start closing within this time count as one shutdown of the service, so the voters do not shrink. */
 export const fullStopMs = 1_000
 /**
- * A leader that leaves keeps its vote this long if there are observers. Replicas that are stopped together say so at
- * slightly different times, and a successor that leaves too would cost a second election.
+ * A leader that leaves keeps its vote this long if there are observers. Replicas that are stopped together announce
+ * that at slightly different times, and a successor that leaves too would cost a second election.
  */
 export const lingerMs = fullStopMs / 2
-/** After a departure, the leader looks for successors this long and this often: one answer may be a sample. */
+/** After a departure, the leader looks for successors this long and this often: a lookup may return only a sample. */
 export const successorLookups = { forMs: 4 * decideMs, everyMs: decideMs }
 
-// Starting again without volumes.
+// Automatic recovery without volumes.
 
-/** The replicas agree for this long before they start their ensemble again. It outlasts the DNS cache of Kubernetes. */
+/** The hold: how long the replicas must agree before an automatic recovery. It outlasts Kubernetes' DNS cache. */
 export const restartHoldMs = 30_000
-/** The hold of a closing survivor. It leaves 5 s of the default time of `close()` for the recovery and the hand-over. */
+/** The hold while a peer with data is shutting down. It leaves 5 s of the default 25 s for recovery and hand-over. */
 export const closingHoldMs = 20_000
 /** A peer that had a leader this recently was not away for a whole hold. The margin is for adjustments of the wall clock. */
 export const briefStopMs = closingHoldMs - 2_000
-/** While a peer has a leader, it stores the time this often. */
+/** How often a peer with a leader persists the current time, to measure its downtime after a restart. */
 export const noteLedMs = 3_000
-/** They agree this much longer than the longest session timeout, too. */
+/** The hold also exceeds the longest session timeout by this margin. */
 export const sessionMarginMs = 2_000
-/** A peer that has not synced takes its files back when their successor has had no leader for two elections. */
+/**
+ * An unsynced peer restores the files that it set aside once the successor ensemble has had no leader for this long.
+ */
 export const takeBackMs = 2 * leaderlessMs

@@ -8,19 +8,19 @@ import { Hits, unknownLimit, type Count, type Rate, type RateLimitStoreOptions }
 export interface ExpressHits {
   /** The requests in the window. */
   totalHits: number
-  /** When the key has more room. */
+  /** When the key regains capacity. */
   resetTime: Date
 }
 
 /** What express-rate-limit calls. */
 export interface ExpressRateLimitStore {
-  /** Tells the stores of one request apart. */
+  /** Distinguishes the stores that count the same request. */
   readonly prefix: string
   /** Takes the limit and the window. */
   init(options: { readonly limit?: unknown; readonly windowMs: number }): void
   /** Counts a request. */
   increment(key: string): Promise<ExpressHits>
-  /** Gives a request back. */
+  /** Refunds a request. */
   decrement(key: string): Promise<void>
   /** Reads the count; `undefined` if it is 0. */
   get(key: string): Promise<ExpressHits | undefined>
@@ -76,7 +76,7 @@ export function expressRateLimitStore(
 
 function rateOf({ max, limit: given = max, windowMs }: MiddlewareOptions, name: string): Rate {
   const perMs = Number(windowMs)
-  // As from an environment variable. The package's own store accepts that too.
+  // The limit may be a string from an environment variable. The package's own store accepts that too.
   const limit = typeof given === 'string' ? Number(given) : given
   // express-slow-down gives 0, and compares the count with a threshold of its own.
   if (typeof limit === 'function' || limit === 0) return unknownLimit(perMs)

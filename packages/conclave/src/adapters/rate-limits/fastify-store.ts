@@ -3,7 +3,10 @@ import type { App } from '@conclave/recipes'
 import { checkHostVersion } from '../host-versions.ts'
 import { Hits, unknownLimit, type Count, type Rate, type RateLimitStoreOptions } from './hits.ts'
 
-/** A call of `@fastify/rate-limit` for one key. `current` is its count, and `ttl` the time until it has more room, in ms. */
+/**
+ * A call of `@fastify/rate-limit` for one key. `current` is its count, and `ttl` the time until it regains capacity, in
+ * ms.
+ */
 export type FastifyRateLimitCall = (
   key: string,
   callback: (error: Error | null, result?: { current: number; ttl: number }) => void,
@@ -17,13 +20,13 @@ export interface FastifyRateLimitStore {
   readonly incr: FastifyRateLimitCall
   /** Reads the count. */
   readonly read: FastifyRateLimitCall
-  /** Gives a request back. */
+  /** Refunds a request. */
   readonly decr: FastifyRateLimitCall
   /** Returns the store of a route that has a limit of its own. */
   child(options: object): FastifyRateLimitStore
 }
 
-/** The same, as the types of versions 8 to 10 expect it too. */
+/** A store that also satisfies the types of versions 8 to 10. */
 export interface AnyFastifyRateLimitStore extends FastifyRateLimitStore {
   /** Counts a request. The meaning of the numbers depends on the version. */
   readonly incr: (
@@ -89,7 +92,7 @@ export function fastifyRateLimitStore(
   }
 }
 
-/** Returns the rate of a call with these last two arguments. */
+/** Derives the rate from the third and fourth arguments of a store call. */
 function rateOf(options: PluginOptions, third?: number, fourth?: number): Rate {
   const [window, limit] = passesWindow(options, third, fourth)
     ? [third, fourth]
@@ -101,8 +104,8 @@ function rateOf(options: PluginOptions, third?: number, fourth?: number): Rate {
 }
 
 /**
- * Version 8 passes `max`, version 9 `max, ban`, and later ones `timeWindow, max`. The call tells which, because a bundled
- * service has no manifest to ask.
+ * Returns true if the arguments are `timeWindow, max`, as from version 10 on. Version 8 passes `max`, and version 9
+ * `max, ban`. The version is inferred from the call, because a bundled service has no package.json to read.
  */
 function passesWindow(options: PluginOptions, third?: number, fourth?: number): boolean {
   if (fourth === undefined) return false
@@ -115,7 +118,10 @@ function passesWindow(options: PluginOptions, third?: number, fourth?: number): 
   )
 }
 
-/** Each route counts for itself. Limits of `rateLimit()` and `createRateLimit()` have no route, so equal ones count together. */
+/**
+ * Returns a key prefix that gives each route its own count. Limits from `rateLimit()` and `createRateLimit()` have no
+ * route, so equal limits share a count.
+ */
 function prefixOf({ routeInfo, max, timeWindow }: PluginOptions): string {
   if (routeInfo === undefined) return ''
   const { method = '', url } = routeInfo

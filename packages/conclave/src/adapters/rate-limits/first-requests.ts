@@ -1,9 +1,9 @@
 /**
- * Holds the first requests of a store until it knows what the other replicas have counted. Otherwise each deploy would give
- * every key its whole limit again.
+ * Delays the first requests of a rate-limit store until it has loaded the other replicas' counts. Otherwise each deploy
+ * would reset every key's limit.
  *
- * Requests wait in the store's first second, and again from the moment at which the ensemble can be reached: that is when a
- * probe lets a load balancer send them. In between there is no quorum, and nothing waits.
+ * Requests wait during the store's first second, and again for up to 3 s once the ensemble becomes reachable, which is
+ * when the readiness probe lets traffic in. In between there is no quorum, and requests do not wait.
  */
 import type { App, Limiter } from '@conclave/recipes'
 import type { Peer } from '../../peer/peer.ts'

@@ -1,8 +1,9 @@
 /**
- * Presents a limiter as frameworks expect a store: as a count of hits that keeps rising beyond the limit.
+ * Adapts a limiter to what frameworks expect of a store: a hit count that keeps rising beyond the limit.
  *
- * Usually the window slides. A refusal takes nothing from it, so this process counts refusals beside it. A framework also gives refused hits back,
- * and those must not make room. Where the limit is unknown, or refusals have to count, the window is fixed, as in Redis.
+ * The window usually slides. The limiter does not count refused requests, so this process counts them separately.
+ * Frameworks also refund refused hits, and such a refund must not free capacity. If the limit is unknown, or refusals
+ * must count, the window is fixed, as in the Redis stores.
  */
 import { createHash } from 'node:crypto'
 import { systemClock, type App, type Limiter } from '@conclave/recipes'
@@ -11,7 +12,7 @@ import { requireApp } from '../require-app.ts'
 import { FirstRequests } from './first-requests.ts'
 
 const maxRefusedKeys = 10_000
-/** express-rate-limit gives a hit back only before its reset time. A refusal is kept a little longer than that. */
+/** express-rate-limit refunds a hit only before its reset time. A refusal is remembered for this much longer. */
 const spareMs = 100
 const maxRates = 1_000
 /** A longer key is hashed, so that a client cannot make the store fail, or keep much memory. */
@@ -33,11 +34,17 @@ export interface RateLimitStoreOptions {
 export interface Rate {
   readonly limit: number
   readonly perMs: number
-  /** If set, every hit counts in a fixed window. With `growth`, each hit beyond the limit restarts it, that many times longer than the last. */
+  /**
+   * If set, every hit counts in a fixed window. With `growth`, each excess hit restarts the window and multiplies its
+   * length.
+   */
   readonly fixed?: { readonly growth?: number } | undefined
 }
 
-/** Returns the rate for a framework that keeps its limit to itself. With the limit 1, every hit is published at once. */
+/**
+ * Returns the rate for a framework that does not pass its limit. A limit of 1 makes the limiter publish every hit at
+ * once.
+ */
 export function unknownLimit(perMs: number): Rate {
   return { limit: 1, perMs, fixed: {} }
 }
@@ -45,9 +52,9 @@ export function unknownLimit(perMs: number): Rate {
 export interface Count {
   /** The requests in the window. After a refusal, this exceeds the limit. */
   readonly hits: number
-  /** The time until the key has more room. */
+  /** The time until the key regains capacity. */
   readonly resetMs: number
-  /** True for a refusal that does not show an exceeded limit: other replicas may be taking the key's room. */
+  /** True if the request was refused below the limit, because other replicas may be using the remaining capacity. */
   readonly isHeldBack?: boolean
 }
 
@@ -57,11 +64,11 @@ export class Hits {
   readonly #options: Omit<RateLimitStoreOptions, 'timeoutMs'>
   readonly #call: { readonly timeoutMs: number } | undefined
   readonly #limiters = new Map<string, Limiter>()
-  /** The refusals of each key, until it has room again. The oldest first. */
+  /** The refusal count of each key, kept until the key regains capacity. Oldest first. */
   readonly #refused = new Map<string, { count: number; untilMs: number }>()
   readonly #firstRequests: FirstRequests
 
-  /** `what` is the function that the application has called. */
+  /** `what` names the public function, for error messages. */
   constructor(what: string, app: App, name: string, options: RateLimitStoreOptions = {}) {
     requireApp(app, what)
     checkOptions(options, ['exact', 'hashKeys', 'maxKeys', 'timeoutMs'], what)
@@ -119,7 +126,7 @@ export class Hits {
     return this.#limiterOf(rate).count(key, { step, growth: rate.fixed?.growth }, this.#call)
   }
 
-  /** Returns the number of refusals since the key last had room. */
+  /** Counts a refusal, and returns the number of refusals since the key last had capacity. */
   #addRefusal(key: string, retryAfterMs: number): number {
     const count = this.#refusedCount(key) + 1
     const lastMs = this.#refused.get(key)?.untilMs ?? 0
@@ -157,7 +164,9 @@ export class Hits {
   }
 }
 
-/** A framework passes on whatever the application's function has returned, such as the number of a user. */
+/**
+ * Converts a key to a string of bounded length. Applications can return any value as a key, such as a numeric user id.
+ */
 function shortKey(given: unknown): string {
   const key = String(given)
   return key.length > maxKeyLength ? createHash('sha256').update(key).digest('base64url') : key

@@ -8,7 +8,7 @@ import { Hits, unknownLimit, type Count, type RateLimitStoreOptions } from './hi
 export interface ThrottlerHits {
   /** The requests in the window. */
   totalHits: number
-  /** The time until the key has more room, in seconds. */
+  /** The time until the key regains capacity, in seconds. */
   timeToExpire: number
   /** True if the request is refused. */
   isBlocked: boolean
@@ -28,7 +28,7 @@ export interface NestThrottlerStorage {
   ): Promise<ThrottlerHits>
 }
 
-/** The same, as versions 4 and 5 call it too. */
+/** A storage that also accepts the calls of versions 4 and 5. */
 export interface AnyNestThrottlerStorage extends NestThrottlerStorage {
   /** Counts a request. Without `limit`, every request counts, in a fixed window. */
   increment(
@@ -55,7 +55,7 @@ export function nestThrottlerStorage(
         unitMs ??= unitOfTtlMs()
         return unblocked(await hits.add(given, unknownLimit(ttl * unitMs)))
       }
-      // `ConfigService` returns the variables of the environment as text, whatever its type says.
+      // `ConfigService` returns environment variables as strings, despite its types.
       const [perMs = 0, limit = 0, blockMs = 0] = [ttl, givenLimit, blockDuration].map(Number)
       const key = `${String(throttlerName)}:${given}`
       const rate = { limit, perMs }
@@ -75,7 +75,7 @@ export function nestThrottlerStorage(
   }
 }
 
-/** Versions 4 and 5 make the same call, but version 4 gives seconds. */
+/** Returns the unit of `ttl` in ms. Versions 4 and 5 make the same call, but version 4 passes seconds. */
 function unitOfTtlMs(): number {
   const major = installedMajor('@nestjs/throttler')
   if (major !== undefined && major < 6) return major < 5 ? 1_000 : 1

@@ -1,4 +1,7 @@
-/** A store for express-session, which is not imported. It remembers how each request has found its session. */
+/**
+ * A store for express-session, which is not imported. The store remembers each session as its request loaded it, so
+ * that a late save cannot undo a logout.
+ */
 import type { ServerResponse } from 'node:http'
 import { CoordinationError, showType } from '@conclave/core/internal'
 import type { App } from '@conclave/recipes'
@@ -36,7 +39,7 @@ interface Loaded {
   readonly cookie: Cookie | undefined
 }
 
-/** What is used of the class `Store` of express-session. */
+/** The part of express-session's `Store` class that this adapter uses. */
 interface ExpressStore {
   createSession(request: unknown, data: object): object
 }
@@ -99,8 +102,9 @@ export function expressSessionStore<Store extends object>(
 }
 
 /**
- * express-session sends the headers while it saves, and a browser follows a redirect at once, perhaps to another replica. So the
- * socket buffers the response until the returned function is called. The end of a response uncorks its socket by itself.
+ * Holds back the response until the session is saved. express-session sends the headers while it saves, and a browser
+ * follows a redirect at once, perhaps to another replica. So the socket buffers the response until the returned
+ * function is called. The end of a response uncorks its socket by itself.
  */
 function holdHeaders(session: object): () => void {
   const response = (session as { req?: { res?: Partial<ServerResponse> } }).req?.res

@@ -1,9 +1,11 @@
-/** How a session is stored: as JSON, as in the stores for Redis, under its id or under the digest of its id. */
+/** The storage format of web sessions: JSON, as in the Redis stores, keyed by the session id or by its digest. */
 import { isDeepStrictEqual } from 'node:util'
 import { CoordinationError, showType } from '@conclave/core/internal'
 import { decrypt, encrypt, tokenDigest } from '../token-cipher.ts'
 
-/** express-session computes `originalMaxAge` anew from two readings of the clock. A cookie has whole seconds. */
+/**
+ * `originalMaxAge` jitters, because express-session recomputes it from two clock readings. Cookies count whole seconds.
+ */
 const maxAgeToleranceMs = 500
 
 export interface Cookie {
@@ -11,7 +13,7 @@ export interface Cookie {
   readonly originalMaxAge?: number | null
 }
 
-/** What is used of a session of either package. */
+/** The fields that the stores read from a session of express-session or `@fastify/session`. */
 export interface Session {
   readonly cookie?: Cookie | undefined
   readonly __fastifySessionMetadata?: { readonly generation?: string; readonly sealed?: string }
@@ -29,7 +31,9 @@ export function isDigest(key: string): boolean {
   return /^digest=[\w-]{43}$/.test(key)
 }
 
-/** Returns what is stored under `key`. The metadata of `@fastify/session` has the id, so under a digest it is encrypted. */
+/**
+ * Returns the text to store. If `key` is a digest, encrypts the metadata of `@fastify/session`, which contains the id.
+ */
 export function storedText(text: string, key: string, id: string): string {
   if (key === id || !text.includes('"__fastifySessionMetadata"')) return text
   const session = JSON.parse(text) as Session

@@ -1,8 +1,9 @@
 /**
- * The sessions of either framework in a map. Each expires with its cookie. ADR 0055 has the reasons.
+ * Stores the web sessions of express-session and `@fastify/session` in a replicated map. Each session expires with its
+ * cookie. ADR 0055 has the reasons.
  *
- * Invariant: a login and a logout count at once on every replica. Each read asks a quorum, and a session that a request has loaded
- * is only saved while its entry exists.
+ * Invariant: a login and a logout take effect at once on every replica. Each read asks a quorum, and a session that a
+ * request has loaded is only saved while its entry exists.
  */
 import { CoordinationError } from '@conclave/core/internal'
 import { systemClock, type App, type MapOptions, type SharedMap } from '@conclave/recipes'
@@ -69,7 +70,7 @@ export class Sessions {
   readonly #digests: ReturnType<SharedMap['digestGate']> | undefined
   readonly #pending = new PendingWrites()
 
-  /** `what` is the function that the application has called. */
+  /** `what` names the public function, for error messages. */
   constructor(what: string, app: App, name: string, options: SessionStoreOptions = {}) {
     requireApp(app, what)
     checkOptions(options, optionKeys, what)
@@ -97,7 +98,7 @@ export class Sessions {
   async read(id: string): Promise<{ session: Session; expiresMs: number } | undefined> {
     return this.#pending.after(id, async () => {
       for (const [at, key] of this.#keysOf(id).entries()) {
-        // A local read sees at least as much as the read before it.
+        // Only the first read needs a quorum, because a later local read is at least as fresh.
         const read = at === 0 ? 'linearizable' : 'local'
         const found = await this.#map.getExpiring(key, { ...this.#call, read })
         if (found) return { session: parseSession(found.value, id), expiresMs: found.expiresMs }
@@ -128,8 +129,9 @@ export class Sessions {
   }
 
   /**
-   * Saves a session that was loaded with this expiry, and returns the new one. A logout deletes the entry, so an expired entry
-   * may be saved. If the entry is gone after its expiry, a logout cannot be told from a sweep: then this rejects.
+   * Saves a session that was loaded with the expiry `expiresMs`, and returns its new expiry. An entry that has expired
+   * but still exists is saved, since a logout would have deleted it. Rejects if the entry is missing after its expiry,
+   * because a logout and the sweeper then look the same.
    */
   async replace(id: string, session: Session, expiresMs: number): Promise<number> {
     const [text, ttlMs] = [JSON.stringify(session), this.#ttlOf(session.cookie)]
@@ -169,7 +171,7 @@ export class Sessions {
       const isKept = haveSameSettings(cookie, stored.cookie)
         ? leftMs >= ttlMs && leftMs <= ttlMs + slackMs
         : loaded !== undefined && haveSameSettings(cookie, loaded.cookie)
-      // Half the slack, so that a slow commit does not put the expiry beyond it.
+      // Add only half the slack, so that a slow commit cannot push the expiry beyond the full slack.
       return isKept
         ? 'keep'
         : { value: JSON.stringify({ ...stored, cookie }), ttlMs: ttlMs + slackMs / 2 }
@@ -202,7 +204,10 @@ export class Sessions {
     return this.#pending.settled().then(() => this.#map.clear(this.#call))
   }
 
-  /** Returns the keys that can have a session, that for a new one first. A digest is no credential, so it has none. */
+  /**
+   * Returns the keys under which a session may be stored, starting with the key for new sessions. Returns no keys for a
+   * digest, which must not work as a credential.
+   */
   #keysOf(id: string): string[] {
     if (isDigest(id)) return []
     return this.#digests?.isOpen === true ? [digestOf(id), id] : [id, digestOf(id)]
@@ -235,13 +240,13 @@ export class Sessions {
         results.find(({ isDone }) => isDone) ?? { isDone: false, nowMs: results[0]?.nowMs ?? 0 }
       )
     }
-    // One of the keys is always absent. Only a refusal is worth the round trip that confirms it.
+    // Try local reads first: one of the two keys is always absent, and only a refusal needs a quorum to confirm it.
     return this.#submit(id, () =>
       attempt('local').then((first) => (first.isDone ? first : attempt('linearizable'))),
     )
   }
 
-  /** Starts a write once the key of a new session is known. */
+  /** Starts a write once it is known whether new sessions are stored under digests. */
   #submit<T>(id: string, write: () => Promise<T>): Promise<T> {
     return this.#pending.track(
       id,

@@ -1,4 +1,7 @@
-/** `createAdapter`: the adapter of one namespace of Socket.IO. link.ts carries its messages. */
+/**
+ * The Socket.IO adapter, which relays broadcasts and requests between servers over a topic. Each namespace has one
+ * adapter. The adapters of a server share a `ServerHub`, whose `Link` carries the messages.
+ */
 import type { EventEmitter } from 'node:events'
 import { CoordinationError } from '@conclave/core'
 import { show } from '@conclave/core/internal'
@@ -25,7 +28,7 @@ export interface SocketIoOptions {
   readonly name?: string | undefined
   /** For how long a server can be cut off without missing a broadcast, in ms. From 1,000. Default: 60,000, or as long as `connectionStateRecovery` needs. */
   readonly maxAgeMs?: number | undefined
-  /** How many bytes of broadcasts are kept for it. Default: that of `app.topic()`. */
+  /** How many bytes of broadcasts are kept for a server that is cut off. Default: that of `app.topic()`. */
   readonly maxBytes?: number | undefined
 }
 
@@ -36,7 +39,7 @@ interface RecoveryOptions {
   readonly maxDisconnectionDuration?: unknown
 }
 
-/** What is used of a namespace of Socket.IO, which is no dependency. */
+/** The parts of a Socket.IO namespace that the adapter uses. Declared here, because socket.io is not a dependency. */
 interface Namespace extends EventEmitter {
   readonly name: string
   readonly server: {
@@ -74,7 +77,7 @@ export function createAdapter(
   const { name = 'socket.io', maxAgeMs, maxBytes } = options
   const topicOf = (neededMs = 60_000) =>
     app.topic<Part>(name, { maxAgeMs: maxAgeMs ?? neededMs, maxBytes })
-  // Throws for a bad option.
+  // Validate the options early.
   topicOf()
   const hubs = new WeakMap<object, ServerHub>()
   const hubOf = (server: Namespace['server']): ServerHub => {
@@ -103,8 +106,8 @@ export function createAdapter(
 }
 
 /**
- * The base class acts on this server only after the commit, but at once for a broadcast with acknowledgements. That would
- * change the order of a sender's calls, and stall local clients without a quorum. Here all calls act at once.
+ * Applies every call to the local clients at once. The base class would wait for the commit, except for broadcasts with
+ * acknowledgements. That would reorder a sender's calls, and stall local clients while there is no quorum.
  */
 class TopicAdapter extends ClusterAdapter implements Receiver {
   readonly #namespace: Namespace
@@ -121,12 +124,12 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     const maxMs = maxDisconnectionMs(namespace.server._opts?.connectionStateRecovery)
     this.#recovering = recovery && new RecoveringSockets(namespace.name, recovery, link, maxMs)
     receivers.set(namespace.name, this)
-    // A client that is connected must not miss a broadcast because its server does not listen yet.
+    // Delay new connections until this server has subscribed, so that no connected client misses a broadcast.
     namespace.use((socket, next) => {
       this.#recovering?.wrapEmit(socket)
       void Promise.all([link.started, link.serve()]).then(() => next())
     })
-    // The constructor of a server makes its adapter before its engine.
+    // Defer the check, because the `Server` constructor creates its adapter before its engine.
     queueMicrotask(() => {
       if (namespace.server.engine !== undefined || namespace.eventNames().length > 0)
         void link.serve()
@@ -146,7 +149,7 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
   }
 
   override addAll(id: string, rooms: Set<string>): void {
-    // A socket joins its own room in the step in which it connects.
+    // A socket joins its own room synchronously when it connects, so this call signals the connection.
     const socket = rooms.has(id) ? this.#namespace.sockets.get(id) : undefined
     if (socket !== undefined) this.#recovering?.onConnected(socket)
     void super.addAll(id, rooms)
@@ -164,7 +167,7 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
   override async restoreSession(pid: string, offset: string): Promise<Session> {
     // A recovered socket can skip the middlewares.
     await this.#hub.link.serve()
-    // The base class returns null too, against its type.
+    // The base class returns null too, despite its type.
     return ((await this.#recovering?.restore(pid, offset)) ?? null) as Session
   }
 
@@ -177,8 +180,9 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
   }
 
   /**
-   * Socket.IO calls `serverCount` next, and waits for as many counts of clients. That number is wrong before this server knows
-   * the others, and for a local broadcast. So Socket.IO gets its counts only once all servers that were really asked have answered.
+   * Broadcasts, and collects acknowledgements. Socket.IO expects one `onCount` call for each server in `serverCount()`.
+   * That number is wrong for a local broadcast, and before this server knows the others. So wait for the servers that
+   * were really asked, report their total, and pad with zeros.
    */
   override broadcastWithAck(
     packet: unknown,
@@ -248,7 +252,7 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     await this.#ask(() => super.serverSideEmit([...packet.slice(0, -1), acknowledge]))
   }
 
-  /** A server without clients only takes part in the events between servers that it listens to. */
+  /** Returns false for a server-side event if this server has neither an engine nor a listener for the event. */
   handles(message: ClusterMessage): boolean {
     const namespace = this.#namespace
     if (message.type !== MessageType.SERVER_SIDE_EMIT) return true
@@ -268,7 +272,7 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     )
   }
 
-  /** Clients reconnect by themselves, and load their state as after any lost connection. */
+  /** Drops all connections after missed messages. Clients reconnect and reload their state, as after any disconnect. */
   onGap(): void {
     this.#recovering?.onGap()
     for (const socket of this.#namespace.sockets.values()) socket.conn.close()
@@ -297,7 +301,10 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     )
   }
 
-  /** Keeps the link open. A handler of `disconnect` can ask after the close, and then gets a link for that request. */
+  /**
+   * Keeps the link open until the returned function is called. Opens a temporary link if the hub is closed, because a
+   * `disconnect` handler can still make a request then.
+   */
   #hold(): () => void {
     if (!this.#hub.isClosed) return this.#hub.hold()
     this.#hub = this.#openHub()
@@ -318,7 +325,9 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
     }
   }
 
-  /** Tells the other servers, and acts on this one. Never rejects, because Socket.IO does not wait for it. */
+  /**
+   * Publishes an operation to the other servers, and applies it locally. Never rejects: Socket.IO does not await it.
+   */
   async #everywhere(
     type: MessageType,
     data: object,

@@ -1,6 +1,6 @@
 /**
- * Connects one Socket.IO server with the others, for all its namespaces: a topic carries the messages, and a group says
- * who is there. So a namespace costs nothing in the ensemble, and there are no heartbeats.
+ * Connects one Socket.IO server with the others, for all its namespaces. A topic carries the messages, and a group
+ * tracks which servers are alive. So a namespace costs nothing in the ensemble, and there are no heartbeats.
  */
 import { randomBytes } from 'node:crypto'
 import { CoordinationError, type Session } from '@conclave/core'
@@ -29,12 +29,12 @@ export type Part = readonly [
   bytes: Uint8Array,
 ]
 
-/** Below the limit of a topic's message. */
+/** Messages are split into parts of this size, to stay below the topic's size limit. */
 const partBytes = 512 * 1024
 /** The longest wait for the ensemble when a server starts or closes. */
 export const maxWaitMs = 3_000
 
-/** The address of all servers with connection state recovery. The others skip it, as any address that is not theirs. */
+/** The address of all servers with connection state recovery. Other servers ignore messages sent to it. */
 export const recoveryAddress = 'recovery'
 const mark = encode({ type: 'mark' }, false)
 
@@ -53,9 +53,12 @@ export interface Envelope {
   readonly size: number
 }
 
-/** What a link tells its server. */
+/** The callbacks through which a link notifies its server. */
 export interface LinkListener {
-  /** If set, it gets the messages for all servers and for `recoveryAddress` first, from the oldest that the topic has. */
+  /**
+   * If set, receives each message for all servers or for `recoveryAddress` before `onMessage`, from the topic's oldest
+   * on.
+   */
   readonly recovery: { onRead(envelope: Envelope): void } | undefined
   onMessage(message: unknown, from: string): void
   /** These servers have closed, or their sessions have ended. */
@@ -65,15 +68,18 @@ export interface LinkListener {
 }
 
 export class Link {
-  /** The other servers that listen. */
+  /** The ids of the other subscribed servers. */
   others: ReadonlySet<string> = new Set()
-  /** The other servers without clients and listeners, which have nothing to answer. Their weight in the group is 0. */
+  /**
+   * The emit-only servers: they have no clients or listeners, so requests do not wait for them. Their group weight is
+   * 0.
+   */
   emitters: ReadonlySet<string> = new Set()
   /** False until `others` was read for the first time. */
   isKnown = false
-  /** After this time, the ensemble has noticed that a server with a session like ours has crashed. */
+  /** Our session timeout, as an estimate of how long the ensemble needs to detect another server's crash. */
   sessionTimeoutMs = 0
-  /** Resolves when this server listens and knows the others, or has waited long enough. */
+  /** Resolves when this server has subscribed and knows the other servers, or after `maxWaitMs`. */
   readonly started: Promise<unknown>
   readonly seal = new Seal()
   readonly id = randomBytes(8).toString('hex')
@@ -83,16 +89,16 @@ export class Link {
   readonly hasParser: boolean
   readonly #listener: LinkListener
   readonly #work: Pick<Work, 'stop'>
-  /** For each server, the parts of its present message that have arrived. */
+  /** For each sender, the parts received so far of its incomplete message. */
   readonly #parts = new Map<string, Uint8Array[]>()
-  /** What waits for `started`, for `maxWaitMs` at most; `undefined` afterwards. */
+  /** Callbacks queued until `started` resolves; `undefined` afterwards. */
   #held: (() => void)[] | undefined = []
-  /** Resolves when the others can know that this server is no mere emitter; `undefined` while it is one. */
+  /** Resolves once this server has announced that it answers requests; `undefined` while it is emit-only. */
   #serving: Promise<unknown> | undefined
   /** Tells the other servers that this one answers requests now. Only set if it has joined as an emitter. */
   #announce: (() => Promise<void>) | undefined
   #events: Subscription<Part> | undefined
-  /** Set while the link reads the past of the topic, which ends at its own first message. */
+  /** Set while the link replays the topic's history, which ends at the link's own first message. */
   #endPast: (() => void) | undefined
   #pastRead = Promise.resolve()
   #lastSent: Promise<unknown> = Promise.resolve()
@@ -186,7 +192,7 @@ export class Link {
   async #run(session: Session, signal: AbortSignal, onStarted: () => void): Promise<void> {
     const failed = new AbortController()
     const either = AbortSignal.any([signal, failed.signal])
-    // First, so that the others only wait for a server that hears them.
+    // Subscribe before joining the group, so that other servers only wait for a server that receives their requests.
     let since = this.#events?.offset
     if (since === undefined && this.#listener.recovery !== undefined) {
       since = 'oldest'
@@ -205,7 +211,7 @@ export class Link {
   async #attend(session: Session, signal: AbortSignal, onKnown: () => void): Promise<void> {
     const folder = childPath(this.#app.path, 'socket.io')
     const group = new Group(session, childPath(folder, encodeName(this.#name, 'an adapter')))
-    // Without a quorum these writes last, and `app.close()` would take this work for a function that hangs.
+    // Without a quorum these writes block. Stop waiting on abort, or `app.close()` would see a hung callback.
     const untilAborted = new Deadline({ signal }, systemClock, 'the adapter')
     if (this.#endPast !== undefined) {
       await this.#topic.publish([this.id, recoveryAddress, 0, 1, mark], {
@@ -248,7 +254,7 @@ export class Link {
         if (event.type === 'message') this.#onPart(event.message, event.offset)
         else this.#onGap(event.reason)
       } catch (error) {
-        // Of the application's listener, or of a foreign message.
+        // An application's listener has thrown, or the message is not in our format.
         this.report(error)
       }
     }
@@ -261,7 +267,7 @@ export class Link {
     if (!isDelivered && recovery === undefined) return
     const parts = index === 0 ? [] : (this.#parts.get(from) ?? [])
     this.#parts.delete(from)
-    // Its sender has reported that an earlier part has failed.
+    // An earlier part failed to publish, and the sender has reported that. Drop the message.
     if (parts.length !== index) return
     if (parts.push(bytes) < count) return void this.#parts.set(from, parts)
     const whole = Buffer.concat(parts)
@@ -284,7 +290,7 @@ export class Link {
   #onGap(reason: string): void {
     this.#parts.clear()
     if (this.#endPast !== undefined) {
-      // Retention has overtaken the reading of the past, and may have deleted the mark.
+      // Retention has overtaken the replay, and may have deleted the mark that ends it. Publish another mark.
       void this.#publish(mark, recoveryAddress)
       return this.#listener.onGap()
     }
@@ -307,7 +313,7 @@ export class Link {
   }
 }
 
-/** Resolves with `undefined` after `maxWaitMs`. */
+/** Waits for the promise for at most `maxWaitMs`. Resolves with `undefined` on timeout. */
 export function briefly<T>(promise: Promise<T>): Promise<T | undefined> {
   return new Deadline({ timeoutMs: maxWaitMs }, systemClock, 'the adapter').awaitAtMost(promise)
 }

@@ -1,4 +1,7 @@
-/** Connection state recovery for the sockets of one namespace: gives packets their cursors, saves sessions, and replays. */
+/**
+ * Implements Socket.IO's connection state recovery for one namespace. Stamps each packet with a cursor (its position in
+ * the replay log), saves the session of a socket that disconnects, and replays missed packets on reconnect.
+ */
 import { systemClock } from '@conclave/recipes'
 import { MessageType, type BroadcastOptions, type Session } from 'socket.io-adapter'
 import { decrypt, encrypt, tokenDigest } from '../token-cipher.ts'
@@ -14,7 +17,10 @@ import {
 import { formatCursor, parseCursor, type Cursor } from './replay-log.ts'
 import { decode, encode } from './wire.ts'
 
-/** What is used of a socket. Socket.IO declares `pid`, `packet`, `notifyOutgoingListeners` and `_onclose` private. */
+/**
+ * The parts of a socket that recovery uses. Socket.IO declares `pid`, `packet`, `notifyOutgoingListeners` and
+ * `_onclose` private.
+ */
 export interface Socket {
   readonly id: string
   readonly pid: string
@@ -25,7 +31,10 @@ export interface Socket {
   _onclose(reason: string): void
 }
 
-/** Says that a client with the first cursor has missed nothing up to the second. So a client can be idle beyond the retention. */
+/**
+ * Records that a client at cursor `from` has missed nothing up to `to`, so it can be idle for longer than the
+ * retention.
+ */
 type Shortcut = readonly [from: string, to: Cursor]
 
 /** What a connected socket has been sent. */
@@ -33,7 +42,7 @@ interface Progress {
   readonly key: string
   cursor: string
   sentMs: number
-  /** Spans the socket's last long silence. */
+  /** Skips the last long period in which the socket was sent nothing. */
   shortcut?: Shortcut
 }
 
@@ -51,7 +60,7 @@ export class RecoveringSockets {
   readonly #recovery: Recovery
   readonly #link: Link
   readonly #maxDisconnectionMs: number
-  /** Both by the id of the socket, until it is removed. */
+  /** Both maps are keyed by socket id, and keep an entry until its socket is removed. */
   readonly #progress = new Map<string, Progress>()
   readonly #restored = new Map<string, { given: string; cursor: Cursor; rooms: string[] }>()
   readonly #wrapped = new WeakSet<Socket>()
@@ -64,7 +73,10 @@ export class RecoveringSockets {
     this.#maxDisconnectionMs = maxDisconnectionMs
   }
 
-  /** With recovery, `socket.emit` becomes a broadcast to the socket's room, which others may have joined. This tells the two apart. */
+  /**
+   * Wraps `socket.emit` to detect its calls. With recovery on, Socket.IO turns them into broadcasts to the socket's
+   * room, which other sockets may have joined, so they must be distinguished from real broadcasts.
+   */
   wrapEmit(socket: Socket): void {
     if (this.#wrapped.has(socket)) return
     this.#wrapped.add(socket)
@@ -84,7 +96,7 @@ export class RecoveringSockets {
     const socket = this.#emitting
     if (socket === undefined || !rooms.has(socket.id)) return false
     this.#emitting = undefined
-    // The type makes the encoding keep what the server's parser keeps.
+    // With the type `BROADCAST`, the encoding preserves the values that a custom parser supports.
     if (isRecoverable(packet, flags))
       this.#sendSealed('direct', socket.pid, { type: MessageType.BROADCAST, packet })
     return true
@@ -141,7 +153,10 @@ export class RecoveringSockets {
     return { sid, pid, rooms, data, missedPackets: [] }
   }
 
-  /** Call it in the step from which the socket gets broadcasts. */
+  /**
+   * Replays missed packets, and starts tracking the socket. Call it in the tick in which the socket starts to get
+   * broadcasts.
+   */
   onConnected(socket: Socket): void {
     const { id, pid } = socket
     if (this.#progress.has(id)) return
@@ -182,7 +197,7 @@ export class RecoveringSockets {
     if (missed === undefined) return undefined
     let last = restored.given
     for (const [at, [message, cursor]] of missed.entries()) {
-      // The last cursor names this server, which the next server asks for the session.
+      // The last cursor must name this server, so that the next reconnect asks this server for the session.
       last = formatCursor(at === missed.length - 1 ? log.cursor : cursor)
       const { type, data } =
         'sealed' in message

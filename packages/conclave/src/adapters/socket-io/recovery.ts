@@ -1,9 +1,9 @@
 /**
- * Hands the sessions of disconnected clients from one Socket.IO server to another, through the topic. recovering-sockets.ts
- * saves and restores the sockets of a namespace. ADR 0056 has the reasons.
+ * Hands the sessions of disconnected clients from one Socket.IO server to another, through the topic.
+ * recovering-sockets.ts saves and restores the sockets of a namespace. ADR 0056 has the reasons.
  *
- * Invariants: the first claim after a session, in the order of the topic, gets it. A client's private id is never published, and
- * what is meant for this client alone is encrypted with it.
+ * Invariants: a saved session goes to the first claim that follows it in the topic. A client's private id is never
+ * published, and data for a single client is encrypted with that id.
  */
 import { clearInterval, setInterval } from 'node:timers'
 import { systemClock } from '@conclave/recipes'
@@ -11,7 +11,10 @@ import { MessageType } from 'socket.io-adapter'
 import { briefly, recoveryAddress, type Envelope, type Link } from './link.ts'
 import { ReplayLog, type Numbered, type Retention } from './replay-log.ts'
 
-/** A cursor names the last message, which must still be in the topic. So an idle topic gets a mark after this time, or twice that. */
+/**
+ * An idle topic gets a mark (an empty message) after one to two of these intervals, because a client's cursor refers to
+ * the last message, which must still be retained.
+ */
 export const markMs = 15_000
 
 /** A packet of Socket.IO. */
@@ -35,7 +38,7 @@ export interface Broadcast {
   }
 }
 
-/** `key` is the digest of a client's private id. */
+/** A message in the replay log. `key` is the digest of a client's private id. */
 export type Logged = Numbered &
   (
     | Broadcast
@@ -56,12 +59,12 @@ export interface Connected {
 
 export class Recovery {
   readonly log: ReplayLog<Logged>
-  /** By key. */
+  /** The sockets of this server, by the digest of their private id. */
   readonly connected = new Map<string, Connected>()
   readonly #link: Link
   /** The sessions in the log that nobody has claimed, by key. */
   readonly #sessions = new Map<string, Uint8Array>()
-  /** What `claim` waits for: the release of a key, and its own message, by `seq`. */
+  /** The pending waits of `claim`: for a release, by key, and for its own claim message, by `seq`. */
   readonly #waiting = new Map<string | number, (sealed?: Uint8Array) => void>()
   readonly #timer: NodeJS.Timeout
 
@@ -100,7 +103,7 @@ export class Recovery {
     return this.#ask(this.log.cursor.seq + 1, { type: 'claim', key })
   }
 
-  /** Gets each message for all servers or for recovery, including those of this server and of the topic's past. */
+  /** Handles each message for all servers or for recovery, including this server's own and the topic's history. */
   onRead({ message: given, from, to, offset, size }: Envelope): void {
     if (to === null && !isReplayed(given)) return
     const message = given as Logged

@@ -39,7 +39,7 @@ export function formatCursor({ offset, server, seq }: Cursor): string {
   return `${server} ${seq} ${offset}`
 }
 
-/** A client can send any text. The log does not know the offset of a wrong one. */
+/** Parses a client's untrusted cursor. Malformed text yields an offset that the log does not contain. */
 export function parseCursor(text: string): Cursor {
   const [, server = '', seq = '0', offset = ''] = /^(\w{16}) (\d+) (.*)$/.exec(text) ?? []
   return { server, seq: Number(seq), offset }
@@ -66,7 +66,7 @@ export class ReplayLog<Message extends Numbered> {
     this.previousCursor = this.cursor
   }
 
-  /** The cursor of a client that has all that this server has delivered. */
+  /** The cursor of a client that is up to date with this server. */
   get cursor(): Cursor {
     return { offset: this.#last?.offset ?? '', server: this.#server, seq: this.#seq }
   }
@@ -107,7 +107,7 @@ export class ReplayLog<Message extends Numbered> {
     this.#inFlight.clear()
   }
 
-  /** Returns the wanted messages after a cursor, each with the cursor after it; `undefined` if one may be missing. */
+  /** Returns the wanted messages after `cursor`, each with its own cursor, or `undefined` if the log may have a gap. */
   after(cursor: Cursor, isWanted: (message: Message) => boolean): [Message, Cursor][] | undefined {
     const start = this.#byOffset.get(cursor.offset)
     if (start === undefined) return undefined

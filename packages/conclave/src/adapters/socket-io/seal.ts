@@ -1,8 +1,9 @@
 /**
- * Encrypts the answers to requests. The topic is on the disk of every peer, and an answer to `fetchSockets` has the cookies
- * and tokens of clients. Each request names a public key, and the private keys never leave the memory of their servers.
+ * Encrypts the replies between Socket.IO servers. The topic is on the disk of every peer, and an answer to
+ * `fetchSockets` has the cookies and tokens of clients. Each request names a public key, and the private keys never
+ * leave the memory of their servers.
  *
- * It does not keep out somebody who may write to the topic, and so can ask: ACLs do.
+ * Anyone with write access to the topic can still send a request and read the reply. Only ACLs prevent that.
  */
 import { createCipheriv, createDecipheriv, createECDH, createHash, randomBytes } from 'node:crypto'
 

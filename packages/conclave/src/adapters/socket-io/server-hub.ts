@@ -1,6 +1,7 @@
 /**
- * Passes the messages of one Socket.IO server to its namespaces, and keeps track of who owes an answer. A server that
- * leaves, only emits, or does not have the namespace, counts as one without clients: so no request waits for it until it times out.
+ * Routes the messages of one Socket.IO server to its namespaces, and tracks the pending replies to its requests. If
+ * another server leaves, is emit-only, or lacks the namespace, the hub substitutes an empty reply, so that the request
+ * does not time out.
  */
 import { clearTimeout, setTimeout } from 'node:timers'
 import { Deadline, systemClock } from '@conclave/recipes'
@@ -9,7 +10,7 @@ import { maxWaitMs, type Link, type LinkListener } from './link.ts'
 import { isReplayed, Recovery } from './recovery.ts'
 import type { Retention } from './replay-log.ts'
 
-/** The answer of a server that has none to `serverSideEmit`. */
+/** The placeholder for a server that does not reply to `serverSideEmit`. */
 export const noAnswer = Symbol('no answer')
 /** The time after which Socket.IO gives up a request that has no limit of its own. */
 export const defaultRequestMs = 5_000
@@ -40,7 +41,7 @@ interface Request {
   readonly end: () => void
 }
 
-/** What a message has if it is a request or an answer. */
+/** The extra fields of requests and replies. */
 interface Asking {
   /** The public key for the answers. */
   readonly key?: string
@@ -64,7 +65,7 @@ export class ServerHub implements LinkListener {
   /** By the names of their namespaces. */
   readonly receivers = new Map<string, Receiver>()
   isClosed = false
-  /** By their ids, until they are answered or time out. */
+  /** The pending requests by id, until they are answered or time out. */
   readonly #requests = new Map<string, Request>()
   /** The calls that need the link until they have their answers. */
   readonly #holds = new Set<Promise<void>>()
@@ -86,7 +87,9 @@ export class ServerHub implements LinkListener {
     }
   }
 
-  /** Closes the link unless a namespace uses it. Requests get `maxWaitMs`, and then end with the answers that they have. */
+  /**
+   * Closes the link unless a namespace uses it. Pending requests get `maxWaitMs`, and then end with the replies so far.
+   */
   async close(): Promise<void> {
     const deadline = new Deadline({ timeoutMs: maxWaitMs }, systemClock, 'the adapter')
     while (this.receivers.size === 0 && this.#holds.size > 0) {
@@ -98,7 +101,7 @@ export class ServerHub implements LinkListener {
     await this.link.close()
   }
 
-  /** Sends to all servers. The answers go to `receiver`, also if its namespace has closed by then. */
+  /** Sends to all servers. The answers go to `receiver`, even if its namespace has closed by then. */
   send(message: ClusterMessage, receiver: Receiver): Promise<unknown> {
     const { link, recovery } = this
     if (recovery !== undefined && isReplayed(message)) return recovery.send(message)
@@ -133,7 +136,7 @@ export class ServerHub implements LinkListener {
     const message = given as ClusterMessage
     const receiver = this.receivers.get(message.nsp)
     const { data, key } = message as Asking
-    // The base class answers to `uid`, which must then name the server and its key.
+    // The base class sends its reply to `uid`, so pack the sender and its public key into that field.
     const uid = key === undefined ? from : `${from} ${key}`
     if (receiver?.handles(message) === true) receiver.receive({ ...message, uid })
     else if (data?.requestId !== undefined)
@@ -151,7 +154,7 @@ export class ServerHub implements LinkListener {
 
   #begin(given: Pick<Request, 'id' | 'message' | 'receiver' | 'end'>): void {
     const { others, emitters, isKnown } = this.link
-    // Nobody can say who owes an answer, so it times out.
+    // The other servers are not known yet, so let the request time out.
     if (!isKnown) return
     const asked = new Set([...others].filter((server) => !emitters.has(server)))
     const request = { ...given, asked, missing: new Set(others), clientCount: 0, ackCount: 0 }
@@ -175,7 +178,7 @@ export class ServerHub implements LinkListener {
       if (missing.size === 0 && request.ackCount >= request.clientCount) request.end()
       return
     }
-    // The base class only counts, so each server that was asked must count once, and no other.
+    // The base class only counts replies, so pass on exactly one for each server that was asked.
     if (!missing.delete(from)) return
     if (answer.type === MessageType.BROADCAST_CLIENT_COUNT) {
       request.clientCount += answer.data.clientCount
@@ -183,7 +186,7 @@ export class ServerHub implements LinkListener {
     if (missing.size === 0) this.#onAllCounted(request)
   }
 
-  /** A broadcast gets one count, of the clients of all other servers. */
+  /** Runs once all servers have replied. For a broadcast, reports the total client count of the other servers. */
   #onAllCounted({ id, message, receiver, clientCount, ackCount, end }: Request): void {
     if (ackCount >= clientCount) end()
     if (message.type === MessageType.BROADCAST) receiver.receive(countOf(message, id, clientCount))

@@ -1,9 +1,9 @@
 /**
- * What Socket.IO servers tell each other, as bytes: JSON, and binary data beside it. Socket.IO's default parser sends the same
- * to its clients, so they get one value whichever server they are connected to.
+ * The wire format between Socket.IO servers: JSON, followed by binary attachments. Socket.IO's default parser converts
+ * values in the same way, so a client gets the same value from any server.
  *
- * Another parser can keep what JSON changes, such as dates. For servers with one, a list of these originals follows the
- * attachments. Servers of 0.3.0 ignore it.
+ * A custom parser can preserve values that JSON changes, such as dates. For servers with such a parser, the JSON also
+ * lists these original values. Servers of 0.3.0 ignore that list.
  */
 import { isAnyArrayBuffer, isDate, isMap, isSet } from 'node:util/types'
 import { MessageType } from 'socket.io-adapter'
@@ -13,7 +13,7 @@ type Attachment = readonly [path: readonly Key[], length: number]
 type Original = readonly [path: readonly Key[], kind: keyof typeof revivers, text: string]
 
 const maxDepth = 100
-/** Only the values of these messages pass a parser. */
+/** The message types whose payload goes to or comes from clients, and so passes through a parser. */
 const clientTypes: readonly unknown[] = [MessageType.BROADCAST, MessageType.BROADCAST_ACK]
 
 const revivers = {
@@ -25,12 +25,12 @@ const revivers = {
   set: (text: string): unknown => new Set(itemsOf(text)),
 }
 
-/** Throws if the message cannot be sent. `hasParser` says that this server does not use the default parser. */
+/** Encodes a message, or throws if that is impossible. `hasParser` is true if this server uses a custom parser. */
 export function encode(message: object, hasParser: boolean): Buffer {
   return encodeValue(message, hasParser && isForClients(message), 0)
 }
 
-/** Binary data comes back as `Buffer`s, as it does from a client. */
+/** Decodes a message. Binary data becomes `Buffer`s, as it does from a client. */
 export function decode(bytes: Buffer, hasParser: boolean): unknown {
   return decodeValue(bytes, (message) => hasParser && isForClients(message))
 }
@@ -47,7 +47,7 @@ function encodeValue(value: object, keepsTypes: boolean, depth: number): Buffer 
   const below = (key: Key, item: unknown): unknown => {
     if (depth + path.push(key) > maxDepth)
       throw new Error(`it is circular, or deeper than ${maxDepth} levels`)
-    // Dates always: a worker that only emits may not have been told the parser of the servers.
+    // Always preserve dates: an emit-only worker may not be configured with the servers' parser.
     const original =
       keepsTypes || item instanceof Date ? originalOf(item, depth + path.length) : undefined
     if (original !== undefined) originals.push([[...path], ...original])
@@ -69,7 +69,7 @@ function encodeValue(value: object, keepsTypes: boolean, depth: number): Buffer 
     return Object.fromEntries(Object.entries(item).map(([key, one]) => [key, below(key, one)]))
   }
   const text = JSON.stringify([detach(value), attachments, originals])
-  // JSON has no raw line break.
+  // A newline is a safe separator, because `JSON.stringify` escapes line breaks.
   return Buffer.concat([Buffer.from(`${text}\n`), ...parts])
 }
 
@@ -87,7 +87,7 @@ function decodeValue(bytes: Buffer, keepsTypes: (value: unknown) => boolean): un
   return value
 }
 
-/** Never follows or sets a prototype, whatever the path is. */
+/** Sets the value at `path`. Never follows or sets a prototype, which prevents prototype pollution. */
 function put(root: unknown, path: readonly Key[], value: unknown): void {
   let holder = root as Record<Key, unknown>
   for (const [depth, key] of path.entries()) {

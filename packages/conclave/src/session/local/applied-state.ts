@@ -1,6 +1,6 @@
 /**
- * The applied state, as sessions read it. Reads are data, not functions, so that the state can be in another
- * thread: then each answer is a promise.
+ * The interface through which sessions read a peer's applied state, and its implementation for a peer in this thread.
+ * Reads are plain data, so that they can also be sent to a peer in another thread, which answers with a promise.
  */
 import {
   findStat,
@@ -27,9 +27,9 @@ import { readQuota } from '../session-quotas.ts'
 import { copiedReading, publicStat, sharedReading } from './session-results.ts'
 import { beginningOf } from './watch-beginning.ts'
 
-/** The reads of applications, and those that sessions need themselves. */
+/** The result type of each read: the public reads, plus those that sessions use internally. */
 export interface StateAnswers extends ReadAnswers {
-  /** The path of a quota above or below. */
+  /** The path of an ancestor or descendant that has a quota. */
   readonly 'related-quota': string | undefined
 }
 
@@ -44,7 +44,7 @@ export interface StateRead<Type extends ReadType = ReadType> {
   readonly session?: SessionId
 }
 
-/** A walk over a subtree, in the state in which the walk began. */
+/** An iterator over a subtree as it was when the scan began. */
 export interface StateScan {
   readonly at: Zxid
   /** True if too much has changed since then (maxScanBytes): the scan must fail. */
@@ -56,17 +56,16 @@ export interface StateScan {
 }
 
 /**
- * The beginning of a watch: with the existing znodes, after a zxid, or after everything that the application
- * can have read by now (W4).
+ * Where a watch starts: with the existing znodes, after a zxid, or after all that the application can have read (W4).
  */
 export type BeginningFrom = 'initial' | Zxid | 'now'
 
-/** The first changes of a watch, before those of the host. `later`: another thread sends them. */
+/** The initial changes of a watch, delivered before its live events. `later`: another thread sends them. */
 export type Beginning =
   | { readonly now: Iterator<Change, undefined> }
   | { readonly later: LaterBeginning }
 
-/** Passes on the beginning part by part, each before anything that arrives later. */
+/** Streams the initial changes from another thread in batches, ahead of the live events. */
 export interface LaterBeginning {
   start(watch: {
     begin(changes: Iterator<Change, undefined>, more?: () => void): void
@@ -78,21 +77,21 @@ export interface LaterBeginning {
 
 export interface AppliedState {
   readonly lastApplied: Zxid
-  /** Returns a znode that can be read at once by these identities. Its bytes are shared. */
+  /** Returns a znode if it is available synchronously and these identities may read it. Its bytes are not copied. */
   known(path: string, identities: readonly Identity[]): ReadResult | undefined
   /** Answers a read. Throws or rejects as documented at `Session`. */
   answer<Type extends ReadType>(
     read: StateRead<Type>,
     identities: readonly Identity[],
   ): StateAnswers[Type] | Promise<StateAnswers[Type]>
-  /** The same, synchronously. */
+  /** Answers a read synchronously. */
   answerNow<Type extends ReadType>(
     read: StateRead<Type>,
     identities: readonly Identity[],
   ): StateAnswers[Type]
   /** Begins a scan. Throws or rejects with `NO_NODE` and `NO_AUTH`. */
   scan(path: string, depth: Depth, identities: readonly Identity[]): StateScan | Promise<StateScan>
-  /** Returns the beginning of a watch, or `undefined` if it has none. */
+  /** Returns the initial changes of a watch, or `undefined` if it needs none. */
   beginning(
     from: BeginningFrom,
     path: string,
@@ -192,7 +191,7 @@ export class ReplicaState implements AppliedState {
     depth: Depth,
     identities: readonly Identity[],
   ): { readonly now: Iterator<Change, undefined> } | undefined {
-    // No beginning is needed: no change is applied before the host has the watch.
+    // Nothing to catch up on: the host registers the watch before it applies another change.
     if (since === 'now') return undefined
     const { replica, recent } = this.#source
     return { now: beginningOf({ replica, recent, since, path, depth, identities }) }

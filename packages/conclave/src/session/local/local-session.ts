@@ -184,7 +184,7 @@ export class LocalSession implements SessionBackend, SessionListener {
     this.#finish('closed', error, unsent)
   }
 
-  /** Ends everything that still waits: no more answers will arrive. */
+  /** Ends the session, and fails all pending calls, scans and watches. */
   #finish(
     state: 'expired' | 'closed',
     ending: Parameters<SessionLife['end']>[1],
@@ -230,9 +230,9 @@ export class LocalSession implements SessionBackend, SessionListener {
   }
 
   #close(call: Call | undefined): Promise<void> {
-    // Without the caller's signal: the session must end even if the caller no longer waits.
+    // Ignore the caller's signal: the session must end even if the caller stops waiting.
     const answered = this.#submit({ type: 'close-session' }, undefined)
-    // Now, not once it is committed: by then, others may act on the session's end.
+    // End the session locally before the commit, after which other processes may take over its locks.
     this.life.end(...closedByApplication)
     this.#watches.endAll()
     const timeoutMs = call?.timeoutMs ?? (this.readOnly ? undefined : this.timeoutMs)

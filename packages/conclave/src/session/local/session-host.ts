@@ -23,13 +23,13 @@ export interface SessionHost {
   /** Returns the id of a new call, greater than all before. */
   nextCall(): CallId
   /**
-   * Queues an event for the next step. A `watch-added` comes first in its step, so no change slips between a
-   * read and its watch (W4). Every call gets a delivery in the end, a `call-aborted` in its own step.
+   * Queues an event for the next step. A `watch-added` comes first in its step, so no change slips between a read and
+   * its watch (W4). Every call eventually gets a delivery; an aborted call gets it in the step that handles
+   * `call-aborted`.
    */
   submit(event: SessionEvent): void
   /**
-   * Returns the time on `clock.nowMs()` until which the ensemble keeps the session. It is in the past if that
-   * is no longer certain.
+   * Returns the end of the session's lease, on `clock.nowMs()`. A past time means that the session may have expired.
    */
   deadlineMs(session: SessionId): number
   /**

@@ -1,5 +1,5 @@
 /**
- * The identities that a session has proved, for ACLs. Reads are checked here; the host sends them along with
+ * The authenticated identities of a session, for ACL checks. Local reads use this list, and the host attaches it to
  * writes.
  */
 import type { Identity, SessionId } from '@conclave/core/internal'

@@ -13,7 +13,7 @@ export interface SessionOpener {
   openReadOnlySession(): LocalSession
 }
 
-/** Opens a session. `tooLate` is the error of calls to a closed peer. */
+/** Opens a session. Throws `peer.tooLate`, which is set once the peer is closed. */
 export async function openSession(
   options: SessionOptions | undefined,
   peer: {
