@@ -1,4 +1,4 @@
-/** Checks the options of `zookeeper` that say which clients a peer knows and admits. */
+/** Checks the authentication settings in the option `zookeeper`: required schemes, SASL users and super users. */
 import { CoordinationError } from '@conclave/core/internal'
 import { badOption, badSecretOption, type Bag } from '@conclave/runtime'
 import type { ClientAccess, ListenPlace } from '@conclave/zookeeper'
@@ -10,13 +10,13 @@ export const accessKeys = ['requireAuth', 'sasl', 'superUsers', 'superDigest']
 
 type Scheme = ClientAccess['required'][number]
 
-/** What a scheme needs, so that any client can authenticate with it. */
+/** The configuration that each scheme requires, for error messages. */
 const needs = {
   sasl: 'users in zookeeper.sasl',
   x509: 'a port for TLS that asks for certificates, zookeeper.secure with ca',
 } as const
 
-/** Throws `BAD_OPTION`. */
+/** Returns the checked authentication settings. Throws `BAD_OPTION`. */
 export function accessOption(bag: Bag, secure: ListenPlace | null): ClientAccess {
   const superUsers = superUsersOption(bag['superUsers'])
   const users = saslUsersOption(bag['sasl'], superUsers)
@@ -31,7 +31,7 @@ export function accessOption(bag: Bag, secure: ListenPlace | null): ClientAccess
   }
 }
 
-/** Returns a sentence if other machines can use these ports without authentication. */
+/** Returns a warning text if other machines can use these ports without authentication. */
 export function exposureOf(
   places: readonly (ListenPlace | null)[],
   { required }: ClientAccess,

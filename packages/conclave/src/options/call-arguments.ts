@@ -85,7 +85,10 @@ export function requireData(data: Bytes | undefined, path: string): Bytes {
   throw new CoordinationError('BAD_ARGUMENT', message, { path })
 }
 
-/** Returns the bytes of a short ASCII text, such as the id in a lock's znode. A call of the encoder costs far more. */
+/**
+ * Encodes a short ASCII string, such as the id in a lock's znode, much faster than `TextEncoder`; otherwise
+ * `undefined`.
+ */
 function shortAscii(text: string): Uint8Array | undefined {
   if (text.length > 64) return undefined
   const bytes = new Uint8Array(text.length)
@@ -127,7 +130,7 @@ export function checkExpected(expected: unknown, path: string): number {
   return checkVersion(bag['version'], path)
 }
 
-/** Returns the proof of an owner. Its version is required: without one, any owner's znode would do. */
+/** Returns the path and version that prove an ownership. Without the version, a later owner's znode would pass too. */
 export function checkGuard(owner: unknown): Guard['proof'] {
   const { proof } = (owner ?? {}) as Partial<Guard>
   if (typeof proof?.path === 'string' && typeof proof.version === 'number') return proof
@@ -140,7 +143,7 @@ export function checkBag(options: unknown, known: readonly string[]): Bag {
   return checkCallOptions(options, known, mistakenKeys)
 }
 
-/** Options of other calls and other clients. To ignore `{ signal, ephemeral: true }` would leave a znode for ever. */
+/** Keys that belong to other calls or libraries, and are rejected. Ignoring `ephemeral: true` would leak a znode. */
 const mistakenKeys = [
   ...['acl', 'depth', 'initial', 'parents', 'recursive', 'sequential', 'since', 'timeoutMs'],
   ...['container', 'ephemeral', 'linearizable', 'persistent', 'ttl', 'ttlMs', 'watch'],
@@ -166,7 +169,7 @@ const letters = ['r', 'w', 'c', 'd', 'a']
 /** Converts an ACL to the internal form. The leader checks its schemes and ids. */
 export function checkAcl(acl: unknown): readonly AclEntry[] {
   if (!Array.isArray(acl)) {
-    // Not the value: ZooKeeper's notation, `auth:user:password:rw`, has a password.
+    // Show only the type: a string in ZooKeeper's notation, `auth:user:password:rw`, contains a password.
     const message = `acl is ${showType(acl)}: expected an array of { permissions, scheme, id }`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
@@ -198,7 +201,7 @@ function bitsOf(permissions: unknown): number {
   return Array.from(permissions).reduce((bits, one) => bits | (1 << letters.indexOf(one)), 0)
 }
 
-/** Half a surrogate pair has no UTF-8 form, so the disk and other peers would have another text. */
+/** Returns the error for a lone surrogate. It has no UTF-8 form, so the stored and replicated text would differ. */
 function halvedText(text: string): CoordinationError {
   const shown = JSON.stringify(text.slice(0, 200))
   const message = `acl has the text ${shown} with half a surrogate pair: cut text between characters, not within an emoji`

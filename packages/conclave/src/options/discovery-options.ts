@@ -122,7 +122,7 @@ export function discoveryOption(value: unknown): Discovery {
   }
 }
 
-/** Returns the options with the settings that follow a `?` in `discover`, so that one variable can hold them all. */
+/** Merges the query string of `discover` into the options, so that one environment variable can hold all settings. */
 function withQuery(given: Bag): Bag {
   const { discover } = given
   if (typeof discover !== 'string' || !discover.includes('?')) return given
@@ -134,7 +134,7 @@ function withQuery(given: Bag): Bag {
     if (/[?=]/.test(text)) throw badOption(`ensemble.${key}`, text, 'separate settings with &')
     const value = textKeys.includes(key) ? text : typed(text)
     const other = bag[key]
-    // A variable that is not set often leaves an empty zone.
+    // Treat an empty zone as absent: it usually comes from an unset environment variable.
     if (key === 'zone' && (value === '' || other === '')) bag[key] = other || value
     else if (other === undefined || other === value) bag[key] = value
     else throw badOption(`ensemble.${key}`, other, `it is also given as ${key}=${text}; keep one`)
@@ -142,7 +142,7 @@ function withQuery(given: Bag): Bag {
   return bag
 }
 
-/** Returns the number or flag that a text spells. Any other text stays, and is refused with its setting's name. */
+/** Parses an integer or a boolean. Returns other text unchanged, for the setting's own check to reject. */
 function typed(text: string): unknown {
   if (/^\d+$/.test(text)) return Number(text)
   return /^(true|false)$/i.test(text) ? text.toLowerCase() === 'true' : text
@@ -163,7 +163,7 @@ export function addressOption(value: unknown, key: string): MemberAddress {
   throw badOption(key, value, hint)
 }
 
-/** Returns the names that the certificate of every peer must be for, unless `tls.servername` says it. */
+/** Returns the host names that peer certificates are checked against if `tls.servername` is not set. */
 function namesOf(source: AddressSource): readonly string[] {
   switch (source.type) {
     case 'list':
@@ -225,7 +225,7 @@ function founderCountOption({ bootstrap = true }: Bag, voterCount: number): numb
   return integerOption(bootstrap, 'ensemble.bootstrap', { min: 1, max: maxPeerId, what })
 }
 
-/** `volumes` decides `shrink`, so a different `shrink` beside it is refused. */
+/** Checks `volumes` and `shrink`. `volumes` implies `shrink = !volumes`, so a contradicting `shrink` is refused. */
 function volumesOption(bag: Bag): Pick<PolicyOptions, 'volumes' | 'shrink'> {
   const [volumes, shrink] = ['volumes', 'shrink'].map((key) =>
     bag[key] === undefined ? undefined : flagOption(bag[key], `ensemble.${key}`),
@@ -255,7 +255,7 @@ function replaceAfterOption({ replaceAfterMs = defaultReplaceAfterMs }: Bag): nu
   return durationOption(replaceAfterMs, 'ensemble.replaceAfterMs', 1_000, Number.MAX_SAFE_INTEGER)
 }
 
-/** Checks `tls.servername`, and returns the names of which each certificate must have one. */
+/** Checks `tls.servername`, and returns the accepted names. A certificate must match one of them. */
 export function certificateNames(tls: Bag, source: AddressSource): readonly string[] {
   const { servername, hostnameVerification } = tls
   if (servername !== undefined) return [hostOption(servername, 'tls.servername')]

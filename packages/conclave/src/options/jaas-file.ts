@@ -26,7 +26,7 @@ export interface JaasSection {
 
 /** Reads a section. `key` is the option that names the file. Throws `BAD_OPTION`. */
 export function readJaasSection(file: unknown, section: unknown, key: string): JaasSection {
-  // With a brace, it is the content of a file.
+  // Reject a value that looks like the content of a JAAS file instead of its name.
   if (typeof file !== 'string' || file === '' || /\{[^]*=|\n/.test(file)) {
     throw badSecretOption(`${key}.jaasFile`, file, 'expected the name of a file')
   }
@@ -46,7 +46,7 @@ export function readJaasSection(file: unknown, section: unknown, key: string): J
     )
   }
   const options = new Map(modules.flatMap((module) => [...module.options]))
-  // Java would replace it. Here, the placeholder itself would become the password.
+  // Java expands `${…}`. Conclave does not, so the placeholder itself would become the password.
   if ([...options.values()].some((value) => /\$\{[^{}]*\}/.test(value))) {
     throw wrong('refers to a system property of Java with ${…}: write the value itself')
   }

@@ -90,8 +90,8 @@ export function ensembleOption(value: unknown, ownId: unknown): readonly ListedM
 }
 
 /**
- * Checks one member. `key` names it in errors. `mayBeAnywhere` returns true for a peer that may have a
- * wildcard address, because no peer needs this one to connect to it.
+ * Checks one member. `key` names it in errors. `mayBeAnywhere` returns true for a peer that may have a wildcard
+ * address, because no peer needs that address to connect to it.
  */
 export function memberOption(
   value: unknown,

@@ -6,7 +6,7 @@ import { epochOf, makeZxid, maxCounter, maxEpoch, type Zxid } from '@conclave/co
 import { epochsSkipped } from '@conclave/storage'
 import { badOption } from '@conclave/runtime'
 
-/** Leaves room for the epochs that are skipped, and for as many elections after them. */
+/** The highest `minToken`. It leaves room for the skipped epochs, and for as many elections after them. */
 const maxMinToken = makeZxid(maxEpoch - 2 * epochsSkipped, maxCounter)
 
 /** Digits as a database client or `console.log` prints them: `4294967301`, `4,294,967,301`, `4294967301n`. */
@@ -23,11 +23,11 @@ export function minEpochOption(minToken: unknown): number {
       `expected the highest fencing token that your database has stored, an integer from 0 to ${String(maxMinToken)}, as a bigint, a number or decimal text. A token is a zxid, which has 53 bits: reset larger fences in the database`,
     )
   }
-  // A paused owner of the previous ensemble can have a higher token than the database has seen.
+  // Skip some epochs: a paused owner of the previous ensemble can have a higher token than the database has seen.
   return token === 0 ? 0 : epochOf(token as Zxid) + epochsSkipped
 }
 
-/** Rounds only values that are above the limit anyway. Returns `NaN` for anything but a number. */
+/** Converts to a number, or returns `NaN` for non-numeric input. Only values above the limit lose precision. */
 function numberOf(value: unknown): number {
   if (typeof value === 'number' || typeof value === 'bigint') return Number(value)
   const isDecimal = typeof value === 'string' && decimalText.test(value.trim())

@@ -33,7 +33,10 @@ export interface Protection {
 /** Every address of this machine. */
 const anyHost = '::'
 
-/** Refuses network options of a standalone peer. It ignores a secret, so that one call fits a laptop and production. */
+/**
+ * Refuses network options of a standalone peer. A secret is ignored, so the same code runs in development and
+ * production.
+ */
 export function refuseNetworkOptions(bag: Bag): void {
   for (const key of ['listen', 'tls', 'insecure']) {
     if (bag[key] === undefined) continue
@@ -68,8 +71,8 @@ export function discoveredNetwork(bag: Bag, { source, address }: Discovery): Net
 }
 
 /**
- * Returns the addresses to listen on, of which a peer takes the first that is free. So replicas on one machine share a
- * list. Empty while the port is not known.
+ * Returns the candidate addresses to listen on. A peer takes the first free one, so replicas on one machine can share
+ * an address list. Returns none while the port is unknown.
  */
 export function listenCandidates(
   { host, port }: Partial<MemberAddress>,
@@ -99,9 +102,8 @@ export function protectionOption(bag: Bag, source: AddressSource | null): Protec
 }
 
 /**
- * Throws `BAD_OPTION` if peers on other machines could connect without a secret, a certificate, or the
- * application's word that this is intended. A member at a wildcard address is on no other machine that
- * this peer could reach; that peer checks where it listens itself. Warns of a weak secret.
+ * Throws `BAD_OPTION` if other machines could connect, and none of `secret`, `tls` and `insecure` is set. Ignores
+ * members with a wildcard address, which check their own listen address. Also warns of a weak secret.
  */
 export function refuseExposure(
   { listen, secret, tls, insecure }: NetworkOptions,

@@ -53,9 +53,9 @@ export interface OpenOptions extends Call {
    */
   readonly ensemble: 'standalone' | readonly EnsembleMember[]
   /**
-   * A secret that all peers of the ensemble share, such as 32 random bytes. Peers on different machines need
-   * it, or `tls`. A peer with a list knows each secret in it: use one to change the secret. A standalone peer
-   * ignores it. Default: none.
+   * A secret that all peers of the ensemble share, such as 32 random bytes. Peers on different machines need it, or
+   * `tls`. A peer accepts each secret in a list: use a list to rotate the secret. A standalone peer ignores it.
+   * Default: none.
    */
   readonly secret?: Bytes | readonly Bytes[] | undefined
   /** Encrypts all links between peers. Every peer of the ensemble needs it, or none. Default: no TLS. */
@@ -118,7 +118,7 @@ export interface ReplicaOptions extends Omit<OpenOptions, 'id' | 'ensemble'> {
 
 /** The checked options, with all defaults. */
 export interface PeerOptions {
-  /** 0 with discovery, and `members` is empty. */
+  /** The server id. With discovery it is 0, and `members` is empty. */
   readonly id: PeerId
   readonly dir: string
   readonly discovery: Discovery | null
@@ -139,7 +139,7 @@ export interface PeerOptions {
   readonly call: Call
 }
 
-/** Longer than usual: a busy application delays the peer on its event loop. */
+/** An inline peer gets a longer failure timeout, because it shares the event loop with the application. */
 const inlineTiming: Timing = { ...defaultTiming, silentPeerMs: 3_000 }
 
 const openKeys = [
@@ -188,7 +188,7 @@ export function resolveOptions(given: unknown): PeerOptions {
     call: given as Call,
   }
   const membership = membershipOptions(bag)
-  // A peer that lists only itself sends its writes to nobody, like a standalone one.
+  // A single-member ensemble replicates nothing, so the size limit of links does not apply.
   const sendable = membership.members.length === 1 ? limits : sendableLimitsOf(limits)
   return { ...rest, ...membership, limits: sendable }
 }

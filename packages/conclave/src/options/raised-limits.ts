@@ -1,6 +1,6 @@
 /**
- * The limits of frames, between peers and from ZooKeeper clients, for the `limits` of a peer. If a user raises
- * the size of a write, its frame must still pass: a frame that is too long breaks its connection.
+ * Derives the frame size limits of peer links and client ports from a peer's `limits`. If a user allows larger writes,
+ * the frame limits must grow too, because an oversized frame closes its connection.
  */
 import { defaultLimits, type Limits } from '@conclave/core/internal'
 import { defaultTransportLimits, type TransportLimits } from '@conclave/net'
@@ -12,7 +12,7 @@ const maxSentBytes = 32 * 1024 * 1024
 /** Path, ACL and header of a request, besides its data. */
 const requestSlackBytes = 64 * 1024
 
-/** Returns the limits of a peer that lists others: those on the size of a write are at most `maxSentBytes`. */
+/** Caps the size of writes at `maxSentBytes`, for a peer that replicates to others. */
 export function sendableLimitsOf(limits: Limits): Limits {
   return {
     ...limits,

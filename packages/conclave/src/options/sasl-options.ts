@@ -19,7 +19,7 @@ export interface SaslCredentials {
   readonly password: string
 }
 
-/** A client's response has the name, and at most 4,096 bytes. */
+/** The name must fit into a client's DIGEST-MD5 response, which has at most 4,096 bytes. */
 const maxNameLength = 256
 const userPrefix = 'user_'
 
@@ -92,7 +92,7 @@ function loginInFile(file: unknown, section: unknown): SaslLogin {
   throw wrong('needs username="…" and password="…"')
 }
 
-/** Checks the keys: those of a JAAS file, or the `own` ones. */
+/** Checks that the option has either the keys for a JAAS file, or the inline keys in `own`. */
 function saslBag(given: unknown, key: string, own: readonly string[]): Bag {
   const bag = requireBag(given, `option ${key}`)
   const words = [...Object.keys(bag), typeof bag['mechanism'] === 'string' ? bag['mechanism'] : '']

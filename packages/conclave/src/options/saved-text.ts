@@ -8,7 +8,9 @@ export function utf16Of([first, second]: Uint8Array): 'utf-16le' | 'utf-16be' | 
   return first === 0xfe && second === 0xff ? 'utf-16be' : undefined
 }
 
-/** Returns the text, without a byte order mark. Other bytes are read as ISO-8859-1: older files have comments in a local encoding. */
+/**
+ * Returns the text without its byte order mark. Falls back to ISO-8859-1, since older files may use a legacy encoding.
+ */
 export function savedText(bytes: Uint8Array): string {
   const encoding = utf16Of(bytes) ?? (isUtf8(bytes) ? 'utf-8' : undefined)
   if (encoding === undefined) return Buffer.from(bytes).toString('latin1')

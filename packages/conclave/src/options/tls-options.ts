@@ -88,7 +88,7 @@ export function clientTlsOption(given: ConnectionOptions): ConnectionOptions {
   const options = { ...given }
   for (const key of ['cert', 'key', 'ca'] as const) {
     const pem = given[key]
-    // OpenSSL would skip such an authority in silence.
+    // Convert UTF-16 files, because OpenSSL would silently skip a CA certificate in that encoding.
     if (isBytes(pem) && utf16Of(pem) !== undefined) options[key] = savedText(pem)
   }
   requireUsable(options, 'tls')
@@ -100,7 +100,7 @@ function requireUsable(options: SecureContextOptions, key: string): void {
   try {
     createSecureContext(options)
   } catch (error) {
-    // Node.js shows a value of the wrong type, which can be a key or its passphrase.
+    // Strip the received value from Node's message, because it can be a key or a passphrase.
     const [reason = '', received] = (error as Error).message.split('. Received ')
     throw new CoordinationError(
       'BAD_OPTION',
@@ -164,7 +164,7 @@ function unused(key: string, option: string): CoordinationError {
 
 function pemOption(value: unknown, key: string, label: string): string | Buffer {
   const text = isBytes(value) ? savedText(value) : value
-  // Never the value: it may be a key.
+  // Keep the value out of the error below: it may be a private key.
   if (typeof text === 'string' && text.includes(`${label}-----`)) {
     return isBytes(value) && utf16Of(value) === undefined ? Buffer.from(value) : text
   }
@@ -173,10 +173,10 @@ function pemOption(value: unknown, key: string, label: string): string | Buffer 
   throw new CoordinationError('BAD_OPTION', `option ${key} is ${what}: ${hint}`)
 }
 
-/** Matches one certificate in PEM. The last one may have no end. */
+/** Matches one certificate in PEM. The last one may lack its END line. */
 const certificate = /-----BEGIN ((?:X509 |TRUSTED )?CERTIFICATE)-----[^]*?(?:-----END \1-----|$)/g
 
-/** OpenSSL silently skips authorities that it cannot read, and would refuse their certificates later. */
+/** Checks that every CA certificate parses. OpenSSL silently skips unreadable ones, and handshakes would fail later. */
 function authoritiesOption(value: unknown, key: string): string | Buffer {
   const ca = pemOption(value, key, 'CERTIFICATE')
   const text = ca.toString()

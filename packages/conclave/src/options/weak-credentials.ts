@@ -1,6 +1,6 @@
 /**
- * Warns of secrets and passwords that anybody can guess. They are not refused, because ensembles run with them, and a new
- * secret takes a rolling restart. No warning shows a value.
+ * Warns of guessable secrets and passwords. They are not refused, because existing ensembles may use them, and changing
+ * a secret takes a rolling restart. No warning shows a value.
  */
 import { hash } from 'node:crypto'
 import { workerData } from 'node:worker_threads'
@@ -8,10 +8,10 @@ import type { ThreadJob } from '../platform/program-thread.ts'
 import { warn } from '../platform/warning.ts'
 import { savedText } from './saved-text.ts'
 
-/** As for the files of `conclave serve`. */
+/** The same minimum as for the secret files of `conclave serve`. */
 const minSecretLength = 16
 
-/** What JavaScript and other languages make of a value that is missing, or not awaited. */
+/** The strings that JavaScript and other languages produce for a missing or unawaited value. */
 const missingValues = [
   'undefined',
   'null',
@@ -25,11 +25,11 @@ const missingValues = [
 const placeholders = [
   // A variable that no shell or template has expanded.
   /^(\$\{.*\}|\$\(.*\)|\$[A-Z_][A-Z\d_]*|%\w+%|\$?\{\{.*\}\}|<.*>)$/s,
-  // The words of an example.
+  // Text copied from an example, such as "changeme".
   /^((change|replace)[-_ ]?(me|it|this)\b.*|your[-_ ].*(secret|password).*|placeholder|todo|x{3,}|\*{3,}|\.{3}|…)$/i,
 ]
 
-/** Returns true for a value that stands for a missing one. An env file keeps the quotes around a value. */
+/** Returns true for a blank value or a placeholder. Strips surrounding quotes, which some env files keep. */
 function isPlaceholder(value: string): boolean {
   const text = value
     .trim()
@@ -62,13 +62,13 @@ export function checkPassword(password: string, what: string): void {
   )
 }
 
-/** Does the same for the proof of the scheme `digest`, which is `user:password`. */
+/** Warns of a placeholder password in `digest` credentials, which are `user:password`. */
 export function checkDigestProof(proof: Uint8Array): void {
   const text = savedText(proof)
   checkPassword(text.slice(text.indexOf(':') + 1), 'the password of a digest identity')
 }
 
-/** Does the same for `name:hash`, as far as a hash allows it. */
+/** Warns if `name:hash` is the digest of a well-known placeholder password. */
 export function checkSuperDigest(digest: string): void {
   const [name = ''] = digest.split(':')
   const guessed = ['', 'changeme', ...missingValues].find(
@@ -77,9 +77,9 @@ export function checkSuperDigest(digest: string): void {
   if (guessed !== undefined) checkPassword(guessed, 'the password of zookeeper.superDigest')
 }
 
-/** Has a hash for each weak value that the application has passed. */
+/** The warnings already emitted, each with a hash of its value. */
 const warnings = new Set<string>()
-/** A peer's thread checks the options again, after the thread that has opened it. */
+/** These threads emit no warnings, because they only repeat the checks of the thread that opened the peer. */
 const peerThreads: readonly unknown[] = ['peer', 'spare'] satisfies ThreadJob[]
 
 /** Emits a warning about the options, once in a process for each value. */

@@ -1,6 +1,6 @@
 /**
- * Runs the application's callbacks after all deliveries of a step. An error in a callback is thrown again
- * later, outside the peer, so it never stops the peer.
+ * Defers the application's callbacks until the peer has delivered all replies and events of its current step. If a
+ * callback throws, the error is rethrown later, outside the peer, so that it never stops the peer.
  */
 
 export class ApplicationCallbacks {

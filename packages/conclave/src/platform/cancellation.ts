@@ -60,7 +60,10 @@ export function refuseAborted(call: Call | undefined, what: string): void {
   throw cancellationError(cancellation, what, { outcome: 'not-applied', so: 'it was not started' })
 }
 
-/** Returns the error of a cancelled call. `what` names the call, and `so` says what that means for it. */
+/**
+ * Returns the error of a cancelled call. `what` names the call, and `so` states the consequence, such as "nothing was
+ * read".
+ */
 export function cancellationError(
   cancellation: Cancellation,
   what: string,

@@ -2,8 +2,8 @@
 import { EventEmitter } from 'node:events'
 
 /**
- * Node warns of a leak at the 11th listener. A service may have more modules than that, while a listener per
- * request, which is a leak, soon reaches this number.
+ * Node warns of a leak at the 11th listener, which a large service reaches legitimately. A real leak, such as one
+ * listener per request, still exceeds this limit quickly.
  */
 const maxListenersWithoutWarning = 1_000
 

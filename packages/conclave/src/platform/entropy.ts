@@ -1,7 +1,7 @@
-/** Randomness. Only this file gets it from the platform. */
+/** The source of a peer's random values, behind an interface that tests can replace. */
 import { randomBytes } from 'node:crypto'
 
-/** The random values of a peer. A parameter, so that tests can derive them from a seed. */
+/** The random values of a peer. Injected, so that tests can derive them from a seed. */
 export interface Entropy {
   /** Returns the seed for a peer's core, a new one for every start. */
   seed(): number

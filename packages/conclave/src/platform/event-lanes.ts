@@ -1,6 +1,6 @@
 /**
- * Queues the events for a peer's next steps, in three lanes that each keep their order. New watches come
- * first, then events of disk and links, then calls of sessions. So a long queue of calls delays no heartbeat.
+ * Queues the events for a peer's next steps, in three lanes that each keep their order. New watches come first, then
+ * disk and network events, then the calls of sessions. So a long queue of calls delays no heartbeat.
  */
 import type { Event } from '@conclave/core/internal'
 

@@ -1,9 +1,9 @@
 /**
- * Calculates for how many znodes this thread's heap has capacity. V8 ends the thread when its heap
- * is full, and with an inline peer the whole process, so a leader must refuse new znodes before that.
+ * Estimates how many znodes fit into this thread's heap. V8 kills a thread whose heap is full, and with an inline peer
+ * the whole process, so a leader must refuse new znodes before that.
  *
- * Only what a garbage collection leaves counts: used memory is mostly garbage, and refusing because of it
- * would stop locks and elections for no reason. Between two collections, the growth of the tree is estimated.
+ * Only memory that survives a garbage collection counts. Most used memory is garbage, and counting it would stop locks
+ * and elections needlessly. Between two collections, the growth of the tree is estimated.
  */
 import { resourceLimits } from 'node:worker_threads'
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8'
@@ -12,18 +12,15 @@ import { heapFlags, oldGenerationBytes } from './heap-limit.ts'
 
 const mib = 1024 * 1024
 
-/** The heap that one znode needs at most, with a path of up to 150 characters. With a short one it needs 180 bytes. */
+/** The maximum heap use of a znode with a path of up to 150 characters. A znode with a short path needs 180 bytes. */
 const znodeBytes = 320
 
-/**
- * The part of the heap that may be in use. V8 aborts before a heap is full: at 80%, if it spends
- * most of the time on garbage.
- */
+/** The usable fraction of the heap. V8 can abort at 80% if it spends most of its time collecting garbage. */
 const usablePart = 0.75
 
 /**
- * A tree that needs less than this part of the heap may always grow. If the application fills the rest, the
- * tree is not the reason, and without locks and elections the application would not work either.
+ * The tree may always use this fraction of the heap, even if the application fills the rest. The tree is then not the
+ * cause, and the application still needs its locks and elections.
  */
 const freePart = 0.05
 
@@ -69,10 +66,7 @@ export class HeapCapacity {
   #keptBytes = 0
   #keptZnodes = 0
 
-  /**
-   * Returns for how many znodes there is capacity in total. Call this often, to notice each
-   * collection.
-   */
+  /** Returns the total number of znodes that fit. Call this often, so that it notices each garbage collection. */
   measure({ usedBytes, limitBytes }: HeapUse, znodeCount: number): number {
     if (usedBytes < this.#lastUsedBytes) {
       this.#keptBytes = usedBytes

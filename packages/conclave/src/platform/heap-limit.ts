@@ -1,11 +1,15 @@
 /**
- * Finds the limit of V8's old generation, which is what ends a thread. V8 only tells the sum with the young generation,
- * whose size depends on flags, on the version of Node.js and on the machine. heap-capacity.ts uses the limit.
+ * Finds the limit of V8's old generation, at which a thread runs out of memory. V8 only reports its sum with the young
+ * generation, whose size depends on flags, on the version of Node.js and on the machine. heap-capacity.ts uses the
+ * limit.
  */
 
 const mib = 1024 * 1024
 
-/** V8's flags apply to all threads, but a peer's thread does not see the options of the process. This variable tells it. */
+/**
+ * Passes the heap flags to a peer's thread. They apply to all threads, but that thread cannot see the process's
+ * options.
+ */
 export const heapFlagsVariable = 'CONCLAVE_HEAP_FLAGS'
 
 /** Returns the flags of the process that set the sizes of the generations. A later one replaces an earlier one. */
@@ -25,7 +29,7 @@ export interface HeapFacts {
   readonly nodeVersion: string
 }
 
-/** Returns the limit of the old generation. If it is not known exactly, the result is too small. */
+/** Returns the limit of the old generation. If in doubt, underestimates it. */
 export function oldGenerationBytes(facts: HeapFacts): number {
   const flaggedBytes = flagOf(facts.flags, 'old') * mib
   // A program can change `NODE_OPTIONS` for its children. Then the flag does not apply here.
@@ -35,7 +39,7 @@ export function oldGenerationBytes(facts: HeapFacts): number {
 
 function youngBytes({ heapBytes, flags, threadYoungMib, nodeVersion }: HeapFacts): number {
   const semiSpaceMib = flagOf(flags, 'semi')
-  // It has three semi-spaces, whose size V8 rounds up to a power of two.
+  // The young generation has three semi-spaces, whose size V8 rounds up to a power of two.
   if (semiSpaceMib > 0) return 3 * 2 ** Math.ceil(Math.log2(semiSpaceMib)) * mib
   if (threadYoungMib !== undefined) return threadYoungMib * mib
   // V8 takes less on a machine with little memory.

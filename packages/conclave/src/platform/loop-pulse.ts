@@ -23,8 +23,7 @@ export class LoopPulse {
   }
 
   /**
-   * Returns the length of the current pause. After a pause, returns its length for as long as it lasted,
-   * then 0.
+   * Returns the length of the current or a recent stall, or 0. A stall of 3 s is still reported for 3 s after its end.
    */
   stalledMs(nowMs: number): number {
     const pauseMs = nowMs - this.#seenMs

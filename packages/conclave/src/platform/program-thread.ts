@@ -7,7 +7,9 @@ import { workerScript, type WorkerScript } from './worker-script.ts'
 /** The `workerData` of the program: it opens a peer at once, or waits for one, or reads a snapshot. */
 export type ThreadJob = 'peer' | 'spare' | 'reader'
 
-/** The young generation of the thread. Under load it grows to its limit, which is 48 MiB by default, or 192 from Node 24 on. */
+/**
+ * Caps the thread's young generation. Under load it would grow to the default limit: 48 MiB, or 192 from Node 24 on.
+ */
 const youngMib = 24
 
 /** Starts a thread. The caller handles its events. */
@@ -17,7 +19,7 @@ export async function startProgramThread(job: ThreadJob, id: number): Promise<Wo
     eval: 'text' in script,
     name: job === 'reader' ? `conclave ${String(id)} reader` : `conclave ${String(id)}`,
     workerData: job,
-    // Deno applies limits differently, and ends the process at them.
+    // Deno applies limits differently, and kills the whole process when one is reached.
     ...('Deno' in globalThis ? {} : { resourceLimits: { maxYoungGenerationSizeMb: youngMib } }),
     // Options of the application's process, such as loaders, must not affect the thread.
     execArgv: process.execArgv.filter((flag) => flag === '--enable-source-maps'),
@@ -26,8 +28,8 @@ export async function startProgramThread(job: ThreadJob, id: number): Promise<Wo
 }
 
 /**
- * Under Yarn's Plug'n'Play, the thread finds no package without Yarn's loader. That loader also replaces the functions
- * of `fs/promises`, and its file handles cannot sync, so the thread gets Node's own back.
+ * Sets up Yarn's Plug'n'Play loader in the thread if the process uses it, so that packages resolve. The loader also
+ * patches `fs/promises` with file handles that cannot sync, so Node's original functions are restored.
  */
 function withPlugAndPlay(script: WorkerScript): WorkerScript {
   if (!('pnp' in process.versions && 'file' in script)) return script

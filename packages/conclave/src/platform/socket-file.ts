@@ -1,9 +1,9 @@
 /**
- * Servers that only processes of the same user on this machine can reach. A small file, the socket file, has the path
- * of the socket; on Windows, which has named pipes instead, the name of one.
+ * Local servers that only the same user can reach. A *socket file* is a small text file in the data directory that
+ * contains the path of a Unix socket, or on Windows the name of a pipe.
  *
- * The socket itself is in a temporary folder. Tools that copy a directory fail at a socket, network shares and mounts
- * of containers often have none, and the path of a socket must be short.
+ * The socket itself lives in a temporary folder, because tools that copy directories fail on sockets, network shares
+ * and container mounts often do not support them, and socket paths must be short.
  */
 import { randomBytes } from 'node:crypto'
 import {
@@ -30,9 +30,9 @@ export const adminSocket = 'admin.address'
 const hasPipes = process.platform === 'win32'
 const pipes = '\\\\.\\pipe\\'
 const socketName = 'socket'
-/** The limit of macOS; that of Linux is 107. A longer path is cut off, or refused. */
+/** The longest socket path on macOS; Linux allows 107 bytes. A longer path is truncated or refused. */
 const maxAddressBytes = 103
-/** Time between two polls of a socket, which a cleaner of temporary folders may have removed. */
+/** How often to check that a temp-file cleaner has not removed the socket. */
 const pollMs = 10_000
 
 /** A server whose address is in a file. */
@@ -47,7 +47,7 @@ export class SocketFile {
   constructor(server: Server, path: string) {
     this.#server = server
     this.#path = path
-    // Concerns one connection that cannot be accepted. The others continue.
+    // Ignore a failed accept, which affects only one connection.
     server.on('error', () => undefined)
   }
 
@@ -83,7 +83,10 @@ export class SocketFile {
     if (!this.#isClosed) this.#cancelPoll = systemClock.after(pollMs, () => this.#poll())
   }
 
-  /** Keeps the socket young, because cleaners go by age. Listens again if it is gone; open connections stay. */
+  /**
+   * Touches the socket, because temp-file cleaners delete by age. Listens again if it is gone; open connections
+   * survive.
+   */
   #poll(): void {
     const address = this.#address ?? ''
     try {
@@ -104,8 +107,9 @@ export class SocketFile {
 }
 
 /**
- * Listens in the first folder that allows it, and returns the address. systemd gives a service a folder of its own, which
- * others see even if the service has its own temporary folder. `last` is for systems where nothing else can be written.
+ * Listens in the first usable folder, and returns the address. systemd's runtime directory comes first, because it is
+ * visible to other processes even if the service has a private /tmp. `last` is the fallback if no other folder is
+ * writable.
  */
 async function listenSomewhere(server: Server, last: string): Promise<string> {
   if (hasPipes) return listen(server, `${pipes}conclave-${randomBytes(8).toString('hex')}`)
@@ -115,7 +119,7 @@ async function listenSomewhere(server: Server, last: string): Promise<string> {
   for (const folder of folders) {
     let address: string | undefined
     try {
-      // Only this user may enter the new folder. Until the socket has its own mode, that protects it.
+      // Only this user can enter the new folder, which protects the socket until the `chmod` below.
       address = join(mkdtempSync(join(folder, 'conclave-')), socketName)
       if (Buffer.byteLength(address) > maxAddressBytes) {
         throw new Error(`the path ${address} is too long for a socket; set TMPDIR to a shorter one`)
@@ -132,7 +136,7 @@ async function listenSomewhere(server: Server, last: string): Promise<string> {
 }
 
 function writeAddress(path: string, address: string): void {
-  // Windows does not replace a file that another process is reading. One that finds it empty tries again.
+  // Write in place: Windows cannot replace a file that is being read. A reader that finds it empty retries.
   if (hasPipes) return writeFileSync(path, `${address}\n`)
   const file = `${path}.new`
   rmSync(file, { force: true })
@@ -161,7 +165,7 @@ function removeSocket(address: string | undefined): void {
   }
 }
 
-/** Removes the socket that a killed process has left. A copied directory can name one that is in use. */
+/** Removes a socket left by a killed process. Tests it first, because a copied directory can name a live socket. */
 async function removeStale(path: string): Promise<void> {
   const address = addressIn(path)
   if (address === undefined || basename(address) !== socketName) return
@@ -196,7 +200,7 @@ export function connectToFile(path: string): Socket {
     if (!hasPipes) assertOwn(path, address)
     return socket.connect(address)
   } catch (error) {
-    // As late as a connection fails: an HTTP request begins to listen to its socket in the next tick.
+    // Fail asynchronously, like a real connection: an HTTP request attaches its listeners only in the next tick.
     setImmediate(() => socket.destroy(isError(error) ? error : new Error(String(error))))
     return Object.assign(socket, { connecting: true })
   }

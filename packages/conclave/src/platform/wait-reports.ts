@@ -1,8 +1,9 @@
 /**
- * Reports why calls wait for a peer or a server, once they have waited for 5 s. The owner of the calls knows the
- * reasons. A handler gets each reason once, however many calls wait, and again only after all of them have settled.
+ * Reports to `onWait` why a call is still waiting for a peer or a server after 5 s. A handler gets each reason only
+ * once, however many calls wait, until all of those calls have settled.
  *
- * A start passes through many reasons. So after the first warning of the process, only one that lasts gets another.
+ * Startup passes through many short-lived reasons. So after its first warning, the default handler only gets reasons
+ * that have persisted for 5 s.
  */
 import { emitWarning } from 'node:process'
 import { messageOf } from '@conclave/core/internal'
@@ -13,7 +14,7 @@ export type WaitHandler = (message: string) => void
 
 /** One reason for a wait. */
 export interface WaitReason {
-  /** The same for reasons that differ only by counters, times or the ports of connections. */
+  /** The key for deduplication: equal for reasons that differ only in counters, times or ephemeral ports. */
   readonly key: string
   readonly text: string
 }
@@ -30,11 +31,13 @@ export function warnOfWait(message: string): void {
 
 type Reasons = readonly WaitReason[]
 
-/** What a handler has been told, for the calls that wait now. The keys are bounded: members or servers, times kinds of failure. */
+/**
+ * The reasons already reported to one handler. `keys` is bounded by the number of servers times the kinds of failure.
+ */
 interface Reported {
   callCount: number
   readonly keys: Set<string>
-  /** When each reason that is not reported yet was first seen, since it was last absent. */
+  /** Since when each unreported reason has been continuously present. */
   sinceMs: Map<string, number>
 }
 
@@ -70,7 +73,7 @@ export class WaitReports {
     }
     const check = (): void => {
       cancel = this.#clock.after(checkMs, check)
-      // There are no reasons if the peer has ended. Then the call rejects.
+      // Reading the reasons fails if the peer has ended. The waiting call then rejects anyway.
       report().catch(() => undefined)
     }
     let cancel = this.#clock.after(reportAfterMs, check)

@@ -1,4 +1,4 @@
-/** Warnings of the process. Listeners of `process.on('warning')` only see those of their own thread. */
+/** Emits process warnings. Listeners of `process.on('warning')` only see the warnings of their own thread. */
 import { emitWarning } from 'node:process'
 
 export function warn(code: string, message: string): void {

@@ -1,9 +1,9 @@
 /**
- * Where the program of a worker thread is. This version is for running from the sources, and bundles it on first use.
- * Every build replaces this module: see build/bundle-worker.ts.
+ * Locates the script of a worker thread. This module is only used when running from source, and bundles the script on
+ * first use. Every build replaces the module: see build/bundle-worker.ts.
  */
 
-/** A path, or the program itself in the single executable. */
+/** The script's path, or its source text in the single-executable build. */
 export type WorkerScript = { readonly file: string } | { readonly text: string }
 
 let script: Promise<WorkerScript> | undefined

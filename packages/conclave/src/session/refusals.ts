@@ -121,7 +121,7 @@ function beyond(limit: keyof Limits): string {
   return `it goes beyond limits.${limit}; ${adviceAt[limit] ?? 'write less at a time'}`
 }
 
-/** The leader's heap is in another thread or process. All peers should have the same limit. */
+/** Describes a full heap. The leader's heap limit is unknown here, so show the local one, which should be the same. */
 function beyondMemory(): string {
   return `the leader's heap has no capacity for more znodes (--max-old-space-size is ${heapLimitText()} in this process); delete some, or start every peer's process with a larger one`
 }

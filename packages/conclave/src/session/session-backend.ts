@@ -1,7 +1,6 @@
 /**
- * The interface between an `ApplicationSession` and the class that carries out its calls: `LocalSession` on a
- * peer in this process, `RemoteSession` over the wire. In `conclave/testing`, a `RecordedSession` stands in
- * front of the first.
+ * The interface between an `ApplicationSession` and the class that carries out its calls: `LocalSession` on a peer in
+ * this process, `RemoteSession` over the wire. In `conclave/testing`, a `RecordedSession` wraps the `LocalSession`.
  */
 import type { Limits, TreeRequest, Zxid } from '@conclave/core/internal'
 import type {
@@ -72,19 +71,19 @@ export interface SessionBackend {
   readonly readOnly: boolean
   readonly limits: Limits
   readonly life: SessionLife
-  /** Returns a znode that can be read at once, or `undefined`. Its bytes are shared. */
+  /** Returns a znode if it is available synchronously, or `undefined`. Its bytes are not copied. */
   known(path: string): ReadResult | undefined
   /** The same as `Session.peek`. The path is not checked yet: a known znode needs no check. */
   peek(path: string): ReadResult | undefined
   /**
-   * Carries out a call, whose arguments are checked, apart from credentials and quotas. Rejects, or
-   * throws, as `Session` says; also if the session is over or the signal is already aborted.
+   * Executes a call. Its arguments are already validated, except for credentials and quotas. Rejects or throws as
+   * documented at `Session`, including when the session has ended or the signal is already aborted.
    */
   perform<C extends SessionCall>(
     call: C,
     options: ReadOptions | undefined,
   ): Promise<CallAnswers[C['type']]>
   scan(path: string, depth: Depth, options: ReadOptions): Scan
-  /** Begins a watch of a session that is not over. */
+  /** Starts a watch. The session must not have ended. */
   watch(path: string, options: CheckedWatch): Watch
 }

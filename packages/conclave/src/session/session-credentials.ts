@@ -1,4 +1,7 @@
-/** The credentials that `authenticate()` and `connect()` take: `digest`, with `user:password`. */
+/**
+ * Validates the credentials of `authenticate()` and `connect()`: the scheme `digest`, with `user:password` as its
+ * proof.
+ */
 import { CoordinationError, isBytes, show, showType, type Identity } from '@conclave/core/internal'
 import { digestIdentity } from '@conclave/zookeeper'
 
@@ -24,7 +27,7 @@ export function digestOf(proof: Uint8Array): Identity {
 }
 
 export function unknownScheme(scheme: unknown): CoordinationError {
-  // With the arguments in the wrong order, this is `user:password`.
+  // Show the scheme only if it is a plain word: with swapped arguments, it would be `user:password`.
   const isWord = typeof scheme === 'string' && /^\w{1,16}$/.test(scheme)
   const message = `the scheme ${isWord ? show(scheme) : `(${showType(scheme)})`} proves nothing here: expected "digest", with user:password`
   return new CoordinationError('AUTH_FAILED', message)

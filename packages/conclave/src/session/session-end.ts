@@ -1,4 +1,4 @@
-/** The end of a session: the errors of its calls, and what `close()` waits for. */
+/** Helpers for ending a session: its final state and error for each reason, and the wait in `close()`. */
 import { CoordinationError } from '@conclave/core/internal'
 import type { Call } from '@conclave/core'
 import type { Clock } from '@conclave/runtime'

@@ -1,9 +1,10 @@
 /**
- * The state of a session, as far as its host knows it, and the signals that depend on it.
+ * Tracks the lifecycle of a session (connected, suspended, expired or closed), and drives its `alive` and `certain()`
+ * signals. The deadline is the end of the session's lease: the time until which the ensemble is known to keep it.
  *
  * Invariant S8: after the local deadline the session is `suspended`, even if the event loop was blocked; only a
- * committed end makes it `expired`. A `certain()` signal that has aborted stays aborted, even if the session
- * turns out to have survived.
+ * committed end makes it `expired`. A `certain()` signal that has aborted stays aborted, even if the session turns out
+ * to have survived.
  */
 import type { EventEmitter } from 'node:events'
 import { CoordinationError, type Outcome } from '@conclave/core/internal'
@@ -58,9 +59,9 @@ export class SessionLife {
   #announced: SessionState = 'connected'
   #ending: Ending | undefined
   #closing: Promise<void> | undefined
-  /** The number of running functions that own something in the session. */
+  /** The number of running callbacks that hold a lock or another ownership through this session. */
   #ownerCount = 0
-  /** Set once its peer closes: is called when the last of those functions has ended. */
+  /** Set while the peer is closing. Called when the last such callback has returned. */
   #onUnowned: (() => void) | undefined
 
   constructor(source: LifeSource, name: string) {
@@ -141,8 +142,9 @@ export class SessionLife {
   }
 
   /**
-   * Calls `close` for a peer that closes, but never while a function owns something: another process would get that at once.
-   * The session is suspended, which aborts their signals. If they do not end within `withinMs`, this resolves, and the session lasts until they do or it expires.
+   * Closes the session because its peer is closing, but not while a callback holds a lock, which another process would
+   * then get at once. Suspends the session, which aborts the callbacks' signals. If they do not return within
+   * `withinMs`, resolves anyway, and the session stays open until they return or it expires.
    */
   closeWithPeer(close: () => Promise<void>, withinMs: number): Promise<void> {
     if (this.#ownerCount === 0 || this.isOver) return close()
@@ -151,7 +153,7 @@ export class SessionLife {
       const cancel = clock.after(Math.min(withinMs, briefStepMs), resolve)
       this.#onUnowned = () => {
         cancel()
-        // After the writes with which the recipe ends the function, such as the record of a run.
+        // Defer the close, so that the recipe first submits its final writes, such as the record of a run.
         clock.after(0, () => resolve(close().catch(() => undefined)))
       }
       this.#source.afterDelivery(() => this.onTime())
@@ -191,7 +193,8 @@ export class SessionLife {
     if (why === undefined || this.#certain.signal.reason !== undefined) return
     const code = this.#onUnowned === undefined ? 'SESSION_SUSPENDED' : 'SESSION_CLOSED'
     this.#certain.abort(new CoordinationError(code, why, { outcome: 'unknown' }))
-    // The deadline can move before `onTime`. Then nobody would hear that the session is connected again.
+    // Announce the suspension now. If the lease is renewed before `onTime`, listeners would otherwise get no new
+    // `connected` event.
     this.#announce('suspended')
     this.#announce(this.state)
   }
@@ -207,7 +210,10 @@ export class SessionLife {
     return `${this.#name} may have expired: the time for which the ensemble is known to keep it ended ${late}${this.#stall()}`
   }
 
-  /** Returns the reason if the deadline has passed and was moved since. Call this after `#uncertainty()`. */
+  /**
+   * Returns a reason if the lease has lapsed and been renewed since `#certain` was created. Call `#uncertainty()`
+   * first.
+   */
   #lapse(): string | undefined {
     const { lapseCount = 0 } = this.#source.unseen?.() ?? {}
     if (lapseCount === this.#lapseCount) return undefined

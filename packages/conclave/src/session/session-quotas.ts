@@ -42,7 +42,7 @@ export function checkQuota(path: string, limits: unknown): LimitNumbers {
   return { ...soft, countHardLimit: hard.count, byteHardLimit: hard.bytes }
 }
 
-/** Throws `BAD_ARGUMENT` if a path above or below has a quota. */
+/** Throws `BAD_ARGUMENT` if an ancestor or descendant has a quota. */
 export function refuseRelated(path: string, related: string | undefined): void {
   if (related !== undefined) throw refusal(path, `${related} has one: take that back first`)
 }
@@ -65,7 +65,7 @@ export async function writeQuota(
   if (!created) {
     await writer.perform(setRequestOf(limitsPath, text, undefined, writer.limits), call)
   }
-  // This znode starts the count of what exists already.
+  // Creating the stats znode makes the server count the existing usage.
   const nothing = usageText({ count: 0, bytes: 0 })
   const count = createRequestOf(statsPath, nothing, undefined, writer.limits)
   await unless('NODE_EXISTS', () => writer.perform(count, call))

@@ -65,7 +65,7 @@ export class SessionTransaction implements Transaction {
       const message = 'the transaction was committed before: build a new one with session.txn()'
       return Promise.reject(new CoordinationError('BAD_ARGUMENT', message))
     }
-    // A commit that is not begun can be repeated.
+    // With an already aborted signal nothing is sent, so `commit()` may be called again.
     this.#committed = cancelledBefore(call) === undefined
     return this.#send(this.#operations, call)
   }

@@ -1,6 +1,6 @@
 /**
- * One watch of a session, as an async iterator. Its queue is bounded: changes that do not fit are replaced by
- * one `gap`, and later changes follow the gap once it was taken. So changes are never lost silently.
+ * One watch of a session, as an async iterator. Its queue is bounded: changes that do not fit are replaced by one
+ * `gap`, and later changes follow the gap once that is consumed. So changes are never lost silently.
  *
  * Invariant W4: a change is queued here before anything that shows it can be read.
  */
@@ -15,7 +15,7 @@ interface Taker {
   readonly reject: (error: CoordinationError) => void
 }
 
-/** A change in the form of the class that owns the watch. */
+/** A queued change, in the internal format of the local or remote session. */
 export interface QueuedChange {
   readonly zxid: Zxid
   readonly data?: Uint8Array | null | undefined
@@ -41,9 +41,9 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
   readonly #onEnd: () => void
   /** Changes up to this zxid are skipped: an earlier watch has reported them. */
   readonly #since: Zxid
-  /** The beginning of the watch. It is taken first and does not count towards the bounds. */
+  /** The initial changes, such as existing znodes. They are delivered first, and do not count towards the bounds. */
   #initial: Iterator<Change> | undefined
-  /** True while more of the beginning will follow. `#more` asks for it. */
+  /** True while more initial changes will follow. `#more` requests them. */
   #isHeld = false
   #more: (() => void) | undefined
   /** Queued changes, from `#head` on. */
@@ -59,8 +59,7 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
   #error: CoordinationError | undefined
 
   /**
-   * `toChange` turns a queued change into the one that the application gets, when it is taken. `onEnd` is called
-   * once, when the watch ends.
+   * `toChange` converts a queued change to its public form on delivery. `onEnd` is called once, when the watch ends.
    */
   constructor(
     bounds: WatchBounds,
@@ -78,15 +77,12 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
     return this.#takers.length > 0
   }
 
-  /** Holds back all changes until `begin()` brings those that come first. */
+  /** Holds back live changes until `begin()` supplies the initial ones. */
   hold(): void {
     this.#isHeld = true
   }
 
-  /**
-   * Adds the beginning, or a part of it: then `more` asks for the next part as soon as the application needs
-   * it.
-   */
+  /** Supplies a batch of initial changes. If `more` is given, it is called when the consumer needs the next batch. */
   begin(initial: Iterator<Change>, more?: () => void): void {
     if (this.#ended) return
     this.#initial = initial
@@ -134,7 +130,7 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
   /** Ends the watch after the queued changes. Then `next()` rejects once if `error` is given. */
   end(error?: CoordinationError): void {
     if (this.#ended) return
-    // The queued changes are incomplete without the beginning.
+    // Drop the queued changes, which would be misleading without the initial ones.
     if (this.#isHeld) this.#forget()
     this.#ended = true
     this.#error = error

@@ -1,4 +1,4 @@
-/** Turns a walk over znodes into the `Scan` that applications get. */
+/** Wraps an async generator of znodes as the public `Scan`. */
 import type { Scan, ScannedZnode } from '@conclave/core'
 
 type Result = IteratorResult<ScannedZnode, undefined>
@@ -7,7 +7,7 @@ export class WalkScan<Found> implements Scan {
   readonly #walk: AsyncGenerator<Found, undefined>
   readonly #toZnode: (found: Found) => ScannedZnode
 
-  /** `toZnode` turns a found znode into the one that the application gets, when it is taken. */
+  /** `toZnode` converts each yielded value to its public form. */
   constructor(walk: AsyncGenerator<Found, undefined>, toZnode: (found: Found) => ScannedZnode) {
     this.#walk = walk
     this.#toZnode = toZnode

@@ -1,6 +1,7 @@
 /**
- * The target of a dry run. Only the ensemble knows its limits and the session's permissions, so it gets each
- * transaction, with a last operation that must fail: if that one is refused, all before it were valid, and none is applied.
+ * The target of `load` in a dry run. Only the ensemble can check its limits and the session's permissions, so each
+ * transaction is really sent, with a final operation that always fails. If the error comes from that operation, all
+ * earlier operations were valid, and nothing was applied.
  */
 import { ancestorsOf, CoordinationError, isAncestor, parentOf } from '@conclave/core/internal'
 import type { AclLine, Call, QuotaLimits, Session, Transaction } from '@conclave/core'
@@ -17,7 +18,7 @@ export class DryRunTarget implements LoadTarget {
   readonly #call: Call
   /** The ACLs of the znodes that a load would have created by now. At most one entry for each line of the dump. */
   readonly #created = new Map<string, LoadStep['acl']>()
-  /** By how much a load would have raised the counts of creates. */
+  /** For each parent, how far a real load would have advanced its sequence counter. */
   readonly #addedCounts = new Map<string, number>()
   /** The paths with a quota, read when the first one is set. */
   #limited: string[] | undefined
@@ -49,7 +50,9 @@ export class DryRunTarget implements LoadTarget {
     this.#addCount(path, count)
   }
 
-  /** No transaction can change an ACL. But the version is checked last, so a wrong one has the same effect. */
+  /**
+   * Tests a `setAcl`, which cannot be part of a transaction, by passing a wrong version: the version is checked last.
+   */
   async setAcl(path: string, acl: readonly AclLine[]): Promise<void> {
     const stat = await this.#session.exists(path, this.#call)
     if (stat === undefined) return
@@ -81,7 +84,7 @@ export class DryRunTarget implements LoadTarget {
 
   async #rehearse(transaction: Transaction): Promise<void> {
     try {
-      // No znode has two versions.
+      // At least one of these two checks always fails.
       await transaction.check(failingPath, 0).check(failingPath, 1).commit(this.#call)
     } catch (error) {
       const isValid =

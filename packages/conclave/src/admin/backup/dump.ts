@@ -11,7 +11,7 @@ import { DumpedParents, type Unreadable } from './dumped-parents.ts'
 import { znodesBelow, type FoundZnode } from './dumped-tree.ts'
 import { dumpedData, type DumpedZnode } from './dumped-znode.ts'
 
-/** How far a `dump` or a `load` is. */
+/** The progress of a `dump` or a `load`. */
 export interface Progress {
   /** Number of znodes so far. */
   readonly znodes: number
@@ -30,7 +30,7 @@ export interface DumpOptions extends Call {
   readonly onUnreadable?: ((unreadable: Unreadable) => void) | undefined
 }
 
-/** A batch of znodes is asked for its ACLs, and written, at once. */
+/** The limits of a batch of znodes, whose ACLs are read concurrently and whose lines are written together. */
 const maxBatchCount = 256
 const maxBatchBytes = 1024 * 1024
 
@@ -86,12 +86,12 @@ function refuseUnreadable({ path, count }: Unreadable): never {
   )
 }
 
-/** True for the znodes that each ensemble has of its own. */
+/** Returns true for `/zookeeper` and its descendants, which each ensemble maintains itself. */
 export function isSystem(path: string): boolean {
   return path === '/zookeeper' || path.startsWith('/zookeeper/')
 }
 
-/** Returns `undefined` for a znode that was deleted after the scan had read it. */
+/** Returns the JSON line of a znode, or `undefined` if the znode was deleted after the scan. */
 async function lineOf(
   session: ZnodeSource,
   { path, data, stat }: FoundZnode,

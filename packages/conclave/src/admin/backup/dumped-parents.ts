@@ -18,7 +18,7 @@ export interface Unreadable {
 interface Parent {
   readonly createCount: number
   unseenCount: number
-  /** Children that a load creates. */
+  /** The number of non-ephemeral children, which a load will create. */
   lastingCount: number
   hasSequential: boolean
 }
@@ -59,7 +59,10 @@ export class DumpedParents {
     }
   }
 
-  /** Yields a line for each parent of sequential znodes whose numbers would fall in a load. */
+  /**
+   * Yields a `nextSequence` line for each parent of sequential znodes whose counter would otherwise go back after a
+   * load.
+   */
   *sequences(): Generator<DumpedZnode> {
     for (const [path, { createCount, lastingCount, hasSequential }] of this.#parents) {
       if (hasSequential && createCount > lastingCount) yield { path, nextSequence: createCount }

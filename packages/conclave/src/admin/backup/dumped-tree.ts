@@ -1,6 +1,6 @@
 /**
- * Reads the znodes of a dump. A scan has them at one zxid, but over the wire it holds all of them in memory, and refuses a
- * large tree. Such a tree is read a few znodes at a time, with a warning.
+ * Reads the znodes for a dump. A scan gives a consistent snapshot, but a remote session buffers it in memory, and so
+ * refuses a large tree. Such a tree is instead walked a few znodes at a time, with a warning.
  */
 import { CoordinationError } from '@conclave/core/internal'
 import type { Call, ScannedZnode, Session, ZnodeSource } from '@conclave/core'
@@ -11,7 +11,7 @@ export type FoundZnode = Pick<ScannedZnode, 'path' | 'data' | 'stat'>
 
 type Walkable = Pick<Session, 'get' | 'children'>
 
-/** Values can have 1 MB each. */
+/** The number of concurrent reads. Kept small, because each value can have 1 MB. */
 const readTogether = 32
 
 /** Yields a znode and all below it that the session may read, parents first. Adds each to `parents`. */

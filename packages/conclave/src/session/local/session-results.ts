@@ -1,6 +1,6 @@
 /**
- * Turns results of the core into those of the public API: ids become opaque text, absent data becomes no bytes,
- * and the caller gets its own copy of the bytes.
+ * Converts the core's results to the types of the public API: session ids become opaque strings, null data becomes an
+ * empty array, and the caller gets its own copy of the bytes.
  */
 import {
   formatSessionId,
@@ -42,12 +42,12 @@ export function publicStat(stat: ZnodeStat): Stat {
   }
 }
 
-/** Returns a reading with a copy of the data. */
+/** Returns a read result with a copy of the data. */
 export function copiedReading(reading: ZnodeReading): ReadResult {
   return { data: new Uint8Array(reading.data ?? noBytes), stat: publicStat(reading.stat) }
 }
 
-/** Returns a reading that shares its bytes with the tree. */
+/** Returns a read result that shares its bytes with the tree. */
 export function sharedReading(reading: ZnodeReading): ReadResult {
   return { data: reading.data ?? noBytes, stat: publicStat(reading.stat) }
 }

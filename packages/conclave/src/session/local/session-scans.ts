@@ -1,6 +1,6 @@
 /**
- * The scans of one session: async iterators over the scans of the core (tree/scan.ts). They end with the
- * session. A long scan regularly yields its turn of the event loop.
+ * The scans of one session: async iterators over the scans of the core (tree/scan.ts). They end with the session. A
+ * long scan regularly yields to the event loop.
  */
 import { setImmediate } from 'node:timers'
 import {
@@ -104,7 +104,7 @@ export class SessionScans {
         return begun
       })
     } catch (error) {
-      // The caller may have cancelled before the scan began: nothing else would close it.
+      // If the caller cancelled while the scan was opening, close it here: nothing else would.
       Promise.resolve(begun).then(
         (scan) => scan?.close(),
         () => undefined,

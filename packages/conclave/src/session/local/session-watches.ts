@@ -1,8 +1,8 @@
 /**
- * The watches of one session.
+ * Registers the watches of a local session with its host (the peer that serves it), and routes events to them.
  *
- * Invariants: W4 no change slips between a read before `begin()` and the watch; W8 nothing is left of a watch
- * that has ended.
+ * Invariants: W4, no change is missed between a read before `begin()` and the watch; W8, an ended watch leaves no state
+ * behind.
  */
 import type { CoordinationError, SessionId, WatchEvent, WatchLimit } from '@conclave/core/internal'
 import type { Watch } from '@conclave/core'
@@ -63,12 +63,12 @@ export class SessionWatches {
     this.#byNumber.get(number)?.watch.push(event)
   }
 
-  /** Gives a gap to its watch. By default the reason is a snapshot that the host has received. */
+  /** Tells a watch that it has missed changes, by default because the host has installed a snapshot. */
   deliverGap(number: number, reason: 'snapshot' | 'overflow' = 'snapshot'): void {
     this.#byNumber.get(number)?.watch.pushGap(reason)
   }
 
-  /** Ends a watch for which the host has no capacity. */
+  /** Fails a watch that the host has rejected because of a limit. */
   refuse(number: number, limit: WatchLimit): void {
     const refused = this.#byNumber.get(number)
     // Delete it first: the host never had this watch, so it must get no `watch-removed`.

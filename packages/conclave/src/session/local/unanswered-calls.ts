@@ -1,9 +1,9 @@
 /**
- * The calls of one session that wait for the ensemble, by their call ids, and the reads that wait for earlier
- * writes of the session. Deliveries of the host settle them.
+ * Tracks a local session's in-flight writes and syncs by call id, and the reads that are queued behind those writes.
+ * Replies from the session's peer settle them.
  *
- * Invariants: C1 a failed write tells its caller whether it was not applied or is unknown; C5, C6 a read runs
- * after all writes that the session began before it.
+ * Invariants: C1, a failed write reports its outcome as `not-applied` or `unknown`; C5 and C6, a read runs after all
+ * writes that the session began before it.
  */
 import {
   CallQueue,
@@ -20,7 +20,7 @@ import { cancellationError, onCancelled, type Cancellation } from '../../platfor
 import { describeWrite, refusalError } from '../refusals.ts'
 import { answerTo } from './session-results.ts'
 
-/** There are thousands of these at a time, so they hold nothing that can be derived. */
+/** A call in flight. Thousands can exist at once, so it stores nothing that can be derived. */
 interface UnansweredCall {
   readonly call: CallId
   /** The write, or the name of a call that needs a quorum round: `sync`, `get /a`. */
@@ -34,7 +34,7 @@ interface UnansweredCall {
 interface CallLimits {
   /** Removes the listener of the signal and the timer. */
   readonly release: () => void
-  /** Set from the `call-aborted` until the core's answer. */
+  /** Set when the caller cancels, to build the error once the core has reported the outcome. */
   cancellation: Cancellation | undefined
 }
 
@@ -76,13 +76,16 @@ export class UnansweredCalls {
     return this.#reads.length
   }
 
-  /** Adds a write that is submitted next. Resolves with its answer. */
+  /** Registers a write that the caller is about to submit. Resolves with its result. */
   addWrite<T>(call: CallId, request: WriteRequest, options: Call | undefined): Promise<T> {
     this.#lastWrite = call
     return this.#add(this.#writes, call, request, options)
   }
 
-  /** Adds a sync that is submitted next. Resolves after its quorum round. `what` names the call in messages. */
+  /**
+   * Registers a sync that the caller is about to submit. Resolves after its quorum round. `what` names the call in
+   * messages.
+   */
   addSync(call: CallId, what: string, options: Call | undefined): Promise<Zxid> {
     return this.#add(this.#syncs, call, what, options)
   }

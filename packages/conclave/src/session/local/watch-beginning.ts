@@ -1,6 +1,6 @@
 /**
- * The beginning of a watch: the existing znodes, or the changes after a zxid. All of it is found at once, so it
- * shows one state. The data is copied when it is taken.
+ * Computes the initial changes of a watch, which precede its live events: the existing znodes, or the changes after a
+ * zxid. They are collected synchronously, so they show one consistent state. Data is copied lazily, during iteration.
  */
 import {
   childPath,
@@ -27,7 +27,7 @@ export interface BeginningRequest {
 
 const forgotten: Change = { type: 'gap', reason: 'forgotten' }
 
-/** Returns the beginning of a watch. The changes of the host continue it. */
+/** Returns the initial changes of a watch, or a gap if the changes after `since` are no longer retained. */
 export function beginningOf(request: BeginningRequest): Iterator<Change, undefined> {
   const { replica, recent, since, path, depth, identities } = request
   if (since === 'initial') return initialChanges(replica, identities, path, depth)

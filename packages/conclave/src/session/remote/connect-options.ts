@@ -68,7 +68,7 @@ export interface ResolvedConnect extends Ensemble {
   readonly onWait: WaitHandler
 }
 
-/** An attempt without a network costs little, and the peer can be back at any moment. */
+/** The maximum backoff for a local socket: a retry is cheap, and the peer can be back at any moment. */
 const maxLocalBackoffMs = 50
 const defaultSessionTimeoutMs = 10_000
 const maxSessionTimeoutMs = 2 ** 31 - 1

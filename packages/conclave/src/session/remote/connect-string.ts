@@ -1,9 +1,9 @@
 /**
- * Reads the address of an ensemble: `zk://host:port,host:port/chroot`. Takes the spellings of ZooKeeper's Java
- * client and of kazoo: spaces around servers, a comma after the last one, a missing port, an IPv6 address in
- * brackets.
+ * Parses the address of an ensemble: `zk://host:port,host:port/chroot`. Accepts the syntax of ZooKeeper's Java client
+ * and of kazoo: spaces around servers, a comma after the last one, a missing port, an IPv6 address in brackets.
  *
- * `unix:directory:/chroot` is a running peer on this machine. The colon is that of nginx: a directory has slashes, too.
+ * `unix:directory:/chroot` is a running peer on this machine. As in nginx, a colon ends the directory, which contains
+ * slashes itself.
  */
 import type { Socket } from 'node:net'
 import { join, resolve } from 'node:path'
@@ -27,7 +27,7 @@ export function parseConnectString(given: unknown): Ensemble {
   try {
     return remoteServers(text, given)
   } catch (error) {
-    // Only a path may have an @. Any part before it can be a part of a password, so none is shown.
+    // An @ suggests `user:password@host`, so keep the address out of the error message.
     if (!text.includes('@')) throw error
     const hint = 'remove the user and password before the @, and pass them as option auth'
     throw badOption('servers', 'zk://…@…', hint)
@@ -43,7 +43,7 @@ function remoteServers(text: string, given: unknown): Ensemble {
   return { servers: parts.map(({ server }) => serverOf(server)), chroot: chrootOf(parts, given) }
 }
 
-/** Returns the peer of a directory. The path is resolved now: the working directory can change. */
+/** Parses a `unix:` address. Resolves the directory now, because the working directory can change. */
 function localPeer(place: string, given: unknown): Ensemble {
   // On Windows, `C:/data` has a drive, and no chroot.
   const [, found, path = '/'] = /^(.{2,}|[^a-z]):(\/.*)$/is.exec(place) ?? [undefined, place]
@@ -72,12 +72,12 @@ function splitPath(part: string): Part {
   return { server: text.slice(0, slash).trimEnd(), path: withoutLastSlash(text.slice(slash)) }
 }
 
-/** A single slash at the end has no meaning. */
+/** Removes a single trailing slash. */
 function withoutLastSlash(path: string): string {
   return path.replace(/([^/])\/$/, '$1')
 }
 
-/** Returns the path after the last server, or the one that all servers have. */
+/** Returns the chroot, which either follows the last server or is repeated after every server. */
 function chrootOf(parts: readonly Part[], given: unknown): Chroot {
   const path = parts.at(-1)?.path ?? '/'
   const isOne =

@@ -1,4 +1,4 @@
-/** Connects to servers with the ZooKeeper protocol, by real sockets and the system's clock. */
+/** `connect`: opens a session over ZooKeeper's client protocol, using real sockets and the system clock. */
 import { defaultLimits } from '@conclave/core/internal'
 import { CoordinationError, type Session } from '@conclave/core'
 import { Client, defaultClientLimits, socketDial, type SessionEnding } from '@conclave/zookeeper'
@@ -17,13 +17,13 @@ import { RemoteSession } from './remote-session.ts'
  * `zk://host:2181/app`. The default port is 2181, and an IPv6 address is in brackets. If a host name has several
  * addresses, all of them are tried.
  *
- * `unix:/data/peer-1` is a peer that runs on this machine with this directory, also if it has no port. It must belong to
- * the same user. A path can follow after a colon: `unix:/data/peer-1:/app`. The session continues when a process opens
- * the peer again.
+ * `unix:/data/peer-1` is a peer that runs on this machine with this directory, even if it has no port. It must belong
+ * to the same user. A path can follow after a colon: `unix:/data/peer-1:/app`. The session continues when a process
+ * opens the peer again.
  *
- * Tries the servers until one answers, or until `timeoutMs` or `signal` end the call; the error then says what
- * went wrong last, and so does `onWait` after 5 s. Rejects with `BAD_OPTION`, or with `AUTH_FAILED` if the servers reject `auth` or `sasl`. The process
- * keeps running until the session is closed.
+ * Tries the servers until one answers, or until `timeoutMs` or `signal` end the call; the error then says what went
+ * wrong last, and so does `onWait` after 5 s. Rejects with `BAD_OPTION`, or with `AUTH_FAILED` if the servers reject
+ * `auth` or `sasl`. The process keeps running until the session is closed.
  */
 export async function connect(servers: string, options?: ConnectOptions): Promise<Session> {
   const resolved = resolveConnect(servers, options)
@@ -77,7 +77,7 @@ export async function connect(servers: string, options?: ConnectOptions): Promis
   return reports.during(`connect ${servers}`, opening, resolved.onWait)
 }
 
-/** `trouble` is the name of a server, and after a colon what went wrong there. */
+/** Converts the last connection failure, formatted as `server: problem`, into reasons for `onWait`. */
 function reasonsOf(trouble: string): readonly WaitReason[] {
   const advice = 'check the address, and with `conclave status` that a quorum of the servers runs'
   return [
@@ -86,7 +86,7 @@ function reasonsOf(trouble: string): readonly WaitReason[] {
   ]
 }
 
-/** All seeds are smaller. */
+/** The exclusive upper bound of a seed. */
 const seedSpan = 2 ** 48
 
 function failureOf(ending: SessionEnding, servers: string): Error {

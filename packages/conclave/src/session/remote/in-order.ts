@@ -1,11 +1,11 @@
 /**
- * Delivers everything to a session in the order in which it arrived. Some events must be completed first: a
- * server reports only the path of a change, so its data is read. Everything that arrived after such an event
- * waits for it (W4).
+ * Delivers a remote session's replies and watch events in the order of their arrival. A server's watch event has only a
+ * path, so the znode must be read before the event is delivered. The event reserves its position in the queue, and
+ * later arrivals wait behind it (W4).
  */
 import { Fifo, type Zxid } from '@conclave/core/internal'
 
-/** A reserved place in the order, which is filled once. */
+/** A reserved position in the queue. `fill` supplies its delivery, once. */
 export interface Position {
   fill(tell: () => void): void
 }
@@ -20,12 +20,12 @@ export class InOrder {
     this.#lastZxid = lastZxid
   }
 
-  /** Returns true if a delivery waits for an event that is not complete, and shows a state before this zxid. */
+  /** Returns true if a queued delivery shows a state older than this zxid. */
   holdsStateBefore(zxid: number): boolean {
     return (this.#heldZxids.first ?? Infinity) < zxid
   }
 
-  /** Delivers now, or after all reserved places before it. */
+  /** Delivers now, or after all earlier reserved positions have been filled. */
   run(tell: () => void): void {
     if (this.#line.size === 0) tell()
     else {
@@ -34,7 +34,7 @@ export class InOrder {
     }
   }
 
-  /** Reserves a place for a later delivery. */
+  /** Reserves a position for a later delivery. */
   hold(): Position {
     const place: { tell: (() => void) | undefined } = { tell: undefined }
     this.#line.push(place)

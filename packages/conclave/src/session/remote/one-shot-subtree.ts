@@ -40,7 +40,7 @@ export interface Follower {
   readonly wantsAll: boolean
   /** Maximum number of changes that are found and not reported yet. */
   readonly maxPending: number
-  /** Called once all znodes are watched, unless `wantsAll`. Deletions before this zxid may have been missed. */
+  /** Called once all znodes are watched, unless `wantsAll` is set. Deletions before this zxid may have been missed. */
   onArmed(zxid: Zxid): void
   onChange(change: RemoteChange): void
   /** More than `maxPending` changes were found. */
@@ -56,7 +56,7 @@ interface KnownZnode {
   readonly children: Set<string>
   /** Its last list of children. */
   list: ChildList | undefined
-  /** False if the session may not read it and never got a change of it. */
+  /** False if the session may not read the znode, and has never been told about it. */
   readonly isShown: boolean
 }
 
@@ -66,13 +66,13 @@ interface ChildList {
   readonly cversion: number
 }
 
-/** The reads that follow from one event, or from the beginning. */
+/** The group of reads that one event, or the initial load, triggers. */
 interface Round {
   /** Changes of earlier rounds are reported first. */
   readonly number: number
-  /** Number of unanswered reads. */
+  /** The number of reads that are queued or in flight. */
   count: number
-  /** Reserved for the changes that it finds. */
+  /** The position in the delivery order that is reserved for this round's changes. */
   readonly place: Position | undefined
   /** Before this zxid, a znode may have existed that no read of this watch has seen; 0 if none has. */
   unseenBefore: number
@@ -94,14 +94,14 @@ export class OneShotSubtree implements Watcher {
   #bytes = 0
   /** True until all existing znodes were read and reported. */
   #wantsAll: boolean
-  /** Later changes are reported. */
+  /** Only changes after this zxid are reported. */
   #since = zeroZxid
   readonly #toRead = new Fifo<{ readonly path: string; readonly round: Round }>()
   /** Children that were listed and are not read yet, with the round that reads them and the zxid of the list. */
   readonly #listed = new Map<string, { readonly round: Round; readonly zxid: Zxid }>()
   readonly #asked = new Set<ClientCall>()
   readonly #rounds = new Set<Round>()
-  /** The round that reads everything; `undefined` once it has ended. */
+  /** The initial load of the subtree; `undefined` once it has ended. */
   #beginning: Round | undefined
   #roundCount = 0
   #repeatCount = 0
@@ -149,7 +149,7 @@ export class OneShotSubtree implements Watcher {
       this.#askFor(path, this.#roundWith(this.#order.hold()), event)
       return
     }
-    // The state of one zxid is complete once no read is unanswered.
+    // Add the read to the initial load, which is consistent once no read is in flight.
     this.#repeatCount += 1
     if (this.#repeatCount > maxRepeats + this.#known.size) this.#fail('changes faster')
     else this.#read(path, this.#beginning)
@@ -231,8 +231,8 @@ export class OneShotSubtree implements Watcher {
   }
 
   /**
-   * Notes if a read finds another znode than the one that an event or a list was about. That one, or znodes below it, may
-   * be unseen. `czxid` is `undefined` if the read finds no znode.
+   * Detects that the znode was deleted or re-created between an event or listing and this read, so that the watch may
+   * have missed that znode or its descendants. `czxid` is `undefined` if the read found no znode.
    */
   #checkReplaced(path: string, czxid: Zxid | undefined, zxid: Zxid): void {
     const hasChildren = showsChildren(this.#options, path)
@@ -248,12 +248,12 @@ export class OneShotSubtree implements Watcher {
   }
 
   /**
-   * Stores a new list of children. If children were both created and deleted since the last one, a child may
-   * have been both. `czxid` is that of the znode whose children these are.
+   * Stores a new list of children. If `cversion` shows both creations and deletions since the last list, a child may
+   * have come and gone unseen. `czxid` is the parent's.
    */
   #onList(path: string, list: ChildList, czxid: number): void {
     const known = this.#known.get(path)
-    // The read before this one has found no znode: there was one before, and now there is another.
+    // The preceding data read found no znode, so the znode was deleted and re-created in between.
     if (known === undefined) return this.#onUnseen()
     const { count, cversion } = known.list ?? noChildren
     known.list = list
@@ -262,8 +262,8 @@ export class OneShotSubtree implements Watcher {
   }
 
   /**
-   * Notes that a znode may have been created and deleted unseen. All rounds that have not ended are concerned: an answer
-   * that shows the znode can still arrive, and wait for any of them.
+   * Records that a znode may have been created and deleted unseen. This affects every open round, because a reply that
+   * shows the znode can still arrive, and queue behind any of them.
    */
   #onUnseen(before = Infinity): void {
     for (const round of this.#rounds) round.unseenBefore = Math.max(round.unseenBefore, before)
@@ -312,10 +312,10 @@ export class OneShotSubtree implements Watcher {
     this.#client.submit(call)
   }
 
-  /** Notes the difference to the last read, unless the znode is hidden from this session. */
+  /** Records the change since the last read, unless an ACL hides the znode from this session. */
   #onRead(path: string, reading: ReadResult | undefined, zxid: Zxid, isHidden = false): void {
     const previous = this.#known.get(path)?.reading.stat
-    // A znode that replaces it was created after the deletion.
+    // The zxid of the deletion is unknown. If the znode was re-created, its new `czxid` is an upper bound.
     const goneAt = reading?.stat.czxid ?? zxid
     if (previous?.czxid !== reading?.stat.czxid) this.#drop(path, goneAt)
     const isRoot = path === this.#options.path
@@ -340,7 +340,7 @@ export class OneShotSubtree implements Watcher {
     if (this.#bytes > this.#options.maxBytes) this.#fail('is larger')
   }
 
-  /** Notes that a znode was deleted, and before it everything below. */
+  /** Records the deletion of a znode and its descendants, children first. */
   #drop(path: string, zxid: Zxid): void {
     const previous = this.#known.get(path)
     if (previous === undefined) return
@@ -367,7 +367,8 @@ export class OneShotSubtree implements Watcher {
 
   #tellRound({ unseenBefore }: Round): void {
     this.#tell()
-    // The session learns of an unseen znode only from an answer that waits. It may then wait for the deletion.
+    // A queued reply may show the application a znode that this watch has missed. Report a gap, or the application
+    // could wait for that znode's deletion for ever.
     if (this.#order.holdsStateBefore(unseenBefore)) this.#follower?.onOverflow()
   }
 

@@ -1,8 +1,8 @@
 /**
- * The requests of a session over the wire, as promises. Their number and bytes are bounded, and a signal or a
- * timeout cancels them.
+ * Sends the requests of a remote session, and returns promises of their replies. Limits the number and size of pending
+ * requests, and supports cancellation by signal or timeout.
  *
- * Invariant C1: a failed write tells its caller whether it was not applied or is unknown.
+ * Invariant C1: a failed write reports its outcome as `not-applied` or `unknown`.
  */
 import { CoordinationError, type Limits, type Zxid } from '@conclave/core/internal'
 import type { ReadOptions } from '@conclave/core'
@@ -162,8 +162,8 @@ export class RemoteCalls {
 }
 
 /**
- * Returns the error of an answer. Conclave peers send `operationTimeout` with a zxid for a request that they have
- * refused because too many wait, which is `throttledOp` here. Apache ZooKeeper never sends it.
+ * Normalizes the error code of a reply. A Conclave peer sends `operationTimeout` with a zxid when it rejects a request
+ * under backpressure, which becomes `throttledOp` here. Apache ZooKeeper never sends that combination.
  */
 function errorOf(error: number, zxid: Zxid): number {
   return error === wireErrors.operationTimeout && zxid > 0 ? wireErrors.throttledOp : error

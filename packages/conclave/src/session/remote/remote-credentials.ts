@@ -22,7 +22,7 @@ export class RemoteCredentials {
     this.#calls = calls
   }
 
-  /** Resolves once the server has accepted them. Throws for credentials that no server accepts. */
+  /** Authenticates, and resolves once the server has accepted the credentials. Throws if they are malformed. */
   prove(scheme: unknown, proof: unknown, call: Call | undefined): Promise<void> {
     const { limits, clock } = this.#calls
     if (this.#life.refuses(call)) throw this.#life.refusalOf('authenticate', call)

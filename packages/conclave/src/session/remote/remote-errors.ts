@@ -1,4 +1,4 @@
-/** Turns the errors of servers into ours, with the messages of embedded sessions. */
+/** Converts ZooKeeper's wire error codes to `CoordinationError`s, with the same messages as in local sessions. */
 import {
   CoordinationError,
   errorCodes,
@@ -55,7 +55,7 @@ export function writeRefusal(
 
 /** Returns the error of a refused read. */
 export function readRefusal(error: number, what: string, path?: string): CoordinationError {
-  // Of a write, this answer means that its outcome is unknown. A read can be repeated.
+  // For a write, `operationTimeout` means an unknown outcome. A read is safe to retry, so report `BUSY`.
   const code = error === wireErrors.operationTimeout ? 'BUSY' : codeOfWire(error)
   const details = path === undefined ? {} : { path }
   if (code === undefined) return unclear(error, what, path)

@@ -1,6 +1,6 @@
 /**
- * Quotas over the wire: the znodes that ZooKeeper's tools write and read. They are below `/zookeeper/quota` and
- * contain the full path of the limited znode, so they are outside a session's chroot.
+ * Reads and writes the quotas of a remote session, through the same znodes as ZooKeeper's tools. These znodes are below
+ * `/zookeeper/quota` and contain the full path of the limited znode, so they are outside a session's chroot.
  */
 import { ancestorsOf, isAncestor, parseQuota, quotaPaths } from '@conclave/core/internal'
 import type { Call, QuotaLimits, QuotaReading, ReadOptions } from '@conclave/core'
@@ -44,7 +44,7 @@ export class RemoteQuotas {
     return quotaReading(parseQuota(limitsFound.data), used)
   }
 
-  /** Returns a path above or below that has a quota. */
+  /** Returns an ancestor or descendant of `path` that has a quota. */
   async #related(path: string, call: Call | undefined): Promise<string | undefined> {
     const above = ancestorsOf(path).slice(1)
     const found = await Promise.all(

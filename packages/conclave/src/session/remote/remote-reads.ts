@@ -1,4 +1,4 @@
-/** The reads of a session over the wire. The server answers them after the session's earlier writes. */
+/** The reads of a remote session. The server answers them after the session's earlier writes. */
 import { formatZxid, type Zxid } from '@conclave/core/internal'
 import type { AclLine, Call, ReadOptions, ReadResult, Stat } from '@conclave/core'
 import {
@@ -20,7 +20,7 @@ import type { RemoteCalls, Reply } from './remote-calls.ts'
 import { readRefusal } from './remote-errors.ts'
 import { RemainingTime } from './remaining-time.ts'
 
-/** Time between two requests of `reached()`. */
+/** The poll interval of `reached()`. */
 const reachedPollMs = 50
 
 export class RemoteReads {
@@ -40,7 +40,7 @@ export class RemoteReads {
     return this.#find('find', path, options, getRequest)
   }
 
-  /** Sends one `multiRead`, which servers know from 3.6 on. */
+  /** Reads several znodes with one `multiRead`, which needs ZooKeeper 3.6 or later. */
   async findAll(
     paths: readonly string[],
     options: ReadOptions | undefined,
@@ -91,7 +91,7 @@ export class RemoteReads {
     return reply.value
   }
 
-  /** Asks again and again until the server has applied the zxid: no server can be asked to report it. */
+  /** Polls until the server has applied the zxid, because the protocol has no notification for that. */
   async reached(zxid: Zxid, call: Call | undefined, seen: () => Zxid): Promise<void> {
     const subject = { what: `reached ${formatZxid(zxid)}` }
     refuseAborted(call, subject.what)
@@ -117,7 +117,7 @@ export class RemoteReads {
     throw readRefusal(reply.error, `${name} ${path}`, path)
   }
 
-  /** The same, with `undefined` for a znode that does not exist. */
+  /** Like `#read`, but returns `undefined` if the znode does not exist. */
   async #find<T>(
     name: string,
     path: string,

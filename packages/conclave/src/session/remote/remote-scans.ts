@@ -1,5 +1,5 @@
 /**
- * The scans of a session over the wire. No server keeps an old state, so the whole subtree is read before the
+ * The scans of a remote session. ZooKeeper's protocol has no snapshot reads, so the whole subtree is loaded before the
  * first znode is returned: see subtree-reading.ts.
  */
 import type { CoordinationError, Zxid } from '@conclave/core/internal'
@@ -55,7 +55,7 @@ export class RemoteScans {
     options: SubtreeOptions,
     call: ReadOptions,
   ): AsyncGenerator<ScannedZnode, undefined> {
-    // This read comes first: it rejects as every read does, and after a `sync` if the scan is linearizable.
+    // Read the root first, to get the usual errors of a read, and a `sync` if the scan is linearizable.
     await this.#reads.get(options.path, call)
     const { subtree, zxid } = await this.#read(options, call)
     for (const [path, reading] of subtree) {

@@ -1,8 +1,8 @@
 /**
- * A session on servers that speak ZooKeeper's protocol: Apache ZooKeeper, or the ports of our own peers. It carries
- * out the calls of an `ApplicationSession` with the same errors and results as a session in this process. The client
- * in @conclave/zookeeper finds servers and keeps the session alive. docs/internals/zookeeper-parity.md lists what cannot be kept
- * over the wire.
+ * A session on servers that speak ZooKeeper's protocol: Apache ZooKeeper, or the ports of our own peers. It carries out
+ * the calls of an `ApplicationSession` with the same errors and results as a session in this process. The client in
+ * @conclave/zookeeper finds servers and keeps the session alive. docs/internals/zookeeper-parity.md lists the
+ * guarantees that this protocol cannot provide.
  *
  * Invariants: C1 a write that fails says whether it was applied; S8 past its deadline the session is `suspended`; W4 a
  * change is delivered before anything that shows it.
@@ -34,7 +34,7 @@ export interface RemoteSessionOptions {
   readonly graceMs?: number
 }
 
-/** With more, the lease would often end between two heartbeats. */
+/** Caps `graceMs` at this share of the session timeout. Otherwise the lease would often end between two heartbeats. */
 const maxGraceShare = 1 / 5
 
 export class RemoteSession implements SessionBackend {
@@ -85,7 +85,7 @@ export class RemoteSession implements SessionBackend {
     return this.#client.timeoutMs
   }
 
-  /** Nothing: there is no copy of the tree on this side of the wire. */
+  /** Always misses, because a remote session has no local copy of the tree. */
   known(): undefined {
     return undefined
   }
@@ -143,7 +143,7 @@ export class RemoteSession implements SessionBackend {
     return this.#watches.begin(path, options)
   }
 
-  /** The client calls this when time has passed. */
+  /** Checks the session's deadline. Called periodically by the client. */
   onTime(): void {
     this.life.onTime()
   }
@@ -157,12 +157,12 @@ export class RemoteSession implements SessionBackend {
 
   #close(call: Call | undefined): Promise<void> {
     this.#client.close()
-    // Now, not once it is answered: by then, others may act on the session's end.
+    // End the session locally before the reply arrives, because other processes may take over its locks by then.
     this.life.end(...closedByApplication)
     this.#watches.endAll()
     const bounds = { signal: call?.signal, timeoutMs: call?.timeoutMs ?? this.timeoutMs }
     const closed = sessionEnd(this.#ended, `close session ${this.id}`, bounds, this.#clock)
-    // The client looks for a server even if the caller no longer waits, but no longer than servers keep the session.
+    // Keep trying to send the close after the caller has stopped waiting, until the session would have expired anyway.
     const maxWaitMs = Math.max(bounds.timeoutMs, this.timeoutMs)
     const cancel = this.#clock.after(maxWaitMs, () => this.#client.end({ reason: 'closed' }))
     void this.#ended.then(cancel)

@@ -1,9 +1,9 @@
 /**
- * One watch of a session over the wire. A server reports only the path of a change, so each event is completed
- * by a read, and everything after the event waits for that read (W4). If a znode changes faster than it can be
- * read, its last state is reported once; its version shows the number of sets.
+ * One watch of a remote session. A server reports only the path of a change, so each event is completed by a read, and
+ * everything after the event waits for that read (W4). If a znode changes faster than it can be read, its last state is
+ * reported once; its version shows the number of sets.
  *
- * Changes without a connection are lost: the watch then reports a `gap`.
+ * Changes during a disconnection are lost: the watch then reports a `gap`.
  *
  * Servers before ZooKeeper 3.6 have no persistent watches: see one-shot-subtree.ts.
  */
@@ -34,8 +34,8 @@ export interface RemoteWatchOptions {
   readonly depth: Depth
   readonly from: 'initial' | Zxid | undefined
   /**
-   * True if the session has not read, written or learned anything yet. Then nothing that it knows can be out of date when
-   * the server begins to watch.
+   * True if the session has made no request and received no change yet. It then has no state that could be stale when
+   * the server registers the watch, so no gap is needed.
    */
   readonly hasSeenNothing: boolean
   /** Maximum number of events that wait for their reads. */
@@ -68,7 +68,7 @@ export class RemoteWatch implements Watcher {
   readonly #watch: SessionWatch<RemoteChange>
   /** The last zxid that the session had seen when the watch began, or after its last gap. */
   #seen: Zxid
-  /** What `client.breakCount` was then. */
+  /** The client's count of lost connections when the watch began. */
   #breakCount: number
   readonly #pending = new Map<string, PendingPath>()
   readonly #asked = new Map<ClientCall, Position>()
@@ -146,7 +146,7 @@ export class RemoteWatch implements Watcher {
     }
     const { client, order, chroot } = dependencies
     const { path, depth, maxPending, maxInitialBytes } = this.#options
-    // The first such refusal closes the connection. Other breaks still count.
+    // An old server's first `unimplemented` reply also closes the connection. Ignore that one disconnection.
     this.#breakCount = Math.min(client.breakCount, this.#breakCount + 1)
     this.#beginning?.cancel()
     this.#beginning = undefined
@@ -172,7 +172,7 @@ export class RemoteWatch implements Watcher {
   /** Reports a gap if there were changes before the server began to watch. */
   #onWatchedFrom(zxid: Zxid): void {
     const { from, hasSeenNothing } = this.#options
-    // After a break, the server got the request late: the application may wait for a change that came before it.
+    // After a reconnect the watch was registered late, and may have missed a change that the application waits for.
     const isPrompt = this.#dependencies.client.breakCount === this.#breakCount
     if (typeof from !== 'number' && hasSeenNothing && isPrompt) return
     const reason = from === this.#seen ? 'forgotten' : 'reconnected'
@@ -230,8 +230,7 @@ export class RemoteWatch implements Watcher {
   }
 
   /**
-   * Reports one event, unless a later event of the path will report more, or an earlier one has reported the
-   * same.
+   * Reports one event, unless a pending deletion of the path supersedes it, or the same version was already reported.
    */
   #tell(
     event: ZnodeEvent,

@@ -1,4 +1,4 @@
-/** The watches of a session over the wire. */
+/** Creates and tracks the watches of a remote session. remote-watch.ts implements a single watch. */
 import { TransientMap, type CoordinationError } from '@conclave/core/internal'
 import type { Watch } from '@conclave/core'
 import type { Chroot, Client } from '@conclave/zookeeper'

@@ -1,7 +1,7 @@
 /**
- * The writes of a session over the wire. ZooKeeper has no request that creates missing parents or deletes a
- * subtree. These calls read first and then send one transaction, so they take effect at one zxid or not at all.
- * They start again if others have changed the znodes in between.
+ * The writes of a remote session. ZooKeeper has no request that creates missing parents or deletes a subtree. These
+ * calls read first and then send one transaction, so they take effect at one zxid or not at all. They retry if another
+ * session has changed the znodes in between.
  */
 import {
   ancestorsOf,
@@ -45,7 +45,7 @@ type Creating = MultiPartOutcome & { readonly type: 'create' }
 
 /** Maximum number of attempts if others keep changing the znodes. */
 const maxAttempts = 16
-/** Maximum number of lists of children that are requested together. */
+/** The maximum number of `children` requests in flight during a recursive delete. */
 const listsAtATime = 256
 
 export class RemoteWrites {
@@ -265,7 +265,7 @@ export class RemoteWrites {
         if (reply.error === wireErrors.noNode) return []
         throw readRefusal(reply.error, describeWrite(request), this.#own(path))
       })
-      // Not `push(...below)`: a few lists can have more names than a call can have arguments.
+      // `push(...below)` could exceed the engine's limit on arguments.
       for (const path of below) {
         found.push(path)
         open.push(path)

@@ -1,7 +1,7 @@
 /**
- * Reads a subtree in the state of one zxid, although a server returns only one znode at a time. The subtree is
- * watched meanwhile, and changed znodes are read again. Events arrive before answers that show their change
- * (W4). So once no read is unanswered, everything that was read is the state at the zxid of the last answer.
+ * Reads a consistent snapshot of a subtree, although a server returns only one znode at a time. The subtree is watched
+ * meanwhile, and changed znodes are read again. An event arrives before any reply that shows its change (W4). So once
+ * no read is in flight, the result is the state at the zxid of the last reply.
  */
 import {
   childPath,
@@ -42,7 +42,7 @@ export interface SubtreeOptions {
 }
 
 const levelsBelow: Readonly<Record<Depth, number>> = { node: 0, children: 1, subtree: Infinity }
-/** Maximum number of unanswered reads. */
+/** The maximum number of reads in flight. */
 export const maxAsked = 256
 /** Estimated memory per znode, without path and data. */
 const znodeBytes = 200
@@ -53,7 +53,7 @@ export class SubtreeReading {
   readonly #client: Client
   readonly #options: SubtreeOptions
   readonly #taker: SubtreeTaker
-  /** The znodes that were read; `undefined` while a read is unanswered. */
+  /** The znodes that were read; `undefined` while a read is in flight. */
   readonly #found = new Map<string, ReadResult | undefined>()
   #bytes = 0
   #open: string[] = []
