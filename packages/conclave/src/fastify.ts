@@ -1,5 +1,5 @@
 /**
- * For Fastify 4 and 5: a plugin that joins the other processes, and leaves them in order.
+ * For Fastify 4 and 5: a plugin that joins the other processes at startup, and leaves cleanly at shutdown.
  *
  * @module conclave/fastify
  */

@@ -1,5 +1,6 @@
 /**
- * The metrics of a peer and of jobs, for prom-client and OpenTelemetry. `conclave/http` has a peer's without either.
+ * Exports the metrics of peers and jobs to prom-client and OpenTelemetry. `conclave/http` serves a peer's metrics
+ * without either package.
  *
  * @module conclave/metrics
  */

@@ -1,5 +1,5 @@
 /**
- * For node-cron 4.4 and later: each fire of a task runs in one process.
+ * For node-cron 4.4 and later: runs each scheduled time of a task in only one process.
  *
  * @module conclave/node-cron
  */

@@ -42,7 +42,7 @@ export function open(options: OpenOptions | ReplicaOptions): Promise<Peer> {
 
 let hasWarned = false
 
-/** Returns a function that passes its argument on, and warns once if production seems to lack the option `ensemble`. */
+/** Returns a pass-through callback for `then`, which warns once if a standalone peer in production looks accidental. */
 export function warningIfAlone(options: OpenOptions | ReplicaOptions): <T>(opened: T) => T {
   return (opened) => {
     const isAlone = options.ensemble === 'standalone' && options.id === undefined
@@ -67,10 +67,10 @@ function warnOfExposure(exposure: string | undefined): void {
   )
 }
 
-/** A tool can hold the directory for a moment between the end of a peer and the start of the next one. */
+/** How long a reopening peer waits for its directory, which a tool may lock briefly in between. */
 const reopeningMs = 10_000
 
-/** Does the same as `open`. `sharing` is given by `share`, and may have a thread of `startThread`. */
+/** Implements `open`. `share` passes `sharing`, optionally with a preloaded worker thread. */
 export async function openWith(
   options: OpenOptions | ReplicaOptions,
   sharing?: { readonly readyThread: Worker | undefined },
@@ -87,13 +87,13 @@ export async function openWith(
       return openHere(resolved, adminHandler).then(({ backend }) => backend)
     }
     const opening = openInThread(options, resolved, thread)
-    // An attempt that fails ends its thread.
+    // Use the preloaded thread only once, because a failed attempt terminates it.
     thread = undefined
     return opening
   }
   const openOnce = async (): Promise<Peer> => {
     const first = await openOne()
-    // If another process that shares the peer is faster, the peer stays there.
+    // A shared peer does not wait for the directory: if another process opens it first, that process is the host.
     const openNext = sharing === undefined ? () => whenFree(openOne) : openOne
     const handsOverData = resolved.discovery?.volumes === false
     const reopening = { open: openNext, handsOverData, clock: systemClock }

@@ -1,5 +1,5 @@
 /**
- * What services ask of coordination: locks, leaders, jobs that run once, shared-out work, shared settings.
+ * Coordination recipes: locks, leader election, scheduled jobs, partitioned work and shared data.
  *
  * @module conclave/recipes
  */

@@ -1,5 +1,6 @@
 /**
- * Stores that frameworks take in place of those for Redis. None of the frameworks is imported.
+ * Rate-limit and session stores for Express, Fastify and NestJS, which replace their Redis stores. None of the
+ * frameworks is imported.
  *
  * @module conclave/stores
  */

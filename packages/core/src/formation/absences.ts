@@ -1,5 +1,6 @@
 /**
- * Classifies the listed addresses that do not answer during the hold before a recovery (F14).
+ * Classifies the discovered addresses that do not answer during the hold: the waiting period in which all replicas must
+ * agree before an automatic recovery (F14). An empty replica is one without data.
  *
  *   the address                  last seen in this hold    effect
  *   refuses connections          as an empty replica       none: its container is restarting

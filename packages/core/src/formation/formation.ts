@@ -1,22 +1,24 @@
 /**
- * Formation: how a peer with discovery finds or begins its ensemble, gets its server id, and leaves. It only chooses
- * configurations; agreement (zab/) commits them like any other.
+ * Formation: how a peer with discovery finds or bootstraps its ensemble, gets its server id, and leaves. It only chooses
+ * configurations; Zab commits them like any other. Peers learn about each other from probes: short connections in which
+ * both sides send an announcement of their state.
  *
- *   searching ──► joining ──► serving      it has data; then it is ready for the first time
- *   any of these ──► leaving ──► left      `close()`; then it may go
- *   any of these ──► stopped               it must not run, or its host replaces its store
+ *   searching ──► joining ──► serving      the peer gets data; then it becomes ready
+ *   any of these ──► leaving ──► left      `close()` is called; then the departure is complete
+ *   any of these ──► stopped               a fatal conflict, or the peer must reopen for a recovery
  *
  *   discovered-peers.ts  lookups and probes, and what they have found
  *   neighbours.ts        whom a peer probes, and keeps links to
- *   own-address.ts       where the others reach it
- *   search.ts            which ensemble a peer without data joins, and when it begins one
+ *   own-address.ts       the address at which other peers reach this one
+ *   search.ts            which ensemble a peer without data joins, and when it bootstraps
  *   readiness.ts         why a peer that has chosen its ensemble is not ready
  *   reconciler.ts        the leader proposes what policy.ts plans
- *   departure.ts         when a closing member may go
- *   healing.ts           what replicas without volumes do besides
- *   timing.ts            every time that these use
+ *   departure.ts         when a closing member may stop
+ *   healing.ts           automatic recovery, for replicas without volumes
+ *   timing.ts            all intervals and timeouts
  *
- * A peer's server id is that of its directory in the committed configuration. Invariants F1 to F19: docs/internals/PROTOCOL.md.
+ * The committed configuration maps the id of each data directory to a server id.
+ * Invariants F1 to F19: docs/internals/PROTOCOL.md.
  */
 import {
   formatAddress,
@@ -123,6 +125,7 @@ export class Formation {
   #chosen: EnsembleId = 0
   /** When the peer was last synced with a leader, or had links to a quorum. */
   #quorumMs = -Infinity
+  /** Whether the peer is synced, and when that last changed. */
   #synced = { is: false, sinceMs: Infinity }
   #reconciler: Reconciler | null = null
   #isInOvertime = false

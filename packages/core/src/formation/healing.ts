@@ -1,11 +1,13 @@
 /**
- * What a peer with `volumes=false` does besides: it starts a lost ensemble again, and gives way to a successor.
+ * Automatic recovery for peers with `volumes=false`. After the quorum is lost, and all replicas have agreed on that for
+ * a waiting period (the hold), one replica starts a new ensemble, the successor. Peers of the old ensemble stop voting,
+ * set their files aside, and join the successor.
  *
- *   restart-plan.ts  whether the replicas may start again, and which of them does it
- *   restart-hold.ts  how long they have agreed on that
- *   absences.ts      what a listed address that does not answer means for that time
- *   clearance.ts     when a peer may vote after a start, or after it has agreed
- *   lineage.ts       which of two ensembles continues
+ *   restart-plan.ts  whether the replicas may recover, and which replica does so
+ *   restart-hold.ts  the hold
+ *   absences.ts      how unresponsive addresses affect the hold
+ *   clearance.ts     when a peer may vote after a start, or after agreeing to a recovery
+ *   lineage.ts       which of two ensembles takes precedence
  *   epochs.ts        where the epochs of a new ensemble begin
  *
  * Invariants F14 to F19: docs/internals/PROTOCOL.md.

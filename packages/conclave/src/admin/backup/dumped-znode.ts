@@ -1,4 +1,7 @@
-/** One line of a dump: a znode, a sequence number or a quota as JSON. Lines are checked when they are read, because people edit them. */
+/**
+ * The format of a dump, and its parser. Each line is JSON for a znode, a sequence number or a quota. The parser
+ * validates every line, because people edit dumps.
+ */
 import { TextDecoder } from 'node:util'
 import { CoordinationError, isError, pathFault } from '@conclave/core/internal'
 import type { AclLine, QuotaLimits } from '@conclave/core'
@@ -9,7 +12,7 @@ export interface DumpedZnode {
   readonly path: string
   /** The data, if it is UTF-8. */
   readonly text?: string
-  /** The data, if it is not. */
+  /** The data, if it is not UTF-8. */
   readonly base64?: string
   /** Missing if every session may do everything. */
   readonly acl?: readonly AclLine[]
@@ -65,7 +68,7 @@ export async function* linesOf(
   if (last !== null) yield last
 }
 
-/** Converts a dump that was saved in UTF-16, and passes any other one on. */
+/** Converts a UTF-16 dump to UTF-8, and passes other input through unchanged. */
 async function* inUtf8(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let start: Uint8Array | undefined = new Uint8Array()
   let decoder: TextDecoder | undefined
@@ -100,7 +103,7 @@ function parseLine(bytes: Buffer, number: number): DumpedZnode | null {
   } catch (error) {
     throw badLine(number, isError(error) ? error.message : String(error))
   }
-  // The last line of a `conclave dump` that has failed.
+  // A failed `conclave dump` ends its output with such a line.
   if (typeof line === 'object' && line !== null && 'incomplete' in line) {
     const message = `the dump is incomplete: it has failed at line ${String(number)}. Dump again`
     throw new CoordinationError('BAD_BACKUP', message)

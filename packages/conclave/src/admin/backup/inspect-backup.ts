@@ -1,4 +1,4 @@
-/** Checks a backup from beginning to end, and tells what is in it. Needs little memory, whatever its size. */
+/** Verifies a whole backup, and summarizes its contents. The file is streamed, so this needs little memory. */
 import type { Call, Zxid } from '@conclave/core'
 import { BackupReader } from '@conclave/storage'
 import { resolveCall } from '../../options/options.ts'

@@ -1,4 +1,6 @@
-/** Where `load` writes: to a session. A dry run has another target (dry-run-target.ts). */
+/**
+ * The interface through which `load` writes, and its implementation on a session. dry-run-target.ts has the other one.
+ */
 import type { AclLine, Call, QuotaLimits, Session, Transaction } from '@conclave/core'
 import { createCountOf, type SequenceTarget } from './sequence-numbers.ts'
 
@@ -16,11 +18,11 @@ export interface LoadTarget extends SequenceTarget {
   setQuota(path: string, quota: QuotaLimits): Promise<void>
 }
 
-/** Below the largest request that a server of ZooKeeper takes, which is 1 MiB, with room for paths and ACLs. */
+/** Stays below ZooKeeper's request limit of 1 MiB, with room for paths and ACLs. */
 export const maxBatchBytes = 512 * 1024
 export const maxBatchCount = 1_000
 
-/** Returns the target that writes. */
+/** Returns a target that writes through this session. */
 export function sessionTarget(session: Session, call: Call): LoadTarget {
   return {
     async createCount(path) {

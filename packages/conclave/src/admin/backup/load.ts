@@ -1,6 +1,6 @@
 /**
- * Creates the znodes of a dump, through any session. They are written in transactions, so that the way to the ensemble
- * and back is not waited for at each znode.
+ * `load`: creates the znodes of a dump through any session. Writes are batched into transactions, to avoid a round trip
+ * for each znode.
  */
 import { CoordinationError } from '@conclave/core/internal'
 import type { Call, Session } from '@conclave/core'
@@ -124,7 +124,7 @@ class Loading {
     this.#batchBytes += bytes
   }
 
-  /** Writes all that waits. */
+  /** Flushes the pending batch and the sequence numbers, and returns the counts. */
   async finish(): Promise<Loaded> {
     await this.#write()
     await this.#sequences.applyTo(this.#target)
@@ -171,7 +171,7 @@ class Loading {
     this.#manner.onProgress(this.#progress)
   }
 
-  /** Creates the missing znodes above the first one of the dump. */
+  /** Creates the missing ancestors of the dump's first znode. */
   async #createAbove(path: string): Promise<void> {
     for (let end = path.indexOf('/', 1); end > 0; end = path.indexOf('/', end + 1)) {
       const above = path.slice(0, end)

@@ -1,4 +1,4 @@
-/** Reads the directory of a stopped peer: its identity, its znodes, and whether its files are as they were written. */
+/** Reads the directory of a stopped peer: its identity and its znodes. Also checks its files for corruption. */
 import { setImmediate } from 'node:timers/promises'
 import {
   configPath,
@@ -59,9 +59,9 @@ export interface StoppedPeer extends DirectoryInfo {
   readonly children: (path: string) => string[] | undefined
 }
 
-/** The verdict of one part of a directory. */
+/** The result of checking one part of a directory. */
 export interface CheckedPart {
-  /** `log`: the writes. `snapshot`: the data at one of them. */
+  /** `log`: the write-ahead log. `snapshot`: the state at one position of that log. */
   readonly part: 'log' | 'snapshot'
   /** True if the part is as it was written. */
   readonly ok: boolean
@@ -69,7 +69,7 @@ export interface CheckedPart {
   readonly detail: string
 }
 
-/** The verdict of a directory. */
+/** The result of `checkDirectory`. */
 export interface DirectoryCheck {
   /** True if the peer would open with all of its data. */
   readonly ok: boolean
@@ -116,11 +116,11 @@ function infoOf(
 }
 
 /**
- * Reads the data of a stopped peer into memory. The peer's files stay as they are. The last writes may be some that the
- * ensemble never acknowledged.
+ * Reads the data of a stopped peer into memory. The peer's files stay as they are. The last writes may never have been
+ * committed.
  *
- * Rejects with `DIR_LOCKED` while a peer uses the directory, with `DIR_FOREIGN` if it is none of a peer, and with
- * `STORAGE_FAILED` if it is corrupt.
+ * Rejects with `DIR_LOCKED` while a peer uses the directory, with `DIR_FOREIGN` if it is not a peer's directory, and
+ * with `STORAGE_FAILED` if it is corrupt.
  */
 export async function readDirectory(dir: string): Promise<StoppedPeer> {
   const store = await StoppedStore.open(dirOption(dir))
@@ -160,9 +160,8 @@ export async function* backupDirectory(dir: string): AsyncGenerator<Uint8Array, 
 }
 
 /**
- * Checks every byte of a stopped peer's log and snapshot, and changes none. Corruption is no error,
- * but `ok: false`. Rejects with `DIR_LOCKED` while a peer uses the directory, and with
- * `DIR_FOREIGN` if it is none of a peer.
+ * Checks every byte of a stopped peer's log and snapshot, and changes none. Reports corruption as `ok: false`. Rejects
+ * with `DIR_LOCKED` while a peer uses the directory, and with `DIR_FOREIGN` if it is not a peer's directory.
  */
 export async function checkDirectory(dir: string): Promise<DirectoryCheck> {
   const store = await StoppedStore.open(dirOption(dir))

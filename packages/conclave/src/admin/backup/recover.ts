@@ -1,6 +1,7 @@
 /**
- * Makes a survivor the seed of a new ensemble, when a quorum is gone for good: here if it is stopped, and by a request if it
- * runs. peer/recovery.ts has the steps.
+ * Manual recovery after a quorum is permanently lost: makes a survivor (a peer with data) the seed (the only voter) of
+ * a new ensemble. A stopped peer's directory is changed directly, and a running peer gets a request. peer/recovery.ts
+ * has the steps.
  */
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -41,9 +42,9 @@ type Recovery = Pick<PeerOptions, 'dir' | 'discovery' | 'network' | 'minEpoch'> 
   readonly force: boolean
 }
 
-/** The file with which `orderRecovery` tells the next start. */
+/** The file in which `orderRecovery` leaves its request for the peer's next start. */
 const orderName = 'recover-order.json'
-/** An older order is void: the quorum may have returned since. */
+/** A recovery order expires after this time, because the quorum may have returned since. */
 const orderValidMs = 60 * 60 * 1_000
 
 /**
@@ -91,7 +92,7 @@ export async function orderRecovery(
   await replaceFile(join(dir, orderName), `${JSON.stringify(order)}\n`)
 }
 
-/** Carries out an order, before the directory is opened. Rejects like `open` if the directory cannot be used. */
+/** Performs a pending `orderRecovery` before the peer opens. Rejects like `open` if the directory cannot be used. */
 export async function recoverIfOrdered(options: PeerOptions): Promise<void> {
   const { dir, onWait } = options
   const file = join(dir, orderName)
@@ -129,7 +130,7 @@ async function recoverWith(recovery: Recovery): Promise<Recovered> {
   })
 }
 
-/** Asks the peer that has the directory. Rejects with `locked` if that is no peer which can be recovered while it runs. */
+/** Asks the running peer to recover itself. Rejects with `locked` if it is unreachable, or does not support that. */
 async function recoverRunning(
   recovery: Recovery,
   minToken: string | undefined,

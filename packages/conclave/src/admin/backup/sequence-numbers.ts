@@ -1,24 +1,25 @@
 /**
- * Keeps queues of sequential znodes working after a load. A parent numbers its sequential children by its count of
- * creates, which no request can set: `load` raises it by creating and deleting a child.
+ * Restores sequence counters after a `load`, so that new sequential znodes sort after the loaded ones. A parent's
+ * counter is the number of children ever created under it. No request can set that, so `load` advances it by repeatedly
+ * creating and deleting a child.
  */
 import { CoordinationError, parentOf } from '@conclave/core/internal'
 import type { Stat } from '@conclave/core'
 import { warn } from '../../platform/warning.ts'
 
-/** Each skipped number costs a create and a delete. */
+/** The most numbers to skip for one parent. Each costs a create and a delete. */
 const maxSkipped = 10_000_000
 
 /**
- * Without a `nextSequence` line, only the name says that a znode is sequential. A larger number is more likely a
- * timestamp or the end of an id.
+ * Without a `nextSequence` line, the counter is guessed from names that end in ten digits. A number from this limit on
+ * is more likely a timestamp or part of an id.
  */
 const maxGuessedSequence = 1_000_000
 
-/** A guess must not make a load slow: all guesses together skip this many numbers, which takes 20 transactions. */
+/** The total budget for guessed counters, about 20 transactions, so that a wrong guess cannot make a load slow. */
 const maxGuessedSkips = 10_000
 
-/** Refusals of the child that is created and deleted. They do not concern the znodes of the dump. */
+/** Errors for the temporary child that only cause a warning, because the dump's own znodes are not affected. */
 const refusals: readonly string[] = ['NO_AUTH', 'QUOTA_EXCEEDED']
 
 /** Returns how many children were ever created below a znode, which is its next sequence number. */
@@ -50,7 +51,7 @@ export interface SequenceTarget {
   skipSequences(path: string, count: number): Promise<void>
 }
 
-/** The numbers from which the parents in a dump continue. */
+/** Collects the next sequence number of each parent in a dump. */
 export class NextSequences {
   readonly #stated = new Map<string, number>()
   readonly #guessed = new Map<string, number>()
@@ -61,16 +62,16 @@ export class NextSequences {
     raise(this.#stated, parent, next)
   }
 
-  /** Notes the name of a znode. */
+  /** Guesses the parent's counter from a znode's name. */
   guessFrom(path: string): void {
     const sequence = sequenceOf(path)
     if (sequence < maxGuessedSequence) raise(this.#guessed, parentOf(path), sequence + 1)
   }
 
-  /** Raises the numbers that were noted so far. Warns of those that stay lower. */
+  /** Advances the counters collected so far, and warns of those that could not be advanced. */
   async applyTo(target: SequenceTarget): Promise<void> {
     const left: string[] = []
-    // A line overrides the names.
+    // A `nextSequence` line overrides a guess.
     for (const [path, nextSequence] of new Map([...this.#guessed, ...this.#stated])) {
       const count = nextSequence - ((await target.createCount(path)) ?? nextSequence)
       if (count <= 0 || (await this.#skip(target, path, count))) continue

@@ -1,4 +1,4 @@
-/** Changes a znode or a job for somebody who has used a form. Each change has a session of its own. */
+/** Handles the dashboard's form submissions, which change a znode or control a job. Each opens its own session. */
 import { CoordinationError } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { JobControl, PlanControl } from '@conclave/recipes'
@@ -25,7 +25,7 @@ export async function change(tree: TreeReader, form: URLSearchParams): Promise<s
     bytesOf(field('value'), form.get('format') === 'hex' ? 'hex' : 'text')
   const version = (): number => {
     const given = field('version')
-    // Any other text would become a version that matches every znode.
+    // Accept only digits: -1, for example, would match every version.
     if (/^\d+$/.test(given)) return Number(given)
     throw new CoordinationError('BAD_ARGUMENT', 'the version is no number: load the page again')
   }
@@ -39,7 +39,7 @@ export async function change(tree: TreeReader, form: URLSearchParams): Promise<s
         await new PlanControl(session, path, field('key'))[action](call)
         return plansHref(path, { key: field('key') })
       }
-      // The record of a function that runs once looks like that of a job.
+      // Check that this is a scheduled job, because the record of a `once` call looks the same.
       await readJob(session, path)
       await new JobControl(session, path)[action](call)
       return jobHref(path)
@@ -68,7 +68,7 @@ export async function change(tree: TreeReader, form: URLSearchParams): Promise<s
   }
 }
 
-/** Returns what went wrong, for the person who has used the form. */
+/** Returns the error message to show in the form. */
 export function changeProblem(error: unknown): string {
   if (!(error instanceof CoordinationError)) return String(error)
   switch (error.code) {

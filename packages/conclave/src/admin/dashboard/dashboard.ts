@@ -1,6 +1,6 @@
 /**
- * `dashboard`: pages that show a peer, its ensemble, and who has what. Every address has only a query, so the pages need
- * not know at which path they are.
+ * `dashboard`: an HTTP handler whose pages show a peer, its ensemble, locks and jobs. Pages are selected by the query
+ * string alone, so the handler can be mounted at any path.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Overview } from '@conclave/recipes'
@@ -56,7 +56,7 @@ export interface Dashboard {
 
 /**
  * Returns a handler with pages that show the peer and its ensemble: who leads, who has which lock, when jobs have run,
- * and the tree. It has no login: put that of your application before it.
+ * and the tree. It has no authentication: mount it behind your application's.
  *
  * Create it right after the peer, so that it sees all elections. It needs no closing.
  */
@@ -69,7 +69,7 @@ export function dashboard(peer: Peer | SharedPeer, options: DashboardOptions = {
     pages
       .answer(askedByNode(request))
       .then((answer) => send(request, response, answer))
-      // Something before this handler has changed the response so that it cannot be sent.
+      // Earlier middleware has left the response in a state in which it cannot be sent.
       .catch(() => response.destroy())
   }
   return Object.assign(handle, {
@@ -77,7 +77,7 @@ export function dashboard(peer: Peer | SharedPeer, options: DashboardOptions = {
   })
 }
 
-/** A large tree takes longer than somebody should look at an empty page. */
+/** How long the first render waits for the tree. The page's script fetches a slower result afterwards. */
 const firstScreenMs = 100
 
 function plain(status: number, body: string): Answer {
@@ -103,7 +103,7 @@ class Pages {
       proofs,
     )
     this.#events = new RecentEvents(peer, clock)
-    // The first overview begins to follow the members. It fails if the peer closes before it is ready.
+    // Read an overview now, which starts watching the app members. That fails if the peer closes before it is ready.
     peer
       .ready()
       .then(
@@ -116,14 +116,14 @@ class Pages {
     })
   }
 
-  /** Never rejects. */
+  /** Handles one request. Never rejects. */
   async answer(asked: PageRequest): Promise<Answer> {
     try {
       if (asked.method === 'POST') return await this.#change(asked)
       if (asked.method !== 'GET' && asked.method !== 'HEAD') return plain(405, 'Use GET or POST.')
       return await this.#page(asked.query)
     } catch (error) {
-      // A shared peer cannot be reached.
+      // A `CoordinationError` here means that a shared peer is unreachable.
       return plain(error instanceof CoordinationError ? 503 : 500, messageOf(error))
     }
   }
@@ -135,7 +135,7 @@ class Pages {
     return status
   }
 
-  /** Throws if the reading would only wait: the sessions of a shared peer need a leader. */
+  /** Fails fast if a shared peer has no leader, because its sessions would block. */
   async #assertReadable(): Promise<void> {
     if (!isShared(this.#peer) || (await this.#status()).ready) return
     throw new Error('a shared peer shows it only while it has a leader')
@@ -163,7 +163,7 @@ class Pages {
   }
 
   async #body(path: string | null, query: URLSearchParams, isPart: boolean): Promise<Markup> {
-    // It knows nothing of the present: neither of other peers nor of locks.
+    // A closed peer has no current data about peers or locks, so show only past events.
     if (this.#isClosed) return eventSection(this.#events.with((await this.#status()).lostSessions))
     if (path !== null) return this.#znode(path, query)
     const [job, plans, key] = [query.get('job'), query.get('plans'), query.get('key')]
@@ -189,7 +189,7 @@ class Pages {
     return plansPage(await this.#tree.session(), found, after, this.#clock.wallMs())
   }
 
-  /** A whole page does not wait long for the tree: its script asks for the rest at once. */
+  /** Renders the overview. Unless `waits` is set, does not wait for a slow tree: the page's script polls for that. */
   async #overview(query: URLSearchParams, waits: boolean): Promise<Markup> {
     let overview: Overview | undefined
     let problem: string | undefined
@@ -238,8 +238,8 @@ class Pages {
   }
 
   /**
-   * Performs a change. A page of another site cannot cause one: it cannot send our header without the permission of this
-   * server, and browsers say where a request comes from. Some applications give that permission to all sites.
+   * Performs a change, after two CSRF checks. Another site cannot send our custom header unless CORS allows it. Some
+   * applications allow all origins, so the request's origin is checked too.
    */
   async #change(asked: PageRequest): Promise<Answer> {
     if (!this.#isWritable) {

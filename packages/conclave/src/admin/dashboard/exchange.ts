@@ -1,4 +1,4 @@
-/** Requests and answers, the same for Node's servers and for `fetch` handlers. */
+/** Common request and response types for the dashboard, with adapters for Node's HTTP server and the Fetch API. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { CoordinationError } from '@conclave/core'
 
@@ -11,7 +11,7 @@ export interface PageRequest {
   form(): Promise<URLSearchParams>
 }
 
-/** A complete answer. */
+/** A fully buffered response. */
 export interface Answer {
   readonly status: number
   readonly type: 'text/html' | 'text/plain'
@@ -24,13 +24,13 @@ const maxFormBytes = 4_194_304
 
 /** What frameworks add to a request. */
 interface FrameworkRequest extends IncomingMessage {
-  /** The address before the framework has cut it. */
+  /** The URL before the framework stripped the mount path. */
   readonly originalUrl?: unknown
-  /** What a parser of the framework has made of the body. */
+  /** The body, if middleware has already parsed it. */
   readonly body?: unknown
 }
 
-/** Returns a request of Node, also behind the parsers of a framework. */
+/** Adapts a Node request, even if middleware has already consumed its body. */
 export function askedByNode(request: FrameworkRequest): PageRequest {
   const { originalUrl, url = '' } = request
   return {
@@ -41,7 +41,7 @@ export function askedByNode(request: FrameworkRequest): PageRequest {
   }
 }
 
-/** Returns a request of the Fetch API. */
+/** Adapts a request of the Fetch API. */
 export function askedByFetch(request: Request): PageRequest {
   return {
     method: request.method,
@@ -51,7 +51,7 @@ export function askedByFetch(request: Request): PageRequest {
   }
 }
 
-/** Sends an answer, unless something else has answered, or the client has left. */
+/** Sends the response, unless another handler has responded or the client has disconnected. */
 export function send(request: IncomingMessage, response: ServerResponse, answer: Answer): void {
   if (response.headersSent || response.destroyed) return
   const body = Buffer.from(answer.body)
@@ -59,7 +59,7 @@ export function send(request: IncomingMessage, response: ServerResponse, answer:
   response.end(request.method === 'HEAD' ? undefined : body)
 }
 
-/** Returns an answer for the Fetch API. */
+/** Converts a response to the Fetch API. */
 export function responseOf(answer: Answer): Response {
   return new Response(answer.body, { status: answer.status, headers: headersOf(answer) })
 }
@@ -69,7 +69,7 @@ function headersOf({ type, headers }: Answer): Record<string, string> {
     'content-type': `${type}; charset=utf-8`,
     'cache-control': 'no-store',
     'x-content-type-options': 'nosniff',
-    // The address holds paths of znodes.
+    // Our URLs contain znode paths, which must not leak to other sites.
     'referrer-policy': 'same-origin',
     ...headers,
   }
@@ -91,7 +91,7 @@ async function readForm(body: AsyncIterable<Uint8Array>): Promise<URLSearchParam
   let size = 0
   for await (const chunk of body) {
     size += chunk.length
-    // Read on: Node leaves the rest of a body in the connection, and the next request on it would wait.
+    // Drain an oversized body, or its rest would block the next request on this connection.
     if (size <= maxFormBytes) chunks.push(chunk)
   }
   if (size > maxFormBytes) {

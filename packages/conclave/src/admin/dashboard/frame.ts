@@ -1,4 +1,4 @@
-/** The frame of every page: its head, the sentence on the state, and the links to the other pages. */
+/** The layout of every dashboard page: the HTML head, the navigation, and a headline on the ensemble's state. */
 import { createHash } from 'node:crypto'
 import type { Status } from '../../peer/peer.ts'
 import { pageScript } from './page-script.ts'
@@ -32,11 +32,11 @@ export const contentSecurityPolicy = [
   "frame-ancestors 'self'",
 ].join('; ')
 
-/** A dot, so that the browser asks for no icon. */
+/** An inline favicon, so that the browser does not request one. */
 const icon =
   "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E%3Ccircle cx='8' cy='8' r='6' fill='%233b6fd4'/%3E%3C/svg%3E"
 
-/** Returns the part of a page that is replaced while somebody looks at it. */
+/** Renders the `<main>` element, which the page's script refreshes periodically. */
 export function mainPart({ status, reign, isClosed, place }: FrameFacts, body: Markup): Markup {
   const state = sentenceOf(status, reign)
   const tone = isClosed ? 'bad' : state.tone

@@ -1,4 +1,4 @@
-/** The page of one job: how it is doing, a timeline of its attempts with their errors, and buttons. */
+/** The dashboard page of one job: its state, a timeline of its attempts with their errors, and control buttons. */
 import { CoordinationError, type Session } from '@conclave/core'
 import { JobControl, overview, type JobRecord, type JobState } from '@conclave/recipes'
 import { znodeLink } from './links.ts'
@@ -23,7 +23,7 @@ const barStep = 14
 
 /** Reads the job of `schedule` at a path. Rejects with `NO_NODE` if there is none. */
 export async function readJob(session: Session, path: string): Promise<JobState> {
-  // A job has few znodes below it, but the path can be any.
+  // Limit the scan: a job has few znodes, but the path is user input and could name a large subtree.
   const { jobs } = await overview(session, { path, timeoutMs, maxZnodes: 100 })
   const job = jobs.find((one) => one.path === path && one.kind === 'schedule')
   if (job !== undefined) return job
@@ -73,7 +73,7 @@ export function buttons(
   job: { readonly znode: string; readonly key?: string },
   isPaused: boolean,
 ): Markup {
-  // `data-own` changes with the action: a form that somebody has used is replaced only then.
+  // Include the action in `data-own`: the page's script replaces a used form only when that attribute changes.
   const button = (action: string, words: string): Markup =>
     html`<form class="change" data-own="${action} ${job.znode}">
       ${hidden({ action, ...job })} <button>${words}</button> <output></output>
@@ -93,7 +93,9 @@ function tookMs(
   return endedMs === undefined ? undefined : Math.max(0, endedMs - startedAt.getTime())
 }
 
-/** One bar for each attempt, the oldest first. It is SVG, because the policy of the pages forbids inline styles. */
+/**
+ * Renders one bar for each attempt, oldest first. Uses SVG, because the Content Security Policy forbids inline styles.
+ */
 function timeline(history: readonly JobRecord[], nowMs: number): Markup {
   const longestMs = Math.max(1, ...history.map((record) => tookMs(record, nowMs) ?? 0))
   const { from, upTo } = barHeights

@@ -1,6 +1,6 @@
 /**
- * Links between the pages. They only have a query, so they work below any path at which a framework mounts the
- * dashboard, with or without a slash at its end.
+ * Builds links between dashboard pages. They consist of only a query string, so they work below any path at which a
+ * framework mounts the dashboard, with or without a trailing slash.
  */
 import { html, type Markup } from './markup.ts'
 

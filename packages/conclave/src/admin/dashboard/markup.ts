@@ -1,9 +1,9 @@
 /**
- * HTML as values. `html` escapes everything except what `html` has made, so text of users stays text. Characters that
- * nobody could see, or that reorder others, are shown by their names.
+ * Safe HTML templates for the dashboard. The `html` tag escapes every interpolated value except `Markup`, which
+ * prevents injection. Invisible and bidirectional control characters are replaced by visible symbols.
  */
 
-/** A piece of HTML. Only this file makes one. */
+/** HTML that is already escaped. Only this file creates instances. */
 export class Markup {
   readonly text: string
 
@@ -12,7 +12,7 @@ export class Markup {
   }
 }
 
-/** What `html` takes. Nothing is written for `undefined` and `false`. */
+/** A value that `html` can interpolate. `undefined` and `false` render as nothing. */
 export type Content = Markup | string | number | undefined | false | readonly Content[]
 
 const unsafe = /[&<>"']/g
@@ -23,11 +23,11 @@ const entities: Readonly<Record<string, string>> = {
   '"': '&quot;',
   "'": '&#39;',
 }
-/** Control characters except tab and newline, then those without a width and those that change the direction. */
+/** Matches control characters except tab and newline, zero-width characters, and bidirectional controls. */
 const invisible =
   /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u00ad\u061c\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb]/g
 
-/** Joins emoji to one, such as a family. */
+/** Matches a zero-width joiner inside a compound emoji, where it must be kept. */
 const emojiJoiner =
   /(?<=\p{Extended_Pictographic}\ufe0f?\p{Emoji_Modifier}?)\u200d(?=\p{Extended_Pictographic})/uy
 
@@ -49,18 +49,18 @@ export function html(strings: TemplateStringsArray, ...contents: readonly Conten
   return new Markup(text)
 }
 
-/** Returns HTML that holds the text exactly, for a field that is sent back. */
+/** Escapes text but keeps its invisible characters, for a form field whose value must survive a round trip. */
 export function exact(text: string): Markup {
   return new Markup(escaped(text))
 }
 
-/** Returns HTML for a constant of this program, such as a style sheet. */
+/** Marks a constant, such as the style sheet, as safe HTML without escaping it. */
 export function trusted(text: string): Markup {
   return new Markup(text)
 }
 
 /**
- * Returns a moment, in UTC. The page's script writes it in the time zone of the reader. Give `seconds` for what can happen
+ * Renders a timestamp in UTC, which the page's script converts to local time. Pass `seconds` for events that can occur
  * more than once a minute.
  */
 export function moment(ms: number, precision: 'minutes' | 'seconds' = 'minutes'): Markup {
@@ -73,7 +73,7 @@ export function moment(ms: number, precision: 'minutes' | 'seconds' = 'minutes')
   >`
 }
 
-/** Returns a cell of a table. A phone shows its label too, and leaves it out if it is empty. */
+/** Renders a table cell. Narrow screens show the label beside the content, and hide empty cells. */
 export function cell(label: string, content: Content): Markup {
   if (content === undefined || content === false || content === '') {
     return html`<td class="none">–</td>`

@@ -1,4 +1,4 @@
-/** The first page: the state of the ensemble, who has what, and what has happened. */
+/** The dashboard's start page: the peers, locks, jobs, partitions, stores, members and recent events. */
 import {
   jobCondition,
   troubledFirst,
@@ -22,23 +22,23 @@ export interface OverviewFacts {
   readonly status: Status
   /** `undefined` if the tree could not be read, and `problem` says why; or if it is still being read. */
   readonly overview: Overview | undefined
-  /** When the tree was read, if a new reading is underway, in ms since 1970. */
+  /** Set if `overview` is a cached result that is being refreshed: when it was read, in ms since 1970. */
   readonly readMs: number | undefined
   readonly problem: string | undefined
   readonly events: readonly RecentEvent[]
   readonly nowMs: number
-  /** The query of the address: the page of each list, and `find`, which shows only what has this text in its name. */
+  /** The URL's query: the page number of each list, and the name filter `find`. */
   readonly query: URLSearchParams
 }
 
 /** The number of rows on a page of a table. */
 const maxRows = 25
-/** The changes of the peers are above the locks and jobs, so only the latest are shown. */
+/** Only the latest membership changes are shown, so that they do not push the locks and jobs down the page. */
 const maxChanges = 5
 const maxUnreadable = 5
-/** How long the dashboard shows a restart: long enough for somebody who returns after a weekend. */
+/** How long the notice of an ensemble's restart is shown: long enough to outlast a weekend. */
 const restartShownMs = 3 * 24 * 60 * 60 * 1_000
-/** The title of each list, its parameter in the address, and what it says while it is empty. */
+/** For each list: its title, its query parameter, and its text when empty. */
 const lists = {
   locks: ['Leaders and locks', 'locks', 'No process has a lock or leads.'],
   jobs: ['Jobs', 'jobs', 'No job yet. Jobs of schedule() and once() appear here.'],
@@ -83,7 +83,7 @@ function restartNotice({ status: { lastRestart }, nowMs }: OverviewFacts): Conte
   return html`<p class="notice bad">${moment(atMs)}: ${capitalized(message)}.</p>`
 }
 
-/** Returns why the members have changed, if the ensemble changes them by itself. */
+/** Renders the latest automatic membership changes with their causes. */
 function changeSection({ changes }: Status): Content {
   if (changes.length === 0) return undefined
   const latest = changes
@@ -105,7 +105,7 @@ function treeSections(overview: Overview, { status, query, nowMs, readMs }: Over
   const schedules = overview.schedules
     .filter(({ path, name }) => isShown(path, name))
     .toSorted((a, b) => Number(isWell(a)) - Number(isWell(b)))
-  // Stored schedules divide their buckets as partitions, and have a row of their own.
+  // Hide the partitions that stored schedules use internally, since the schedules have their own table.
   const buckets = new Set(overview.schedules.map(({ path }) => `${path}/buckets`))
   const partitions = overview.partitions.filter(
     ({ path, name, members }) =>
@@ -184,14 +184,14 @@ function finder(
   </form>`
 }
 
-/** Locks that others wait for come first, then leaders. */
+/** Sorts contended locks first, then leaderships, then the rest. */
 function byUrgency(locks: Overview['locks']): Overview['locks'] {
   const rank = ({ waiters, kind }: Overview['locks'][number]): number =>
     kind === 'leadership' ? 1 : waiters.length > 0 ? 0 : 2
   return locks.toSorted((a, b) => rank(a) - rank(b))
 }
 
-/** Partitions that nobody has come first. */
+/** Sorts partition sets with unassigned partitions first. */
 function unservedFirst(all: readonly PartitionsState[]): readonly PartitionsState[] {
   return all.toSorted((a, b) => Number(b.free.length > 0) - Number(a.free.length > 0))
 }
@@ -276,7 +276,7 @@ function eventList(events: readonly Omit<RecentEvent, 'type'>[]): Markup {
   </ol>`
 }
 
-/** Returns what needs somebody's attention, apart from missing voters. */
+/** Returns the warnings for the top of the page. Missing voters are reported in the headline instead. */
 export function warningsOf(status: Status): readonly string[] {
   const {
     damaged,
@@ -293,7 +293,7 @@ export function warningsOf(status: Status): readonly string[] {
     ...otherEnsembles
       .toSorted((a, b) => Number(b.hasLeader) - Number(a.hasLeader))
       .map(otherEnsembleWarning),
-    // Otherwise the sentence names the voters that are missing. With discovery, the reason also has the remedy.
+    // Skip the reason if the headline names missing voters, except with discovery, where it includes the remedy.
     !ready && (silentVoters.length === 0 || directoryId !== undefined) && `${reason}.`,
     discoveryFailure !== undefined && `Discovery fails: ${discoveryFailure}`,
     membership === 'none' && id !== 0 && 'This peer is not a member of the ensemble.',

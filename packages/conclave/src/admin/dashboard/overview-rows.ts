@@ -1,4 +1,4 @@
-/** The tables of locks and jobs. */
+/** Renders the tables of locks and jobs on the dashboard's start page. */
 import { jobCondition, type JobCondition, type JobState, type LockState } from '@conclave/recipes'
 import { jobHref, znodeLink } from './links.ts'
 import { cell, html, moment, type Content, type Markup } from './markup.ts'
@@ -68,7 +68,7 @@ function lockRow(lock: LockState, nowMs: number): Markup {
   </tr>`
 }
 
-/** Returns what a leader has published, if that is not only its name. */
+/** Renders the data that a leader has published, unless that is just its name or session id. */
 function published({ kind, owners }: LockState): Content {
   const [leader] = owners
   if (kind !== 'leadership' || leader === undefined) return undefined
@@ -131,7 +131,7 @@ export function resultBadge({ state, attempt, attempts }: JobState): Markup {
   >`
 }
 
-/** Returns when a job runs next, and why it does not. */
+/** Renders a job's next run time, and the reason for any delay. */
 export function nextTime(job: JobState, nowMs: number): Content {
   const { kind, state, pausedMs, requestedMs, retryMs } = job
   if (kind === 'once') return state === 'done' && 'never again'

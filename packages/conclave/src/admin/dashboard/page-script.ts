@@ -1,8 +1,8 @@
 /**
- * The script of the pages, as text for the browser. It asks for the page again every two seconds, and changes only what
- * differs, so nothing flickers and the focus stays. The page can also be read without it.
+ * The dashboard's browser script, as a string. It refetches the page every two seconds and patches only the
+ * differences, so nothing flickers and the focus is kept. The pages are also readable without it.
  *
- * It polls: an event stream would keep the application's server open while it closes.
+ * It polls, because an open event stream would keep the application's server from closing.
  */
 export const pageScript = String.raw`'use strict'
 const pollMs = 2000
@@ -12,7 +12,7 @@ let lostAt
 
 const two = (number) => String(number).padStart(2, '0')
 
-// Most times are of today. For them it uses no formatter of the browser: making the first one delays the page.
+// Converts timestamps to local time. Today's are formatted by hand, because the first Intl formatter loads slowly.
 const showTimes = (root) => {
   const today = new Date().toDateString()
   for (const element of root.querySelectorAll('time')) {
@@ -24,17 +24,17 @@ const showTimes = (root) => {
   }
 }
 
-// Shows the whole moment while the mouse is over a time.
+// Shows the full date and time on hover.
 document.addEventListener('mouseover', ({ target }) => {
   if (target.dateTime) target.title = new Date(target.dateTime).toLocaleString()
 })
 
-// The forms in which somebody has typed. They stay as they are.
+// The forms that the user has edited, which a refresh must not overwrite.
 const touched = new WeakSet()
 const touch = ({ target }) => touched.add(target.closest('[data-own]') ?? target)
 document.addEventListener('input', touch)
 
-// Makes the old element like the new one.
+// Patches the old element to match the new one.
 const update = (old, next) => {
   for (const { name } of [...old.attributes]) {
     if (name !== 'open' && !next.hasAttribute(name)) old.removeAttribute(name)
@@ -95,7 +95,7 @@ document.addEventListener('submit', async (event) => {
   button.disabled = true
   output.textContent = 'Working…'
   try {
-    // Other sites cannot send this header: the browser would ask this server first.
+    // CSRF protection: other sites cannot send this header without a CORS preflight.
     const headers = { 'conclave-dashboard': 'change' }
     let body = new URLSearchParams(new FormData(form))
     // Fastify refuses a form as the body unless it has a parser for that, so a small one goes into a header.
@@ -119,7 +119,7 @@ document.addEventListener('submit', async (event) => {
 
 showTimes(document)
 showTitle()
-// The answer takes time of this machine if the peer is here, too, so paint first.
+// Paint before the first poll, which competes for the CPU if the peer runs on this machine.
 if (main.querySelector('[data-soon]') === null) repeat()
 else requestAnimationFrame(() => setTimeout(() => poll().then(repeat)))
 `

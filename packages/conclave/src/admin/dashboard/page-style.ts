@@ -1,4 +1,4 @@
-/** The style sheet of the pages: light and dark, and one column of rows on a phone. */
+/** The style sheet of the dashboard: light and dark, and one column of rows on a phone. */
 export const pageStyle = `
 :root {
   color-scheme: light dark;

@@ -1,10 +1,10 @@
-/** Long lists, page by page. Each list has a parameter of its own in the address, so the others stay where they are. */
+/** Paginates the dashboard's lists. Each list has its own query parameter, so lists are paged independently. */
 import { html, type Content } from './markup.ts'
 
 /** A page of a list. */
 export interface Paged<T> {
   readonly shown: readonly T[]
-  /** The links to the neighbours; nothing if there is only this page. */
+  /** The links to the previous and next page; nothing if there is only one page. */
   readonly links: Content
 }
 

@@ -1,4 +1,4 @@
-/** The first rows of the overview: each peer with its role, its lag behind the leader, and the delay of its event loop. */
+/** Renders the dashboard's card for each peer: its role, its lag behind the leader, and its event loop delay. */
 import type { Member, PeerReport, Status } from '../../peer/peer.ts'
 import { html, type Markup } from './markup.ts'
 import { counted, duration } from './words.ts'
@@ -24,7 +24,7 @@ function peerCard(member: Member, { id: ownId, peers, leader }: Status): Markup 
   const { id, host, port, hasLeft } = member
   const report = peers.find((one) => one.id === id)
   const isLeader = id === leader
-  // A replica that is no member has no links, so silence means nothing.
+  // If this replica is not a member yet, it has no links, and cannot tell whether other peers answer.
   const silence = hasLeft === true ? 'has left' : ownId === 0 ? 'is not linked' : 'does not answer'
   const state = report?.linked === true ? stateOf(report, isLeader) : silence
   return html`<article class="card ${isLeader && 'leader'}">
@@ -36,7 +36,7 @@ function peerCard(member: Member, { id: ownId, peers, leader }: Status): Markup 
   </article>`
 }
 
-/** With discovery, votes move between the replicas. So the card says who has one, also if the peer does not answer. */
+/** Returns a member's configured role and zone. Shown only with discovery, where votes move between replicas. */
 function placeOf({ directoryId, role, zone }: Member): string {
   if (directoryId === undefined) return ''
   return zone === undefined ? `, ${role}` : `, ${role} in ${zone}`
@@ -48,7 +48,7 @@ function toneOf(report: PeerReport | undefined): string {
 }
 
 function stateOf(report: PeerReport, isLeader: boolean): string {
-  // A peer of an older version does not say its role, but everybody knows who leads.
+  // Older versions do not report their role, but the leader is known anyway.
   const role = report.role ?? (isLeader ? 'leader' : undefined)
   return role === undefined ? 'answers' : doing[role]
 }

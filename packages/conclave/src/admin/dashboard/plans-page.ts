@@ -1,4 +1,7 @@
-/** Stored schedules: their table on the first page, the page with the plans of one function, and that of one plan. */
+/**
+ * The dashboard's views of stored schedules, which the API calls plans: the summary table on the start page, the list
+ * of one callback's plans, and the page of a single plan.
+ */
 import { CoordinationError, type Session } from '@conclave/core'
 import { listPlans, PlanControl, type SchedulesState, type StoredPlan } from '@conclave/recipes'
 import { attempts, buttons, type JobQuery } from './job-page.ts'

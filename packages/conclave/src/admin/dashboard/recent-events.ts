@@ -1,6 +1,6 @@
 /**
- * The last elections that a peer has seen, the processes that came and went, and the sessions that the ensemble has lost,
- * in a short list. It begins with the dashboard, and goes on while nobody looks at it.
+ * Records the dashboard's recent events: elections, processes that joined or left, and lost sessions. Recording starts
+ * when the dashboard is created, and continues even if no page is open.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { MemberChange } from '@conclave/recipes'
@@ -24,13 +24,13 @@ export interface RecentEvent {
 
 type RoleMessage = Pick<Status, 'id' | 'role' | 'phase' | 'leader' | 'epoch' | 'reason'>
 
-/** For each type, so that many lost processes do not hide the elections. */
+/** The limit for each event type, so that many process events do not displace the elections. */
 const maxEvents = 20
-/** A leader that follows the last one within this time has begun when this peer saw it. */
+/** If a leader appears within this time after the last one was lost, its observed start time counts as exact. */
 const electionMs = 10_000
 /** Time between two polls of a shared peer, which publishes its elections only in its own process. */
 const pollMs = 2_000
-/** The number of processes whose names are known after they have left. */
+/** How many process names are remembered, to label lost sessions. */
 const maxNames = 10_000
 
 export class RecentEvents {
@@ -66,23 +66,23 @@ export class RecentEvents {
     this.#hasBegun = true
   }
 
-  /** Returns the events with these lost sessions, the latest first. */
+  /** Returns the recorded events merged with these lost sessions, newest first. */
   with(lostSessions: readonly LostSession[]): readonly RecentEvent[] {
     const lost = lostSessions.map((session) => lossOf(session, this.#names.get(session.id)))
     return [...lost, ...this.#events].sort((a, b) => b.atMs - a.atMs)
   }
 
-  /** The present leader; `undefined` if there is none. */
+  /** The current leader's term, or `undefined` without a leader. */
   get reign(): Reign | undefined {
     return this.#reign
   }
 
-  /** Notes who joins and who leaves, until the loop over the changes ends. */
+  /** Records the joins and leaves of a group until `changes` ends. */
   async follow(path: string, changes: AsyncIterable<MemberChange>): Promise<void> {
     const beganMs = this.#clock.wallMs()
     for await (const { type, member } of changes) {
       if (member.name !== undefined) this.#learn(member.session, member.name)
-      // The changes begin with those who are there.
+      // The stream starts with a `joined` for each existing member. Skip those.
       if (type === 'changed' || (type === 'joined' && member.joinedMs < beganMs)) continue
       const tone = type === 'joined' ? 'good' : 'bad'
       const text = `${member.name ?? member.id} has ${type} ${path}`
@@ -90,12 +90,12 @@ export class RecentEvents {
     }
   }
 
-  /** Reads the status again and again, until the peer is closed. */
+  /** Polls the status until the peer is closed. */
   async #pollPeer(peer: SharedPeer): Promise<void> {
     let cancel: (() => void) | undefined
     let isClosed = false
     const poll = async (): Promise<void> => {
-      // The pages say why there is no status.
+      // Ignore failures here, because page requests report them.
       const status = await inspected(peer)
         .inspect({ about: 'status' })
         .catch(() => undefined)

@@ -1,9 +1,9 @@
-/** The state of the ensemble in one sentence, from what one peer knows. */
+/** Builds the dashboard's headline: the state of the ensemble in one sentence, as this peer sees it. */
 import { quorumOf, type PeerId, type Quorum } from '@conclave/core/internal'
 import type { Member, Status } from '../../peer/peer.ts'
 import { capitalized, numberWord, peers } from './words.ts'
 
-/** The time in office of the present leader, as this peer has seen it. */
+/** The current leader's term, as this peer has observed it. */
 export interface Reign {
   readonly leader: number
   readonly epoch: number
@@ -12,9 +12,11 @@ export interface Reign {
   readonly isExact: boolean
 }
 
-/** A sentence. Numbers in it are moments, in ms since 1970. */
+/** The headline. Numeric parts are timestamps, in ms since 1970. */
 export interface Sentence {
-  /** `good`: everybody is there. `warning`: it works, but less may fail. `bad`: nothing can be written, or a second ensemble works. */
+  /**
+   * `good`: all voters are up. `warning`: fault tolerance is reduced. `bad`: no writes, or a second ensemble is active.
+   */
   readonly tone: 'good' | 'warning' | 'bad'
   readonly parts: readonly (string | number)[]
 }
@@ -29,7 +31,7 @@ export function sentenceOf(status: SentenceStatus, reign?: Reign): Sentence {
   if (status.otherEnsembles?.some(({ hasLeader }) => hasLeader) === true) {
     return { tone: 'bad', parts: ['A second ensemble works: locks and jobs exist twice'] }
   }
-  // It has no links, so it knows nothing of the voters.
+  // A replica without a server id has no links, so it knows nothing about the voters.
   if (status.id === 0) return { tone: 'bad', parts: ['This replica is not a member yet'] }
   const voters = status.members.filter(({ role }) => role === 'voter')
   const present = voters.map(({ id }) => id).filter((id) => !silent.includes(id))
@@ -72,7 +74,7 @@ function doNotAnswer(silent: readonly number[]): string {
   return `${peers(silent)} ${silent.length === 1 ? 'does' : 'do'} not answer`
 }
 
-/** Returns the number of silent voters that is sufficient for a quorum, if the most useful ones come back. */
+/** Returns the smallest number of silent voters whose return would restore the quorum. */
 function missingCount(
   quorum: Quorum,
   present: readonly number[],
@@ -86,7 +88,7 @@ function missingCount(
   return silent.length
 }
 
-/** Larger sets are not tried: with weights, there are too many of them. */
+/** The largest subset size to search. Weighted quorums are checked by brute force, which grows exponentially. */
 const maxTried = 3
 
 /** Returns how many voters may fail, whichever they are. */

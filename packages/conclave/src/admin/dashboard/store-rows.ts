@@ -1,4 +1,4 @@
-/** The table of topics, maps and limiters. */
+/** Renders the dashboard's table of topics, maps and limiters. */
 import type { StoreState } from '@conclave/recipes'
 import { znodeLink } from './links.ts'
 import { cell, html, type Markup } from './markup.ts'

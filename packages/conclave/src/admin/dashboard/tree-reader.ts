@@ -1,7 +1,7 @@
 /**
- * Reads the tree for all who look at the dashboard. They share one read-only session, which also works without a
- * quorum, and one overview, which is read again only after a change. A shared peer has no such session, and does not tell
- * of changes.
+ * Reads the tree for the dashboard. All viewers share one read-only session, which works even without a quorum, and one
+ * cached overview, which is reread only after a change. A shared peer offers neither read-only sessions nor its last
+ * zxid, so it gets a normal session, and its overview expires by age.
  */
 import type { Session } from '@conclave/core'
 import { Group, overview, type MemberChange, type Overview } from '@conclave/recipes'
@@ -37,7 +37,7 @@ export class TreeReader {
   /** When the last reading ended, and how long it took. */
   #readMs = -Infinity
   #tookMs = 0
-  /** The zxid at which it began. */
+  /** The peer's last applied zxid when that read began. */
   #readAt = -1
   readonly #followed = new Set<string>()
   readonly #follow: FollowGroup
@@ -88,8 +88,8 @@ export class TreeReader {
   }
 
   /**
-   * Returns what the recipes have written, not older than a second. A large tree is read less often, so that it takes at
-   * most a tenth of the time, however many people look at it.
+   * Returns the overview of locks, jobs and other recipes, cached for a second. A large tree is cached for longer, so
+   * that reading takes at most a tenth of the time: a read of 500 ms is cached for 4.5 s.
    */
   overview(): Promise<Overview> {
     if (this.#reading !== undefined && (this.#isBusy || this.#isFresh())) return this.#reading
@@ -111,12 +111,12 @@ export class TreeReader {
   }
 
   /**
-   * Returns the last overview if a new one would take long, and reads that a little later. Returns `undefined` if there is
-   * none yet, or if a new one is a matter of `quickMs`.
+   * Returns the stale overview if the last read took at least `quickMs`, and schedules a refresh. Returns `undefined`
+   * if reads are faster, or if the cache is fresh or empty.
    */
   lastIfSlow(quickMs: number): LastOverview | undefined {
     if (this.#tookMs < quickMs || (!this.#isBusy && this.#isFresh())) return undefined
-    // Not now: it would delay the page with the last one. Its script asks earlier, once it has painted that.
+    // Defer the refresh, so that it does not delay this response. The page's script usually triggers it sooner.
     this.#clock.after(laterMs, () => void this.overview().catch(() => undefined))
     return this.#last
   }

@@ -1,6 +1,6 @@
-/** Small words and numbers for sentences. */
+/** Formats counts, lists and durations for the dashboard's texts. */
 
-/** Making it takes longer than using it a hundred times. */
+/** Cached, because creating a formatter costs more than a hundred uses. */
 const digits = new Intl.NumberFormat('en')
 const numbers = ['none', 'one', 'two', 'three', 'four', 'five', 'six']
 

@@ -1,4 +1,4 @@
-/** The page of one znode: its value, its children page by page, and forms to change it. */
+/** The dashboard page of one znode: its value, its children page by page, and forms to change it. */
 import { TextDecoder } from 'node:util'
 import { CoordinationError, formatZxid, type ReadResult, type Session } from '@conclave/core'
 import { childPath, messageOf } from '@conclave/core/internal'
@@ -11,7 +11,7 @@ import { hexOf, isTypable, textOf, type ValueFormat } from './znode-value.ts'
 /** What to show of a znode. */
 export interface ZnodeQuery {
   readonly path: string
-  /** The query of the address, which says which page of children to show. */
+  /** The URL's query, which says which page of children to show. */
   readonly parameters: URLSearchParams
   /** Default: text, if the value is text. */
   readonly format: ValueFormat | undefined
@@ -88,7 +88,7 @@ function valuePart({ data, stat }: ReadResult, { path, format, isWritable }: Zno
   const other = shownAs === 'hex' ? 'text' : 'hex'
   const switchLink = html`<a href="${znodeHref(path, { as: other })}">Show as ${other}</a>`
   if (isWritable && canType) {
-    // The parser drops a line break that comes first.
+    // HTML parsers drop a textarea's first line break, so the template adds one to protect the value's own.
     return html`<form class="change" data-own="${path} ${shownAs}">
       ${hidden({ action: 'set', znode: path, version: stat.version, format: shownAs })}
       <textarea name="value" rows="${rowsFor(value)}" spellcheck="false" aria-label="Value">
@@ -139,7 +139,7 @@ function childTable(rows: Content): Markup {
 }
 
 function childRow(path: string, name: string, znode: ReadResult | undefined): Content {
-  // It was deleted after its name was read.
+  // The child was deleted after it was listed.
   if (znode === undefined) return undefined
   const { data, stat } = znode
   return html`<tr>

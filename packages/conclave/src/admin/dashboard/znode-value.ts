@@ -1,17 +1,17 @@
-/** The data of a znode as text or hexadecimal digits, and back. */
+/** Converts a znode's data to and from text or hex, for the dashboard's editor. */
 import { TextDecoder, TextEncoder } from 'node:util'
 import { CoordinationError } from '@conclave/core'
 
-/** How data is written. */
+/** The format in which data is shown and edited. */
 export type ValueFormat = 'text' | 'hex'
 
-/** Other characters cannot be typed, or a browser would change them. */
+/** Matches characters that cannot be typed, or that a browser's textarea would alter. */
 const untypable =
   /[^\t\n\u0020-\u007e\u00a0-\u00ac\u00ae-\ud7ff\uf900-\ufefe\uff00-\uffef\ud800-\udfff]/
 
 /**
- * Returns the data as text; `undefined` if it is not UTF-8. If it is the beginning of more, a character that is cut at its
- * end is left out.
+ * Decodes the data, or returns `undefined` if it is not UTF-8. If `isWhole` is false, the data is a prefix, and a
+ * truncated last character is dropped.
  */
 export function textOf(data: Uint8Array, isWhole = true): string | undefined {
   try {
@@ -22,7 +22,7 @@ export function textOf(data: Uint8Array, isWhole = true): string | undefined {
   }
 }
 
-/** Returns true if a person can change the text in a browser, and nothing else changes. */
+/** Returns true if the text survives a round trip through a textarea. */
 export function isTypable(text: string): boolean {
   return !untypable.test(text)
 }
@@ -37,7 +37,7 @@ export function hexOf(data: Uint8Array): string {
   return lines.join('\n')
 }
 
-/** Returns the bytes that somebody has typed. Throws `BAD_ARGUMENT` for hexadecimal digits that are none. */
+/** Converts form input to bytes. Throws `BAD_ARGUMENT` for invalid hex. */
 export function bytesOf(typed: string, format: ValueFormat): Uint8Array {
   if (format === 'text') return new TextEncoder().encode(typed)
   const digits = typed.replace(/\s/g, '')

@@ -1,4 +1,4 @@
-/** The way to the routes of a peer that runs on this machine, for tools that know its directory. */
+/** Connects tools to the admin socket of a peer on this machine, given its data directory. */
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { dirOption } from '../../options/options.ts'

@@ -1,6 +1,6 @@
 /**
- * A request and its answer. A framework may have left a prefix in the path, and its parser may have read the body
- * already.
+ * Request parsing and response helpers for the admin HTTP routes. A framework may have left its mount prefix in the
+ * path, and may have parsed the body already.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { CoordinationError, messageOf, type ErrorCode } from '@conclave/core/internal'
@@ -40,7 +40,7 @@ export function routePath(path: string, basePath: string): string {
   return rest.length > 1 && rest.endsWith('/') ? rest.slice(0, -1) : rest
 }
 
-/** Members of an ensemble need much less. */
+/** The body size limit, far above the size of a member list. */
 const maxBodyBytes = 65_536
 
 /** Returns the object that the request contains; an empty one without a body. Rejects with `BAD_ARGUMENT`. */
@@ -56,7 +56,7 @@ async function textOf(request: IncomingMessage): Promise<string> {
   let bytes = 0
   for await (const part of request as AsyncIterable<Buffer>) {
     bytes += part.length
-    // Read on: Node leaves the rest of a body in the connection, and the next request on it would wait.
+    // Drain an oversized body, or its rest would block the next request on this connection.
     if (bytes <= maxBodyBytes) parts.push(part)
   }
   if (bytes > maxBodyBytes) throw invalid(`the body has more than ${String(maxBodyBytes)} bytes`)
@@ -81,7 +81,7 @@ function invalid(message: string): CoordinationError {
   return new CoordinationError('BAD_ARGUMENT', message)
 }
 
-/** A complete answer. */
+/** A fully buffered response. */
 export interface Answer {
   readonly status: number
   readonly type: string
@@ -99,7 +99,7 @@ export function json(value: unknown, status = 200): Answer {
   return { status, type: 'application/json', body: `${JSON.stringify(value)}\n` }
 }
 
-/** The status for errors that are not about the state of the peer, which is 503. */
+/** The HTTP status of each error code. Other codes concern the peer's state, and get 503. */
 const statuses: Partial<Readonly<Record<ErrorCode, number>>> = {
   BAD_ARGUMENT: 400,
   BAD_OPTION: 400,
@@ -119,7 +119,7 @@ export function errorAnswer(error: unknown): Answer {
 
 /** Sends an answer, without its body if the request was a `HEAD`. */
 export function send(request: IncomingMessage, response: ServerResponse, answer: Answer): void {
-  // The client has left, or something before this handler has answered.
+  // The client has disconnected, or earlier middleware has responded.
   if (response.headersSent || response.destroyed) return
   const body = Buffer.from(answer.body)
   response.writeHead(answer.status, {

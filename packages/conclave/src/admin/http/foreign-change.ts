@@ -1,14 +1,14 @@
 /**
- * Recognizes changes that a page of another site asks a browser for. The pages of this package and its JSON routes use
- * the same rules: they may have no login, and listen on the machine of an operator whose browser also opens other sites.
+ * Protects the dashboard and the JSON routes against CSRF and DNS rebinding. Both may run without authentication on an
+ * operator's machine, where the browser also opens other sites.
  */
 import { isIP } from 'node:net'
 
 const otherSite = 'it comes from a page of another site'
 
 /**
- * Returns why a request must not change anything; `undefined` if it may. Programs may: only browsers send `Origin`, and
- * they send it with every `POST`.
+ * Returns why a state-changing request must be refused, or `undefined` if it is allowed. Non-browser clients are
+ * allowed: they send no `Origin`, while browsers send it with every `POST`.
  */
 export function foreignChange(header: (name: string) => string | undefined): string | undefined {
   const site = header('sec-fetch-site')
@@ -17,9 +17,9 @@ export function foreignChange(header: (name: string) => string | undefined): str
   if (origin === undefined) return undefined
   if (!URL.canParse(origin)) return otherSite
   const { protocol, host, hostname } = new URL(origin)
-  // Browsers leave `Sec-Fetch-Site` out without TLS. Behind a proxy with TLS, the hosts can differ.
+  // Browsers omit `Sec-Fetch-Site` without TLS. Compare the hosts only then, since a TLS proxy can rewrite `Host`.
   if (site === undefined && host !== header('host')) return otherSite
-  // The owner of a name can point it at this machine after the browser has loaded a page from it. Only TLS notices that.
+  // DNS rebinding: a site can point its name at this machine after its page has loaded. Only TLS detects that.
   if (protocol !== 'https:' && !isAddress(hostname)) {
     return `without TLS, ${hostname} can be a name of another site: use HTTPS, or the IP address`
   }

@@ -1,6 +1,7 @@
 /**
- * Requests to the process that runs a peer, as HTTP on its socket file `admin.address`. With `share`, that process uses them
- * too, so all processes get the same answers. While the peer moves, a request waits for it. A change is never sent twice.
+ * An HTTP client for the process that hosts a peer, over the socket named in `admin.address`. With `share`, the host
+ * uses this client too, so all processes behave alike. While the peer moves to another process, requests are retried,
+ * except for a change that may already have been applied.
  */
 import { once } from 'node:events'
 import { request, type IncomingMessage } from 'node:http'
@@ -21,7 +22,7 @@ export interface HostRequest {
   readonly body?: object
   /** True if the request changes something. */
   readonly isChange?: boolean
-  /** True if the request rejects with `PEER_CLOSED` while the peer moves. */
+  /** If true, the request is not retried while the peer moves, and rejects with `PEER_CLOSED`. */
   readonly isUrgent?: boolean
 }
 
@@ -34,7 +35,7 @@ export class HostRequests {
   readonly #closed: AbortSignal
   readonly #fatal: () => AbortSignal
 
-  /** When `closed` aborts, all requests reject with its reason. Once `fatal` has, they are not repeated. */
+  /** When `closed` aborts, all requests reject with its reason. Once `fatal()` has aborted, retries stop. */
   constructor(dir: string, clock: Clock, closed: AbortSignal, fatal: () => AbortSignal) {
     this.#fatal = fatal
     this.#dir = dir
@@ -52,8 +53,8 @@ export class HostRequests {
   }
 
   /**
-   * Returns the answer as soon as it begins. Rejects with the error of the peer, and with `UNIMPLEMENTED` if its version
-   * has no such route.
+   * Returns the response as soon as its headers arrive. Rejects with the error of the peer, and with `UNIMPLEMENTED` if
+   * its version has no such route.
    */
   open(asked: HostRequest, call: Call): Promise<IncomingMessage> {
     return this.#repeated(asked, call, (response) => Promise.resolve(response))
@@ -110,7 +111,7 @@ export class HostRequests {
     onSent: () => void,
   ): Promise<IncomingMessage> {
     const socket = connectToFile(join(this.#dir, adminSocket))
-    // First, because a request that was never sent can be repeated.
+    // Connect before sending, to know that a request was never sent, and so is safe to retry.
     await once(socket, 'connect', { signal }).catch((error: unknown) => {
       socket.destroy()
       throw error

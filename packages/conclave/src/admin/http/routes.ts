@@ -1,10 +1,11 @@
 /**
- * The routes: probes, the commands of ZooKeeper's AdminServer, a backup as a download, and JSON for our command line.
+ * The handlers of the admin HTTP routes: health probes, the commands of ZooKeeper's AdminServer, the backup download,
+ * and JSON for the CLI.
  *
- * - `/livez` never asks for a quorum: without one, a restart of every peer would only make it worse. `/readyz` fails until
- *   the peer was ready once, so that a rolling update waits for it.
- * - After an error of a backup the connection breaks, so that no client takes a part for the whole.
- * - Zxids and session ids are strings: some readers of JSON round long numbers.
+ * - `/livez` does not depend on a quorum, because restarting every peer would make an outage worse. `/readyz` fails
+ *   until the peer has been ready once, so that a rolling update waits for it.
+ * - If a backup fails midway, the connection is destroyed, so that no client mistakes it for complete.
+ * - Zxids and session ids are strings, because some JSON parsers round large numbers.
  */
 import type { IncomingMessage } from 'node:http'
 import { pipeline } from 'node:stream/promises'
@@ -17,13 +18,15 @@ import type { Status } from '../../peer/peer.ts'
 import type { Recover } from '../../peer/store-replacement.ts'
 import { json, jsonBody, text, type Answer, type RouteRequest } from './exchange.ts'
 
-/** Answers when the event loops of the application and of the peer run. Fails if the peer has stopped itself. */
+/**
+ * The liveness probe. Succeeds if the event loops of the application and the peer respond, and the peer has not failed.
+ */
 export async function live({ peer }: RouteRequest): Promise<Answer> {
   const { hasFailed, reason } = await peer.inspect({ about: 'health' })
   return hasFailed ? text(503, reason) : text(200, 'ok')
 }
 
-/** Fails until the peer was ready once, and while it closes. The body says why. */
+/** The readiness probe. Fails until the peer has been ready once, and during shutdown. The body says why. */
 export async function ready({ peer }: RouteRequest): Promise<Answer> {
   const { isReady, reason } = await peer.inspect({ about: 'health' })
   return isReady ? text(200, 'ok') : text(503, reason)
@@ -51,8 +54,8 @@ export async function runCommand(
 const backupType = 'application/octet-stream'
 
 /**
- * Sends the bytes of `peer.backup()`, as fast as the client reads them. Resolves with an answer if there is no backup to
- * send. Rejects with an error before the first bytes, which then still has a status.
+ * Streams `peer.backup()` with backpressure. Returns a response only if nothing is streamed. Reads the first chunk
+ * before it sends the headers, so that an early failure still gets an error status.
  */
 export async function sendBackup({
   peer,
@@ -129,7 +132,7 @@ export async function answerSharer({ peer, request, response }: RouteRequest): P
   const { about, name } = (await jsonBody(request)) as Record<string, unknown>
   switch (about) {
     case 'ready':
-      // The process that asks reports its wait.
+      // Suppress wait reports here, because the requesting process makes its own.
       await peer.ready({ signal: leaving.signal, onWait: () => undefined })
       return json(await peer.inspect({ about: 'status' }))
     case 'metrics': {

@@ -1,5 +1,6 @@
 /**
- * A peer over HTTP: a `(req, res)` handler for any framework. It finds the route; routes.ts answers.
+ * `httpHandler`: a `(req, res)` handler that serves a peer's admin routes in any framework. This file does the routing
+ * and the access checks; routes.ts implements the routes.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { badOption, flagOption, refuseUnknownKeys, requireBag } from '@conclave/runtime'
@@ -79,8 +80,8 @@ const routes: ReadonlyMap<string, Route> = new Map<string, Route>([
 ])
 
 /**
- * Returns the handler for the socket file `admin.address`, which only the user of the peer's process can reach. It may change
- * things. `recover` is given with discovery.
+ * Returns the handler for the socket file `admin.address`, which only the user of the peer's process can reach. The
+ * handler is writable. `recover` is only set for a peer with discovery.
  */
 export function adminHandler(peer: Peer, recover: Recover | undefined): HttpHandler {
   const handler = httpHandler(peer, { writable: true })
@@ -119,7 +120,7 @@ export function httpHandler(
     answerTo(route, { peer: known, isWritable, request, response, path })
       .catch(errorAnswer)
       .then((answer) => answer && send(request, response, answer))
-      // Something before this handler has changed the response so that it cannot be sent.
+      // Earlier middleware has left the response in a state in which it cannot be sent.
       .catch(() => response.destroy())
   }
 }
@@ -139,12 +140,12 @@ function routeAt(path: string, served: readonly string[]): Route | undefined {
   return { method: 'GET', answer: (asked) => runCommand(asked, command) }
 }
 
-/** Also turns an error that is thrown at once into a rejection. */
+/** Runs the route, and turns a synchronous throw into a rejection. */
 async function answerTo(route: Route, asked: RouteRequest): Promise<Answer | undefined> {
   return route.answer(asked)
 }
 
-/** Returns the answer to a request that must not run; `undefined` if it may. */
+/** Returns an error response if the request is not allowed, or `undefined`. */
 function refusalOf(
   { method, isPrivileged }: Route,
   request: IncomingMessage,
@@ -161,7 +162,7 @@ function refusalOf(
     return json({ error: { message } }, 403)
   }
   if (method === 'GET') return undefined
-  // Other sites can make a browser send a form, but not this type, unless the application allows it to all sites.
+  // CSRF protection: another site can post a form, but can send JSON only if the application's CORS policy allows it.
   if (!/^application\/json\b/i.test(request.headers['content-type'] ?? '')) {
     return json({ error: { message: 'send the content-type application/json' } }, 415)
   }

@@ -35,7 +35,7 @@ export interface ImportOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** `restore` skips epochs, and the new ensemble needs some for its elections. */
+/** The highest importable epoch. It leaves room for the epochs that `restore` skips, and for later elections. */
 const lastImportedEpoch = maxEpoch - 2 * epochsSkipped
 
 /**
@@ -72,7 +72,7 @@ export async function* importZooKeeper(
   try {
     await replay.run(snapshots, logs)
   } catch (error) {
-    // The files of a server that runs need not fit each other.
+    // If ZooKeeper is still running, report that instead: it explains inconsistent files.
     if (error instanceof CoordinationError && error.code === 'BAD_BACKUP')
       await refuseChanged(options, stamp)
     throw error instanceof ZxidTooLarge ? tooLate(error.epoch) : error
@@ -123,7 +123,7 @@ function checkImport(options: unknown): void {
   }
 }
 
-/** Without either kind of file, a tree that lacks data would look complete. */
+/** Lists the snapshots and logs. Throws if either kind is missing, because a partial tree would look complete. */
 async function filesOf({
   dataDir,
   dataLogDir = dataDir,

@@ -1,8 +1,10 @@
 /**
- * Rebuilds the tree of a stopped Apache ZooKeeper as its own restart does: the last whole snapshot, then the logs.
+ * Rebuilds the tree of a stopped Apache ZooKeeper as its own restart does: loads the last complete snapshot, then
+ * replays the logs.
  *
- * ZooKeeper starts with whatever files it finds. An import is whole, or fails: zxids must be continuous within an epoch, and
- * the tree must end with ZooKeeper's last digest. Without one, every txn must fit. What cannot be known gets a note.
+ * ZooKeeper starts with whatever files it finds, but an import must be complete or fail. Zxids must be contiguous
+ * within an epoch, and the final tree must match ZooKeeper's last digest. Without a digest, every txn must apply
+ * cleanly. Anything that cannot be verified is reported to `onNote`.
  */
 import { CoordinationError, epochOf, counterOf, type Zxid } from '@conclave/core/internal'
 import {
@@ -34,14 +36,14 @@ export class Replay {
   readonly #listener: ReplayListener
   /** The digest that the tree must have if no more txns follow, and its file. */
   #expected: (DigestAt & { readonly path: string }) | undefined
-  /** Where the txns last continued in another epoch. */
+  /** Describes the last epoch change in the logs, where a missing log would not show in the zxids. */
   #epochChange: string | undefined
 
   constructor(listener: ReplayListener) {
     this.#listener = listener
   }
 
-  /** Both lists have the oldest file first, and there is a snapshot. */
+  /** Rebuilds the tree. Both lists must be sorted oldest first, and `snapshots` must not be empty. */
   async run(snapshots: readonly SourceFile[], logs: readonly SourceFile[]): Promise<void> {
     const snapshot = await this.#loadSnapshot(snapshots)
     const missed = new MissedTxns(this.tree, snapshot.zxid > 0 || this.#newestWrite() > 0)
@@ -63,7 +65,7 @@ export class Replay {
     )
   }
 
-  /** Returns a sign that a log could follow the last one. No file names its successor, so nothing proves it. */
+  /** Returns a hint that the newest log may be missing. This is a heuristic, because no file names its successor. */
   async #doubtOfEnd(
     snapshot: SourceFile,
     logs: readonly SourceFile[],
@@ -72,7 +74,8 @@ export class Replay {
     const epoch = await currentEpochBeside(snapshot)
     if (epoch > epochOf(this.zxid))
       return `the server has reached epoch ${String(epoch)}, but ${end}`
-    // ZooKeeper begins a log with each snapshot, a few txns before or after it. So the snapshot is near one end of the last log.
+    // ZooKeeper starts a new log within a few txns of each snapshot. If the snapshot is nearer to the end of the last
+    // log than to its start, that new log may be missing.
     const begin = logs.at(-1)?.zxid ?? 0
     if (this.zxid - snapshot.zxid > snapshot.zxid - begin) return undefined
     return `the server has no log that begins with ${snapshot.path}, and ${end}`
@@ -87,7 +90,7 @@ export class Replay {
       const isWhole = await this.#read(file, advice, async (input) => {
         if (!(await readSnapshot(input, this.tree))) return false
         const end = await readSnapshotDigest(input)
-        // As in ZooKeeper: a digest from before the snapshot began is left from an earlier tree.
+        // As in ZooKeeper, ignore a digest that is older than the snapshot: it belongs to an earlier tree.
         if (end !== undefined && end.zxid >= file.zxid) this.#expected = { ...end, path: file.path }
         return true
       })
@@ -125,7 +128,7 @@ export class Replay {
         const advice = 'A log is missing: put it back, or import another server of the ensemble'
         throw unusable(path, `it ${step}. ${advice}`)
       }
-      // The first txn of all follows the empty snapshot.
+      // The very first txn, after the empty snapshot, is not an epoch change.
       if (this.zxid > 0 || epochOf(zxid) > 1) this.#epochChange = `${path} ${step}`
     }
     for (const change of changes) {
@@ -133,7 +136,7 @@ export class Replay {
       this.tree.apply(change, txn)
     }
     this.zxid = zxid
-    // Up to the zxid of the snapshot's digest, the tree can be ahead of the txn.
+    // A snapshot is fuzzy: up to the zxid of its digest, the tree can already contain later txns.
     if (zxid <= (this.#expected?.zxid ?? 0)) return
     if (digest !== undefined) this.#expected = { zxid, digest, path }
     else if (changes.length > 0 || !isContinuous) this.#expected = undefined
@@ -143,7 +146,7 @@ export class Replay {
     const expected = this.#expected
     if (expected !== undefined && hasDigest(this.tree.znodes(), expected.digest)) return
     const reached = Math.max(this.#newestWrite(), Number(expected?.zxid ?? 0))
-    // Within an epoch no txn is missing, so a jump there is ZooKeeper's own.
+    // Without an epoch change no txn can be missing, so a jump in a version is ZooKeeper's own doing.
     const misfit = missed.absence ?? (this.#epochChange === undefined ? undefined : missed.jump)
     const gap = this.#epochChange === undefined ? '' : `; ${this.#epochChange}`
     if (reached > this.zxid) {

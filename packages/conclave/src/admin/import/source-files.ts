@@ -9,16 +9,16 @@ import { unsnappy } from '@conclave/zookeeper'
 
 export interface SourceFile {
   readonly path: string
-  /** From its name: for a log the first txn, for a snapshot the last one that it has for certain. */
+  /** The zxid in the file name: a log's first txn, or the last txn that a snapshot is certain to contain. */
   readonly zxid: number
   readonly compression: string | undefined
-  /** Changes when the file is written. */
+  /** The name, size and mtime, to detect changes during the import. */
   readonly stamp: string
 }
 
 const chunkBytes = 256 * 1024
 
-/** Returns the files of one kind, the oldest first. `dir` is a setting of ZooKeeper, or its `version-2`. */
+/** Lists the files of one kind, oldest first. `dir` is `dataDir` or `dataLogDir`, or its `version-2` folder. */
 export async function listFiles(dir: string, kind: 'snapshot' | 'log'): Promise<SourceFile[]> {
   const folder = basename(resolve(dir)) === 'version-2' ? dir : join(dir, 'version-2')
   const pattern = new RegExp(`^${kind}\\.([0-9a-f]{1,16})(?:\\.(gz|snappy))?$`)

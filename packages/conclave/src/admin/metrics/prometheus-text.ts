@@ -5,7 +5,7 @@ import { metricDefinitions, type MetricDefinition, type Metrics } from '../../pe
 /** The content type of the format. */
 export const prometheusType = 'text/plain; version=0.0.4; charset=utf-8'
 
-/** Returns the name that Prometheus has for a metric of OpenTelemetry. */
+/** Converts an OpenTelemetry metric name to Prometheus' conventions. */
 export function prometheusName({ name, kind, unit }: MetricDefinition): string {
   const unitText = { s: '_seconds', By: '_bytes' }[unit] ?? ''
   return `${name.replace(/\./g, '_')}${unitText}${kind === 'counter' ? '_total' : ''}`
