@@ -27,7 +27,7 @@ export interface Fire {
 }
 
 /** The backoff after a lost reply, or while the peer is too busy. */
-const repeatMs = 50
+const retryMs = 50
 /** The data of a fire's znode: a random id of the claim, and the time to keep it. */
 const claimText = /^[0-9a-f-]{36} keepMs=(\d+)$/
 
@@ -100,7 +100,7 @@ async function claimIn(
       if (signal.aborted || session.alive.aborted || (outcome !== 'unknown' && code !== 'BUSY'))
         throw error
     }
-    await systemClock.sleep(repeatMs, signal)
+    await systemClock.sleep(retryMs, signal)
   }
 }
 

@@ -71,7 +71,7 @@ export class KeyvConclave {
 
   /** Returns what Keyv has stored, unless it has expired. */
   async get(key: string): Promise<unknown> {
-    return this.#read('get', key).catch(this.#emit)
+    return this.#read('get', key).catch(this.#notifyAndThrow)
   }
 
   /** Adds a listener for read errors, which Keyv re-emits as its `error` event. Keyv emits write errors itself. */
@@ -82,17 +82,17 @@ export class KeyvConclave {
 
   /** Returns one value for each key. */
   async getMany(keys: readonly string[]): Promise<unknown[]> {
-    return this.#readMany('get', keys).catch(this.#emit)
+    return this.#readMany('get', keys).catch(this.#notifyAndThrow)
   }
 
   /** Returns true if the key is there, and has not expired. */
   async has(key: string): Promise<boolean> {
-    return this.#read('has', key).then(Boolean, this.#emit)
+    return this.#read('has', key).then(Boolean, this.#notifyAndThrow)
   }
 
   /** Returns one answer for each key. */
   async hasMany(keys: readonly string[]): Promise<boolean[]> {
-    return this.#readMany('has', keys).then((answers) => answers.map(Boolean), this.#emit)
+    return this.#readMany('has', keys).then((answers) => answers.map(Boolean), this.#notifyAndThrow)
   }
 
   /**
@@ -116,7 +116,7 @@ export class KeyvConclave {
       // Skip the deletion if a later write of the key is in flight, because that replaces the old value.
       if (refusals.includes(codeOf(error)) && this.#pending.isLast(key, writing)) {
         await map.delete(key, this.#call).catch((failure: unknown) => {
-          if (codeOf(failure) !== codeOf(error)) this.#tell(failure)
+          if (codeOf(failure) !== codeOf(error)) this.#notify(failure)
         })
       }
       throw error
@@ -173,7 +173,7 @@ export class KeyvConclave {
         if (!clears.some((clear) => clear.hides(map, entry[0]))) yield entry
       }
     } catch (error) {
-      this.#emit(error)
+      this.#notifyAndThrow(error)
     }
   }
 
@@ -194,12 +194,12 @@ export class KeyvConclave {
     return [one, ...(await Promise.all(rest.map((key) => this.#read(method, key, this.#call))))]
   }
 
-  readonly #emit = (error: unknown): never => {
-    this.#tell(error)
+  readonly #notifyAndThrow = (error: unknown): never => {
+    this.#notify(error)
     throw error
   }
 
-  #tell(error: unknown): void {
+  #notify(error: unknown): void {
     for (const listener of this.#listeners) listener(error)
   }
 

@@ -15,9 +15,9 @@ const signals = ['SIGTERM', 'SIGINT'] as const
 /**
  * Signals within this time count as one: a terminal sends Ctrl-C to the whole process group, and npm forwards it too.
  */
-const echoMs = 100
+const duplicateSignalMs = 100
 /** The error codes with which a shutdown rejects pending calls. */
-const codesOfClose: readonly string[] = ['SESSION_CLOSED', 'ABORTED', 'PEER_CLOSED']
+const shutdownCodes: readonly string[] = ['SESSION_CLOSED', 'ABORTED', 'PEER_CLOSED']
 
 const closers = new Set<() => Promise<void>>()
 let signalledMs: number | undefined
@@ -38,7 +38,7 @@ function onSignal(signal: NodeJS.Signals): void {
   if (signalledMs === undefined) {
     signalledMs = systemClock.nowMs()
     void closeAll(!hasOwnListener(signal))
-  } else if (systemClock.nowMs() - signalledMs > echoMs) {
+  } else if (systemClock.nowMs() - signalledMs > duplicateSignalMs) {
     process.off('exit', onEarlyExit)
     exit(128 + constants.signals[signal])
   }
@@ -82,7 +82,7 @@ function onEarlyExit(): void {
 function onUncaught(error: unknown): void {
   // Node's own calls reject with an `AbortError`, which has the reason of the signal as its cause.
   const reason = isError(error) && error.name === 'AbortError' ? error.cause : error
-  if (reason instanceof CoordinationError && codesOfClose.includes(reason.code)) return
+  if (reason instanceof CoordinationError && shutdownCodes.includes(reason.code)) return
   hasFailed = true
   warn('CONCLAVE_CLOSE_FAILED', `nothing has caught this error during the close: ${inspect(error)}`)
 }

@@ -179,7 +179,7 @@ export function checkAcl(acl: unknown): readonly AclEntry[] {
       throw badAcl(line, 'expected scheme and id as strings')
     }
     if (!scheme.isWellFormed() || !id.isWellFormed())
-      throw halvedText(id.isWellFormed() ? scheme : id)
+      throw loneSurrogateError(id.isWellFormed() ? scheme : id)
     return { permissions: bitsOf(permissions), scheme, id }
   })
 }
@@ -202,7 +202,7 @@ function bitsOf(permissions: unknown): number {
 }
 
 /** Returns the error for a lone surrogate. It has no UTF-8 form, so the stored and replicated text would differ. */
-function halvedText(text: string): CoordinationError {
+function loneSurrogateError(text: string): CoordinationError {
   const shown = JSON.stringify(text.slice(0, 200))
   const message = `acl has the text ${shown} with half a surrogate pair: cut text between characters, not within an emoji`
   return new CoordinationError('INVALID_ACL', message)

@@ -79,8 +79,8 @@ export function ensembleOption(value: unknown, ownId: unknown): readonly ListedM
   const members = value.map((one: unknown, index) =>
     memberOption(one, `ensemble[${String(index)}]`, (id) => id === ownId),
   )
-  refuseTwice(members, (member) => String(member.id), 'id')
-  refuseTwice(members, ({ address }) => `${address.host}:${String(address.port)}`, 'address')
+  refuseDuplicates(members, (member) => String(member.id), 'id')
+  refuseDuplicates(members, ({ address }) => `${address.host}:${String(address.port)}`, 'address')
   if (!members.some((member) => member.role === 'voter')) {
     throw badOption('ensemble', value, "all peers are observers; make at least one a 'voter'")
   }
@@ -113,7 +113,7 @@ export function memberOption(
   const role = wordOption(bag['role'], `${key}.role`, ['voter', 'observer']) ?? 'voter'
   const placed = { id, role, address, ...clientAddressOption(bag, key) }
   if (role === 'observer') {
-    refuseCounting(bag, key)
+    refuseVoterOptions(bag, key)
     return placed
   }
   return { ...placed, ...weightOption(bag, key), ...groupOption(bag, key) }
@@ -128,7 +128,7 @@ function clientAddressOption({ clientAddress }: Bag, key: string): Pick<Member, 
   return { clientAddress: { host, port: portOption(bag['port'], `${name}.port`) } }
 }
 
-function refuseCounting(bag: Bag, key: string): void {
+function refuseVoterOptions(bag: Bag, key: string): void {
   for (const name of ['weight', 'group']) {
     if (bag[name] === undefined) continue
     const hint = 'an observer counts in no quorum; leave it out, or make the peer a voter'
@@ -152,7 +152,7 @@ function groupOption({ group }: Bag, key: string): Pick<Member, 'group'> {
   return { group: integerOption(group, `${key}.group`, bounds) }
 }
 
-function refuseTwice(
+function refuseDuplicates(
   members: readonly ListedMember[],
   nameOf: (member: ListedMember) => string,
   what: string,

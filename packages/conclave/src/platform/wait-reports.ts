@@ -66,7 +66,7 @@ export class WaitReports {
     const report = async (): Promise<void> => {
       const reasons = await this.#reasons()
       const holdMs = onWait === warnOfWait && reported.keys.size > 0 ? reportAfterMs : 0
-      const texts = isSettled ? [] : takeNews(reported, reasons, this.#clock.nowMs(), holdMs)
+      const texts = isSettled ? [] : takeNewReasons(reported, reasons, this.#clock.nowMs(), holdMs)
       if (texts.length === 0) return
       const seconds = Math.round((this.#clock.nowMs() - fromMs) / 1_000)
       await callSafely(onWait, `${what} has waited ${String(seconds)} s: ${texts.join('; ')}`)
@@ -89,7 +89,12 @@ export class WaitReports {
 }
 
 /** Returns the texts of the reasons that are not reported yet and have lasted `holdMs`, and notes them as reported. */
-function takeNews(reported: Reported, reasons: Reasons, nowMs: number, holdMs: number): string[] {
+function takeNewReasons(
+  reported: Reported,
+  reasons: Reasons,
+  nowMs: number,
+  holdMs: number,
+): string[] {
   const before = reported.sinceMs
   reported.sinceMs = new Map()
   return reasons.flatMap(({ key, text }) => {

@@ -10,7 +10,7 @@ import type { WatchBounds } from '../options/watch-options.ts'
 
 type Result = IteratorResult<Change, undefined>
 
-interface Taker {
+interface Waiter {
   readonly resolve: (result: Result) => void
   readonly reject: (error: CoordinationError) => void
 }
@@ -53,7 +53,7 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
   #bytes = 0
   /** True if changes after the queue were dropped and no gap has reported that yet. */
   #overflowed = false
-  #takers: Taker[] = []
+  #waiters: Waiter[] = []
   #ended = false
   /** The next `next()` rejects with this, once. */
   #error: CoordinationError | undefined
@@ -74,7 +74,7 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
   }
 
   get isAwaited(): boolean {
-    return this.#takers.length > 0
+    return this.#waiters.length > 0
   }
 
   /** Holds back live changes until `begin()` supplies the initial ones. */
@@ -88,10 +88,10 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
     this.#initial = initial
     this.#isHeld = more !== undefined
     this.#more = more
-    while (this.#takers.length > 0) {
+    while (this.#waiters.length > 0) {
       const change = this.#take()
       if (change === undefined) return
-      this.#takers.shift()?.resolve({ done: false, value: change })
+      this.#waiters.shift()?.resolve({ done: false, value: change })
     }
   }
 
@@ -108,9 +108,9 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
 
   #push(event: Event | Gap): void {
     if (this.#ended) return
-    const taker = this.#isHeld ? undefined : this.#takers.shift()
-    if (taker !== undefined) {
-      taker.resolve({ done: false, value: this.#changeOf(event) })
+    const waiter = this.#isHeld ? undefined : this.#waiters.shift()
+    if (waiter !== undefined) {
+      waiter.resolve({ done: false, value: this.#changeOf(event) })
     } else if (this.#overflowed || !this.#fits(event)) {
       this.#overflowed = true
     } else {
@@ -135,18 +135,18 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
     this.#ended = true
     this.#error = error
     this.#onEnd()
-    const takers = this.#takers
-    this.#takers = []
-    for (const taker of takers) this.#settleEnded(taker)
+    const waiters = this.#waiters
+    this.#waiters = []
+    for (const waiter of waiters) this.#settleEnded(waiter)
   }
 
   next(): Promise<Result> {
     const change = this.#take()
     if (change !== undefined) return Promise.resolve({ done: false, value: change })
     return new Promise((resolve, reject) => {
-      const taker = { resolve, reject }
-      if (this.#ended) this.#settleEnded(taker)
-      else this.#takers.push(taker)
+      const waiter = { resolve, reject }
+      if (this.#ended) this.#settleEnded(waiter)
+      else this.#waiters.push(waiter)
     })
   }
 
@@ -216,11 +216,11 @@ export class SessionWatch<Event extends QueuedChange> implements Watch {
     return event instanceof Gap ? event.change : this.#toChange(event)
   }
 
-  #settleEnded(taker: Taker): void {
+  #settleEnded(waiter: Waiter): void {
     const error = this.#error
     this.#error = undefined
-    if (error === undefined) taker.resolve(over)
-    else taker.reject(error)
+    if (error === undefined) waiter.resolve(over)
+    else waiter.reject(error)
   }
 }
 

@@ -18,10 +18,10 @@ import { adminSocket, clientsSocket, connectToFile } from '../platform/socket-fi
 import { warn } from '../platform/warning.ts'
 import { openWith } from '../open.ts'
 import { SpareThread } from './spare-thread.ts'
-import { endTurn, isNextOld, replaceTurn, takeTurn } from './turn.ts'
+import { endTurn, isStandbyOld, replaceTurn, takeTurn } from './turn.ts'
 
 /** The interval between attempts to become the standby, while another process hosts the peer. */
-const queueAfterMs = 1_000
+const standbyPollMs = 1_000
 /** The initial poll interval while another process is opening the peer. */
 const pollAfterMs = 20
 /** The poll interval doubles up to this limit, because frequent polls slow down the process that opens the peer. */
@@ -31,9 +31,9 @@ const maxPolls = 100
 /** The maximum backoff after a failed attempt to open the peer. */
 const maxBackoffMs = 5_000
 /** A peer must run for this long to reset the backoff. */
-const provenMs = 10_000
+const stableAfterMs = 10_000
 /** Errors that no retry can fix: the directory does not match the options. */
-const lastingCodes: readonly string[] = ['CONFIG_MISMATCH', 'DIR_FOREIGN', 'DIR_FORMAT']
+const fatalCodes: readonly string[] = ['CONFIG_MISMATCH', 'DIR_FOREIGN', 'DIR_FORMAT']
 
 export interface KeeperListener {
   /** The peer was found or opened for the first time. */
@@ -57,7 +57,7 @@ export class PeerKeeper {
   #spare: SpareThread | undefined
   #failure: string | undefined
   /** Set once this process can never open the peer. */
-  #refusal: CoordinationError | undefined
+  #fatalError: CoordinationError | undefined
   #fatal = new AbortController()
   /** The last warning with its digits removed, to suppress repeats. */
   #warnedOf: string | undefined
@@ -109,7 +109,7 @@ export class PeerKeeper {
    * hosts the peer within `withinMs`.
    */
   async inherit(withinMs: number, signal: AbortSignal | undefined): Promise<void> {
-    if (!this.#wasElsewhere || this.#refusal !== undefined) return
+    if (!this.#wasElsewhere || this.#fatalError !== undefined) return
     const endMs = this.#clock.nowMs() + withinMs
     while (signal?.aborted !== true) {
       const leftMs = endMs - this.#clock.nowMs()
@@ -118,7 +118,7 @@ export class PeerKeeper {
         const call = { signal, timeoutMs: Math.max(1, leftMs), onWait: () => undefined }
         return this.#peer.ready(call).catch(() => undefined)
       }
-      if (this.#place === 'elsewhere' && (await this.#takesClients())) return
+      if (this.#place === 'elsewhere' && (await this.#acceptsClients())) return
       if (leftMs <= 0) {
         const message = `this replica closes without having handed over its vote, because no process runs the peer in ${this.#dir}. Keep that directory: the ensemble may need it to start again`
         warn('CONCLAVE_NO_HANDOVER', message)
@@ -131,7 +131,7 @@ export class PeerKeeper {
   /**
    * Returns true if the peer accepts clients. A closing peer stops once it has decided whether to leave the ensemble.
    */
-  #takesClients(): Promise<boolean> {
+  #acceptsClients(): Promise<boolean> {
     const socket = connectToFile(join(this.#dir, clientsSocket))
     return new Promise<boolean>((resolve) => {
       socket.once('connect', () => resolve(true)).on('error', () => resolve(false))
@@ -159,17 +159,17 @@ export class PeerKeeper {
         pollCount = 0
         this.#wasElsewhere = true
         this.#onFound('elsewhere')
-        void this.#queue(connection)
+        void this.#standBy(connection)
         await this.#untilClosed(connection)
         if (this.#spare === undefined) await this.#pause(pollAfterMs)
         continue
       }
       this.#onLost()
-      if (this.#refusal !== undefined) {
+      if (this.#fatalError !== undefined) {
         // Keep polling: a process with other options or a newer version may still open the peer.
-        this.#failure = this.#refusal.message
-        this.#fatal.abort(this.#refusal)
-        await this.#pause(queueAfterMs)
+        this.#failure = this.#fatalError.message
+        this.#fatal.abort(this.#fatalError)
+        await this.#pause(standbyPollMs)
         continue
       }
       const isFree = !(await isInUse(this.#dir)) && (await takeTurn(this.#dir))
@@ -197,19 +197,19 @@ export class PeerKeeper {
   }
 
   /** Tries to become the standby, and keeps a spare thread while it is. Returns once the connection has closed. */
-  async #queue(connection: Socket): Promise<void> {
-    if (this.#options.thread === 'inline' || this.#refusal !== undefined) return
+  async #standBy(connection: Socket): Promise<void> {
+    if (this.#options.thread === 'inline' || this.#fatalError !== undefined) return
     const isOver = (): boolean => this.#isStopped || connection.destroyed
     for (;;) {
-      await this.#pause(queueAfterMs)
+      await this.#pause(standbyPollMs)
       if (isOver()) return
-      const isNext = await takeTurn(this.#dir)
-      const isBetter = !isNext && (await isNextOld(this.#dir))
+      const isStandby = await takeTurn(this.#dir)
+      const shouldReplace = !isStandby && (await isStandbyOld(this.#dir))
       if (isOver()) return
-      if (isNext || isBetter) this.#spare ??= new SpareThread(this.#options.id ?? 0)
+      if (isStandby || shouldReplace) this.#spare ??= new SpareThread(this.#options.id ?? 0)
       else this.#endSpare()
       // Replace the standby only when our thread is ready, so that some process always has a ready thread.
-      if (isBetter && this.#spare?.isReady === true) await replaceTurn(this.#dir)
+      if (shouldReplace && this.#spare?.isReady === true) await replaceTurn(this.#dir)
     }
   }
 
@@ -244,14 +244,14 @@ export class PeerKeeper {
       else this.#onFound('here')
       const openedMs = this.#clock.nowMs()
       const error = await this.#peer.closed
-      if (this.#clock.nowMs() - openedMs >= provenMs) this.#backoffMs = pollAfterMs
+      if (this.#clock.nowMs() - openedMs >= stableAfterMs) this.#backoffMs = pollAfterMs
       if (error !== undefined) this.#onFailed(error)
     } catch (error) {
       this.#onFailed(error)
     }
     this.#peer = undefined
     this.#onLost()
-    if (this.#refusal !== undefined) return
+    if (this.#fatalError !== undefined) return
     await this.#pause(this.#backoffMs)
     this.#backoffMs = Math.min(2 * this.#backoffMs, maxBackoffMs)
   }
@@ -266,11 +266,11 @@ export class PeerKeeper {
       this.#stop.abort()
       return this.#listener.onRefused(error)
     }
-    if (lastingCodes.includes(known?.code ?? '')) this.#refusal = known
+    if (fatalCodes.includes(known?.code ?? '')) this.#fatalError = known
     const key = failure.replace(/\d+/g, '')
     if (key === this.#warnedOf) return
     this.#warnedOf = key
-    const next = this.#refusal === undefined ? 'is opened again' : 'stays stopped'
+    const next = this.#fatalError === undefined ? 'is opened again' : 'stays stopped'
     warn(
       'CONCLAVE_PEER_FAILED',
       `the shared peer in ${this.#dir} has failed, and ${next}: ${failure}`,

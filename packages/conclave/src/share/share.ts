@@ -151,7 +151,7 @@ class KeptPeer implements SharedPeer, InspectedPeer {
     const what = this.#named('backup()')
     const opening = this.#requests.open({ what, path: '/v1/backup' }, call)
     const response = await this.#reported('backup()', opening)
-    const forgets = this.#onEither(call.signal, () => response.destroy())
+    const removers = this.#onAbortOrClose(call.signal, () => response.destroy())
     try {
       yield* response as AsyncIterable<Uint8Array>
     } catch (cause) {
@@ -160,7 +160,7 @@ class KeptPeer implements SharedPeer, InspectedPeer {
       const message = `${what} is incomplete, because the peer has closed or failed (${messageOf(cause)}): call again`
       throw new CoordinationError('PEER_CLOSED', message, { outcome: 'not-applied', cause })
     } finally {
-      for (const forget of forgets) forget()
+      for (const removeListener of removers) removeListener()
     }
   }
 
@@ -185,7 +185,10 @@ class KeptPeer implements SharedPeer, InspectedPeer {
   }
 
   /** Calls `stop` when `signal` aborts or `close()` is called. Returns functions that remove the listeners. */
-  #onEither(signal: AbortSignal | undefined, stop: (reason: unknown) => void): (() => void)[] {
+  #onAbortOrClose(
+    signal: AbortSignal | undefined,
+    stop: (reason: unknown) => void,
+  ): (() => void)[] {
     const signals = [this.#closed.signal, signal].filter((one) => one !== undefined)
     for (const one of signals) if (one.aborted) stop(one.reason)
     return signals.map((one) => onAbort(one, () => stop(one.reason)))
@@ -219,8 +222,8 @@ class KeptPeer implements SharedPeer, InspectedPeer {
     const either = new AbortController()
     const { fatal } = this.#keeper
     fatal.throwIfAborted()
-    const forgets = this.#onEither(options?.signal, (reason) => either.abort(reason))
-    forgets.push(onAbort(fatal, () => either.abort()))
+    const removers = this.#onAbortOrClose(options?.signal, (reason) => either.abort(reason))
+    removers.push(onAbort(fatal, () => either.abort()))
     try {
       // Use the socket even in the hosting process, so that its sessions also survive a move of the peer.
       return await connect(`unix:${this.#options.dir}:/`, {
@@ -235,7 +238,7 @@ class KeptPeer implements SharedPeer, InspectedPeer {
       fatal.throwIfAborted()
       throw error
     } finally {
-      for (const forget of forgets) forget()
+      for (const removeListener of removers) removeListener()
     }
   }
 

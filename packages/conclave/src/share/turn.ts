@@ -19,7 +19,7 @@ const tickMs = 10
 
 /** Takes the turn if it is free. Returns true if this process holds it, and so must call `endTurn` later. */
 export async function takeTurn(dir: string): Promise<boolean> {
-  if (await isNew(dir)) return true
+  if (await tryCreateTurn(dir)) return true
   const holder = await readTurn(dir)
   if (holder === undefined || isElsewhere(holder)) return false
   if (isOwn(holder)) return true
@@ -28,7 +28,7 @@ export async function takeTurn(dir: string): Promise<boolean> {
 }
 
 /** Returns true if the standby started more than `youngerMs` before this process, and so should be replaced. */
-export async function isNextOld(dir: string, youngerMs = muchYoungerMs): Promise<boolean> {
+export async function isStandbyOld(dir: string, youngerMs = muchYoungerMs): Promise<boolean> {
   const holder = await readTurn(dir)
   return holder !== undefined && ageBeforeMs(holder) > youngerMs
 }
@@ -36,7 +36,7 @@ export async function isNextOld(dir: string, youngerMs = muchYoungerMs): Promise
 /** Takes the turn from another process. Only for use while there is a peer. */
 export async function replaceTurn(dir: string): Promise<boolean> {
   await removeTurn(dir)
-  return isNew(dir)
+  return tryCreateTurn(dir)
 }
 
 /** Releases the turn if this process holds it. Never rejects. */
@@ -50,7 +50,7 @@ function removeTurn(dir: string): Promise<void> {
 }
 
 /** Creates the file. Returns false if it exists. */
-async function isNew(dir: string): Promise<boolean> {
+async function tryCreateTurn(dir: string): Promise<boolean> {
   try {
     await writeFile(join(dir, fileName), JSON.stringify(ownProcess()), { flag: 'wx' })
     return true

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import {
   sentenceOf,
   sentenceText,
-  type Reign,
+  type LeaderTerm,
   type SentenceStatus,
 } from '../../src/admin/dashboard/sentence.ts'
 
@@ -10,22 +10,22 @@ type Place = readonly [weight?: number, group?: number]
 
 const even = (count: number): readonly Place[] => Array.from({ length: count }, () => [])
 
-function say(places: readonly Place[], status: Partial<SentenceStatus>, reign?: Reign): string {
+function say(places: readonly Place[], status: Partial<SentenceStatus>, term?: LeaderTerm): string {
   const members = places.map(([weight, group], at) => {
     const nowhere = { host: undefined, port: undefined, clientAddress: undefined }
     return { id: at + 1, role: 'voter' as const, weight, group, ...nowhere }
   })
   const facts = { id: 1, leader: 2, ready: true, silentVoters: [], members, ...status }
-  return sentenceText(sentenceOf(facts, reign), () => '14:02')
+  return sentenceText(sentenceOf(facts, term), () => '14:02')
 }
 
 describe('the sentence on the state', () => {
   test('names the leader and how many voters may fail', () => {
-    const reign = { leader: 2, epoch: 7, sinceMs: 1, isExact: true }
+    const term = { leader: 2, epoch: 7, sinceMs: 1, isExact: true }
 
-    expect(say(even(3), {}, reign)).toBe('3 of 3 voters, peer 2 leads since 14:02, one may fail')
-    expect(say(even(3), {}, { ...reign, isExact: false })).toContain('since 14:02 or earlier')
-    expect(say(even(3), {}, { ...reign, leader: 3 })).toBe(
+    expect(say(even(3), {}, term)).toBe('3 of 3 voters, peer 2 leads since 14:02, one may fail')
+    expect(say(even(3), {}, { ...term, isExact: false })).toContain('since 14:02 or earlier')
+    expect(say(even(3), {}, { ...term, leader: 3 })).toBe(
       '3 of 3 voters, peer 2 leads, one may fail',
     )
     expect(say(even(4), {})).toContain('one may fail')

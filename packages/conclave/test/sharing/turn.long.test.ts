@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { endTurn, isNextOld, replaceTurn, takeTurn } from '../../src/share/turn.ts'
+import { endTurn, isStandbyOld, replaceTurn, takeTurn } from '../../src/share/turn.ts'
 import { temporaryFolder } from '../workspace.ts'
 
 /** Describes the parent of this process, which runs as long as the test does. */
@@ -36,7 +36,7 @@ test.runIf(process.platform === 'linux')('a young process can replace an old one
   const start = stat.split(') ').at(-1)?.split(' ')[19]
   await writeFile(join(dir, '.opening.json'), JSON.stringify({ ...taken, process: start }))
 
-  expect([await isNextOld(dir, 60 * 60_000), await isNextOld(dir, 0)]).toEqual([false, true])
+  expect([await isStandbyOld(dir, 60 * 60_000), await isStandbyOld(dir, 0)]).toEqual([false, true])
   const before = await takeTurn(dir)
   expect([before, await replaceTurn(dir), await takeTurn(dir)]).toEqual([false, true, true])
 })

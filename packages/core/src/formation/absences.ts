@@ -9,7 +9,7 @@
  *   is silent                    never, or with data       resets the hold: a quorum may run there
  */
 import { formatAddress, type MemberAddress } from '../ensemble/configuration.ts'
-import type { Roll } from './bootstrap.ts'
+import type { ProbeSummary } from './bootstrap.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
 import type { Gap } from './obstacle.ts'
 
@@ -51,7 +51,7 @@ export class Absences {
    * Applies the table above. An empty peer forgets the other replicas whenever it restarts, so it treats every refusing
    * address as restarting, and leaves the decision to the replicas with data.
    */
-  classify(gaps: Roll['gaps'], isOwnEmpty: boolean): Absent {
+  classify(gaps: ProbeSummary['gaps'], isOwnEmpty: boolean): Absent {
     const discovered = this.#discovered
     const dropped = this.#unknown.find((address) => !discovered.isDiscovered(address))
     const restarting: MemberAddress[] = []

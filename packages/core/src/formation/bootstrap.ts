@@ -25,16 +25,20 @@ export function hasOtherName(own: string | undefined, { name }: Announcement): b
 }
 
 /** The results of probing the addresses that discovery has listed lately. */
-export interface Roll {
+export interface ProbeSummary {
   /** The peers that answer, each once and ordered by directory. */
   readonly answers: Answer[]
   /** The addresses in the last lookup that gave no usable answer, and peers with data under another name. */
   readonly gaps: readonly { readonly address: MemberAddress; readonly gap: Gap }[]
 }
 
-export function rollCall(own: Announcement, discovered: DiscoveredPeers, nowMs: number): Roll {
+export function collectAnswers(
+  own: Announcement,
+  discovered: DiscoveredPeers,
+  nowMs: number,
+): ProbeSummary {
   const answers = new Map<string, Answer>()
-  const gaps: Roll['gaps'][number][] = []
+  const gaps: ProbeSummary['gaps'][number][] = []
   for (const address of discovered.recent) {
     const mustAnswer = discovered.isDiscovered(address)
     const last = discovered.contactAt(address)?.last ?? null
@@ -63,7 +67,7 @@ export function survey(
 ): Answer[] | Gap {
   if (discovered.failure !== null) return { type: 'lookup-failed', failure: discovered.failure }
   if (discovered.answerCount === 0) return { type: 'no-lookup' }
-  const { answers, gaps } = rollCall(own, discovered, nowMs)
+  const { answers, gaps } = collectAnswers(own, discovered, nowMs)
   return gaps[0]?.gap ?? answers
 }
 
@@ -80,8 +84,8 @@ export function disagreement(own: Announcement, answers: readonly Answer[]): Sea
     return { type: 'too-few', found: answers.length, needed: own.founderCount }
   }
   if (!answers.some(({ boot }) => boot === own.boot)) return { type: 'unlisted' }
-  const odd = answers.find(({ founderCount }) => founderCount !== own.founderCount)
-  if (odd !== undefined) return { type: 'other-settings', address: odd.address }
+  const mismatched = answers.find(({ founderCount }) => founderCount !== own.founderCount)
+  if (mismatched !== undefined) return { type: 'other-settings', address: mismatched.address }
   const view = viewOf(answers)
   const apart = answers.find((answer) => answer.view !== view && answer.boot !== own.boot)
   return apart === undefined ? null : { type: 'other-view', address: apart.address }
@@ -131,10 +135,10 @@ export function bestEnsembles(
   )
   const idsOf = (some: readonly Announcement[]): EnsembleId[] =>
     [...new Set(some.map(({ ensembleId }) => ensembleId))].sort((a, b) => a - b)
-  const led = idsOf(live.filter(({ leader }) => leader !== 0))
-  if (led.length > 0) return led
-  const filled = idsOf(live.filter(({ hasData }) => hasData))
-  if (filled.length > 0) return filled
+  const withLeader = idsOf(live.filter(({ leader }) => leader !== 0))
+  if (withLeader.length > 0) return withLeader
+  const withData = idsOf(live.filter(({ hasData }) => hasData))
+  if (withData.length > 0) return withData
   // A peer that has seen data joins only a bootstrap that it has already entered, or a renewal.
   const isOpen = (one: Announcement): boolean =>
     one === own || (own.healing !== undefined && one.configuration?.cause === renewalCause)

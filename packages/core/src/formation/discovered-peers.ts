@@ -35,7 +35,7 @@ export interface Contact {
   listedMs: number
   /** When the last probe began. */
   askedMs: number
-  isAsked: boolean
+  isInFlight: boolean
   /** The result and start time of the last completed probe. */
   last: { readonly result: ProbeResult; readonly askedMs: number } | null
   /** The last directory that has answered here. */
@@ -63,7 +63,7 @@ export class DiscoveredPeers {
   /** The directories that this peer's discovery has listed, and when. */
   readonly #sightings = new Map<DirectoryId, Sighting & { readonly atMs: number }>()
   /** Second-hand sightings, reported by introduced peers that have no ensemble yet. */
-  #told = new Map<DirectoryId, Sighting>()
+  #indirectSightings = new Map<DirectoryId, Sighting>()
   #nowMs = 0
   #lookedUpMs = -Infinity
   #isLookingUp = false
@@ -91,8 +91,8 @@ export class DiscoveredPeers {
 
   /** The recently listed addresses, including second-hand sightings. */
   get recent(): readonly MemberAddress[] {
-    const own = [...this.#contacts.values()].filter((one) => this.#counts(one.listedMs))
-    const all = [...own, ...this.#told.values()].map(({ address }) => address)
+    const own = [...this.#contacts.values()].filter((one) => this.#isRecentListing(one.listedMs))
+    const all = [...own, ...this.#indirectSightings.values()].map(({ address }) => address)
     return [...new Map(all.map((one) => [formatAddress(one), one])).values()]
   }
 
@@ -131,7 +131,7 @@ export class DiscoveredPeers {
 
   /** Returns true if discovery has recently listed this directory, including second-hand sightings. */
   isListed(directoryId: DirectoryId): boolean {
-    return this.#sightings.has(directoryId) || this.#told.has(directoryId)
+    return this.#sightings.has(directoryId) || this.#indirectSightings.has(directoryId)
   }
 
   /** Begins a lookup, unless one is running or has begun within `everyMs`. */
@@ -146,8 +146,8 @@ export class DiscoveredPeers {
   probe(address: MemberAddress, nowMs: number, everyMs: number): void {
     const contact = this.#contactFor(address)
     const followsLookup = contact.listedMs - contact.askedMs > Math.min(everyMs, sightingMs)
-    if (contact.isAsked || (nowMs - contact.askedMs < everyMs && !followsLookup)) return
-    contact.isAsked = true
+    if (contact.isInFlight || (nowMs - contact.askedMs < everyMs && !followsLookup)) return
+    contact.isInFlight = true
     contact.askedMs = nowMs
     this.#outbox.add({ type: 'probe', address })
   }
@@ -178,7 +178,7 @@ export class DiscoveredPeers {
 
   onProbed(address: MemberAddress, result: ProbeResult): void {
     const contact = this.#contactFor(address)
-    contact.isAsked = false
+    contact.isInFlight = false
     contact.last = { result, askedMs: contact.askedMs }
     if ('announcement' in result) contact.directoryId = result.announcement.directoryId
     this.#noteSighting(contact)
@@ -199,29 +199,29 @@ export class DiscoveredPeers {
     this.#heard.set(directoryId, { ...announcement, address, atMs: nowMs, firstMs, listsUsMs })
   }
 
-  /** Expires old entries, to bound memory. If `listens` is true, also adopts the sightings of other peers. */
-  update(nowMs: number, listens: boolean): void {
+  /** Expires old entries, to bound memory. If `adoptsSightings` is true, also adopts the sightings of other peers. */
+  update(nowMs: number, adoptsSightings: boolean): void {
     this.#nowMs = nowMs
     for (const [directoryId, { atMs }] of this.#heard) {
       if (nowMs - atMs > rememberMs) this.#heard.delete(directoryId)
     }
     for (const [directoryId, { atMs }] of this.#sightings) {
-      if (!this.#counts(atMs)) this.#sightings.delete(directoryId)
+      if (!this.#isRecentListing(atMs)) this.#sightings.delete(directoryId)
     }
-    for (const [key, { askedMs, isAsked, listedMs }] of this.#contacts) {
-      const isUsed = isAsked || nowMs - askedMs <= rememberMs || this.#counts(listedMs)
+    for (const [key, { askedMs, isInFlight, listedMs }] of this.#contacts) {
+      const isUsed = isInFlight || nowMs - askedMs <= rememberMs || this.#isRecentListing(listedMs)
       if (!isUsed) this.#contacts.delete(key)
     }
     // Trust only peers introduced at first hand. Otherwise two unlisted peers would keep introducing each other.
-    const tellers = (listens ? this.heard : []).filter(
+    const reporters = (adoptsSightings ? this.heard : []).filter(
       (one) => one.ensembleId === 0 && (this.#sightings.has(one.directoryId) || this.#listsUs(one)),
     )
-    const told = tellers.flatMap(({ sightings = [] }) => sightings)
-    this.#told = new Map(told.map((one) => [one.directoryId, one]))
+    const indirect = reporters.flatMap(({ sightings = [] }) => sightings)
+    this.#indirectSightings = new Map(indirect.map((one) => [one.directoryId, one]))
   }
 
   /** Returns true for a recent listing. Age counts from the last successful lookup, so an outage expires nothing. */
-  #counts(listedMs: number): boolean {
+  #isRecentListing(listedMs: number): boolean {
     return this.discoveredMs - listedMs <= listingMs
   }
 
@@ -235,7 +235,7 @@ export class DiscoveredPeers {
       address,
       listedMs: -Infinity,
       askedMs: -Infinity,
-      isAsked: false,
+      isInFlight: false,
       last: null,
       directoryId: undefined,
     }

@@ -120,7 +120,7 @@ export class Formation {
    * The stored address of this member, until it is probed. A copy of this directory could be running there, so the peer
    * does not use its server id before that probe (F2).
    */
-  #unchecked: MemberAddress | undefined
+  #addressToCheck: MemberAddress | undefined
   /** The ensemble that this peer belongs to or wants to join, or 0. */
   #chosen: EnsembleId = 0
   /** When the peer was last synced with a leader, or had links to a quorum. */
@@ -152,7 +152,7 @@ export class Formation {
     this.#healing =
       options.volumes === false ? new Healing({ ...parts, options, discovered, voterCount }) : null
     this.#known = state.configurations.committed
-    this.#unchecked = this.#member?.address
+    this.#addressToCheck = this.#member?.address
   }
 
   get announcement(): Announcement {
@@ -270,7 +270,7 @@ export class Formation {
     if (phase.type === 'searching') this.#obstacle = this.#search(phase.search)
     else this.#obstacle = null
     if (phase.type !== 'searching' && this.#hasData) this.#chosen = this.#state.ensembleId
-    this.#learn()
+    this.#adoptNewest()
     // A leaving member keeps its server id: its clients' sessions must be able to move to other peers.
     if (phase.type !== 'leaving') this.#takeServerId()
     else if (this.#state.id === 0 && this.#isLastCopy(phase.departure)) this.#takeServerId()
@@ -317,7 +317,7 @@ export class Formation {
   #onProbed(address: MemberAddress, result: ProbeResult): void {
     this.#discovered.onProbed(address, result)
     this.#address.onProbed(address, result, this.#discovered.isRecent(address))
-    if (sameAddress(address, this.#unchecked)) this.#unchecked = undefined
+    if (sameAddress(address, this.#addressToCheck)) this.#addressToCheck = undefined
     if ('announcement' in result) this.#hear(result.announcement, address)
   }
 
@@ -395,7 +395,7 @@ export class Formation {
   }
 
   /** Adopts the newest announced configuration of this peer's ensemble, or of an ensemble that has admitted it. */
-  #learn(): void {
+  #adoptNewest(): void {
     const newest = this.#newest
     const { ensembleId, configurations } = this.#state
     if (newest !== null && this.#parts.zab.role === 'looking') {
@@ -424,7 +424,7 @@ export class Formation {
     const { committed } = configurations
     if (this.#healing?.mayVote === false) return
     const isListed = committed !== null && !isBound(committed)
-    const isWithheld = this.#unchecked !== undefined || this.#chosen !== ensembleId
+    const isWithheld = this.#addressToCheck !== undefined || this.#chosen !== ensembleId
     const bound = isWithheld ? 0 : (this.#member?.id ?? 0)
     this.#parts.zab.renumber(isListed ? this.#options.listedId : bound)
   }
@@ -495,7 +495,7 @@ export class Formation {
     return this.#healing?.isLastCopy(this.announcement, sinceMs) === true
   }
 
-  #stay(departure: Departure): void {
+  #noteOvertime(departure: Departure): void {
     const { nowMs, outbox } = this.#state
     if (!this.#isInOvertime && departure.isInOvertime(nowMs)) outbox.add(overtimeWarning)
     this.#isInOvertime = departure.isInOvertime(nowMs)
@@ -503,7 +503,7 @@ export class Formation {
 
   #depart(departure: Departure): void {
     const { id, nowMs, silence, outbox } = this.#state
-    if (this.#isLastCopy(departure) && departure.extend(nowMs)) return this.#stay(departure)
+    if (this.#isLastCopy(departure) && departure.extend(nowMs)) return this.#noteOvertime(departure)
     const own = this.announcement
     const newest = this.#newest
     if (id !== 0 && newest !== null && isBound(newest)) {
@@ -512,7 +512,7 @@ export class Formation {
       const isGone = (member: Member): boolean => this.#neighbours.reachOf(member) === 'vacant'
       const announcements = [own, ...this.#otherMembers]
       if (!isAlone && !departure.isOver(own, announcements, newest, nowMs, isGone)) {
-        return this.#stay(departure)
+        return this.#noteOvertime(departure)
       }
       const result = departureResultOf(own, newest)
       // Without `shrink` the replicas have volumes, and a full stop is nothing special.
@@ -531,10 +531,10 @@ export class Formation {
     const neighbours = this.#neighbours
     const { watched } = this.#address
     const isUnlisted = watched !== undefined && !this.#discovered.isDiscovered(watched)
-    const asked = neighbours.addressesOf(this.#askedOf(leading))
+    const asked = neighbours.addressesOf(this.#urgentTargets(leading))
     neighbours.probe({
-      urgent: this.#unchecked === undefined ? asked : [this.#unchecked, ...asked],
-      doubtful: neighbours.addressesOf(this.#reconciler?.doubtful ?? []),
+      urgent: this.#addressToCheck === undefined ? asked : [this.#addressToCheck, ...asked],
+      unverified: neighbours.addressesOf(this.#reconciler?.unverified ?? []),
       watched: this.#healing?.watched ?? [],
       own: isUnlisted ? watched : undefined,
       // Some platforms unlist a terminating replica. It must keep probing, so that new replicas do not bootstrap.
@@ -545,7 +545,7 @@ export class Formation {
   }
 
   /** Returns the members to probe urgently, because this peer needs them to admit, update or release it. */
-  #askedOf(leading: Member | undefined): readonly Member[] {
+  #urgentTargets(leading: Member | undefined): readonly Member[] {
     const members = this.#newest?.members ?? []
     const { id } = this.#state
     const others = members.filter(({ directoryId }) => directoryId !== this.#options.directoryId)

@@ -25,7 +25,7 @@ export interface ProbeTargets {
   /** Peers that must act on a request of this peer. */
   readonly urgent: readonly MemberAddress[]
   /** Peers whose reachability is unknown. */
-  readonly doubtful: readonly MemberAddress[]
+  readonly unverified: readonly MemberAddress[]
   /** These are probed as if discovery listed them. */
   readonly watched: readonly MemberAddress[]
   /** This peer's own address, if discovery does not list it. */
@@ -84,7 +84,7 @@ export class Neighbours {
    */
   probe({
     urgent,
-    doubtful,
+    unverified,
     watched,
     own,
     isSearching,
@@ -96,7 +96,7 @@ export class Neighbours {
     const isOften = isSearching || discovered.awaitsFirstChange
     discovered.lookUp(nowMs, isOften ? lookupMs.searching : lookupMs.settled)
     for (const address of urgent) discovered.probe(address, nowMs, probeMs.urgent)
-    for (const address of doubtful) discovered.probe(address, nowMs, probeMs.searching)
+    for (const address of unverified) discovered.probe(address, nowMs, probeMs.searching)
     const { recent } = discovered
     const slowedMs = Math.min(searchMsPerReplica * recent.length, probeMs.slowestSearch)
     const everyMs = isSearching ? Math.max(probeMs.searching, slowedMs) : probeMs.settled
@@ -131,7 +131,7 @@ export class Neighbours {
    * Returns a reason why these silent members may still be running, or `null`. A silent address that is still listed
    * suggests a firewall, while an unlisted address suggests that its machine is gone.
    */
-  hindranceAmong(members: readonly Member[]): string | null {
+  networkProblemAmong(members: readonly Member[]): string | null {
     const discovered = this.#discovered
     const stored = this.addressesOf(members)
     let unanswered: MemberAddress | undefined

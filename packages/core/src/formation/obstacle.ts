@@ -19,7 +19,7 @@ export type Gap =
 export type SearchObstacle =
   | Gap
   | { readonly type: 'bootstrap-off'; readonly gap: Gap | null }
-  | { readonly type: 'seen-data'; readonly hindrance: string | null }
+  | { readonly type: 'seen-data'; readonly networkProblem: string | null }
   | { readonly type: 'too-few'; readonly found: number; readonly needed: number }
   | { readonly type: 'unlisted' }
   | { readonly type: 'other-settings' | 'other-view'; readonly address: MemberAddress }
@@ -77,5 +77,5 @@ export interface Leaderless {
   /** True if the voters that do answer form a quorum. */
   readonly hasQuorum: boolean
   /** A failure that could hide running voters, such as a firewall or a mismatched secret. */
-  readonly hindrance: string | null
+  readonly networkProblem: string | null
 }

@@ -70,9 +70,9 @@ export function leaderObstacle(
     ensembleId,
     missing,
     hasQuorum: (id === 0 ? quorumOf(members) : state.quorum).includes(present),
-    hindrance:
+    networkProblem:
       rival === undefined
-        ? neighbours.hindranceAmong(members.filter((one) => missing.includes(one.id)))
+        ? neighbours.networkProblemAmong(members.filter((one) => missing.includes(one.id)))
         : `${nameOf(rival.address)} belongs to ensemble ${String(rival.ensembleId)}, which has a leader`,
   }
 }

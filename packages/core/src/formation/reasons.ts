@@ -40,13 +40,18 @@ export function describe(obstacle: Obstacle): string {
   }
 }
 
-function describeLeaderless({ ensembleId, missing, hasQuorum, hindrance }: Leaderless): string {
+function describeLeaderless({
+  ensembleId,
+  missing,
+  hasQuorum,
+  networkProblem,
+}: Leaderless): string {
   const name = `ensemble ${String(ensembleId)} has no leader`
   if (hasQuorum) {
     return `${name}, although a quorum of its voters runs: check that they can connect to each other`
   }
   const silent = `${name}, and voters ${missing.join(', ')} do not answer`
-  if (hindrance !== null) return `${silent}: ${hindrance}; ${manual}`
+  if (networkProblem !== null) return `${silent}: ${networkProblem}; ${manual}`
   return (
     `${silent}: start a quorum of its voters on their directories; if their disks are gone for good, run ` +
     '`conclave recover --dir` on the survivor with the newest data'
@@ -59,7 +64,7 @@ function describeSearch(obstacle: SearchObstacle): string {
       return `no ensemble answers, and bootstrap is false${obstacle.gap === null ? '' : `: ${describeGap(obstacle.gap)}`}`
     case 'seen-data': {
       const fact = 'an ensemble with data has answered earlier, so no new one is begun'
-      if (obstacle.hindrance !== null) return `${fact}: ${obstacle.hindrance}; ${manual}`
+      if (obstacle.networkProblem !== null) return `${fact}: ${obstacle.networkProblem}; ${manual}`
       return (
         `${fact}: start its peers again, or run \`conclave recover --dir\` on a survivor; to begin without that ` +
         'data, stop all replicas and empty their directories'

@@ -58,7 +58,7 @@ export class Reconciler {
   /** The boot ids of the members that this leader's probes have reached. */
   reached: readonly number[] = []
   /** The members to probe soon, because they are not known to be running and reachable. */
-  doubtful: readonly Member[] = []
+  unverified: readonly Member[] = []
   readonly #parts: ReconcilerParts
   /** Since when each member has been silent (not following this leader), synced, or leaving. */
   readonly #silent = new SinceTimes()
@@ -137,7 +137,7 @@ export class Reconciler {
     this.reached = others
       .filter(isReached)
       .flatMap((one) => discovered.heardOf(one.directoryId)?.boot ?? [])
-    this.doubtful = others.filter(
+    this.unverified = others.filter(
       (one) => !isReached(one) && (one.hasLeft === undefined || learners.has(one.id)),
     )
     this.isStable =
@@ -156,8 +156,8 @@ export class Reconciler {
       !leaving.isNearDeadline &&
       memberWith(configuration, own.directoryId)?.hasLeft === undefined &&
       configuration.members.some(({ role }) => role === 'observer')
-    const well = { silentMs: 0, syncedMs: nowMs - this.#leadsSinceMs, isCaughtUp: true }
-    return { ...well, reach: 'answered', claims: own, leaving: lingers ? null : leaving }
+    const healthy = { silentMs: 0, syncedMs: nowMs - this.#leadsSinceMs, isCaughtUp: true }
+    return { ...healthy, reach: 'answered', claims: own, leaving: lingers ? null : leaving }
   }
 
   #conditionOf(member: Member, learners: Learners): Condition {

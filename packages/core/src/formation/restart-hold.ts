@@ -11,7 +11,7 @@ import type { Replica } from '../state/replica.ts'
 import type { Announcement } from '../step/announcement.ts'
 import type { ZabState } from '../zab/state.ts'
 import { Absences } from './absences.ts'
-import { rollCall, type Answer } from './bootstrap.ts'
+import { collectAnswers, type Answer } from './bootstrap.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
 import type { RestartBlock } from './obstacle.ts'
 import { closingHoldMs, freshProbeMs, restartHoldMs, sessionMarginMs } from './timing.ts'
@@ -74,7 +74,7 @@ export class Hold {
     const { trouble, answerCount } = discovered
     if (trouble !== null) return this.#resetFor({ type: 'lookup-failed', failure: trouble })
     if (answerCount === 0) return { type: 'no-lookup' }
-    const { answers: listed, gaps } = rollCall(own, discovered, nowMs)
+    const { answers: listed, gaps } = collectAnswers(own, discovered, nowMs)
     const { restarting, delay, reset } = this.#absences.classify(gaps, isEmpty(own))
     if (reset !== undefined) return this.#resetFor(reset)
     const others = this.#gather(own, listed).filter(
@@ -89,20 +89,21 @@ export class Hold {
       return this.#resetFor(delay ?? plan)
     }
     // Only a change among these replicas resets the hold: the non-empty ones in a recovery, and all in a bootstrap.
-    const timekeepers = isRecovery ? replicas.filter((one) => !isEmpty(one)) : replicas
-    this.#adopt(viewOf(timekeepers), own.isLeaving && isRecovery)
+    const required = isRecovery ? replicas.filter((one) => !isEmpty(one)) : replicas
+    this.#adopt(viewOf(required), own.isLeaving && isRecovery)
     this.view = gaps.length === 0 && 'actor' in plan ? viewOf(replicas) : 0
     const dissenting = others.filter((one) => !this.#agrees(one))
-    if (dissenting.some((one) => timekeepers.includes(one))) this.#sinceMs = Infinity
+    if (dissenting.some((one) => required.includes(one))) this.#sinceMs = Infinity
     if (delay !== undefined) return delay
     if (!('actor' in plan)) return plan
     if (dissenting[0] !== undefined) return { type: 'disagrees', address: dissenting[0].address }
     this.#sinceMs = Math.min(this.#sinceMs, nowMs)
-    const holds = timekeepers.map((one) => (one === own ? this : one.healing)?.holdMs ?? 0)
+    const holds = required.map((one) => (one === own ? this : one.healing)?.holdMs ?? 0)
     const endMs = this.#sinceMs + Math.max(...holds)
-    const told = timekeepers.includes(own) ? undefined : plan.actor.healing?.leftMs
-    if (told === null) return gaps[0]?.gap ?? { type: 'disagrees', address: plan.actor.address }
-    const inMs = told ?? Math.max(0, Math.ceil(endMs - nowMs))
+    const announcedMs = required.includes(own) ? undefined : plan.actor.healing?.leftMs
+    if (announcedMs === null)
+      return gaps[0]?.gap ?? { type: 'disagrees', address: plan.actor.address }
+    const inMs = announcedMs ?? Math.max(0, Math.ceil(endMs - nowMs))
     // A member that returns during the hold relies on being found (F16), so require a lookup from after the hold.
     const isCurrent = !isRecovery || discovered.listedAsOfMs >= endMs
     if (inMs === 0 && plan.actor === own && !isCurrent) discovered.lookUp(nowMs, 0)

@@ -19,7 +19,7 @@ export interface RestartPlan {
   readonly actor: Announcement
 }
 
-export interface Gathering {
+export interface RestartCandidates {
   readonly own: Announcement
   /** All participating replicas, including `own`. */
   readonly replicas: readonly Announcement[]
@@ -32,27 +32,27 @@ export interface Gathering {
   readonly voterCount: number
 }
 
-export function planRestart(gathering: Gathering): RestartPlan | RestartBlock {
-  const { replicas, listed } = gathering
-  const led = replicas.find(({ leader }) => leader !== 0)
-  if (led !== undefined) return { type: 'led', address: led.address }
+export function planRestart(candidates: RestartCandidates): RestartPlan | RestartBlock {
+  const { replicas, listed } = candidates
+  const withLeader = replicas.find(({ leader }) => leader !== 0)
+  if (withLeader !== undefined) return { type: 'led', address: withLeader.address }
   const other = replicas.find(({ healing }) => healing === undefined)
   if (other !== undefined) return { type: 'has-volumes', address: other.address }
   if (listed.length === 0) return { type: 'none-listed' }
   const holders = replicas.filter(({ hasData }) => hasData)
-  return holders.length > 0 ? planRecovery(gathering, holders) : planBootstrap(gathering)
+  return holders.length > 0 ? planRecovery(candidates, holders) : planBootstrap(candidates)
 }
 
 function planRecovery(
-  { own, replicas, restartingCount, quorum, voterCount }: Gathering,
+  { own, replicas, restartingCount, quorum, voterCount }: RestartCandidates,
   holders: readonly Announcement[],
 ): RestartPlan | RestartBlock {
   const survivors = holders.filter(({ healing }) => healing?.isDamaged === false).sort(newestFirst)
   const [actor] = survivors
   if (actor === undefined) return { type: 'damaged' }
-  const stranger = survivors.find((one) => compareLineages(one, actor) === null)
-  if (stranger !== undefined) {
-    return { type: 'several-ensembles', ensembleIds: [actor.ensembleId, stranger.ensembleId] }
+  const unrelated = survivors.find((one) => compareLineages(one, actor) === null)
+  if (unrelated !== undefined) {
+    return { type: 'several-ensembles', ensembleIds: [actor.ensembleId, unrelated.ensembleId] }
   }
   const { configuration } = actor
   if (configuration === null || !isBound(configuration)) return { type: 'not-bound' }
@@ -68,7 +68,7 @@ function planRecovery(
   return { type: 'recover', actor }
 }
 
-function planBootstrap({ own, replicas, listed }: Gathering): RestartPlan | RestartBlock {
+function planBootstrap({ own, replicas, listed }: RestartCandidates): RestartPlan | RestartBlock {
   const leaving = replicas.find(({ isLeaving }) => isLeaving)
   if (leaving !== undefined) return { type: 'closing', address: leaving.address }
   const { founderCount } = own
@@ -77,8 +77,8 @@ function planBootstrap({ own, replicas, listed }: Gathering): RestartPlan | Rest
   if (actor === undefined || listed.length < founderCount) {
     return { type: 'too-few', found: listed.length, needed: founderCount }
   }
-  const odd = listed.find((one) => one.founderCount !== founderCount)
-  if (odd !== undefined) return { type: 'other-settings', address: odd.address }
+  const mismatched = listed.find((one) => one.founderCount !== founderCount)
+  if (mismatched !== undefined) return { type: 'other-settings', address: mismatched.address }
   return { type: 'bootstrap', actor }
 }
 

@@ -74,7 +74,7 @@ export class Search {
       return waitFor({ type: 'bootstrap-off', gap: isWhole ? null : answers })
     }
     if ([own, ...discovered.introduced].some(({ hasSeenData }) => hasSeenData)) {
-      return waitFor({ type: 'seen-data', hindrance: neighbours.hindranceAmong([]) })
+      return waitFor({ type: 'seen-data', networkProblem: neighbours.networkProblemAmong([]) })
     }
     if (!isWhole) return waitFor(answers)
     const obstacle = disagreement(own, answers)

@@ -75,8 +75,8 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/bootstrap.ts`,
-        from: 'if (odd !== undefined) return',
-        to: 'if (odd !== undefined && odd.founderCount === 0) return',
+        from: 'if (mismatched !== undefined) return',
+        to: 'if (mismatched !== undefined && mismatched.founderCount === 0) return',
       },
     ],
     found: failing(scenarios, 'replicas with different counts of voters'),

@@ -174,7 +174,7 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
   override broadcast(packet: Packet, given: BroadcastOptions): Promise<void> {
     const isDirect = this.#recovering?.maybeSendDirect(packet, given) === true
     const opts = isDirect ? { ...given, flags: { ...given.flags, local: true } } : given
-    return this.#everywhere(MessageType.BROADCAST, { packet }, opts, (here) =>
+    return this.#publishAndApply(MessageType.BROADCAST, { packet }, opts, (here) =>
       this.#deliver(packet, here),
     )
   }
@@ -207,19 +207,19 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
   }
 
   override addSockets(opts: BroadcastOptions, rooms: string[]): Promise<void> {
-    return this.#everywhere(MessageType.SOCKETS_JOIN, { rooms }, opts, (here) =>
+    return this.#publishAndApply(MessageType.SOCKETS_JOIN, { rooms }, opts, (here) =>
       super.addSockets(here, rooms),
     )
   }
 
   override delSockets(opts: BroadcastOptions, rooms: string[]): Promise<void> {
-    return this.#everywhere(MessageType.SOCKETS_LEAVE, { rooms }, opts, (here) =>
+    return this.#publishAndApply(MessageType.SOCKETS_LEAVE, { rooms }, opts, (here) =>
       super.delSockets(here, rooms),
     )
   }
 
   override disconnectSockets(opts: BroadcastOptions, close: boolean): Promise<void> {
-    return this.#everywhere(MessageType.DISCONNECT_SOCKETS, { close }, opts, (here) =>
+    return this.#publishAndApply(MessageType.DISCONNECT_SOCKETS, { close }, opts, (here) =>
       super.disconnectSockets(here, close),
     )
   }
@@ -328,7 +328,7 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
   /**
    * Publishes an operation to the other servers, and applies it locally. Never rejects: Socket.IO does not await it.
    */
-  async #everywhere(
+  async #publishAndApply(
     type: MessageType,
     data: object,
     opts: BroadcastOptions,
@@ -349,12 +349,12 @@ class TopicAdapter extends ClusterAdapter implements Receiver {
   }
 }
 
-/** Calls `tell` when a listener is added. A namespace cannot emit `newListener`: its `emit` is a broadcast. */
-function onListening(namespace: EventEmitter, tell: () => void): void {
+/** Calls `callback` when a listener is added. A namespace cannot emit `newListener`: its `emit` is a broadcast. */
+function onListening(namespace: EventEmitter, callback: () => void): void {
   for (const method of ['on', 'addListener', 'prependListener'] as const) {
     const add = namespace[method].bind(namespace)
     namespace[method] = (event, listener) => {
-      tell()
+      callback()
       return add(event, listener)
     }
   }

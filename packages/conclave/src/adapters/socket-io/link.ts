@@ -99,8 +99,8 @@ export class Link {
   #announce: (() => Promise<void>) | undefined
   #events: Subscription<Part> | undefined
   /** Set while the link replays the topic's history, which ends at the link's own first message. */
-  #endPast: (() => void) | undefined
-  #pastRead = Promise.resolve()
+  #endReplay: (() => void) | undefined
+  #replayed = Promise.resolve()
   #lastSent: Promise<unknown> = Promise.resolve()
   #leaving: Promise<void> | undefined
   #lastFailure: string | undefined
@@ -122,7 +122,7 @@ export class Link {
     this.#work = app.eachSessionOfAdapter(`adapter ${name}`, (session, signal) =>
       this.#run(session, signal, onStarted),
     )
-    this.started = briefly(started).then(() => {
+    this.started = withMaxWait(started).then(() => {
       const held = this.#held ?? []
       this.#held = undefined
       for (const act of held) act()
@@ -136,7 +136,9 @@ export class Link {
   /** Makes the other servers wait for the answers of this one from now on. */
   serve(): Promise<unknown> {
     // If the session has ended, the next one joins with the right weight.
-    return (this.#serving ??= briefly(Promise.resolve(this.#announce?.().catch(() => undefined))))
+    return (this.#serving ??= withMaxWait(
+      Promise.resolve(this.#announce?.().catch(() => undefined)),
+    ))
   }
 
   /** Calls `act` once this server has started. Later messages wait behind it, and so keep their order. */
@@ -172,7 +174,7 @@ export class Link {
 
   async close(): Promise<void> {
     const stopped = this.#lastSent.then(() => this.#work.stop())
-    await briefly(stopped.then(() => this.#leaving?.catch(() => undefined)))
+    await withMaxWait(stopped.then(() => this.#leaving?.catch(() => undefined)))
     void this.#work.stop()
     this.#onServers([])
   }
@@ -196,29 +198,29 @@ export class Link {
     let since = this.#events?.offset
     if (since === undefined && this.#listener.recovery !== undefined) {
       since = 'oldest'
-      this.#pastRead = new Promise((resolve) => (this.#endPast = resolve))
+      this.#replayed = new Promise((resolve) => (this.#endReplay = resolve))
     }
     const events = await this.#topic.subscribe({ since, signal: either, timeoutMs: Infinity })
     this.#events = events
     this.sessionTimeoutMs = session.timeoutMs
-    const loops = [this.#listen(events), this.#attend(session, either, onStarted)]
+    const loops = [this.#listen(events), this.#trackServers(session, either, onStarted)]
     await Promise.all(loops).finally(() => {
       failed.abort()
       return Promise.allSettled(loops)
     })
   }
 
-  async #attend(session: Session, signal: AbortSignal, onKnown: () => void): Promise<void> {
+  async #trackServers(session: Session, signal: AbortSignal, onKnown: () => void): Promise<void> {
     const folder = childPath(this.#app.path, 'socket.io')
     const group = new Group(session, childPath(folder, encodeName(this.#name, 'an adapter')))
     // Without a quorum these writes block. Stop waiting on abort, or `app.close()` would see a hung callback.
     const untilAborted = new Deadline({ signal }, systemClock, 'the adapter')
-    if (this.#endPast !== undefined) {
+    if (this.#endReplay !== undefined) {
       await this.#topic.publish([this.id, recoveryAddress, 0, 1, mark], {
         signal,
         timeoutMs: Infinity,
       })
-      await untilAborted.awaitAtMost(this.#pastRead)
+      await untilAborted.awaitAtMost(this.#replayed)
       signal.throwIfAborted()
     }
     const details = { name: this.#app.id, data: this.id }
@@ -261,9 +263,9 @@ export class Link {
   }
 
   #onPart([from, to, index, count, bytes]: Part, offset: string): void {
-    if (from === this.id) this.#onPastRead()
+    if (from === this.id) this.#onReplayed()
     const recovery = to === null || to === recoveryAddress ? this.#listener.recovery : undefined
-    const isDelivered = from !== this.id && (to === null || to === this.id) && !this.#endPast
+    const isDelivered = from !== this.id && (to === null || to === this.id) && !this.#endReplay
     if (!isDelivered && recovery === undefined) return
     const parts = index === 0 ? [] : (this.#parts.get(from) ?? [])
     this.#parts.delete(from)
@@ -276,9 +278,9 @@ export class Link {
     if (isDelivered) this.#listener.onMessage(message, from)
   }
 
-  #onPastRead(): void {
-    this.#endPast?.()
-    this.#endPast = undefined
+  #onReplayed(): void {
+    this.#endReplay?.()
+    this.#endReplay = undefined
   }
 
   #decode(bytes: Buffer): unknown {
@@ -289,7 +291,7 @@ export class Link {
 
   #onGap(reason: string): void {
     this.#parts.clear()
-    if (this.#endPast !== undefined) {
+    if (this.#endReplay !== undefined) {
       // Retention has overtaken the replay, and may have deleted the mark that ends it. Publish another mark.
       void this.#publish(mark, recoveryAddress)
       return this.#listener.onGap()
@@ -314,6 +316,6 @@ export class Link {
 }
 
 /** Waits for the promise for at most `maxWaitMs`. Resolves with `undefined` on timeout. */
-export function briefly<T>(promise: Promise<T>): Promise<T | undefined> {
+export function withMaxWait<T>(promise: Promise<T>): Promise<T | undefined> {
   return new Deadline({ timeoutMs: maxWaitMs }, systemClock, 'the adapter').awaitAtMost(promise)
 }

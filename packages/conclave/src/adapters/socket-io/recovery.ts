@@ -8,7 +8,7 @@
 import { clearInterval, setInterval } from 'node:timers'
 import { systemClock } from '@conclave/recipes'
 import { MessageType } from 'socket.io-adapter'
-import { briefly, recoveryAddress, type Envelope, type Link } from './link.ts'
+import { withMaxWait, recoveryAddress, type Envelope, type Link } from './link.ts'
 import { ReplayLog, type Numbered, type Retention } from './replay-log.ts'
 
 /**
@@ -126,7 +126,7 @@ export class Recovery {
   async #ask(id: string | number, message: Logged): Promise<Uint8Array | undefined> {
     const answer = new Promise<Uint8Array | undefined>((resolve) => this.#waiting.set(id, resolve))
     void this.send(message)
-    return briefly(answer).finally(() => this.#waiting.delete(id))
+    return withMaxWait(answer).finally(() => this.#waiting.delete(id))
   }
 }
 

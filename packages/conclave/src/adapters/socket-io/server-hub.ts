@@ -42,7 +42,7 @@ interface Request {
 }
 
 /** The extra fields of requests and replies. */
-interface Asking {
+interface RequestFields {
   /** The public key for the answers. */
   readonly key?: string
   readonly data?: {
@@ -105,7 +105,7 @@ export class ServerHub implements LinkListener {
   send(message: ClusterMessage, receiver: Receiver): Promise<unknown> {
     const { link, recovery } = this
     if (recovery !== undefined && isReplayed(message)) return recovery.send(message)
-    const { requestId, opts } = (message as Asking).data ?? {}
+    const { requestId, opts } = (message as RequestFields).data ?? {}
     if (requestId === undefined) return link.send(message)
     const release = this.hold()
     link.whenStarted(() => {
@@ -135,7 +135,7 @@ export class ServerHub implements LinkListener {
     }
     const message = given as ClusterMessage
     const receiver = this.receivers.get(message.nsp)
-    const { data, key } = message as Asking
+    const { data, key } = message as RequestFields
     // The base class sends its reply to `uid`, so pack the sender and its public key into that field.
     const uid = key === undefined ? from : `${from} ${key}`
     if (receiver?.handles(message) === true) receiver.receive({ ...message, uid })

@@ -19,7 +19,7 @@ interface Parent {
   readonly createCount: number
   unseenCount: number
   /** The number of non-ephemeral children, which a load will create. */
-  lastingCount: number
+  persistentCount: number
   hasSequential: boolean
 }
 
@@ -33,7 +33,7 @@ export class DumpedParents {
     if (parent !== undefined) {
       parent.unseenCount -= 1
       if (stat.ephemeralOwner === undefined) {
-        parent.lastingCount += 1
+        parent.persistentCount += 1
         parent.hasSequential ||= sequenceOf(path) < parent.createCount
       }
     }
@@ -41,7 +41,7 @@ export class DumpedParents {
     this.#parents.set(path, {
       createCount: createCountOf(stat),
       unseenCount: stat.numChildren,
-      lastingCount: 0,
+      persistentCount: 0,
       hasSequential: false,
     })
   }
@@ -64,8 +64,8 @@ export class DumpedParents {
    * load.
    */
   *sequences(): Generator<DumpedZnode> {
-    for (const [path, { createCount, lastingCount, hasSequential }] of this.#parents) {
-      if (hasSequential && createCount > lastingCount) yield { path, nextSequence: createCount }
+    for (const [path, { createCount, persistentCount, hasSequential }] of this.#parents) {
+      if (hasSequential && createCount > persistentCount) yield { path, nextSequence: createCount }
     }
   }
 }

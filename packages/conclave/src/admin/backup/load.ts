@@ -77,7 +77,7 @@ export async function load(
   return loading.finish()
 }
 
-interface Manner {
+interface LoadSettings {
   readonly existing: 'fail' | 'keep' | 'replace'
   readonly onProgress: (progress: Progress) => void
 }
@@ -89,7 +89,7 @@ interface Batched {
 
 class Loading {
   readonly #target: LoadTarget
-  readonly #manner: Manner
+  readonly #settings: LoadSettings
   readonly #counts = { created: 0, replaced: 0, kept: 0, ephemerals: 0, quotas: 0 }
   readonly #sequences = new NextSequences()
   #progress: Progress = { znodes: 0, bytes: 0 }
@@ -97,9 +97,9 @@ class Loading {
   #batchBytes = 0
   #isBegun = false
 
-  constructor(target: LoadTarget, manner: Manner) {
+  constructor(target: LoadTarget, settings: LoadSettings) {
     this.#target = target
-    this.#manner = manner
+    this.#settings = settings
   }
 
   async add(line: DumpedZnode): Promise<void> {
@@ -147,7 +147,8 @@ class Loading {
     this.#isBegun = true
     const found = await Promise.all(batch.map(({ line }) => this.#exists(line.path)))
     const taken = batch.find(({ line }, at) => found[at] === true && line.path !== '/')
-    if (this.#manner.existing === 'fail' && taken !== undefined) throw existsError(taken.line.path)
+    if (this.#settings.existing === 'fail' && taken !== undefined)
+      throw existsError(taken.line.path)
     await this.#commit(batch, found)
     this.#count(batch, found.filter(Boolean).length)
   }
@@ -156,7 +157,7 @@ class Loading {
   async #commit(batch: readonly Batched[], found: readonly boolean[]): Promise<void> {
     const steps = batch.flatMap(({ line: { path, acl }, data }, at): LoadStep[] => {
       if (found[at] !== true) return [{ type: 'create', path, data, acl }]
-      return this.#manner.existing === 'replace' ? [{ type: 'set', path, data, acl }] : []
+      return this.#settings.existing === 'replace' ? [{ type: 'set', path, data, acl }] : []
     })
     if (steps.length > 0) await this.#target.commit(steps)
     const replaced = steps.filter(({ type }) => type === 'set')
@@ -165,10 +166,10 @@ class Loading {
 
   #count(batch: readonly Batched[], foundCount: number): void {
     this.#counts.created += batch.length - foundCount
-    this.#counts[this.#manner.existing === 'replace' ? 'replaced' : 'kept'] += foundCount
+    this.#counts[this.#settings.existing === 'replace' ? 'replaced' : 'kept'] += foundCount
     const bytes = batch.reduce((sum, { data }) => sum + data.length, this.#progress.bytes)
     this.#progress = { znodes: this.#progress.znodes + batch.length, bytes }
-    this.#manner.onProgress(this.#progress)
+    this.#settings.onProgress(this.#progress)
   }
 
   /** Creates the missing ancestors of the dump's first znode. */

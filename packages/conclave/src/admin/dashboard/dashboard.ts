@@ -19,8 +19,8 @@ import { isShared, type SharedPeer } from '../../peer/shared-peer.ts'
 import { authOption, type ConnectOptions } from '../../session/remote/connect-options.ts'
 import { change, changeProblem } from './changes.ts'
 import {
-  askedByFetch,
-  askedByNode,
+  fromFetchRequest,
+  fromNodeRequest,
   responseOf,
   send,
   type Answer,
@@ -67,13 +67,13 @@ export function dashboard(peer: Peer | SharedPeer, options: DashboardOptions = {
   const pages = new Pages(peer, isWritable, authOption(bag['auth']), systemClock)
   const handle = (request: IncomingMessage, response: ServerResponse): void => {
     pages
-      .answer(askedByNode(request))
+      .answer(fromNodeRequest(request))
       .then((answer) => send(request, response, answer))
       // Earlier middleware has left the response in a state in which it cannot be sent.
       .catch(() => response.destroy())
   }
   return Object.assign(handle, {
-    fetch: async (request: Request) => responseOf(await pages.answer(askedByFetch(request))),
+    fetch: async (request: Request) => responseOf(await pages.answer(fromFetchRequest(request))),
   })
 }
 
@@ -117,11 +117,12 @@ class Pages {
   }
 
   /** Handles one request. Never rejects. */
-  async answer(asked: PageRequest): Promise<Answer> {
+  async answer(pageRequest: PageRequest): Promise<Answer> {
     try {
-      if (asked.method === 'POST') return await this.#change(asked)
-      if (asked.method !== 'GET' && asked.method !== 'HEAD') return plain(405, 'Use GET or POST.')
-      return await this.#page(asked.query)
+      if (pageRequest.method === 'POST') return await this.#change(pageRequest)
+      if (pageRequest.method !== 'GET' && pageRequest.method !== 'HEAD')
+        return plain(405, 'Use GET or POST.')
+      return await this.#page(pageRequest.query)
     } catch (error) {
       // A `CoordinationError` here means that a shared peer is unreachable.
       return plain(error instanceof CoordinationError ? 503 : 500, messageOf(error))
@@ -148,7 +149,7 @@ class Pages {
     const main = mainPart(
       {
         status: await this.#status(),
-        reign: this.#events.reign,
+        term: this.#events.term,
         isClosed: this.#isClosed,
         place: path === null ? 'overview' : 'tree',
       },
@@ -241,18 +242,18 @@ class Pages {
    * Performs a change, after two CSRF checks. Another site cannot send our custom header unless CORS allows it. Some
    * applications allow all origins, so the request's origin is checked too.
    */
-  async #change(asked: PageRequest): Promise<Answer> {
+  async #change(pageRequest: PageRequest): Promise<Answer> {
     if (!this.#isWritable) {
       return plain(403, 'This dashboard only reads. Its option writable allows changes.')
     }
-    if (asked.header('conclave-dashboard') !== 'change') {
+    if (pageRequest.header('conclave-dashboard') !== 'change') {
       return plain(403, 'This change does not come from the dashboard.')
     }
-    const problem = foreignChange((name) => asked.header(name))
+    const problem = foreignChange((name) => pageRequest.header(name))
     if (problem !== undefined) return plain(403, `This change is refused: ${problem}.`)
     try {
-      const small = asked.header('conclave-form')
-      const form = small === undefined ? await asked.form() : new URLSearchParams(small)
+      const small = pageRequest.header('conclave-form')
+      const form = small === undefined ? await pageRequest.form() : new URLSearchParams(small)
       return plain(200, await change(this.#tree, form))
     } catch (error) {
       return plain(409, changeProblem(error))

@@ -31,7 +31,7 @@ interface FrameworkRequest extends IncomingMessage {
 }
 
 /** Adapts a Node request, even if middleware has already consumed its body. */
-export function askedByNode(request: FrameworkRequest): PageRequest {
+export function fromNodeRequest(request: FrameworkRequest): PageRequest {
   const { originalUrl, url = '' } = request
   return {
     method: request.method ?? '',
@@ -42,7 +42,7 @@ export function askedByNode(request: FrameworkRequest): PageRequest {
 }
 
 /** Adapts a request of the Fetch API. */
-export function askedByFetch(request: Request): PageRequest {
+export function fromFetchRequest(request: Request): PageRequest {
   return {
     method: request.method,
     query: queryOf(request.url),

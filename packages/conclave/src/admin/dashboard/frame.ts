@@ -5,13 +5,13 @@ import { pageScript } from './page-script.ts'
 import { pageStyle } from './page-style.ts'
 import { html, moment, trusted, type Markup } from './markup.ts'
 import { warningsOf } from './overview-page.ts'
-import { sentenceOf, sentenceText, type Reign } from './sentence.ts'
+import { sentenceOf, sentenceText, type LeaderTerm } from './sentence.ts'
 import { capitalized } from './words.ts'
 
 /** What every page shows. */
 export interface FrameFacts {
   readonly status: Status
-  readonly reign: Reign | undefined
+  readonly term: LeaderTerm | undefined
   readonly isClosed: boolean
   readonly place: 'overview' | 'tree'
 }
@@ -37,8 +37,8 @@ const icon =
   "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E%3Ccircle cx='8' cy='8' r='6' fill='%233b6fd4'/%3E%3C/svg%3E"
 
 /** Renders the `<main>` element, which the page's script refreshes periodically. */
-export function mainPart({ status, reign, isClosed, place }: FrameFacts, body: Markup): Markup {
-  const state = sentenceOf(status, reign)
+export function mainPart({ status, term, isClosed, place }: FrameFacts, body: Markup): Markup {
+  const state = sentenceOf(status, term)
   const tone = isClosed ? 'bad' : state.tone
   const noticeTone = tone === 'good' && hasDiscoveryTrouble(status) ? 'warning' : tone
   const title = isClosed

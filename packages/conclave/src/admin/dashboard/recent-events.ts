@@ -9,7 +9,7 @@ import { electionChannel } from '../../platform/diagnostics.ts'
 import { inspected } from '../../peer/inspection.ts'
 import type { LostSession, Peer, Status } from '../../peer/peer.ts'
 import { isShared, type SharedPeer } from '../../peer/shared-peer.ts'
-import type { Reign } from './sentence.ts'
+import type { LeaderTerm } from './sentence.ts'
 import { capitalized, duration } from './words.ts'
 
 /** Something that has happened. */
@@ -38,7 +38,7 @@ export class RecentEvents {
   /** The names of processes by their sessions, the latest last. */
   readonly #names = new Map<string, string>()
   #events: readonly RecentEvent[] = []
-  #reign: Reign | undefined
+  #term: LeaderTerm | undefined
   #lostMs = -Infinity
   #hasBegun = false
 
@@ -61,7 +61,7 @@ export class RecentEvents {
     const { ready, leader, epoch } = status
     if (this.#hasBegun) this.#onRole(status)
     else if (ready && leader !== undefined) {
-      this.#reign = { leader, epoch, sinceMs: this.#clock.wallMs(), isExact: false }
+      this.#term = { leader, epoch, sinceMs: this.#clock.wallMs(), isExact: false }
     }
     this.#hasBegun = true
   }
@@ -73,8 +73,8 @@ export class RecentEvents {
   }
 
   /** The current leader's term, or `undefined` without a leader. */
-  get reign(): Reign | undefined {
-    return this.#reign
+  get term(): LeaderTerm | undefined {
+    return this.#term
   }
 
   /** Records the joins and leaves of a group until `changes` ends. */
@@ -111,18 +111,18 @@ export class RecentEvents {
   #onRole({ role, phase, leader, epoch, reason }: RoleMessage): void {
     const nowMs = this.#clock.wallMs()
     if (phase === 'broadcast' && leader !== undefined && leader !== 0) {
-      if (this.#reign?.epoch === epoch) return
+      if (this.#term?.epoch === epoch) return
       const isExact = role === 'leader' || nowMs - this.#lostMs < electionMs
-      this.#reign = { leader, epoch, sinceMs: nowMs, isExact }
+      this.#term = { leader, epoch, sinceMs: nowMs, isExact }
       this.#add({
         type: 'election',
         atMs: nowMs,
         tone: 'good',
         text: `Peer ${leader} leads, epoch ${epoch}`,
       })
-    } else if (this.#reign !== undefined) {
-      const text = `Peer ${this.#reign.leader} no longer leads`
-      this.#reign = undefined
+    } else if (this.#term !== undefined) {
+      const text = `Peer ${this.#term.leader} no longer leads`
+      this.#term = undefined
       this.#lostMs = nowMs
       this.#add({ type: 'election', atMs: nowMs, tone: 'bad', text, cause: causeIn(reason) })
     }

@@ -4,7 +4,7 @@ import type { Member, Status } from '../../peer/peer.ts'
 import { capitalized, numberWord, peers } from './words.ts'
 
 /** The current leader's term, as this peer has observed it. */
-export interface Reign {
+export interface LeaderTerm {
   readonly leader: number
   readonly epoch: number
   readonly sinceMs: number
@@ -26,7 +26,7 @@ export type SentenceStatus = Pick<Status, 'id' | 'leader' | 'ready' | 'members' 
   Partial<Pick<Status, 'otherEnsembles' | 'directoryId' | 'failuresTolerated'>>
 
 /** Says who leads, who is missing, and how many more voters may fail. */
-export function sentenceOf(status: SentenceStatus, reign?: Reign): Sentence {
+export function sentenceOf(status: SentenceStatus, term?: LeaderTerm): Sentence {
   const { leader, ready, silentVoters: silent } = status
   if (status.otherEnsembles?.some(({ hasLeader }) => hasLeader) === true) {
     return { tone: 'bad', parts: ['A second ensemble works: locks and jobs exist twice'] }
@@ -38,8 +38,8 @@ export function sentenceOf(status: SentenceStatus, reign?: Reign): Sentence {
   const quorum = quorumFor(voters)
   const count = `${present.length} of ${voters.length} ${voters.length === 1 ? 'voter' : 'voters'}`
   if (!ready || leader === undefined) return withoutLeader(count, quorum, present, silent)
-  const isSince = reign !== undefined && reign.leader === leader
-  const since = isSince ? [' since ', reign.sinceMs, reign.isExact ? '' : ' or earlier'] : []
+  const isSince = term !== undefined && term.leader === leader
+  const since = isSince ? [' since ', term.sinceMs, term.isExact ? '' : ' or earlier'] : []
   const leads = [`peer ${leader} leads`, ...since]
   // With discovery a voter can be linked and not synced yet, for example after its restart.
   const tolerated = status.directoryId === undefined ? undefined : status.failuresTolerated

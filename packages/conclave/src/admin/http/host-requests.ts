@@ -45,7 +45,7 @@ export class HostRequests {
 
   /** Returns the JSON of the answer. Rejects like `open`. */
   async json(asked: HostRequest, call: Call): Promise<unknown> {
-    return this.#repeated(
+    return this.#withRetries(
       asked,
       call,
       async (response) => JSON.parse(await textOf(response)) as unknown,
@@ -57,10 +57,10 @@ export class HostRequests {
    * its version has no such route.
    */
   open(asked: HostRequest, call: Call): Promise<IncomingMessage> {
-    return this.#repeated(asked, call, (response) => Promise.resolve(response))
+    return this.#withRetries(asked, call, (response) => Promise.resolve(response))
   }
 
-  async #repeated<T>(
+  async #withRetries<T>(
     asked: HostRequest,
     call: Call,
     read: (response: IncomingMessage) => Promise<T>,

@@ -75,7 +75,7 @@ export async function* importZooKeeper(
     // If ZooKeeper is still running, report that instead: it explains inconsistent files.
     if (error instanceof CoordinationError && error.code === 'BAD_BACKUP')
       await refuseChanged(options, stamp)
-    throw error instanceof ZxidTooLarge ? tooLate(error.epoch) : error
+    throw error instanceof ZxidTooLarge ? epochTooHigh(error.epoch) : error
   }
   await refuseChanged(options, stamp)
   const znodes = importedZnodes(replay.tree, onNote)
@@ -84,7 +84,7 @@ export async function* importZooKeeper(
     (last, one) => Math.max(last, one.mzxid, one.pzxid),
     Number(replay.zxid),
   ) as Zxid
-  if (epochOf(zxid) > lastImportedEpoch) throw tooLate(epochOf(zxid))
+  if (epochOf(zxid) > lastImportedEpoch) throw epochTooHigh(epochOf(zxid))
   for await (const piece of backupOfZnodes(znodes, zxid, systemClock.wallMs())) {
     refuseAborted(options, 'importZooKeeper()')
     yield piece
@@ -141,7 +141,7 @@ async function filesOf({
   throw new CoordinationError('BAD_BACKUP', message, { path: dataLogDir })
 }
 
-function tooLate(epoch: number): CoordinationError {
+function epochTooHigh(epoch: number): CoordinationError {
   const message = `ZooKeeper has reached epoch ${String(epoch)}, but zxids can only continue from epochs up to ${String(lastImportedEpoch)}, because those of Conclave have 53 bits: move the data with dump and load, and reset the fencing tokens in your database`
   return new CoordinationError('LIMIT_EXCEEDED', message)
 }

@@ -58,15 +58,15 @@ export class Replay {
       )
     }
     this.#checkTree(snapshot, logs, missed)
-    const doubt = await this.#doubtOfEnd(snapshot, logs)
-    if (doubt === undefined) return
+    const hint = await this.#missingLogHint(snapshot, logs)
+    if (hint === undefined) return
     this.#listener.onNote(
-      `${doubt}. That is right if no client has connected or written since; otherwise its last log is missing. Compare the zxid with that of srvr`,
+      `${hint}. That is right if no client has connected or written since; otherwise its last log is missing. Compare the zxid with that of srvr`,
     )
   }
 
   /** Returns a hint that the newest log may be missing. This is a heuristic, because no file names its successor. */
-  async #doubtOfEnd(
+  async #missingLogHint(
     snapshot: SourceFile,
     logs: readonly SourceFile[],
   ): Promise<string | undefined> {

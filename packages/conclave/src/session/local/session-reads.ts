@@ -79,7 +79,7 @@ export class SessionReads {
     const what = `reached ${formatZxid(zxid)}`
     if (this.#life.refuses(call)) throw this.#life.refusalOf(what, call)
     if (this.#host.state.lastApplied >= zxid) return Promise.resolve()
-    this.#refuseMany(what)
+    this.#throwIfBusy(what)
     this.#host.awaitApplied(session, zxid)
     return this.#reached.add(zxid, what, call)
   }
@@ -115,12 +115,12 @@ export class SessionReads {
       if (!(answer instanceof Promise) || options === undefined) return Promise.resolve(answer)
       return this.#waitingRead(`${name} ${path}`, path, options, () => answer)
     }
-    this.#refuseMany(`${name} ${path}`, path)
+    this.#throwIfBusy(`${name} ${path}`, path)
     return this.#waitingRead(`${name} ${path}`, path, options, query)
   }
 
   /** Throws `BUSY` if `maxSessionReads` reads are waiting. */
-  #refuseMany(what: string, path?: string): void {
+  #throwIfBusy(what: string, path?: string): void {
     const { maxSessionReads } = this.#host.limits
     if (this.#calls.readCount + this.#reached.size < maxSessionReads) return
     const most = String(maxSessionReads)

@@ -31,7 +31,7 @@ export class SessionScans {
   readonly #life: SessionLife
   readonly #reads: SessionReads
   readonly #identities: SessionIdentities
-  readonly #underway = new Set<StateScan>()
+  readonly #active = new Set<StateScan>()
 
   constructor(
     host: SessionHost,
@@ -46,7 +46,7 @@ export class SessionScans {
   }
 
   scan(path: string, depth: Depth, options: ReadOptions): Scan {
-    return new WalkScan(this.#walk('scan', path, depth, options), told)
+    return new WalkScan(this.#walk('scan', path, depth, options), publicZnode)
   }
 
   async countDescendants(path: string, options: ReadOptions | undefined): Promise<number> {
@@ -58,8 +58,8 @@ export class SessionScans {
 
   /** Ends all scans, because the session is over. */
   endAll(): void {
-    for (const scan of this.#underway) scan.close()
-    this.#underway.clear()
+    for (const scan of this.#active) scan.close()
+    this.#active.clear()
   }
 
   /** Yields the znode at the path and those below it. */
@@ -67,10 +67,10 @@ export class SessionScans {
     const what = `${name} ${path}`
     const { maxScanBytes } = this.#host.limits
     const scan = await this.#begin(name, path, depth, options)
-    this.#underway.add(scan)
+    this.#active.add(scan)
     try {
       for (let count = 1; ; count += 1) {
-        this.#refuseEnded(what, path)
+        this.#throwIfEnded(what, path)
         const cancelled = cancelledBefore(options)
         if (cancelled !== undefined) {
           const so = 'the rest was not read'
@@ -80,14 +80,14 @@ export class SessionScans {
         const found = next instanceof Promise ? await next : next
         if (scan.isOverrun) throw overrun(what, path, maxScanBytes)
         // Check again: the session, and the scan with it, may have ended during the await.
-        this.#refuseEnded(what, path)
+        this.#throwIfEnded(what, path)
         if (found === null) return undefined
         if (mayRead(found, this.#identities.list)) yield { ...found, at: scan.at }
         if (count % znodesPerTurn === 0) await nextTurn()
       }
     } finally {
       scan.close()
-      this.#underway.delete(scan)
+      this.#active.delete(scan)
     }
   }
 
@@ -113,12 +113,12 @@ export class SessionScans {
     }
   }
 
-  #refuseEnded(what: string, path: string): void {
+  #throwIfEnded(what: string, path: string): void {
     if (this.#life.isOver) throw this.#life.errorFor(what, 'not-applied', path)
   }
 }
 
-function told({ path, at, ...reading }: FoundAt): ScannedZnode {
+function publicZnode({ path, at, ...reading }: FoundAt): ScannedZnode {
   return { path, zxid: at, ...copiedReading(reading) }
 }
 

@@ -166,12 +166,12 @@ export class UnansweredCalls {
     return new Promise<unknown>((resolve, reject) => {
       const unanswered = { call, subject, resolve, reject, limits: null }
       queue.push(unanswered)
-      if (options !== undefined) this.#bound(unanswered, options)
+      if (options !== undefined) this.#watchCancellation(unanswered, options)
     }) as Promise<T>
   }
 
   /** Informs the core if the caller cancels. */
-  #bound(unanswered: UnansweredCall, options: Call): void {
+  #watchCancellation(unanswered: UnansweredCall, options: Call): void {
     const release = onCancelled(options, this.#clock, (cancellation) => {
       if (unanswered.limits !== null) unanswered.limits.cancellation = cancellation
       this.#onCancel(unanswered.call)

@@ -7,11 +7,11 @@ import { Fifo, type Zxid } from '@conclave/core/internal'
 
 /** A reserved position in the queue. `fill` supplies its delivery, once. */
 export interface Position {
-  fill(tell: () => void): void
+  fill(deliver: () => void): void
 }
 
 export class InOrder {
-  readonly #line = new Fifo<{ tell: (() => void) | undefined; readonly isHeld?: boolean }>()
+  readonly #queue = new Fifo<{ deliver: (() => void) | undefined; readonly isHeld?: boolean }>()
   readonly #lastZxid: () => Zxid
   /** For each delivery that waits, the last zxid that the session had received when it arrived. */
   readonly #heldZxids = new Fifo<Zxid>()
@@ -26,30 +26,34 @@ export class InOrder {
   }
 
   /** Delivers now, or after all earlier reserved positions have been filled. */
-  run(tell: () => void): void {
-    if (this.#line.size === 0) tell()
+  run(deliver: () => void): void {
+    if (this.#queue.size === 0) deliver()
     else {
       this.#heldZxids.push(this.#lastZxid())
-      this.#line.push({ tell, isHeld: true })
+      this.#queue.push({ deliver, isHeld: true })
     }
   }
 
   /** Reserves a position for a later delivery. */
   hold(): Position {
-    const place: { tell: (() => void) | undefined } = { tell: undefined }
-    this.#line.push(place)
+    const place: { deliver: (() => void) | undefined } = { deliver: undefined }
+    this.#queue.push(place)
     return {
-      fill: (tell) => {
-        place.tell = tell
-        this.#tellReady()
+      fill: (deliver) => {
+        place.deliver = deliver
+        this.#deliverReady()
       },
     }
   }
 
-  #tellReady(): void {
-    for (let tell = this.#line.first?.tell; tell !== undefined; tell = this.#line.first?.tell) {
-      if (this.#line.shift()?.isHeld === true) this.#heldZxids.shift()
-      tell()
+  #deliverReady(): void {
+    for (
+      let deliver = this.#queue.first?.deliver;
+      deliver !== undefined;
+      deliver = this.#queue.first?.deliver
+    ) {
+      if (this.#queue.shift()?.isHeld === true) this.#heldZxids.shift()
+      deliver()
     }
   }
 }

@@ -26,16 +26,16 @@ import type { RemoteChange } from './remote-watch.ts'
 import {
   byPath,
   bytesOf,
-  maxAsked,
+  maxInFlight,
   maxRepeats,
   overrun,
   showsChildren,
   type SubtreeOptions,
-  type SubtreeTaker,
+  type SubtreeListener,
 } from './subtree-reading.ts'
 
 /** Receives the changes. */
-export interface Follower {
+export interface ChangeListener {
   /** True to get all existing znodes first, in the state of one zxid. */
   readonly wantsAll: boolean
   /** Maximum number of changes that are found and not reported yet. */
@@ -88,8 +88,8 @@ export class OneShotSubtree implements Watcher {
   readonly #client: Client
   readonly #order: InOrder
   readonly #options: SubtreeOptions
-  readonly #taker: SubtreeTaker
-  readonly #follower: Follower | undefined
+  readonly #listener: SubtreeListener
+  readonly #changeListener: ChangeListener | undefined
   readonly #known = new Map<string, KnownZnode>()
   #bytes = 0
   /** True until all existing znodes were read and reported. */
@@ -99,10 +99,10 @@ export class OneShotSubtree implements Watcher {
   readonly #toRead = new Fifo<{ readonly path: string; readonly round: Round }>()
   /** Children that were listed and are not read yet, with the round that reads them and the zxid of the list. */
   readonly #listed = new Map<string, { readonly round: Round; readonly zxid: Zxid }>()
-  readonly #asked = new Set<ClientCall>()
+  readonly #inFlight = new Set<ClientCall>()
   readonly #rounds = new Set<Round>()
   /** The initial load of the subtree; `undefined` once it has ended. */
-  #beginning: Round | undefined
+  #initialLoad: Round | undefined
   #roundCount = 0
   #repeatCount = 0
   /** Changes that were found and not reported yet. */
@@ -113,15 +113,15 @@ export class OneShotSubtree implements Watcher {
     client: Client,
     order: InOrder,
     options: SubtreeOptions,
-    taker: SubtreeTaker,
-    follower?: Follower,
+    listener: SubtreeListener,
+    changeListener?: ChangeListener,
   ) {
     this.#client = client
     this.#order = order
     this.#options = options
-    this.#taker = taker
-    this.#follower = follower
-    this.#wantsAll = follower?.wantsAll ?? true
+    this.#listener = listener
+    this.#changeListener = changeListener
+    this.#wantsAll = changeListener?.wantsAll ?? true
     this.path = options.chroot.whole(options.path)
     this.isRecursive = options.depth !== 'node'
     client.watches.add(this)
@@ -135,8 +135,8 @@ export class OneShotSubtree implements Watcher {
   }
 
   onArmed(): void {
-    this.#beginning = this.#roundWith(undefined)
-    this.#read(this.#options.path, this.#beginning)
+    this.#initialLoad = this.#roundWith(undefined)
+    this.#read(this.#options.path, this.#initialLoad)
   }
 
   onEvent(event: ZnodeEvent, whole: string): void {
@@ -144,7 +144,7 @@ export class OneShotSubtree implements Watcher {
     if (this.#isOver || path === undefined) return
     // This watch has not read the znode yet: the event belongs to another watch of the session.
     if (path !== this.#options.path && !this.#known.has(path)) return
-    if (!this.#wantsAll || this.#beginning === undefined) {
+    if (!this.#wantsAll || this.#initialLoad === undefined) {
       // Read at once: later deliveries wait for it.
       this.#askFor(path, this.#roundWith(this.#order.hold()), event)
       return
@@ -152,24 +152,24 @@ export class OneShotSubtree implements Watcher {
     // Add the read to the initial load, which is consistent once no read is in flight.
     this.#repeatCount += 1
     if (this.#repeatCount > maxRepeats + this.#known.size) this.#fail('changes faster')
-    else this.#read(path, this.#beginning)
+    else this.#read(path, this.#initialLoad)
   }
 
   onBroken(): void {
     if (this.#isOver) return
     this.#forget()
-    if (!this.#wantsAll) this.#follower?.onBroken()
+    if (!this.#wantsAll) this.#changeListener?.onBroken()
     this.onArmed()
   }
 
   onRefused(why: Parameters<Watcher['onRefused']>[0]): void {
-    this.#end(() => this.#taker.onFailed(why))
+    this.#end(() => this.#listener.onFailed(why))
   }
 
   /** Drops everything that was read, and cancels all reads. */
   #forget(): void {
-    for (const call of this.#asked) this.#client.cancel(call)
-    this.#asked.clear()
+    for (const call of this.#inFlight) this.#client.cancel(call)
+    this.#inFlight.clear()
     this.#toRead.clear()
     this.#listed.clear()
     this.#known.clear()
@@ -188,11 +188,11 @@ export class OneShotSubtree implements Watcher {
   #read(path: string, round: Round): void {
     round.count += 1
     this.#toRead.push({ path, round })
-    this.#askMore()
+    this.#sendReads()
   }
 
-  #askMore(): void {
-    while (!this.#isOver && this.#asked.size < maxAsked) {
+  #sendReads(): void {
+    while (!this.#isOver && this.#inFlight.size < maxInFlight) {
       const next = this.#toRead.shift()
       if (next === undefined) return
       this.#askFor(next.path, next.round, next.path === this.#options.path ? 'changed' : 'created')
@@ -201,13 +201,13 @@ export class OneShotSubtree implements Watcher {
   }
 
   #askFor(path: string, round: Round, event: ZnodeEvent): void {
-    let hasCome = event === 'created'
+    let hasExisted = event === 'created'
     const whole = this.#options.chroot.whole(path)
     // Only `exists` can watch an absent znode. Absent znodes further down appear in their parent's list.
     if (path === this.#options.path) {
       this.#ask(existsRequest(whole, true), round, (stat, zxid) => {
-        if (round === this.#beginning) this.#since = zxid
-        hasCome ||= stat !== undefined
+        if (round === this.#initialLoad) this.#since = zxid
+        hasExisted ||= stat !== undefined
       })
     }
     this.#ask(getRequest(whole, true), round, (reading, zxid, error) => {
@@ -216,7 +216,7 @@ export class OneShotSubtree implements Watcher {
       if (error === wireErrors.noAuth) this.#askForStat(path, round)
       else if (reading !== undefined || this.#known.has(path)) this.#onRead(path, reading, zxid)
       // The session may have seen the znode, and may wait for its deletion.
-      else if (hasCome) this.#note({ type: 'deleted', path, zxid })
+      else if (hasExisted) this.#note({ type: 'deleted', path, zxid })
     })
     if (!showsChildren(this.#options, path)) return
     this.#ask(watchedChildrenRequest(whole), round, (list, zxid, error) => {
@@ -294,21 +294,21 @@ export class OneShotSubtree implements Watcher {
     const call = new ClientCall(request, {
       onAnswer: ({ error, zxid, body }) => {
         const value = error === wireErrors.ok ? request.read(body, zxid) : undefined
-        this.#asked.delete(call)
+        this.#inFlight.delete(call)
         if (error === wireErrors.ok || isAbsence(error)) onAnswer(value, zxid, error)
         // The failed read has set no watch.
-        else this.#end(() => this.#taker.onFailed(error))
-        this.#askMore()
+        else this.#end(() => this.#listener.onFailed(error))
+        this.#sendReads()
         this.#onAnswered(round)
       },
       onNoAnswer: (why) => {
-        this.#asked.delete(call)
-        this.#end(() => this.#taker.onFailed(why))
+        this.#inFlight.delete(call)
+        this.#end(() => this.#listener.onFailed(why))
       },
     })
     round.count += 1
     this.#rounds.add(round)
-    this.#asked.add(call)
+    this.#inFlight.add(call)
     this.#client.submit(call)
   }
 
@@ -322,10 +322,10 @@ export class OneShotSubtree implements Watcher {
     // If the parent is unknown, this znode will be read after it.
     if (reading === undefined || !(isRoot || this.#known.has(parentOf(path)))) return
     const { stat } = reading
-    const told = this.#known.get(path)?.reading.stat.mzxid ?? this.#since
+    const reportedZxid = this.#known.get(path)?.reading.stat.mzxid ?? this.#since
     this.#keep(path, this.#wantsAll ? reading : { data: noBytes, stat }, !isHidden)
-    if (isHidden || stat.mzxid <= told) return
-    const type = stat.czxid <= told ? 'changed' : 'created'
+    if (isHidden || stat.mzxid <= reportedZxid) return
+    const type = stat.czxid <= reportedZxid ? 'changed' : 'created'
     this.#note({ type, path, zxid: stat.mzxid, ...reading })
   }
 
@@ -352,32 +352,33 @@ export class OneShotSubtree implements Watcher {
   }
 
   #note(change: RemoteChange): void {
-    const follower = this.#follower
-    if (follower === undefined || this.#wantsAll) return
-    if (this.#found.length < follower.maxPending) this.#found.push(() => follower.onChange(change))
-    else this.#found = [() => follower.onOverflow()]
+    const changeListener = this.#changeListener
+    if (changeListener === undefined || this.#wantsAll) return
+    if (this.#found.length < changeListener.maxPending)
+      this.#found.push(() => changeListener.onChange(change))
+    else this.#found = [() => changeListener.onOverflow()]
   }
 
   #onAnswered(round: Round): void {
     round.count -= 1
     if (round.count > 0 || !this.#rounds.delete(round)) return
-    if (round === this.#beginning) this.#onBegun(this.#client.lastZxid)
-    else round.place?.fill(() => this.#tellRound(round))
+    if (round === this.#initialLoad) this.#onBegun(this.#client.lastZxid)
+    else round.place?.fill(() => this.#deliverRound(round))
   }
 
-  #tellRound({ unseenBefore }: Round): void {
-    this.#tell()
+  #deliverRound({ unseenBefore }: Round): void {
+    this.#deliver()
     // A queued reply may show the application a znode that this watch has missed. Report a gap, or the application
     // could wait for that znode's deletion for ever.
-    if (this.#order.holdsStateBefore(unseenBefore)) this.#follower?.onOverflow()
+    if (this.#order.holdsStateBefore(unseenBefore)) this.#changeListener?.onOverflow()
   }
 
   #onBegun(zxid: Zxid): void {
-    this.#beginning = undefined
+    this.#initialLoad = undefined
     if (!this.#wantsAll) {
       this.#order.run(() => {
-        this.#follower?.onArmed(zxid)
-        this.#tell()
+        this.#changeListener?.onArmed(zxid)
+        this.#deliver()
       })
       return
     }
@@ -388,22 +389,22 @@ export class OneShotSubtree implements Watcher {
       // Only the stats are needed from now on.
       this.#keep(path, { data: noBytes, stat: reading.stat }, isShown)
     }
-    this.#taker.onRead(all.sort(byPath), zxid)
+    this.#listener.onRead(all.sort(byPath), zxid)
   }
 
-  #tell(): void {
+  #deliver(): void {
     const found = this.#found
     this.#found = []
-    for (const tell of found) tell()
+    for (const deliver of found) deliver()
   }
 
   #fail(how: string): void {
-    this.#end(() => this.#taker.onFailed(overrun(this.#options, how)))
+    this.#end(() => this.#listener.onFailed(overrun(this.#options, how)))
   }
 
-  #end(tell: () => void): void {
+  #end(deliver: () => void): void {
     if (this.#isOver) return
     this.cancel()
-    tell()
+    deliver()
   }
 }

@@ -70,7 +70,7 @@ export class RemoteCalls {
     return attempt(() => {
       const { what, path } = subject
       if (this.#life.refuses(options)) throw this.#life.refusalOf(what, options, path)
-      this.#refuseMany(request.isWrite, subject)
+      this.#throwIfBusy(request.isWrite, subject)
       return new Promise((resolve, reject: (error: Error) => void) => {
         let syncError: number = wireErrors.ok
         const call = new ClientCall(request, {
@@ -89,7 +89,7 @@ export class RemoteCalls {
             this.order.run(() => reject(this.#failure(why, wasSent, request.isWrite, subject)))
           },
         })
-        this.#refuseLong(call, subject)
+        this.#throwIfTooLarge(call, subject)
         const release = onCancelled(options, this.clock, (cancellation) => {
           this.#client.cancel(call)
           this.#count(request.isWrite, -1)
@@ -135,7 +135,7 @@ export class RemoteCalls {
   }
 
   /** Throws `BUSY` if the session has too many unanswered reads or writes. */
-  #refuseMany(isWrite: boolean, { what, path }: Subject): void {
+  #throwIfBusy(isWrite: boolean, { what, path }: Subject): void {
     const limit = isWrite ? 'maxSessionRequests' : 'maxSessionReads'
     const count = isWrite ? this.#writeCount : this.#readCount
     if (count >= this.limits[limit]) {
@@ -148,7 +148,7 @@ export class RemoteCalls {
   }
 
   /** Throws if the request is too long for servers, or if too many bytes wait to be sent. */
-  #refuseLong(call: ClientCall, { what, path }: Subject): void {
+  #throwIfTooLarge(call: ClientCall, { what, path }: Subject): void {
     const { payloadBytes } = call
     if (payloadBytes > this.#maxFrameBytes) {
       const message = `${what} failed: the request has ${String(payloadBytes)} bytes, and maxFrameBytes is ${String(this.#maxFrameBytes)}: write less at a time, or raise it here and jute.maxbuffer there`

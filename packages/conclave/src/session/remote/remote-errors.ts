@@ -42,7 +42,7 @@ export function writeRefusal(
   operation = 0,
 ): CoordinationError {
   const code = codeOfWire(error)
-  if (code === undefined) return unclear(error, `${request.type} ${path}`, path)
+  if (code === undefined) return unknownOutcome(error, `${request.type} ${path}`, path)
   if (error === wireErrors.sessionClosedRequireSaslAuth) {
     return readRefusal(error, describeWrite(request), path)
   }
@@ -58,7 +58,7 @@ export function readRefusal(error: number, what: string, path?: string): Coordin
   // For a write, `operationTimeout` means an unknown outcome. A read is safe to retry, so report `BUSY`.
   const code = error === wireErrors.operationTimeout ? 'BUSY' : codeOfWire(error)
   const details = path === undefined ? {} : { path }
-  if (code === undefined) return unclear(error, what, path)
+  if (code === undefined) return unknownOutcome(error, what, path)
   const isTurnedAway = error === wireErrors.sessionClosedRequireSaslAuth
   const reason = isTurnedAway ? authenticationRequired : reasonOf(code)
   return new CoordinationError(code, `${what} was refused: ${reason}`, details)
@@ -82,7 +82,7 @@ function reasonOf(code: ErrorCode): string {
 }
 
 /** Returns the error of a call in which the server has failed without a reason, or was too busy. */
-function unclear(error: number, what: string, path: string | undefined): CoordinationError {
+function unknownOutcome(error: number, what: string, path: string | undefined): CoordinationError {
   if (error === wireErrors.operationTimeout) {
     const message = `${what} failed: the server was too busy; read to know whether it was applied, then call again`
     return new CoordinationError('TIMEOUT', message, {

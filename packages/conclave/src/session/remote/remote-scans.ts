@@ -16,7 +16,7 @@ import {
   SubtreeReading,
   type Subtree,
   type SubtreeOptions,
-  type SubtreeTaker,
+  type SubtreeListener,
 } from './subtree-reading.ts'
 
 interface ReadSubtree {
@@ -82,7 +82,7 @@ export class RemoteScans {
         reject(error)
       }
       const { order } = this.#calls
-      const taker: SubtreeTaker = {
+      const listener: SubtreeListener = {
         onRead: (subtree, zxid) => {
           over()
           order.run(() => {
@@ -96,7 +96,7 @@ export class RemoteScans {
         path: chroot.whole(path),
         isRecursive: true,
         onArmed: () => {
-          reading = new SubtreeReading(this.#client, options, taker)
+          reading = new SubtreeReading(this.#client, options, listener)
         },
         onEvent: (event, whole) => {
           const own = chroot.own(whole)
@@ -106,8 +106,8 @@ export class RemoteScans {
         onRefused: (why) => {
           if (why === wireErrors.unimplemented) {
             reading?.cancel()
-            oneShots = new OneShotSubtree(this.#client, order, options, taker)
-          } else taker.onFailed(why)
+            oneShots = new OneShotSubtree(this.#client, order, options, listener)
+          } else listener.onFailed(why)
         },
       }
       const release = onCancelled(call, this.#calls.clock, (cancellation) => {

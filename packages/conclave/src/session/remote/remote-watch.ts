@@ -57,7 +57,7 @@ interface PendingPath {
   count: number
   deletedCount: number
   /** The `mzxid` that was reported last. */
-  told: Zxid | undefined
+  reportedZxid: Zxid | undefined
 }
 
 export class RemoteWatch implements Watcher {
@@ -71,12 +71,12 @@ export class RemoteWatch implements Watcher {
   /** The client's count of lost connections when the watch began. */
   #breakCount: number
   readonly #pending = new Map<string, PendingPath>()
-  readonly #asked = new Map<ClientCall, Position>()
+  readonly #inFlight = new Map<ClientCall, Position>()
   /** False if the last event was dropped. */
   #hasCapacity = true
   /** False until the existing znodes were read, if the watch begins with them. */
   #hasBegun: boolean
-  #beginning: SubtreeReading | undefined
+  #initialLoad: SubtreeReading | undefined
   #oneShots: OneShotSubtree | undefined
 
   constructor(
@@ -98,9 +98,9 @@ export class RemoteWatch implements Watcher {
 
   /** Frees everything after the end of the watch. */
   end(): void {
-    this.#beginning?.cancel()
+    this.#initialLoad?.cancel()
     this.#oneShots?.cancel()
-    this.#cancelAsked()
+    this.#cancelInFlight()
   }
 
   onArmed(zxid: Zxid | undefined): void {
@@ -110,7 +110,7 @@ export class RemoteWatch implements Watcher {
       this.#onWatchedFrom(zxid ?? (from === undefined ? this.#seen : client.lastZxid))
       return
     }
-    this.#beginning = new SubtreeReading(
+    this.#initialLoad = new SubtreeReading(
       client,
       { path, depth, chroot, maxBytes: maxInitialBytes },
       {
@@ -123,15 +123,15 @@ export class RemoteWatch implements Watcher {
   onEvent(event: ZnodeEvent, whole: string, zxid: Zxid | undefined): void {
     const path = this.#dependencies.chroot.own(whole)
     if (path === undefined) return
-    if (this.#beginning !== undefined) this.#beginning.onEvent(event, path)
-    else if (this.#sees(path)) this.#tellLater(event, path, whole, zxid)
+    if (this.#initialLoad !== undefined) this.#initialLoad.onEvent(event, path)
+    else if (this.#sees(path)) this.#readAndDeliver(event, path, whole, zxid)
   }
 
   onBroken(): void {
-    this.#cancelAsked()
+    this.#cancelInFlight()
     this.#pending.clear()
-    if (this.#beginning !== undefined) {
-      this.#beginning.restart()
+    if (this.#initialLoad !== undefined) {
+      this.#initialLoad.restart()
       return
     }
     this.#seen = this.#dependencies.client.lastZxid
@@ -148,8 +148,8 @@ export class RemoteWatch implements Watcher {
     const { path, depth, maxPending, maxInitialBytes } = this.#options
     // An old server's first `unimplemented` reply also closes the connection. Ignore that one disconnection.
     this.#breakCount = Math.min(client.breakCount, this.#breakCount + 1)
-    this.#beginning?.cancel()
-    this.#beginning = undefined
+    this.#initialLoad?.cancel()
+    this.#initialLoad = undefined
     this.#oneShots = new OneShotSubtree(
       client,
       order,
@@ -180,7 +180,7 @@ export class RemoteWatch implements Watcher {
   }
 
   #begin(subtree: Subtree, readAt: Zxid): void {
-    this.#beginning = undefined
+    this.#initialLoad = undefined
     this.#hasBegun = true
     this.#dependencies.order.run(() => this.#watch.begin(snapshotsOf(subtree, readAt)))
   }
@@ -191,48 +191,52 @@ export class RemoteWatch implements Watcher {
     return path.length > 1 && parentOf(path) === root
   }
 
-  #tellLater(event: ZnodeEvent, path: string, whole: string, zxid: Zxid | undefined): void {
+  #readAndDeliver(event: ZnodeEvent, path: string, whole: string, zxid: Zxid | undefined): void {
     const { order, client } = this.#dependencies
     const hadCapacity = this.#hasCapacity
-    this.#hasCapacity = this.#asked.size < this.#options.maxPending
+    this.#hasCapacity = this.#inFlight.size < this.#options.maxPending
     if (!this.#hasCapacity) {
       if (hadCapacity) order.run(() => this.#watch.pushGap('overflow'))
       return
     }
-    const pending = this.#pending.get(path) ?? { count: 0, deletedCount: 0, told: undefined }
+    const pending = this.#pending.get(path) ?? {
+      count: 0,
+      deletedCount: 0,
+      reportedZxid: undefined,
+    }
     this.#pending.set(path, pending)
     pending.count += 1
     if (event === 'deleted') pending.deletedCount += 1
     const place = order.hold()
     if (event === 'deleted' && zxid !== undefined) {
-      place.fill(() => this.#tell(event, path, pending, undefined, zxid))
+      place.fill(() => this.#deliver(event, path, pending, undefined, zxid))
       return
     }
     const request = getRequest(whole)
     const call = new ClientCall(request, {
       onAnswer: ({ error, zxid: readAt, body }) => {
         const reading = error === wireErrors.ok ? request.read(body, readAt) : undefined
-        this.#asked.delete(call)
+        this.#inFlight.delete(call)
         place.fill(() => {
-          this.#tell(event, path, pending, reading, readAt)
+          this.#deliver(event, path, pending, reading, readAt)
           // The server was too busy to answer.
           if (reading === undefined && !isAbsence(error)) this.#watch.pushGap('overflow')
         })
       },
       onNoAnswer: () => {
-        this.#asked.delete(call)
+        this.#inFlight.delete(call)
         // The connection is lost, and that causes a gap.
         place.fill(() => undefined)
       },
     })
-    this.#asked.set(call, place)
+    this.#inFlight.set(call, place)
     client.submit(call)
   }
 
   /**
    * Reports one event, unless a pending deletion of the path supersedes it, or the same version was already reported.
    */
-  #tell(
+  #deliver(
     event: ZnodeEvent,
     path: string,
     pending: PendingPath,
@@ -243,20 +247,20 @@ export class RemoteWatch implements Watcher {
     if (pending.count === 0 && this.#pending.get(path) === pending) this.#pending.delete(path)
     if (event === 'deleted') {
       pending.deletedCount -= 1
-      pending.told = undefined
+      pending.reportedZxid = undefined
       this.#watch.push({ type: 'deleted', path, zxid })
       return
     }
     if (pending.deletedCount > 0 || reading === undefined) return
     const { mzxid } = reading.stat
-    if (pending.told === mzxid) return
-    pending.told = mzxid
+    if (pending.reportedZxid === mzxid) return
+    pending.reportedZxid = mzxid
     this.#watch.push({ type: event, path, zxid: mzxid, ...reading })
   }
 
-  #cancelAsked(): void {
-    const asked = [...this.#asked]
-    this.#asked.clear()
+  #cancelInFlight(): void {
+    const asked = [...this.#inFlight]
+    this.#inFlight.clear()
     for (const [call, place] of asked) {
       this.#dependencies.client.cancel(call)
       place.fill(() => undefined)

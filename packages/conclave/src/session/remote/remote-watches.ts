@@ -20,7 +20,7 @@ export class RemoteWatches {
   readonly #chroot: Chroot
   readonly #open = new TransientMap<SessionWatch<RemoteChange>, string>()
   /** True once a watch has reported a change. */
-  #hasTold = false
+  #hasReported = false
 
   constructor(
     client: Client,
@@ -44,7 +44,7 @@ export class RemoteWatches {
     const watch: SessionWatch<RemoteChange> = new SessionWatch(
       bounds,
       (change) => {
-        this.#hasTold = true
+        this.#hasReported = true
         return change
       },
       () => {
@@ -62,7 +62,7 @@ export class RemoteWatches {
         path,
         depth,
         from,
-        hasSeenNothing: !this.#calls.hasAsked && !this.#hasTold,
+        hasSeenNothing: !this.#calls.hasAsked && !this.#hasReported,
         maxPending: bounds.changes,
         maxInitialBytes: maxWatchBytes,
       },

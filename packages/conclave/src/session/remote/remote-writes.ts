@@ -192,8 +192,8 @@ export class RemoteWrites {
     if (stat !== undefined) return { path, stat }
     const asked = attempt(() => this.#ask(existsRequest(path), request, callFor()))
     const found = await asked.catch(() => undefined)
-    const isIt = found?.type === 'done' && found.value.czxid === zxid
-    return { path, stat: isIt ? found.value : statAt(zxid) }
+    const isSameZnode = found?.type === 'done' && found.value.czxid === zxid
+    return { path, stat: isSameZnode ? found.value : statAt(zxid) }
   }
 
   /** Returns the missing ancestors, the highest first. */
@@ -236,9 +236,9 @@ export class RemoteWrites {
       const outcome = await this.#multi(operations, request, remaining)
       if (outcome.type === 'committed') return
       const { error, index } = outcome
-      const isOfOthers = error === wireErrors.notEmpty || error === wireErrors.noNode
+      const isConflict = error === wireErrors.notEmpty || error === wireErrors.noNode
       const at = operations[index]?.path ?? path
-      if (!isOfOthers || (at === path && error === wireErrors.noNode)) {
+      if (!isConflict || (at === path && error === wireErrors.noNode)) {
         throw writeRefusal(error, request, this.#own(at))
       }
     }

@@ -27,7 +27,7 @@ import { isAbsence } from './remote-errors.ts'
 /** Paths with their znodes, parents before their children. */
 export type Subtree = readonly (readonly [path: string, reading: ReadResult])[]
 
-export interface SubtreeTaker {
+export interface SubtreeListener {
   onRead(subtree: Subtree, zxid: Zxid): void
   /** A number is an error code of the server. */
   onFailed(error: CoordinationError | NoAnswer | number): void
@@ -43,7 +43,7 @@ export interface SubtreeOptions {
 
 const levelsBelow: Readonly<Record<Depth, number>> = { node: 0, children: 1, subtree: Infinity }
 /** The maximum number of reads in flight. */
-export const maxAsked = 256
+export const maxInFlight = 256
 /** Estimated memory per znode, without path and data. */
 const znodeBytes = 200
 /** Maximum number of repeated reads, in addition to one per znode. */
@@ -52,24 +52,24 @@ export const maxRepeats = 10_000
 export class SubtreeReading {
   readonly #client: Client
   readonly #options: SubtreeOptions
-  readonly #taker: SubtreeTaker
+  readonly #listener: SubtreeListener
   /** The znodes that were read; `undefined` while a read is in flight. */
   readonly #found = new Map<string, ReadResult | undefined>()
   #bytes = 0
   #open: string[] = []
   /** Parents whose children have changed. Their stats are read again after everything else. */
   readonly #parents = new Set<string>()
-  #asked = new Set<ClientCall>()
+  #inFlight = new Set<ClientCall>()
   #repeatCount = 0
   #isOver = false
 
   /** Starts to read. The path must be watched already. */
-  constructor(client: Client, options: SubtreeOptions, taker: SubtreeTaker) {
+  constructor(client: Client, options: SubtreeOptions, listener: SubtreeListener) {
     this.#client = client
     this.#options = options
-    this.#taker = taker
+    this.#listener = listener
     this.#visit(options.path)
-    this.#askMore()
+    this.#sendReads()
   }
 
   /** Handles a change at the path or below it. */
@@ -81,24 +81,24 @@ export class SubtreeReading {
       if (event === 'deleted') this.#drop(path)
       else this.#visitAgain(path)
     }
-    this.#goOn()
+    this.#advance()
   }
 
   /** Starts again, because events were missed. */
   restart(): void {
     if (this.#isOver) return
-    this.#cancelAsked()
+    this.#cancelInFlight()
     this.#found.clear()
     this.#bytes = 0
     this.#open = []
     this.#parents.clear()
     this.#visitAgain(this.#options.path)
-    this.#goOn()
+    this.#advance()
   }
 
   cancel(): void {
     this.#isOver = true
-    this.#cancelAsked()
+    this.#cancelInFlight()
   }
 
   #visit(path: string): void {
@@ -120,19 +120,19 @@ export class SubtreeReading {
     }
   }
 
-  #goOn(): void {
+  #advance(): void {
     if (this.#repeatCount > maxRepeats + this.#found.size)
       this.#fail(overrun(this.#options, 'changes faster'))
-    else this.#askMore()
-    if (this.#asked.size === 0) this.#askForParents()
-    if (this.#isOver || this.#asked.size > 0) return
+    else this.#sendReads()
+    if (this.#inFlight.size === 0) this.#askForParents()
+    if (this.#isOver || this.#inFlight.size > 0) return
     this.#isOver = true
     const all = [...this.#found].filter((one): one is [string, ReadResult] => one[1] !== undefined)
-    this.#taker.onRead(all.sort(byPath), this.#client.lastZxid)
+    this.#listener.onRead(all.sort(byPath), this.#client.lastZxid)
   }
 
-  #askMore(): void {
-    while (!this.#isOver && this.#asked.size < maxAsked) {
+  #sendReads(): void {
+    while (!this.#isOver && this.#inFlight.size < maxInFlight) {
       const path = this.#open.pop()
       if (path === undefined) return
       // The znode was deleted after it was listed.
@@ -147,7 +147,7 @@ export class SubtreeReading {
 
   #askForParents(): void {
     for (const path of this.#parents) {
-      if (this.#isOver || this.#asked.size >= maxAsked) return
+      if (this.#isOver || this.#inFlight.size >= maxInFlight) return
       this.#parents.delete(path)
       if (!this.#found.has(path)) continue
       this.#repeatCount += 1
@@ -164,20 +164,20 @@ export class SubtreeReading {
     const call = new ClientCall(request, {
       onAnswer: ({ error, zxid, body }) => {
         const value = error === wireErrors.ok ? request.read(body, zxid) : undefined
-        this.#asked.delete(call)
+        this.#inFlight.delete(call)
         if (this.#isOver) return
         if (value !== undefined) onValue(value)
         // Leave out znodes that are deleted or that the session may not read.
         else if (isAbsence(error)) this.#onReading(path, undefined)
         else this.#fail(error)
-        this.#goOn()
+        this.#advance()
       },
       onNoAnswer: (why) => {
-        this.#asked.delete(call)
+        this.#inFlight.delete(call)
         this.#fail(why)
       },
     })
-    this.#asked.add(call)
+    this.#inFlight.add(call)
     this.#client.submit(call)
   }
 
@@ -201,12 +201,12 @@ export class SubtreeReading {
   #fail(error: CoordinationError | NoAnswer | number): void {
     if (this.#isOver) return
     this.cancel()
-    this.#taker.onFailed(error)
+    this.#listener.onFailed(error)
   }
 
-  #cancelAsked(): void {
-    for (const call of this.#asked) this.#client.cancel(call)
-    this.#asked = new Set()
+  #cancelInFlight(): void {
+    for (const call of this.#inFlight) this.#client.cancel(call)
+    this.#inFlight = new Set()
   }
 }
 
