@@ -14,18 +14,19 @@ export interface AdapterOptions {
   /** The path that all processes of the service join, such as `/billing`. */
   readonly path: string
   /**
-   * The options of `open()`, or a peer of `open()` or `share()`. It closes with the application. Default: none; `source`
-   * is then required.
+   * The options of `open()`, or a peer of `open()` or `share()`. It closes with the application. Default: none;
+   * `source` is then required.
    */
   readonly peer?: OpenOptions | ReplicaOptions | Peer | SharedPeer | undefined
   /**
-   * What opens sessions, as for `join`: the options of `share()`, whose peer closes with the application; a peer, which stays
-   * open; the address of servers; or a function. Default: none; `peer` is then required.
+   * What opens sessions, as for `join`: the options of `share()`, whose peer closes with the application; a peer, which
+   * stays open; the address of servers; or a function. Default: none; `peer` is then required.
    */
   readonly source?: JoinSource | undefined
   /**
-   * The options of `join`, including credentials and the ACL. `waitForSession` is false by default: the application then starts without a
-   * quorum, which may need other processes that start later. Default: `{ waitForSession: false }`.
+   * The options of `join`, including credentials and the ACL. `waitForSession` is false by default: the application
+   * then starts without a quorum, which may need other processes that start later. Default: `{ waitForSession: false
+   * }`.
    */
   readonly join?: JoinOptions | undefined
   /** The limits of `app.close()` at the shutdown, such as `{ graceMs: 20_000 }`. Default: those of `close()`. */
@@ -33,8 +34,8 @@ export interface AdapterOptions {
 }
 
 /**
- * The same options, for code that also reads `source` as a `SessionSource` or a string. What is written to `source` is still
- * checked, because a value must match both parts of an intersection.
+ * The same options, for code that also reads `source` as a `SessionSource` or a string. What is written to `source` is
+ * still checked, because a value must match both parts of an intersection.
  */
 export type HostedAppOptions = AdapterOptions & {
   /** What opens sessions. See `AdapterOptions`. */

@@ -15,17 +15,20 @@ const refusals: readonly unknown[] = ['LIMIT_EXCEEDED', 'QUOTA_EXCEEDED', 'BAD_A
 /** Options of `KeyvConclave`, beside those of `app.map`. */
 export interface KeyvOptions extends MapOptions {
   /**
-   * `linearizable` asks a quorum, and sees every acknowledged write, as Redis does. `local` is faster, but a write of another
-   * process can be missing for a moment. Default: `linearizable`.
+   * `linearizable` asks a quorum, and sees every acknowledged write, as Redis does. `local` is faster, but a write of
+   * another process can be missing for a moment. Default: `linearizable`.
    */
   readonly read?: 'linearizable' | 'local' | undefined
-  /** The limit of each read and write, in ms. Default: 4 s without an answer of the ensemble, and 50 ms during a known outage. */
+  /**
+   * The limit of each read and write, in ms. Default: 4 s without an answer of the ensemble, and 50 ms during a known
+   * outage.
+   */
   readonly timeoutMs?: number | undefined
 }
 
 /**
- * A store for Keyv: `new Keyv({ store: new KeyvConclave(app, 'cache') })`. Each namespace is a map of its own, with its own
- * limits. Give each `Keyv` its own store: it writes its namespace into it.
+ * A store for Keyv: `new Keyv({ store: new KeyvConclave(app, 'cache') })`. Each namespace is a map of its own, with its
+ * own limits. Give each `Keyv` its own store: it writes its namespace into it.
  */
 export class KeyvConclave {
   /** The namespace, which Keyv sets. */

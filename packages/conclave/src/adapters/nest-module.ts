@@ -75,7 +75,8 @@ export class ConclaveJobs {
 const optionsToken = Symbol('options of ConclaveModule')
 
 /**
- * A global module: joins the other processes, and provides the `App`, `ConclaveHealth` and `ConclaveJobs` to all modules.
+ * A global module: joins the other processes, and provides the `App`, `ConclaveHealth` and `ConclaveJobs` to all
+ * modules.
  *
  * Leaves in `onApplicationShutdown`, after all requests. Call `enableShutdownHooks()`, or signals end the process
  * without it.

@@ -36,8 +36,8 @@ interface Reported {
 const quantiles = { p50: 0.5, p99: 0.99 }
 
 /**
- * Reports the metrics of a peer, or of the jobs and stores of an `App`, to OpenTelemetry until that is closed. Call it after the SDK
- * has started: without a provider, there is nowhere to report to.
+ * Reports the metrics of a peer, or of the jobs and stores of an `App`, to OpenTelemetry until that is closed. Call it
+ * after the SDK has started: without a provider, there is nowhere to report to.
  */
 export async function instrument(
   source: Peer | SharedPeer | App,

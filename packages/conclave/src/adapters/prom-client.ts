@@ -58,8 +58,8 @@ const registered = new WeakMap<Registry, RegisteredPeers>()
 const registeredApps = new WeakMap<Registry, Set<App>>()
 
 /**
- * Adds the metrics of a peer, or of the jobs and stores of an `App`, to a registry of prom-client, until that is closed. Several can
- * share a registry. Throws if another metric has one of the names.
+ * Adds the metrics of a peer, or of the jobs and stores of an `App`, to a registry of prom-client, until that is
+ * closed. Several can share a registry. Throws if another metric has one of the names.
  */
 export function register(source: Peer | SharedPeer | App, registry: Registry): void {
   checkHostVersion('prom-client')

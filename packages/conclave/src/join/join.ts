@@ -56,8 +56,9 @@ export interface JoinOptions extends AppOptions {
   /** Connects with TLS, as for `connect`. Only if the source is an address. Default: no TLS. */
   readonly tls?: ConnectOptions['tls']
   /**
-   * Closes the app on SIGTERM and SIGINT, also while it starts, and then ends the process, unless the application listens for
-   * that signal too. A second signal ends it at once. An object has the options of `close()`. Default: false.
+   * Closes the app on SIGTERM and SIGINT, also while it starts, and then ends the process, unless the application
+   * listens for that signal too. A second signal ends it at once. An object has the options of `close()`. Default:
+   * false.
    */
   readonly closeOnSignals?: boolean | Pick<CloseOptions, 'graceMs' | 'timeoutMs'> | undefined
 }
@@ -78,8 +79,8 @@ export function join(
   options?: JoinOptions,
 ): Promise<App>
 /**
- * Opens a peer as `share()` does, and joins the processes that coordinate at `path`, such as `/billing`. The app owns that
- * peer: `app.peer` has it, and `app.close()` closes both. If this rejects, nothing stays open.
+ * Opens a peer as `share()` does, and joins the processes that coordinate at `path`, such as `/billing`. The app owns
+ * that peer: `app.peer` has it, and `app.close()` closes both. If this rejects, nothing stays open.
  */
 export function join(
   source: OpenOptions | ReplicaOptions,

@@ -1,6 +1,6 @@
 /**
- * The option `closeOnSignals`: closes apps on SIGTERM and SIGINT, and then ends the process. One pair of listeners serves all
- * apps of the process, and exists only while one of them is open.
+ * The option `closeOnSignals`: closes apps on SIGTERM and SIGINT, and then ends the process. One pair of listeners
+ * serves all apps of the process, and exists only while one of them is open.
  */
 import { constants } from 'node:os'
 import process from 'node:process'

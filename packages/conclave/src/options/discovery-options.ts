@@ -24,35 +24,37 @@ import type { StoredIdentity } from '@conclave/storage'
 /** The option `ensemble` of identical replicas, which find each other and keep their ensemble alive. */
 export interface EnsembleDiscovery {
   /**
-   * Where the replicas are. `'dns://shop.internal:7000'`: at the A and AAAA records of this name. `'srv://name'`: at its SRV
-   * records. Both can name a DNS server first: `'srv://127.0.0.1:8600/name'`. `'a:7000,b:7000,c:7000'`, or an array: at
-   * these addresses. A function returns `'host:port'` strings, and is called every few seconds. Replicas that are not ready
-   * must be included. A string can end with the other settings: `'dns://shop.internal:7000?name=shop-prod&bootstrap=2'`.
+   * Where the replicas are. `'dns://shop.internal:7000'`: at the A and AAAA records of this name. `'srv://name'`: at
+   * its SRV records. Both can name a DNS server first: `'srv://127.0.0.1:8600/name'`. `'a:7000,b:7000,c:7000'`, or an
+   * array: at these addresses. A function returns `'host:port'` strings, and is called every few seconds. Replicas that
+   * are not ready must be included. A string can end with the other settings:
+   * `'dns://shop.internal:7000?name=shop-prod&bootstrap=2'`.
    */
   readonly discover:
     | string
     | readonly string[]
     | (() => readonly string[] | PromiseLike<readonly string[]>)
   /**
-   * Whether a replica comes back with its directory. `true`: no acknowledged write is lost, and the service may have to wait
-   * for its disks. `false`: after the loss of a quorum, the replicas start the ensemble again by themselves, and the last
-   * writes can be lost. Default: neither; the votes follow the replicas, and a lost quorum needs `conclave recover`.
+   * Whether a replica comes back with its directory. `true`: no acknowledged write is lost, and the service may have to
+   * wait for its disks. `false`: after the loss of a quorum, the replicas start the ensemble again by themselves, and
+   * the last writes can be lost. Default: neither; the votes follow the replicas, and a lost quorum needs `conclave
+   * recover`.
    */
   readonly volumes?: boolean | undefined
   /**
-   * The name of this service and environment, such as `'shop-prod'`. Replicas with different names never mix, even if stale
-   * DNS lists one for the other. A replica without a name matches any. Default: none.
+   * The name of this service and environment, such as `'shop-prod'`. Replicas with different names never mix, even if
+   * stale DNS lists one for the other. A replica without a name matches any. Default: none.
    */
   readonly name?: string | undefined
   /**
-   * How many replicas vote, if there are that many: 1, 3, 5, 7 or 9. The others are observers. Default: 3, or as many as the
-   * ensemble has if that is more.
+   * How many replicas vote, if there are that many: 1, 3, 5, 7 or 9. The others are observers. Default: 3, or as many
+   * as the ensemble has if that is more.
    */
   readonly voters?: number | undefined
   /**
-   * How many empty replicas may form a new ensemble; `true` means `voters`. A number at or below half of the replicas can
-   * make two ensembles. With `false`, a loss of all data, or a split of discovery, stops the
-   * replicas instead of starting them empty. Default: true.
+   * How many empty replicas may form a new ensemble; `true` means `voters`. A number at or below half of the replicas
+   * can make two ensembles. With `false`, a loss of all data, or a split of discovery, stops the replicas instead of
+   * starting them empty. Default: true.
    */
   readonly bootstrap?: boolean | number | undefined
   /**

@@ -66,8 +66,8 @@ export interface OpenOptions extends Call {
    */
   readonly insecure?: boolean | undefined
   /**
-   * The address to listen on, if it is not the one in `ensemble`: behind a NAT, or for all interfaces.
-   * Default: the address in `ensemble`; with discovery and without its `address`, all interfaces and the discovered port.
+   * The address to listen on, if it is not the one in `ensemble`: behind a NAT, or for all interfaces. Default: the
+   * address in `ensemble`; with discovery and without its `address`, all interfaces and the discovered port.
    */
   readonly listen?:
     | {

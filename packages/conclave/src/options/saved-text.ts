@@ -1,4 +1,7 @@
-/** Decodes text as editors and shells save it: in UTF-8, or in UTF-16 with a byte order mark, as `>` of Windows PowerShell does. */
+/**
+ * Decodes text as editors and shells save it: in UTF-8, or in UTF-16 with a byte order mark, as `>` of Windows
+ * PowerShell does.
+ */
 import { isUtf8 } from 'node:buffer'
 import { TextDecoder } from 'node:util'
 

@@ -41,8 +41,8 @@ export interface LinkTlsOptions extends TlsCredentials {
    */
   readonly hostnameVerification?: boolean | undefined
   /**
-   * With discovery: the name that the certificate of every replica must be for. Default: the name in `discover`, without
-   * the `_service._tcp` of an SRV name; for a list, any of its hosts. A function requires it.
+   * With discovery: the name that the certificate of every replica must be for. Default: the name in `discover`,
+   * without the `_service._tcp` of an SRV name; for a list, any of its hosts. A function requires it.
    */
   readonly servername?: string | undefined
 }

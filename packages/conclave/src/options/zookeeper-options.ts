@@ -45,8 +45,8 @@ export interface ZooKeeperOptions {
    */
   readonly requireAuth?: boolean | readonly ('sasl' | 'x509')[] | undefined
   /**
-   * The users of SASL (DIGEST-MD5), or the JAAS file that lists them. A client that authenticates as one of them gets an
-   * identity with the scheme `sasl`. Give every peer the same users. Default: no SASL.
+   * The users of SASL (DIGEST-MD5), or the JAAS file that lists them. A client that authenticates as one of them gets
+   * an identity with the scheme `sasl`. Give every peer the same users. Default: no SASL.
    */
   readonly sasl?: SaslUserList | JaasFile | undefined
   /** Identities that may do everything, such as `sasl:admin` or `x509:CN=admin`. Default: none. */

@@ -10,8 +10,8 @@ export function defaultAclOf(acl: unknown): readonly AclLine[] {
 }
 
 /**
- * Returns a view of the session whose `create`, also in a transaction, uses `acl` unless the call names another ACL. Pass
- * it to a recipe such as `new Lock(…)`; `join` has the option `acl` for this. Throws `BAD_ARGUMENT`.
+ * Returns a view of the session whose `create`, also in a transaction, uses `acl` unless the call names another ACL.
+ * Pass it to a recipe such as `new Lock(…)`; `join` has the option `acl` for this. Throws `BAD_ARGUMENT`.
  */
 export function withDefaultAcl(session: Session, acl: readonly AclLine[]): Session {
   const lines = defaultAclOf(acl)

@@ -40,7 +40,8 @@ import { SharedInspection } from './shared-inspection.ts'
  * `open` does. If its process ends, another one opens the peer, and the sessions of the others continue.
  *
  * Give the same options in each process. Resolves when the peer runs in any of them. Waits for that without a limit,
- * unless `timeoutMs` or `signal` is given; after 5 s, `onWait` says why. Rejects like `open`, but not because another process uses the directory.
+ * unless `timeoutMs` or `signal` is given; after 5 s, `onWait` says why. Rejects like `open`, but not because another
+ * process uses the directory.
  */
 export async function share(options: OpenOptions | ReplicaOptions): Promise<SharedPeer> {
   const resolved = resolveOptions(options)
@@ -261,8 +262,8 @@ class KeptPeer implements SharedPeer, InspectedPeer {
     try {
       return closeBudgetOf(given, defaultMs, systemClock)
     } catch (error) {
-      // Released versions accepted two cases, so these only get a warning: invalid options in a process that does not run the
-      // peer, and a `timeoutMs` of 0 or less with discovery.
+      // Released versions accepted two cases, so these only get a warning: invalid options in a process that does not
+      // run the peer, and a `timeoutMs` of 0 or less with discovery.
       const isUsedUp = (given?.timeoutMs ?? 1) <= 0
       const isAccepted = isUsedUp && this.#options.discovery !== null
       if (this.#keeper.peer !== undefined && !isAccepted) throw error

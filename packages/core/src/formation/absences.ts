@@ -5,7 +5,7 @@
  *   the address                  last seen in this hold    effect
  *   refuses connections          as an empty replica       none: its container is restarting
  *   is silent                    as an empty replica       delays the recovery
- *   refuses, or is not probed    never                     delays it; resets the hold if it is unlisted before it answers
+ *   refuses, or is not probed    never                     delays it; resets the hold if unlisted before it answers
  *   is silent                    never, or with data       resets the hold: a quorum may run there
  */
 import { formatAddress, type MemberAddress } from '../ensemble/configuration.ts'

@@ -92,8 +92,9 @@ export function disagreement(own: Announcement, answers: readonly Answer[]): Sea
 }
 
 /**
- * Returns true if a peer with data has just made contact. Its introduction takes another lookup or probe, and a bootstrap in
- * between would start a second ensemble. A peer of another service is never introduced, so it delays a bootstrap only briefly.
+ * Returns true if a peer with data has just made contact. Its introduction takes another lookup or probe, and a
+ * bootstrap in between would start a second ensemble. A peer of another service is never introduced, so it delays a
+ * bootstrap only briefly.
  */
 export function awaitsIntroduction({ heard }: DiscoveredPeers, nowMs: number): boolean {
   return heard.some(({ hasData, firstMs }) => hasData && nowMs - firstMs < freshProbeMs)

@@ -232,7 +232,8 @@ export class Healing {
       return { type: 'recover', ensembleId, epoch: state.epochFloor + epochsSkippedByRestart }
     }
     if (awaitsIntroduction(discovered, state.nowMs)) return null
-    // Some replicas may still name an ensemble whose data is lost. Empty replicas join the lowest id, so the new id must be below those.
+    // Some replicas may still name an ensemble whose data is lost. Empty replicas join the lowest id, so the new id
+    // must be below those.
     const entered = [own, ...discovered.heard].map((one) => one.ensembleId || Infinity)
     const ensembleId = Math.max(1, random.identifier() % Math.min(...entered))
     const members = foundersAmong(pending.listed, voterCount)

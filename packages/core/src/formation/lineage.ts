@@ -10,7 +10,10 @@ import type { Announcement } from '../step/announcement.ts'
 
 type Descent = Pick<Announcement, 'ensembleId' | 'configuration'>
 
-/** Returns a positive number if the ensemble of `a` beats that of `b`, 0 if it is the same, and `null` if they are unrelated. */
+/**
+ * Returns a positive number if the ensemble of `a` beats that of `b`, 0 if it is the same, and `null` if they are
+ * unrelated.
+ */
 export function compareLineages(a: Descent, b: Descent): number | null {
   const [ofA, ofB] = [lineageOf(a), lineageOf(b)]
   const common = ofA.findLast((id) => ofB.includes(id))

@@ -93,7 +93,10 @@ export const successorLookups = { forMs: 4 * decideMs, everyMs: decideMs }
 export const restartHoldMs = 30_000
 /** The hold while a peer with data is shutting down. It leaves 5 s of the default 25 s for recovery and hand-over. */
 export const closingHoldMs = 20_000
-/** A peer that had a leader this recently was not away for a whole hold. The margin is for adjustments of the wall clock. */
+/**
+ * A peer that had a leader this recently was not away for a whole hold. The margin is for adjustments of the wall
+ * clock.
+ */
 export const briefStopMs = closingHoldMs - 2_000
 /** How often a peer with a leader persists the current time, to measure its downtime after a restart. */
 export const noteLedMs = 3_000

@@ -20,9 +20,15 @@ const maxKeyLength = 256
 
 /** Options of the stores for rate limiters. The limit and the window are those of the framework. */
 export interface RateLimitStoreOptions {
-  /** With `true`, each request waits for a quorum, and the limit is never exceeded. See `LimiterOptions`. Default: false. */
+  /**
+   * With `true`, each request waits for a quorum, and the limit is never exceeded. See `LimiterOptions`. Default:
+   * false.
+   */
   readonly exact?: boolean | undefined
-  /** Stores the SHA-256 digest of each key instead of the key, once no member of the app is of version 0.4.0 or older. Default: false. */
+  /**
+   * Stores the SHA-256 digest of each key instead of the key, once no member of the app is of version 0.4.0 or older.
+   * Default: false.
+   */
   readonly hashKeys?: boolean | undefined
   /** Maximum number of keys, from 1 to 1,000,000. Default: 100,000. */
   readonly maxKeys?: number | undefined

@@ -45,8 +45,8 @@ interface ExpressStore {
 }
 
 /**
- * Returns a store for express-session: `session({ store: expressSessionStore(session, app, 'sessions'), … })`. It takes the
- * module, because a store must be of its class `Store`.
+ * Returns a store for express-session: `session({ store: expressSessionStore(session, app, 'sessions'), … })`. It takes
+ * the module, because a store must be of its class `Store`.
  */
 export function expressSessionStore<Store extends object>(
   expressSession: { readonly Store: abstract new () => Store },

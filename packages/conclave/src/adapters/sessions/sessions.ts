@@ -35,13 +35,19 @@ const optionKeys = [
 
 /** Options of the stores for sessions, beside those of `app.map`. */
 export interface SessionStoreOptions extends MapOptions {
-  /** How long a session lasts after it was last saved or renewed, if its cookie has no `maxAge` or `expires`, in ms. Default: 86,400,000, a day. */
+  /**
+   * How long a session lasts after it was last saved or renewed, if its cookie has no `maxAge` or `expires`, in ms.
+   * Default: 86,400,000, a day.
+   */
   readonly ttlMs?: number | undefined
-  /** The limit of each read and write, in ms. Default: 4 s without an answer of the ensemble, and 50 ms during a known outage. */
+  /**
+   * The limit of each read and write, in ms. Default: 4 s without an answer of the ensemble, and 50 ms during a known
+   * outage.
+   */
   readonly timeoutMs?: number | undefined
   /**
-   * Stores new sessions under the SHA-256 digests of their ids, once no member of the app is of version 0.4.0 or older. Existing
-   * sessions stay valid. Default: false.
+   * Stores new sessions under the SHA-256 digests of their ids, once no member of the app is of version 0.4.0 or older.
+   * Existing sessions stay valid. Default: false.
    */
   readonly hashKeys?: boolean | undefined
   /** For express-session: a request that does not change its session does not renew it either. Default: false. */
@@ -85,7 +91,9 @@ export class Sessions {
     this.#digests = flagOption(hashKeys, 'hashKeys') ? this.#map.digestGate() : undefined
   }
 
-  /** Passes the outcome to a callback. Without one it returns the promise, whose error also goes to `onError` of `join`. */
+  /**
+   * Passes the outcome to a callback. Without one it returns the promise, whose error also goes to `onError` of `join`.
+   */
   readonly answer = (work: Promise<unknown>, done: Callback | undefined): unknown => {
     void work.then(
       (result) => done?.(null, result),
@@ -158,8 +166,8 @@ export class Sessions {
   }
 
   /**
-   * Renews the expiry and the stored cookie, from which a later `save()` takes its expiry. Keeps the data, and a cookie that
-   * another request has changed since this one has `loaded` the session.
+   * Renews the expiry and the stored cookie, from which a later `save()` takes its expiry. Keeps the data, and a cookie
+   * that another request has changed since this one has `loaded` the session.
    */
   async touch(id: string, cookie: Cookie | undefined, loaded: Session | undefined): Promise<void> {
     if (!this.#touches) return

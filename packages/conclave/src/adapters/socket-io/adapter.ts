@@ -26,7 +26,10 @@ import { defaultRequestMs, noAnswer, ServerHub, type Receiver } from './server-h
 export interface SocketIoOptions {
   /** The name of the topic. Servers with different names do not hear each other. Default: `socket.io`. */
   readonly name?: string | undefined
-  /** For how long a server can be cut off without missing a broadcast, in ms. From 1,000. Default: 60,000, or as long as `connectionStateRecovery` needs. */
+  /**
+   * For how long a server can be cut off without missing a broadcast, in ms. From 1,000. Default: 60,000, or as long as
+   * `connectionStateRecovery` needs.
+   */
   readonly maxAgeMs?: number | undefined
   /** How many bytes of broadcasts are kept for a server that is cut off. Default: that of `app.topic()`. */
   readonly maxBytes?: number | undefined
@@ -59,8 +62,8 @@ interface Namespace extends EventEmitter {
 type Acknowledge = (error: unknown, answers: readonly unknown[]) => void
 
 /**
- * Returns an adapter for Socket.IO: `new Server(http, { adapter: createAdapter(app) })`. The clients of every server get
- * each broadcast once, in the order of its sender. What cannot be sent goes to `onError` of `join`.
+ * Returns an adapter for Socket.IO: `new Server(http, { adapter: createAdapter(app) })`. The clients of every server
+ * get each broadcast once, in the order of its sender. What cannot be sent goes to `onError` of `join`.
  *
  * Close the server before the app.
  */
@@ -360,7 +363,10 @@ function onListening(namespace: EventEmitter, callback: () => void): void {
   }
 }
 
-/** Returns for how long messages are needed for recovery. A server notices a dead connection only after a ping has timed out. */
+/**
+ * Returns for how long messages are needed for recovery. A server notices a dead connection only after a ping has timed
+ * out.
+ */
 function recoveryAgeMs({ _opts = {} }: Namespace['server']): number | undefined {
   const { connectionStateRecovery, pingInterval = 25_000, pingTimeout = 20_000 } = _opts
   if (!connectionStateRecovery) return undefined

@@ -138,7 +138,10 @@ export class RecoveringSockets {
     } satisfies Saved)
   }
 
-  /** Returns the session without its missed packets. `onConnected` sends them, with those that arrive during the middlewares. */
+  /**
+   * Returns the session without its missed packets. `onConnected` sends them, with those that arrive during the
+   * middlewares.
+   */
   async restore(pid: string, given: string): Promise<Session | undefined> {
     const own = parseCursor(given)
     if (own.offset === '') return undefined

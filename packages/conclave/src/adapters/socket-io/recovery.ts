@@ -91,7 +91,9 @@ export class Recovery {
     if (!(await this.#link.send(numbered, to))) this.log.onFailed(numbered.seq)
   }
 
-  /** Takes the session of a client that was connected to `server`. Returns `undefined` if there is none, or no quorum. */
+  /**
+   * Takes the session of a client that was connected to `server`. Returns `undefined` if there is none, or no quorum.
+   */
   async claim(key: string, server: string): Promise<Uint8Array | undefined> {
     const link = this.#link
     await link.started

@@ -1,8 +1,9 @@
 /**
- * The recent messages of all Socket.IO servers, in the order of the topic, from which a reconnecting client gets what it has missed.
+ * The recent messages of all Socket.IO servers, in the order of the topic, from which a reconnecting client gets what
+ * it has missed.
  *
- * A server delivers its own packets before they are committed. So a client's cursor has two parts: how far its server had read
- * the topic, and how many messages that server had sent.
+ * A server delivers its own packets before they are committed. So a client's cursor has two parts: how far its server
+ * had read the topic, and how many messages that server had sent.
  */
 import { systemClock } from '@conclave/recipes'
 

@@ -8,7 +8,10 @@
 import { createCipheriv, createDecipheriv, createECDH, createHash, randomBytes } from 'node:crypto'
 
 const cipherName = 'aes-256-gcm'
-/** A server keeps one shared secret for each other server. With more than this many, most belong to servers that are gone. */
+/**
+ * A server keeps one shared secret for each other server. With more than this many, most belong to servers that are
+ * gone.
+ */
 const maxSecrets = 1_000
 
 /** An answer that only one server can read. */

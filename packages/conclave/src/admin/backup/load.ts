@@ -51,11 +51,11 @@ const openAcl = [{ permissions: 'all', scheme: 'world', id: 'anyone' }]
 const keys = ['existing', 'dryRun', 'onProgress', 'signal', 'timeoutMs']
 
 /**
- * Creates the znodes of a `dump` at the same paths. Missing znodes above the first one are created too. Ephemeral znodes
- * are left out. New sequential znodes get higher numbers than the loaded ones, or a warning says why not.
+ * Creates the znodes of a `dump` at the same paths. Missing znodes above the first one are created too. Ephemeral
+ * znodes are left out. New sequential znodes get higher numbers than the loaded ones, or a warning says why not.
  *
- * If it rejects, a part may be loaded: correct the cause, and load again with `existing: 'replace'` or `'keep'`. Rejects
- * with `BAD_BACKUP` and the number of an invalid line.
+ * If it rejects, a part may be loaded: correct the cause, and load again with `existing: 'replace'` or `'keep'`.
+ * Rejects with `BAD_BACKUP` and the number of an invalid line.
  */
 export async function load(
   session: Session,

@@ -82,8 +82,8 @@ export interface DirectoryCheck {
 }
 
 /**
- * Returns what a stopped peer knew of itself. Reads and checks the log, but at most one znode of the snapshot, so a large
- * tree takes no longer than a small one. Rejects like `readDirectory`.
+ * Returns what a stopped peer knew of itself. Reads and checks the log, but at most one znode of the snapshot, so a
+ * large tree takes no longer than a small one. Rejects like `readDirectory`.
  */
 export async function inspectDirectory(dir: string): Promise<DirectoryInfo> {
   const store = await StoppedStore.open(dirOption(dir))
@@ -147,8 +147,8 @@ export async function readDirectory(dir: string): Promise<StoppedPeer> {
 }
 
 /**
- * Backs up the data of a stopped peer, for example when too few peers are left for a quorum. The bytes are like those of
- * `peer.backup()`. Rejects like `readDirectory`.
+ * Backs up the data of a stopped peer, for example when too few peers are left for a quorum. The bytes are like those
+ * of `peer.backup()`. Rejects like `readDirectory`.
  */
 export async function* backupDirectory(dir: string): AsyncGenerator<Uint8Array, void, undefined> {
   const path = dirOption(dir)

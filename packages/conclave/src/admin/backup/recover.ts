@@ -30,8 +30,8 @@ export interface RecoverOptions {
   /** The certificates of the replicas. Default: no TLS. */
   readonly tls?: LinkTlsOptions | undefined
   /**
-   * The highest fencing token that your database has stored, as a bigint, a number or decimal text. New tokens are above
-   * those of the previous ensemble anyway; give it if another survivor was recovered before. Default: 0.
+   * The highest fencing token that your database has stored, as a bigint, a number or decimal text. New tokens are
+   * above those of the previous ensemble anyway; give it if another survivor was recovered before. Default: 0.
    */
   readonly minToken?: bigint | number | string | undefined
   /** Recovers without asking the other replicas. Two ensembles may work afterwards. Default: false. */
@@ -57,7 +57,7 @@ const orderValidMs = 60 * 60 * 1_000
  * It cannot see a quorum that is only cut off: stop those replicas first. If it rejects, the data is unchanged:
  *
  * - `CONFIG_MISMATCH`: a quorum, a survivor with a newer log, or an ensemble that was already recovered answers; or the
- *   peer runs and has a leader, also with `force`.
+ *   peer runs and has a leader, even with `force`.
  * - `PEER_REFUSED`: a replica refuses the secret or the certificate, or discovery fails, so nothing is known.
  * - `DIR_LOCKED`: the peer runs without discovery, or in an older version. Stop it, or use `orderRecovery`.
  * - `DIR_FOREIGN`, `STORAGE_FAILED`: the directory has no data, or corrupt data.
@@ -76,9 +76,9 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
 }
 
 /**
- * Lets the next start of this directory's peer do what `recover` does, with the options of that start. The peer may still
- * run, and nothing changes until its process restarts. The order is void
- * after an hour. If the recovery is refused, the peer starts as it is, and `onWait` receives the reason.
+ * Lets the next start of this directory's peer do what `recover` does, with the options of that start. The peer may
+ * still run, and nothing changes until its process restarts. The order is void after an hour. If the recovery is
+ * refused, the peer starts as it is, and `onWait` receives the reason.
  */
 export async function orderRecovery(
   options: Pick<RecoverOptions, 'dir' | 'minToken' | 'force'>,

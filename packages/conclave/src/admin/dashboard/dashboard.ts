@@ -38,11 +38,14 @@ import { missingZnode, znodePage } from './znode-page.ts'
 
 /** Options of `dashboard`. */
 export interface DashboardOptions {
-  /** Allows everybody who can open the pages to create, change and delete znodes, and to run and pause jobs. Default: false. */
+  /**
+   * Allows everybody who can open the pages to create, change and delete znodes, and to run and pause jobs. Default:
+   * false.
+   */
   readonly writable?: boolean | undefined
   /**
-   * Identities for znodes with an ACL, as for `join`. Everybody who can open the pages acts with them. Default: none, and
-   * the pages say where they left something out.
+   * Identities for znodes with an ACL, as for `join`. Everybody who can open the pages acts with them. Default: none,
+   * and the pages say where they left something out.
    */
   readonly auth?: ConnectOptions['auth']
 }

@@ -49,8 +49,8 @@ export interface HttpHandlerOptions {
    */
   readonly writable?: boolean | undefined
   /**
-   * The only routes that it answers, such as `['/livez', '/readyz', '/metrics']` for a port that others can reach. `/commands`
-   * includes each command. Default: all.
+   * The only routes that it answers, such as `['/livez', '/readyz', '/metrics']` for a port that others can reach.
+   * `/commands` includes each command. Default: all.
    */
   readonly routes?: readonly string[] | undefined
 }

@@ -23,8 +23,8 @@ export interface ImportOptions {
   /** `dataLogDir` of the `zoo.cfg`, if it has one. Default: `dataDir`. */
   readonly dataLogDir?: string | undefined
   /**
-   * Imports a tree that differs from ZooKeeper's digest, or in which txns do not fit, and says so in a note. Znodes can be
-   * missing or stale then. Default: false.
+   * Imports a tree that differs from ZooKeeper's digest, or in which txns do not fit, and says so in a note. Znodes can
+   * be missing or stale then. Default: false.
    */
   readonly allowIncomplete?: boolean | undefined
   /** Called often with the znodes so far, and the bytes that were read. Default: none. */

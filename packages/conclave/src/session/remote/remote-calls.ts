@@ -114,7 +114,9 @@ export class RemoteCalls {
     })
   }
 
-  /** Ends the session if a server says that it has expired, so that `alive` has aborted when the caller sees that error. */
+  /**
+   * Ends the session if a server says that it has expired, so that `alive` has aborted when the caller sees that error.
+   */
   noteRefusal(error: number): void {
     if (error === wireErrors.sessionExpired) this.#client.end({ reason: 'expired' })
   }

@@ -1,7 +1,7 @@
 /**
  * A session on servers that speak ZooKeeper's protocol: Apache ZooKeeper, or the ports of our own peers. It carries out
  * the calls of an `ApplicationSession` with the same errors and results as a session in this process. The client in
- * @conclave/zookeeper finds servers and keeps the session alive. docs/internals/zookeeper-parity.md lists the
+ * `@conclave/zookeeper` finds servers and keeps the session alive. docs/internals/zookeeper-parity.md lists the
  * guarantees that this protocol cannot provide.
  *
  * Invariants: C1 a write that fails says whether it was applied; S8 past its deadline the session is `suspended`; W4 a
