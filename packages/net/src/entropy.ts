@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto'
 
-/** Returns so many unpredictable bytes. */
+/** Returns `length` unpredictable bytes. */
 export type RandomBytes = (length: number) => Uint8Array
 
 export const systemEntropy: RandomBytes = (length) => randomBytes(length)

@@ -1,5 +1,5 @@
 /**
- * Frames, the format of a connection. This code knows neither sockets nor messages.
+ * Length-prefixed framing for the connections between peers. Independent of sockets and message types.
  *
  *   u32 length of the body | u8 type | u32 CRC-32 of type and body | body
  *
@@ -108,7 +108,7 @@ export function detach(bytes: Uint8Array): Uint8Array {
 
 const nothing = new Uint8Array(0)
 
-/** The beginning of TLS, in any version. As the length of a frame it exceeds every limit. */
+/** The first two bytes of any TLS handshake. Read as a frame length, they exceed every limit. */
 const tlsHandshake = 0x1603
 
 /** Splits the data of a connection into frames, for reads of any size. */

@@ -22,15 +22,15 @@ export interface TransportLimits {
   readonly maxDataQueueBytes: number
   readonly maxLivenessQueueBytes: number
   /**
-   * Maximum number of connections that have not proved their identity. One more closes the oldest. With
-   * TLS, as many more may be in the handshake of TLS.
+   * Maximum number of unauthenticated connections. Beyond it, the oldest is closed. The same limit applies separately
+   * to TLS handshakes in progress.
    */
   readonly maxUnauthenticated: number
-  /** Time to open a TCP connection. A new attempt sends a new SYN earlier than the kernel would. */
+  /** The TCP connect timeout. A new attempt resends the SYN sooner than the kernel would. */
   readonly connectDeadlineMs: number
   /**
-   * Time for a handshake, for the handshake of TLS before it, and for the second connection of a pair to
-   * follow the first.
+   * The timeout of each of these steps: the TLS handshake, our handshake, and the arrival of a link's second
+   * connection.
    */
   readonly helloDeadlineMs: number
   /**
@@ -76,8 +76,8 @@ export const maxAnnouncementBytes = 256 * kib
 /** Maximum size of the frame that says why a link is closed. */
 export const maxFarewellBytes = kib
 /**
- * Maximum number of elements in a decoded frame, and in one list of it. This limits the memory for a
- * small frame.
+ * Maximum number of elements in a decoded frame, and in one list of it. This bounds the memory that a small frame can
+ * expand to.
  */
 export const maxFrameElements = 524_288
 export const maxListLength = 131_072

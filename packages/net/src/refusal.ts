@@ -36,9 +36,9 @@ export const refusalCodes = {
   CERTIFICATE_OF_ANOTHER: 14,
   /** No connection can be made to the address. Never sent, since there is no connection. */
   UNREACHABLE: 15,
-  /** The number of the other side is bound to another directory. */
+  /** The server id of the other side is bound to another directory. */
   REPLACED: 16,
-  /** A probe has reached a peer with a list of members. */
+  /** A probe has reached a peer that uses a static member list. */
   NO_DISCOVERY: 17,
   /** A reason that only a later version knows. */
   UNKNOWN_REASON: 255,

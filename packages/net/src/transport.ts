@@ -1,7 +1,7 @@
 /**
- * The Transport port: links to the other peers of the ensemble. A link has two lanes, each of them FIFO.
- * It breaks instead of losing, repeating or reordering messages. `tcp-transport.ts` uses sockets,
- * `memory-transport.ts` works within one process; `test/suite.ts` tests both.
+ * The `Transport` interface: links to the other peers of the ensemble. A link has two lanes, each of them FIFO. It
+ * breaks instead of losing, repeating or reordering messages. `tcp-transport.ts` uses sockets, `memory-transport.ts`
+ * works within one process; `test/suite.ts` tests both.
  */
 import type {
   Announcement,
@@ -20,7 +20,7 @@ import type { RefusalCode } from './refusal.ts'
  * `close`.
  */
 export interface TransportListener {
-  /** A link is ready for messages. `onLinkDown` comes before another one of this peer. */
+  /** A link is ready for messages. For each peer, `onLinkUp` and `onLinkDown` alternate. */
   onLinkUp(peer: PeerId, remote: RemotePeer): void
   onLinkDown(peer: PeerId, reason: string): void
   /**
@@ -60,7 +60,7 @@ export interface LinkRefusal {
 
 /** The identity of a peer in a handshake. It changes when the peer learns its ensemble. */
 export interface Identity {
-  /** 0 while a peer with discovery is no member. It has no links then. */
+  /** 0 while a peer with discovery is not a member. It has no links then. */
   readonly id: PeerId
   /** 0 matches any. */
   readonly ensembleId: EnsembleId

@@ -1,7 +1,6 @@
 /**
- * Callbacks for the application's abort signals. Each signal has at most one listener, for any number of
- * calls, and none after these are settled. Signals often live as long as the service: more listeners would
- * be a memory leak, and Node.js prints a warning if there are more than ten.
+ * Multiplexes abort callbacks onto one listener per signal, which is removed with the last callback. Application
+ * signals often live as long as the service, so leftover listeners would leak, and Node.js warns about more than ten.
  */
 import { setMaxListeners } from 'node:events'
 import { TransientSet } from '@conclave/core/internal'
@@ -51,7 +50,7 @@ export function onAbort(signal: AbortSignal, callback: () => void): () => void {
   return () => callbacks.delete(once)
 }
 
-// Taken now, because a test environment may replace the globals later.
+// Captured at load time, because a test environment may replace the globals later.
 const { AbortController, AbortSignal } = globalThis
 const inherited = Object.getOwnPropertyDescriptor(AbortSignal.prototype, 'aborted')
 
@@ -61,14 +60,15 @@ export function createController(): AbortController {
   try {
     setMaxListeners(0, controller.signal)
   } catch {
-    // A signal of jsdom: Node does not count its listeners.
+    // Throws for a jsdom signal, whose listeners Node does not count anyway.
   }
   return controller
 }
 
 /**
- * Returns a controller whose signal calls `ask` before it returns `aborted`. `ask` may abort it. So a signal can check the
- * clock: after a blocked event loop it is aborted in the next statement, while the `abort` event comes a turn later.
+ * Returns a controller whose signal calls `ask` on every read of `aborted`; `ask` may abort it. This lets a signal
+ * check a deadline synchronously: after a blocked event loop, the very next read sees the abort, before any timer has
+ * fired.
  */
 export function createAskingController(ask: () => void): AbortController {
   const controller = createController()
@@ -76,7 +76,7 @@ export function createAskingController(ask: () => void): AbortController {
   const readAborted = (): boolean => inherited?.get?.call(signal) === true
   let isAsking = false
   const isAborted = (): boolean => {
-    // In Deno, `abort()` reads `aborted` first, and so would ask again.
+    // Guard against recursion: in Deno, `abort()` reads `aborted`.
     if (isAsking || readAborted()) return readAborted()
     isAsking = true
     try {

@@ -1,6 +1,6 @@
 /**
- * Shows who made a call that has failed. Its error is created when an answer arrives or a timer fires, so its own stack
- * has only frames of Conclave.
+ * Adds the caller's frames to the stack trace of a failed call. The error is created when a reply arrives or a timer
+ * fires, so its own stack has only Conclave's frames.
  */
 import { CoordinationError } from '@conclave/core/internal'
 
@@ -15,7 +15,7 @@ function addCaller(error: unknown): never {
     const { stack } = error
     const here: { stack?: unknown } = {}
     Error.captureStackTrace(here, addCaller)
-    // An error can pass through several calls, or reject several.
+    // Skip duplicate frames: an error can pass through several calls, or reject several.
     const frames = String(here.stack)
       .split('\n')
       .filter((line) => /^\s+at /.test(line) && !line.includes('(node:') && !stack.includes(line))
@@ -28,7 +28,7 @@ function isOurs(error: unknown): error is CoordinationError {
   try {
     return error instanceof CoordinationError
   } catch {
-    // A function of the application can throw anything, also a revoked proxy.
+    // Application code can throw anything, even a revoked proxy, on which `instanceof` throws.
     return false
   }
 }

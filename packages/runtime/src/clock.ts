@@ -10,7 +10,7 @@ export interface Clock {
   nowMs(): number
   /** Milliseconds since 1970 on the wall clock, which can jump. */
   wallMs(): number
-  /** Idle time that a test has skipped. `wallMs` lacks it, since a jump there means that the machine has slept. */
+  /** Idle time that a test has skipped. `wallMs` excludes it, because a jump there would look like a system suspend. */
   readonly skippedMs?: number
   /** Calls back once, after `ms` or a little later. The returned function cancels that. */
   after(ms: number, callback: () => void): CancelTimer
@@ -21,8 +21,8 @@ export interface Clock {
 export type CancelTimer = () => void
 
 /**
- * Returns how long the machine has slept since the wall clock was `wallAheadMs` ahead of the monotonic one,
- * which stops during sleep.
+ * Returns how long the machine was suspended. `wallAheadMs` is an earlier value of `wallMs() - nowMs()`; that offset
+ * grows during a suspend, because the monotonic clock stops.
  */
 export function sleptMs(clock: Clock, wallAheadMs: number | undefined): number {
   if (wallAheadMs === undefined) return 0
@@ -37,8 +37,8 @@ const maxTimerMs = 2 ** 31 - 1
 let threadStartMs = Number(process.hrtime.bigint()) / 1e6 - performance.now()
 
 /**
- * Makes this thread's clock agree with that of another one, whose wall clock was just `wallAheadMs` ahead of it. Only Bun
- * needs that: its `hrtime` starts at 0 in each thread, too.
+ * Aligns this thread's monotonic clock with another thread's, given that thread's current `wallMs() - nowMs()`. Only
+ * Bun needs this, because its `hrtime` also starts at 0 in each thread.
  */
 export function alignClock(wallAheadMs: number): void {
   if ('Bun' in globalThis) threadStartMs = Date.now() - wallAheadMs - performance.now()

@@ -1,4 +1,7 @@
-/** Reads and writes configurations and their members as tuples. */
+/**
+ * Encodes and decodes ensemble configurations and their members as tuples (positional arrays), for storage and for
+ * messages.
+ */
 import {
   discoveryFields,
   maxCauseLength,
@@ -54,7 +57,7 @@ function readMember(tuple: Tuple): Member {
   const hasAddressFields = tuple.more
   const address = readAddress(tuple)
   const placed = address === null ? member : { ...member, address }
-  // An empty address is only stored to reach the fields after it.
+  // An empty address is stored only as a placeholder, so more fields must follow it.
   const needsMore = isStored && hasAddressFields && address === null
   if (!tuple.more && !needsMore) return placed
   const weight = tuple.integer('weight', 0, maxWeight)

@@ -1,4 +1,4 @@
-/** What the packages around the core share. */
+/** Utilities that the packages outside the pure core share: clocks, abort signals, option checks and decoding. */
 export { createAskingController, createController, onAbort } from './abort-signals.ts'
 export { withCaller } from './caller-stack.ts'
 export { alignClock, sleptMs, systemClock, type Clock, type CancelTimer } from './clock.ts'

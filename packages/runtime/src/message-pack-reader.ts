@@ -1,10 +1,10 @@
 /**
  * Reads the MessagePack of the log, of snapshots and of messages between peers: whole, or field by field.
  *
- * msgpackr writes it but does not read it. It drops a U+FEFF at the start of a text of more
- * than 64 bytes, unless another module has loaded its native addon: two peers would read different texts
- * from the same page. It also decodes maps, references and the extensions of the host application. This
- * reader refuses maps, extensions, 32-bit floats, 64-bit integers, deep nesting, and bytes after the value.
+ * msgpackr encodes this data, but is unsafe for decoding it. Its decoder drops a U+FEFF at the start of a text of more
+ * than 64 bytes, unless another module has loaded its native addon: two peers would read different texts from the same
+ * page. It also decodes maps, references and the extensions of the host application. This reader refuses maps,
+ * extensions, 32-bit floats, 64-bit integers, deep nesting, and bytes after the value.
  *
  * Invariants: D1, D2 the same bytes give the same text on every peer and after every restart.
  */
@@ -68,7 +68,10 @@ export class MessagePackReader {
     this.#takeData = dialect.takeData
   }
 
-  /** Reads the value that fills the bytes between two offsets. With all its elements, it has at most `maxElements`. */
+  /**
+   * Decodes the single value between `start` and `end`. `maxElements` limits the total count of values, including
+   * nested ones.
+   */
   whole(bytes: Uint8Array, start: number, end: number, maxElements = end - start): unknown {
     this.#reset(bytes, start, end)
     this.#maxElements = maxElements
@@ -162,8 +165,8 @@ export class MessagePackReader {
   }
 
   /**
-   * Restores half a surrogate pair as it was written. Only earlier versions accepted one, and the digest
-   * stored with such a text was computed from it.
+   * Reads a string, and preserves lone surrogates. Only earlier versions accepted them, but the stored digests depend
+   * on them.
    */
   #text(length: number): string {
     const start = this.#at

@@ -44,8 +44,8 @@ function unknownKey(bag: Bag, key: string, known: readonly string[], prefix = ''
 }
 
 /**
- * Checks the settings of something that lasts, such as a job. Throws `BAD_OPTION` unless they are missing, or an object
- * with known keys only. `where` names it in the error.
+ * Checks the options of a long-lived object, such as a job. Throws `BAD_OPTION` unless they are `undefined`, or an
+ * object with only known keys. `where` names the object in the error.
  */
 export function checkOptions(options: unknown, known: readonly string[], where: string): void {
   if (options === undefined) return
@@ -65,9 +65,9 @@ const noOptions: Bag = {}
 /**
  * Checks the options of a call, and returns them. Throws `BAD_OPTION`.
  *
- * Applications pass an owner or a context of their own, so that the call ends with its `signal`. Of the other keys of such
- * an object, only those are refused that were probably meant as an option: a misspelt one, or one of `mistaken`. Without a
- * signal, a call that has options of its own takes no other keys.
+ * Applications may pass an `Owner` or their own context object, to cancel the call with its `signal`. Unknown keys of
+ * such an object are tolerated, unless they look like a misspelt option or are listed in `mistaken`. If there is no
+ * signal, and the call has options beyond `waitKeys`, every unknown key is rejected.
  */
 export function checkCallOptions(
   options: unknown,
@@ -82,11 +82,11 @@ export function checkCallOptions(
     const isRefused =
       !mayBeContext ||
       mistaken.includes(key) ||
-      // Also in a call without a time limit.
+      // Catch a misspelt `timeoutMs` even if the call does not support it.
       [...known, 'timeoutMs'].some(
         (one) => one !== key && isMisspelling(key, one) && bag[one] === undefined,
       )
-    // Last, because the getters of a context can throw.
+    // Read the value last, because the getters of a context can throw.
     if (isRefused && bag[key] !== undefined) throw unknownKey(bag, key, known)
   }
   checkCall(bag)
@@ -106,7 +106,7 @@ export function integerOption(
   throw badOption(key, value, `expected ${what}, an integer from ${String(min)} to ${String(max)}`)
 }
 
-/** Checks a time in ms. By default, the longest is that of a timer. */
+/** Checks a duration in ms. The default maximum is the limit of `setTimeout`. */
 export function durationOption(value: unknown, key: string, min = 0, max = 2 ** 31 - 1): number {
   return integerOption(value, key, { min, max, what: 'a time in ms' })
 }
@@ -136,7 +136,7 @@ export function flagOption(value: unknown, key: string): boolean {
   throw badOption(key, value, 'expected true or false')
 }
 
-/** Checks the members: the class `AbortSignal` of jsdom differs from the platform's. */
+/** Uses duck typing, because jsdom has its own `AbortSignal` class. */
 function isSignal(value: unknown): value is AbortSignal {
   const signal = value as Partial<AbortSignal> | null
   return typeof signal?.aborted === 'boolean' && typeof signal.addEventListener === 'function'
@@ -159,8 +159,8 @@ export function checkCall(call: object | undefined): void {
 }
 
 /**
- * Returns true if a key differs from the name of an option only by its case, its unit, or one slip. It is stricter than
- * `nearest`, because a context can have `ready`, `thread` and `session`.
+ * Returns true if a key differs from the name of an option only by its case, its unit, or one typo. It is stricter than
+ * `nearest`, because a context can have legitimate keys such as `ready`, `thread` and `session`.
  */
 function isMisspelling(key: string, name: string): boolean {
   const [a, b] = [stemOf(key), stemOf(name)]
@@ -168,7 +168,7 @@ function isMisspelling(key: string, name: string): boolean {
   if (Math.abs(a.length - b.length) > 1) return false
   const sorted = (word: string): string => Array.from(word).sort().join('')
   if (sorted(a) === sorted(b)) return editDistance(a, b) <= 2
-  // One other letter makes another word of a short name: `ready`, `lead`.
+  // In a short name, one edit often gives an unrelated word: `read`, `ready`, `lead`.
   return b.length >= 6 && editDistance(a, b) <= 1
 }
 

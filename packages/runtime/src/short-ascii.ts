@@ -1,4 +1,7 @@
-/** Reads short ASCII texts, such as most paths. A call into the engine takes two to three times as long. */
+/**
+ * A fast path for decoding short ASCII strings, such as most paths. The native decoder takes two to three times as
+ * long.
+ */
 
 const maxShortText = 48
 

@@ -1,27 +1,37 @@
-/** The times of a shutdown. The app, its sessions and each layer of the peer wait for these, and compute none. */
+/**
+ * Computes all deadlines of a shutdown, as pure functions. The app, its sessions and the peer only wait for these
+ * deadlines.
+ */
 import { defaultCloseMs } from '@conclave/core/internal'
 
-/** The default time of callbacks and handles after their signals have aborted. */
+/** How long callbacks and handles get by default to finish after their signals abort. */
 export const defaultWorkMs = 10_000
-/** The same with discovery, so that the vote is gone within the 10 s that Docker gives a container. */
+/**
+ * Replaces `defaultWorkMs` for a peer with discovery, so that it hands over its vote within Docker's 10 s stop timeout.
+ */
 export const voterWorkMs = 7_000
 /** The default time of a shutdown with a peer, within the 30 s that Kubernetes gives a pod. */
 const defaultTotalMs = 28_000
-/** Reserved for the peer. After a long grace, callbacks get as much. */
+/** The time reserved for closing the peer. After a long grace period, callbacks get the same amount. */
 const peerMs = 4_000
-/** The time of writes that were accepted before the abort. */
+/** How long writes that were accepted before the abort get to complete. */
 const flushMs = 2_000
-/** The time of a step that should be instant: a release, closing files, or a callback's reaction to a closing peer. */
+/**
+ * The timeout of a step that should be instant: a release, closing files, or a callback's reaction to a closing peer.
+ */
 export const briefStepMs = 1_000
 
-/** What is known so far. A step that ends early moves later ones forward, so plan again after each. */
+/** The progress of the shutdown so far. A step that ends early moves later ones forward, so plan again after each. */
 export interface ShutdownFacts {
   readonly startMs: number
   /** When the signals have aborted, and when the peer has begun to close. Default: as late as possible. */
   readonly abortMs?: number
   readonly leaveMs?: number
   readonly sessionTimeoutMs?: number | undefined
-  /** Set if a peer closes too: the longest time that it waits for callbacks. For `timeoutMs`, that option limits only them. */
+  /**
+   * Set if a peer closes too. `workMs` is the longest wait for callbacks. The value `'timeoutMs'` means that this
+   * option limits the callbacks only, instead of the whole shutdown.
+   */
   readonly peer?: { readonly workMs: number | 'timeoutMs' | undefined } | undefined
 }
 
@@ -61,7 +71,10 @@ export function planShutdown(
   }
 }
 
-/** Divides the peer's step into the hand-over, and the overtime of the last voters. The rest is for closing its files. */
+/**
+ * Splits the peer's time into the hand-over of its vote (`withinMs`), and extra time in which the last voters wait for
+ * successors (`overtimeMs`). The rest is for closing files.
+ */
 export function planPeerClose(totalMs: number): { withinMs: number; overtimeMs: number } {
   const leftMs = totalMs - Math.min(briefStepMs, totalMs / 5)
   const withinMs = Math.min(leftMs, defaultCloseMs)

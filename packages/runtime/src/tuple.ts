@@ -15,9 +15,12 @@ import {
 
 /** What differs between stored tuples and messages. */
 export interface TupleFormat {
-  /** What an earlier version has stored must stay readable, so the limits of messages do not apply to it. */
+  /**
+   * True for stored tuples. They are exempt from the limits of messages, because data from earlier versions must stay
+   * readable.
+   */
   readonly isStored: boolean
-  /** The limit of a list whose field has none of its own. */
+  /** The default maximum length of a list. */
   readonly maxListLength: number
   /** The role of a member is written as its index in this list. */
   readonly roles: readonly MemberRole[]
@@ -31,7 +34,7 @@ export class Tuple {
   readonly #what: string
   #next = 0
 
-  /** Throws if the value is no array. */
+  /** Throws if the value is not an array. */
   constructor(value: unknown, what: string, format: TupleFormat) {
     if (!Array.isArray(value)) throw format.errorOf(`${what} is ${show(value)}, not a tuple`)
     this.format = format

@@ -1,4 +1,7 @@
-/** Reads and writes announcements. A later version may add fields at the end: this one ignores them. */
+/**
+ * Encodes and decodes *announcements*, in which peers describe themselves to each other during discovery. Trailing
+ * fields from later versions are ignored.
+ */
 import {
   addressFields,
   maxNameLength,

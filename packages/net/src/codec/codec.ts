@@ -43,7 +43,7 @@ export interface CodecOptions {
 const batchBytes = 512 * 1024
 const chunkPrefixBytes = 5
 
-/** Only packs: token-reader.ts reads. */
+/** Used for encoding only. token-reader.ts decodes. */
 const packr = new Packr({
   useRecords: false,
   structuredClone: false,

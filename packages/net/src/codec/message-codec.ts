@@ -1,7 +1,6 @@
 /**
- * Messages as tuples: a number for the type, then its fields in a fixed order. Each type has its two
- * directions side by side. Pages and snapshot chunks are not here: codec.ts sends them as frames of their
- * own.
+ * Messages as tuples: a number for the type, then its fields in a fixed order. The encoder and decoder of each type
+ * stand side by side. Pages and snapshot chunks are not here: codec.ts sends them as frames of their own.
  *
  * Input is checked for its shape, and for ranges that are valid in every phase. Whether this peer may
  * send this message now is checked by core/src/zab (Z14).

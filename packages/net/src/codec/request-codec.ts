@@ -1,6 +1,6 @@
 /**
- * Forwarded requests as tuples. Only their shape is checked here. The leader checks paths, sizes and
- * permissions (leader/prepare.ts).
+ * Encodes and decodes the write requests that peers forward to the leader. Only their shape is checked here. The leader
+ * checks paths, sizes and permissions (leader/prepare.ts).
  */
 import {
   anyVersion,
@@ -61,8 +61,8 @@ const memberBytes = 300
 const entryBytes = 32
 
 /**
- * Returns the approximate size of a request that follows another one, to decide which requests share a
- * frame.
+ * Estimates the encoded size of a request, to decide which requests share a frame. Identities that it shares with
+ * `before` cost nothing.
  */
 export function weighForwarded(
   { identities, request }: ForwardedRequest,

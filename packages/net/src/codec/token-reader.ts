@@ -1,6 +1,6 @@
 /**
- * Reads the MessagePack of a frame, and the tuples in it. Half a surrogate pair, which peers of earlier versions forward, is
- * read as it is: the leader refuses that request, and the link stays.
+ * Decodes the MessagePack body of a frame. Lone surrogates, which older peers may forward, are preserved, so that the
+ * leader rejects the one request instead of breaking the link.
  */
 import { lendData } from '@conclave/core/internal'
 import { MessagePackReader, Tuple, type TupleFormat } from '@conclave/runtime'
@@ -21,7 +21,7 @@ const reader = new MessagePackReader({
   errorOf: (what, at) => wire.errorOf(`${what} at byte ${String(at)}`),
 })
 
-/** Reads the value in `bytes`. Long data is lent: it is a view of them. Throws `ProtocolError`. */
+/** Reads the value in `bytes`. Long binary fields are views into `bytes`, not copies. Throws `ProtocolError`. */
 export function readTokens(bytes: Uint8Array, maxElements: number): unknown {
   return reader.whole(bytes, 0, bytes.length, maxElements)
 }

@@ -69,7 +69,7 @@ export type HandshakeStep =
    */
   | { readonly type: 'refused'; readonly facts: RefusalFacts; readonly frame: Frame | null }
 
-/** The ids of the peers that were confused, if an address belongs to another peer. */
+/** The ids involved if an address belongs to a different peer than expected. */
 type Mistaken = Pick<RefusalFacts, 'answeredBy' | 'takenFor'>
 
 /** Returns the highest version in both ranges, or `null`. */
@@ -131,7 +131,7 @@ export class DiallerHandshake {
     return { type: 'continue', frame: { name: 'proof', body: proofs.dialler } }
   }
 
-  /** Refuses a link to another peer than the one that was dialled. */
+  /** Refuses the link if the answering peer is not the one that was dialled. */
   #refuseLink(hello: Hello): HandshakeStep | null {
     const { identity } = this.#self
     if (hello.from === identity.id) return this.#refuse('OWN_ID', hello)
@@ -223,7 +223,7 @@ export class AcceptorHandshake {
     }
     const isKnock = hello.purpose === 'knock'
     if (this.#isListed(hello.from)) {
-      // The larger id dials, the smaller one may only knock. So a pair never makes two links at once.
+      // The larger id dials; the smaller may only *knock* (ask to be dialled). So a pair never makes two links at once.
       if (hello.from > identity.id === isKnock) return this.#refuse('NOT_A_PEER', hello)
     } else if (isKnock) {
       // A guest: we do not know its address, so it must dial, even with a smaller id.
@@ -238,7 +238,10 @@ export class AcceptorHandshake {
   }
 }
 
-/** A peer that was replaced must not displace the link of the one that has its number now (F1). */
+/**
+ * Checks the ensemble and the directory id. A replaced peer must not take the link of the peer that now has its server
+ * id (F1).
+ */
 function membershipFaultOf(own: Identity, hello: Hello): RefusalCode | null {
   if (!sameEnsemble(own.ensembleId, hello.ensembleId)) return 'OTHER_ENSEMBLE'
   return isBoundToOther(own.configuration, hello.from, hello.directoryId) ? 'REPLACED' : null
@@ -320,7 +323,7 @@ function refusedByUs(
       theirVersions: hello?.versions ?? null,
       ...mistaken,
     },
-    // A stranger that does not know the greeting would not understand an answer.
+    // Send no refusal to a client that does not speak this protocol.
     frame:
       hello === null && code === 'NOT_A_PEER'
         ? null

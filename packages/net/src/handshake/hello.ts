@@ -59,7 +59,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   return Buffer.concat([bytes, Buffer.from(hello.directoryId ?? '', 'hex')])
 }
 
-/** Reads a hello. Returns `null` if the sender is no peer. */
+/** Reads a hello. Returns `null` if the sender is not a peer. */
 export function decodeHello(body: Uint8Array): Hello | null {
   const bytes = Buffer.from(body.buffer, body.byteOffset, body.length)
   if (bytes.length < helloBytes || !bytes.subarray(0, magic.length).equals(magic)) return null
@@ -69,7 +69,7 @@ export function decodeHello(body: Uint8Array): Hello | null {
   const ensembleId = Number(bytes.readBigUInt64BE(16))
   const configurationVersion = Number(bytes.readBigUInt64BE(24))
   if (purpose === undefined || versions.min > versions.max) return null
-  // Only a probe needs no numbers.
+  // Only a probe may come without a server id.
   if (from === 0 && purpose !== 'probe') return null
   const end = helloBytes + directoryIdBytes
   if (!Number.isSafeInteger(ensembleId) || !Number.isSafeInteger(configurationVersion)) return null
@@ -98,7 +98,7 @@ export function encodeRefusal(code: RefusalCode, versions: VersionRange): Uint8A
   return bytes
 }
 
-/** Reads the refusal of the other side. One that is cut short is accepted, too. */
+/** Decodes the other side's refusal. Tolerates a truncated body. */
 export function decodeRefusal(body: Uint8Array): {
   readonly code: RefusalCode
   readonly versions: VersionRange | null

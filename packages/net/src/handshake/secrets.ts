@@ -1,17 +1,17 @@
-/** The secrets of a transport, as its options give them, and as a handshake uses them. */
+/** Normalizes the option `secret`. During a rotation there are several secrets, which a dialler tries in turn. */
 import { assert } from '@conclave/core/internal'
 import type { HandshakeSelf } from './handshake.ts'
 
 /** Text, bytes, or several secrets in bytes. */
 export type SecretOption = string | Uint8Array | readonly Uint8Array[]
 
-/** Returns each secret in bytes. Without one, a single empty secret. */
+/** Returns each secret as bytes. The default is a single empty secret. */
 export function secretsOf(secret: SecretOption = ''): readonly Uint8Array[] {
   if (typeof secret === 'string') return [Buffer.from(secret, 'utf8')]
   return 'buffer' in secret ? [secret] : secret
 }
 
-/** Returns the secret to prove ourselves with after so many failed attempts, and the others. */
+/** Picks the secret to present after `failures` failed attempts, round-robin, and returns the others too. */
 export function secretsInTurn(
   secrets: readonly Uint8Array[],
   failures: number,

@@ -88,7 +88,7 @@ export class MemoryLinkEnd {
     this.break(reason)
   }
 
-  /** Breaks the link. Data on its way to this end is lost. */
+  /** Breaks the link. Data in flight to this end is lost. */
   break(reason: string): void {
     if (this.#broken) return
     this.#broken = true
@@ -96,7 +96,7 @@ export class MemoryLinkEnd {
     this.#options.onBroken(reason)
   }
 
-  /** Disappears without notice. Data on its way to the other end is lost. */
+  /** Simulates a crash. Data in flight to the other end is lost. */
   vanish(): void {
     this.#broken = true
     this.#other?.lose()
@@ -122,7 +122,7 @@ export class MemoryLinkEnd {
     }
   }
 
-  /** Returns the number of bytes on their way to this end. */
+  /** Returns the number of bytes in flight to this end. */
   queuedBytes(lane: Lane): number {
     return this.#queued[lane]
   }

@@ -1,9 +1,9 @@
 /**
- * A network in memory: connects the transports of one process, and can disturb their links. The scheduler
- * decides when things happen, so that a test can replay them. The promises of the port hold for any order
- * of tasks, since each lane is a queue of its own.
+ * An in-memory network with fault injection, for the transports of one process. A pluggable scheduler decides when data
+ * is delivered, so that tests can replay a run. The guarantees of `Transport` hold for any task order, since each lane
+ * has its own FIFO queue.
  *
- * Each transport has a place: its id, or with discovery the port of its address. Faults name places.
+ * A transport is addressed by its *place*: its server id, or with discovery its port. The fault methods take places.
  */
 import { setImmediate } from 'node:timers'
 import { assert } from '@conclave/core/internal'
@@ -39,7 +39,7 @@ export class MemoryNetwork implements NetworkOfTransports {
     return transport
   }
 
-  /** Breaks the link between two peers, with all data on its way, and prevents a new one. */
+  /** Breaks the link between two peers, drops the data in flight, and prevents a new one. */
   partition(a: number, b: number): void {
     this.#broken.add(pairOf(a, b))
     this.#transports.get(a)?.cut(b, 'the network was partitioned')
@@ -102,7 +102,7 @@ export class MemoryNetwork implements NetworkOfTransports {
     if (larger.isLinked(smaller.id) || smaller.isLinked(larger.id)) return
     if (this.isCut(larger.place, smaller.place)) return
     if (larger.finds(smaller)) larger.dial(smaller)
-    // As with TCP, where the smaller id knocks first, and learns that it is a guest.
+    // As over TCP, the smaller id dials if the larger one does not list it.
     else if (smaller.finds(larger)) smaller.dial(larger)
   }
 }

@@ -1,7 +1,6 @@
 /**
- * The Transport port in memory: links without sockets, for tests and simulations. Handshake and codec are
- * those of TCP. So a peer that TCP would refuse is refused here, too, and every message is really packed,
- * checked and unpacked.
+ * An in-memory `Transport`: links without sockets, for tests and simulations. Handshake and codec are those of TCP. So
+ * a peer that TCP would refuse is refused here, too, and every message is really packed, checked and unpacked.
  *
  * `memory-network.ts` decides which peers can reach each other, and when.
  */
@@ -49,7 +48,7 @@ export interface MemoryTransportOptions {
   readonly versions?: VersionRange
 }
 
-/** One direction of one connection of a link, between two places. */
+/** One direction of one connection of a link, between two network addresses (`place`). */
 export interface Route {
   readonly from: number
   readonly to: number
@@ -86,7 +85,7 @@ export class MemoryTransport implements Transport {
   readonly #versions: VersionRange
   readonly #random: RandomBytes
   readonly #ends = new Map<PeerId, MemoryLinkEnd>()
-  /** The peer at each place, as far as a link has shown it. */
+  /** The server id at each network address, as learned from links. */
   readonly #peersAt = new Map<number, PeerId>()
   #identity: Identity
   #listed: readonly PeerAddress[]
@@ -190,7 +189,7 @@ export class MemoryTransport implements Transport {
     return Promise.resolve()
   }
 
-  /** Returns true if this peer lists the other one, with discovery at its place. */
+  /** Returns true if this peer lists `other`. With discovery, the listed port must match too. */
   finds(other: MemoryTransport): boolean {
     const isThere = (port: number): boolean => this.#discovery === undefined || port === other.place
     return this.#listed.some(({ id, port }) => id === other.id && isThere(port))
@@ -200,7 +199,7 @@ export class MemoryTransport implements Transport {
     return this.#ends.has(peer)
   }
 
-  /** Breaks the link. Data on its way to this peer is lost. */
+  /** Breaks the link. Data in flight to this peer is lost. */
   cut(place: number, reason: string): void {
     this.#ends.get(this.#peersAt.get(place) ?? 0)?.break(reason)
   }

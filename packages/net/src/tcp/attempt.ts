@@ -1,4 +1,7 @@
-/** One attempt to reach an address: opens its connections and runs their handshakes, for a link, a knock or a probe. */
+/**
+ * One attempt to connect to an address: opens the connections, and runs their handshakes. Used for a link (two
+ * connections), a *knock* (a request to be dialled back), and a discovery probe.
+ */
 import { formatAddress, type PeerId } from '@conclave/core/internal'
 import { connect, type Socket } from 'node:net'
 import type { CancelTimer, Clock } from '@conclave/runtime'
@@ -14,7 +17,7 @@ import type { PeerAddress } from '../transport.ts'
 
 export const keepAlive = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 10_000 } as const
 
-/** A connection whose other side has proved its identity. It is held until it is assigned. */
+/** An authenticated connection. It stays paused until its next owner releases it. */
 export interface ProvedConnection {
   readonly connection: Connection
   readonly remote: Acquaintance
@@ -174,7 +177,7 @@ export class Attempt {
     this.#owner.onProved(this.#proved)
   }
 
-  /** Returns true if one process has answered on all connections. Otherwise fails the attempt. */
+  /** Returns true if the same process (boot id) has answered on all connections. Otherwise fails the attempt. */
   #ofOneLife(): boolean {
     const boots = [...this.#proved.values()].map(({ remote }) => remote.hello.incarnation.boot)
     if (boots.every((boot) => boot === boots[0])) return true

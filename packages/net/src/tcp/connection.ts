@@ -65,7 +65,7 @@ export class Connection {
     })
   }
 
-  /** True once it is being closed: it only delivers what was written, or nothing. */
+  /** True once the connection is closing. It can then only flush earlier writes. */
   get closing(): boolean {
     return this.#closing
   }

@@ -23,7 +23,7 @@ export class DataWatch {
   /** The bytes that the other side says it has received, and whether it said so since the last tick. */
   #reported = 0
   #fresh = false
-  /** The bytes that it had received and that we had sent, at the last tick with a report. */
+  /** The other side's received count and our sent count, at the last tick with a report. */
   #lastReported = 0
   #sent = 0
   #undeliveredTicks = 0
@@ -55,7 +55,7 @@ export class DataWatch {
     )
   }
 
-  /** Returns true if no bytes are known to be on their way, in either direction. */
+  /** Returns true if no bytes are known to be in flight, in either direction. */
   hasAllArrived(ours: DataCount): boolean {
     return this.#claimed <= ours.received && this.#reported >= ours.sent
   }

@@ -2,10 +2,10 @@
  * Tries to reach one listed peer until it is stopped: opens the connections, runs their handshakes, and
  * tries again if any of them fails. The delay doubles each time, with jitter.
  *
- * The peer with the larger id dials both connections of a link, so that a pair never makes two links. The
- * peer with the smaller id only knocks: after both have proved their identity, its connection asks the
- * other side to dial now. So after a restart it need not wait for the other side's delay. A peer that the
- * other side does not list learns that, and then dials even with a smaller id.
+ * The peer with the larger id dials both connections of a link, so that a pair never makes two links. The peer with the
+ * smaller id only knocks: after both have proved their identity, its connection asks the other side to dial now. So a
+ * restarted peer need not wait for the other side's backoff. If the knock is refused because the other side does not
+ * list this peer, it dials even with a smaller id.
  *
  * A peer can have several addresses, for example if it has moved to another machine. Each failure changes to
  * the next one.
@@ -23,12 +23,12 @@ export type PeerAddresses = readonly [PeerAddress, ...PeerAddress[]]
 
 export interface DiallerOptions extends AttemptOptions {
   readonly random: RandomBytes
-  /** All connections of an attempt are proved. The dialler continues to try until it is stopped. */
+  /** All connections of an attempt are authenticated. The dialler continues to try until it is stopped. */
   readonly onProved: (proved: ReadonlyMap<Purpose, ProvedConnection>) => void
   readonly onRefused: (facts: RefusalFacts, address: string) => void
 }
 
-/** Time without a connection until it is reported. A peer that restarts is back earlier. */
+/** How long a peer must be unreachable before that is reported. A restart takes less. */
 const unreachableMs = 1_000
 
 export class Dialler {
@@ -103,13 +103,13 @@ export class Dialler {
     const { onProved, onRefused } = this.#options
     const count = this.#addresses.length
     const address = this.#addresses[this.#failures % count] ?? this.#addresses[0]
-    // Attempts with this address alone, so that it is tried with every secret.
+    // Count the failures per address, so that each address is tried with every secret.
     const failures = Math.floor(this.#failures / count)
     const attempt: Attempt = new Attempt(address, this.#options, failures, {
       onProved: (proved) => {
         if (this.#attempt !== attempt) return
         this.#attempt = null
-        // In case the connections do not last. The code that makes a link of them calls `stop`.
+        // Schedule a retry in case no link results. Establishing the link cancels it with `stop`.
         this.dialLater()
         onProved(proved)
       },

@@ -1,7 +1,6 @@
 /**
- * A connection before it belongs to a link: runs one handshake on it, within a deadline. Refuses all
- * frames that are longer or of another type than those of the handshake. Nothing that arrives here
- * reaches the codec.
+ * A *greeting* drives the handshake on a new connection, within a deadline. It accepts only handshake frames of limited
+ * size, so unauthenticated data never reaches the message codec.
  */
 import type { Socket } from 'node:net'
 import type { CancelTimer, Clock } from '@conclave/runtime'
@@ -38,7 +37,7 @@ export interface GreetingOptions {
   readonly deadlineMs: number
   /** Time for a refusal to reach the other side. */
   readonly farewellMs: number
-  /** Returns the facts for our own refusals, if the handshake itself has not made them. */
+  /** Builds the details of a refusal that does not come from the handshake, such as a timeout. */
   readonly factsOf: (code: RefusalCode) => RefusalFacts
   readonly onEnd: (greeting: Greeting, end: GreetingEnd) => void
 }

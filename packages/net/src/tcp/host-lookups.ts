@@ -1,6 +1,7 @@
 /**
- * Resolves the host names of connections, one at a time. Node.js has two threads for all lookups of a process, and a lookup
- * cannot be cancelled. While DNS is silent, each probe would queue another one ahead of those of the application.
+ * Resolves the host names of connections, one at a time. Node.js has two threads for all lookups of a process, and a
+ * lookup cannot be cancelled. During a DNS outage, unthrottled lookups would pile up, and starve those of the
+ * application.
  */
 import dns from 'node:dns'
 import type { LookupFunction } from 'node:net'
@@ -9,21 +10,21 @@ import { systemClock, type Clock } from '@conclave/runtime'
 type Callback = Parameters<LookupFunction>[2]
 type Answer = Parameters<Callback>
 
-/** The connections that wait for one name, each with the function that says whether it still does. */
+/** A pending lookup. `waiting` maps each connection's `isWanted` function to its callback. */
 interface Query {
   readonly options: dns.LookupOptions
   readonly waiting: Map<() => boolean, Callback>
 }
 
-/** Once a lookup has taken this long, connections use the last answer for their name. They have a deadline. */
+/** Once a lookup takes this long, connections use the cached answer instead, to meet their connect deadline. */
 const slowMs = 1_000
-/** As many as discovery may return. */
+/** The cache size: as many names as discovery may return. */
 const maxAnswers = 1_000
 
 export class HostLookups {
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #lookUp: LookupFunction
-  /** By name, in the order of their turns. The first one is running. */
+  /** The pending lookups by name, in FIFO order. The first is running. */
   readonly #queries = new Map<string, Query>()
   /** The last answer for each name, the oldest first, and whether it was slow. */
   readonly #answers = new Map<string, { readonly answer: Answer; readonly wasSlow: boolean }>()
@@ -57,7 +58,7 @@ export class HostLookups {
     if (this.#begunMs !== undefined) return
     for (const [host, query] of this.#queries) {
       if ([...query.waiting.keys()].some((isWanted) => isWanted())) return this.#run(host, query)
-      // Nobody waits for it, so it must not keep the process running.
+      // Drop a lookup that nobody waits for, so that it cannot keep the process alive.
       this.#queries.delete(host)
     }
   }

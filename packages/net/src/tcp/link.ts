@@ -1,7 +1,7 @@
 /**
- * A link: two connections of one incarnation that are opened and closed together. Messages go out on
- * their lane and arrive as they were sent. If that is no longer possible (an error on either connection,
- * a full queue, lost bytes), both connections break, once.
+ * A *link* to another peer: two TCP connections (*lanes*), one for heartbeats and one for data, that open and close
+ * together. Each lane delivers in order and without loss. If it cannot (a socket error, a full queue, lost bytes), the
+ * whole link breaks.
  *
  * The core decides whether a silent peer is gone. Here only the connections are watched: sent bytes must
  * arrive (`data-watch.ts`), and a frame that was begun must end. A frame with a corrupt length would
@@ -57,12 +57,12 @@ export class Link {
   readonly openedAtMs: number
   /** True once the listener knows the link. No messages are sent on it before. */
   announced = false
-  /** The boot of another process with the same peer id, which this link has replaced. */
+  /** The boot id of another process with the same peer id, which this link has replaced. */
   rivalBoot: string | null = null
   readonly #options: LinkOptions
   readonly #watch = new DataWatch()
   #broken = false
-  /** Set while the connections are watched: as long as bytes are on their way. */
+  /** Set while the stall timer runs, which is as long as bytes are in flight. */
   #cancelTick: CancelTimer | undefined
   /** For each connection, the ticks without progress in the middle of a frame. */
   readonly #stalls = { liveness: new Stall(), data: new Stall() }

@@ -1,4 +1,4 @@
-/** Listens on an address. Its errors say what to do. */
+/** Binds a server to an address, and adds advice to the errors. */
 import { CoordinationError, formatAddress } from '@conclave/core/internal'
 import type { Server } from 'node:net'
 

@@ -1,6 +1,6 @@
 /**
- * Delivers events to the listener: in order, at the end of the tick in which they happen, and never
- * inside a call to the transport.
+ * Queues a transport's events, and delivers them to its listener: in order, at the end of the tick in which they
+ * happen, and never inside a call to the transport.
  */
 import type { Clock } from '@conclave/runtime'
 import { RefusalLog } from '../refusal.ts'

@@ -34,7 +34,7 @@ const protocol = {
 
 /** The certificates of one transport. They can be renewed while it runs. */
 export class PeerTls {
-  /** Only runs the handshake of TLS, on sockets that are passed to it as its connections. */
+  /** Never listens. It only runs the TLS handshake on sockets that are handed to it. */
   readonly server: Server
   readonly #hostnameVerification: boolean
   readonly #names: readonly string[] | undefined
@@ -67,8 +67,8 @@ export class PeerTls {
   }
 
   /**
-   * Returns why the other side is not proved to be the peer that is listed at one of these hosts, or `null`
-   * if it is. A guest is not listed and has no hosts: for it, the signature of the authority is enough.
+   * Checks the other side's certificate against the hosts listed for that peer. Returns a refusal code, or `null` if it
+   * is valid. An unlisted peer has no hosts, so the CA's signature is enough.
    */
   faultOf(socket: Socket, listed: readonly string[]): RefusalCode | null {
     const hosts = this.#names ?? listed

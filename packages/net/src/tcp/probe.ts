@@ -1,6 +1,6 @@
 /**
- * Probes: short connections on which two peers prove the secret, as for a link, and then each sends its announcement. A
- * prober needs no port of its own, so `recover` uses one without a peer.
+ * Discovery *probes*: short connections on which two peers authenticate as for a link, and exchange *announcements*
+ * that describe their state. A prober does not listen, so `recover` can use one without a running peer.
  */
 import type { AddressInfo, Socket } from 'node:net'
 import {
@@ -32,7 +32,7 @@ export interface ProberOptions {
   readonly random?: RandomBytes
 }
 
-/** A proved connection, and the address of its own end. */
+/** An authenticated connection, and its local address. */
 interface Reached {
   readonly connection: Connection
   readonly localHost: string | undefined
@@ -89,7 +89,7 @@ export class Prober {
     this.#running.clear()
   }
 
-  /** Connects, and runs the handshake with the secret of this turn. */
+  /** Connects, and runs the handshake with the secret at index `turn`. */
   #reach(address: MemberAddress, turn: number): Promise<Reached | RefusalFacts> {
     let localHost: string | undefined
     const options = this.#attemptOptions((socket) => (localHost = socket.localAddress))
@@ -136,7 +136,7 @@ export class Prober {
     }
   }
 
-  /** Runs a part of a probe. `begin` returns the function with which `close` ends it. */
+  /** Runs a cancellable step of a probe. `begin` returns its cancel function, which `close` calls. */
   #run<T>(begin: (resolve: (value: T) => void) => () => void): Promise<T> {
     return new Promise((resolve) => {
       let cancel = (): void => undefined
@@ -155,7 +155,10 @@ interface Time {
   readonly limits: TransportLimits
 }
 
-/** Sends an announcement on a proved connection, reads the other one or why there is none, and closes it. */
+/**
+ * Exchanges announcements on an authenticated connection, and closes it. `onEnd` gets the other side's announcement, or
+ * an error text.
+ */
 export function exchange(
   connection: Connection,
   own: Announcement,

@@ -1,7 +1,7 @@
 /**
- * Accepts connections: greets each one, and joins the two of a link. Until the other side has proved its
- * identity, it can use only one of a limited number of places and a kilobyte of memory, for five seconds.
- * Its claims do not affect any existing link.
+ * Accepts incoming connections, runs their handshakes, and pairs the two connections (*halves*) of a link.
+ * Unauthenticated connections are limited in number, get a kilobyte of memory and five seconds each, and cannot affect
+ * an existing link.
  */
 import type { PeerId } from '@conclave/core/internal'
 import type { Socket } from 'node:net'
@@ -27,10 +27,10 @@ export interface ReceptionOptions {
   readonly isObsolete: (remote: Acquaintance) => boolean
   /** Called for every new connection, so that the transport can close them all. */
   readonly onConnection: (connection: Connection) => void
-  /** Both connections of a link are proved. */
+  /** Both connections of a link are authenticated. */
   readonly onPair: (pair: ReadonlyMap<Purpose, ProvedConnection>) => void
   readonly onKnock: (remote: Acquaintance) => void
-  /** The connection of a probe is proved. */
+  /** The connection of a probe is authenticated. */
   readonly onProbe: (connection: Connection) => void
   readonly onRefused: (facts: RefusalFacts, address: string) => void
 }
@@ -108,8 +108,8 @@ export class Reception {
   }
 
   /**
-   * One connection too many closes the oldest one, not the newest. Otherwise a flood of silent
-   * connections would keep every peer out, while an honest handshake takes only milliseconds.
+   * At the limit, closes the oldest unauthenticated connection, not the newest. Otherwise a flood of silent connections
+   * would keep every peer out, while an honest handshake takes only milliseconds.
    */
   #makeRoom(): void {
     if (this.#strangers.size <= this.#options.limits.maxUnauthenticated) return

@@ -1,10 +1,8 @@
 /**
- * The Transport port over TCP: listens, keeps one link to every listed peer, accepts guests that know the
- * secret, and reports their events to the listener. `dialler.ts` and `reception.ts` make links; `link.ts`
- * uses them.
+ * `Transport` over TCP: listens, keeps one link to every listed peer, accepts *guests* (unlisted peers) that know the
+ * secret, and reports their events to the listener. `dialler.ts` and `reception.ts` make links; `link.ts` uses them.
  *
- * A link is replaced only by a newer one of the same peer, whose identity is proved on both connections.
- * A mere claim changes nothing.
+ * A link is replaced only by a newer link of the same peer, after both its connections are authenticated.
  */
 import {
   assert,
@@ -102,8 +100,8 @@ interface Neighbour {
   dialler: Dialler | null
   link: Link | null
   /**
-   * The boot whose knock broke the previous link. If two processes run as this peer, the other one
-   * may answer.
+   * The boot id of the process whose *knock* (request to be dialled) broke the previous link. If two processes run as
+   * this peer, the other one may answer the dial.
    */
   knockedBy: string | null
 }
@@ -253,7 +251,7 @@ class TcpTransport implements ListeningTransport {
     await Promise.all([closed, ...gone])
   }
 
-  /** Returns our side of the handshake on this connection, after so many failed attempts to dial. */
+  /** Returns our side of the handshake on this connection, after `failures` failed attempts to dial. */
   #self(socket: Socket, failures = 0): HandshakeSelf {
     const { tls } = this.#options
     return {
@@ -324,11 +322,11 @@ class TcpTransport implements ListeningTransport {
   #onRefused(facts: RefusalFacts, address: string): void {
     const { code, by, peer } = facts
     if (by === 'them' && code === 'STRANGER') this.#hosts.add(peer)
-    // It lists this peer now, and dials itself.
+    // The other peer lists this one now, and will dial.
     const isListedNow = by === 'them' && code === 'NOT_A_PEER' && this.#hosts.delete(peer)
     // These refusals tell a peer how to connect. There is nothing to fix.
     if (code === 'STRANGER' || code === 'NO_DISCOVERY' || isListedNow) return
-    // With discovery, numbers and addresses are out of date for a moment after every change.
+    // With discovery, server ids and addresses are out of date for a moment after every change.
     const isStale = code === 'WRONG_PEER' || code === 'OWN_ID' || code === 'REPLACED'
     if (isStale && this.#identity.directoryId !== undefined) return
     const reason = describeRefusal(facts, address)
@@ -340,7 +338,7 @@ class TcpTransport implements ListeningTransport {
     const link = this.#neighbours.get(hello.from)?.link
     if (link === undefined || link === null) return false
     const { boot, counter } = hello.incarnation
-    // If a boot returns after it was replaced, it is a second process with the same id.
+    // A boot id that reappears after it was replaced belongs to a second process with the same server id.
     if (boot === link.rivalBoot) return true
     if (hello.purpose === 'knock' || boot !== link.incarnation.boot) return false
     return counter <= link.incarnation.counter
@@ -379,7 +377,7 @@ class TcpTransport implements ListeningTransport {
     const data = pair.get('data')
     assert(liveness !== undefined && data !== undefined, 'a link has two connections')
     const { hello, version } = data.remote
-    // Our ensemble or number may have changed since the handshake began.
+    // Our ensemble or server id may have changed since the handshake began.
     const { id, ensembleId } = this.#identity
     if (!sameEnsemble(ensembleId, hello.ensembleId) || hello.to !== id || this.#closing !== null) {
       liveness.connection.destroy()
@@ -388,7 +386,7 @@ class TcpTransport implements ListeningTransport {
     }
     const former = this.#neighbours.get(hello.from)?.link ?? null
     former?.break(`peer ${hello.from} has made a newer link`)
-    // Only after the break, which removes a guest from the neighbours.
+    // Look this up after the break, which removes a guest's entry.
     const neighbour = this.#neighbourOf(hello.from)
     const link = new Link({
       peer: hello.from,
@@ -447,7 +445,7 @@ class TcpTransport implements ListeningTransport {
   }
 }
 
-/** Returns the boot of another process that runs as the same peer, if this link reveals one. */
+/** Returns the boot id of another process that runs as the same peer, if this link reveals one. */
 function rivalOf(link: Link, former: Link | null, knockedBy: string | null): string | null {
   const { boot } = link.incarnation
   if (former !== null) {

@@ -1,7 +1,7 @@
 /**
- * Accepts connections that should use TLS: runs the handshake of TLS, then passes each connection to the
- * reception. Until then, it can use only one of a limited number of places, for a limited time. A
- * connection without TLS is passed on as it is: the handshake there tells it what is missing.
+ * Runs the TLS handshake on incoming connections, and then passes them to reception.ts. Pending handshakes are limited
+ * in number and time. A plaintext connection is passed on unchanged, so that the peer handshake can send it a readable
+ * refusal.
  */
 import type { Socket } from 'node:net'
 import type { CancelTimer, Clock } from '@conclave/runtime'
@@ -31,8 +31,8 @@ const tlsHandshake = 0x16
 export class TlsEntrance {
   readonly #options: TlsEntranceOptions
   /**
-   * Oldest first. The key consists of both ends of the connection, because the server reports a socket of
-   * its own, and not the one that it was made from.
+   * The pending connections, oldest first. Keyed by both endpoints, because the TLS server reports a new socket object,
+   * not the original.
    */
   readonly #arrivals = new Map<string, Arrival>()
 
@@ -44,7 +44,7 @@ export class TlsEntrance {
       else socket.destroy()
     })
     server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
-      // Any other error is from the network. Then neither side made a mistake.
+      // Other errors are network failures, not refusals.
       if (error.code?.startsWith('ERR_SSL') === true) this.#refuse(endsOf(socket), 'NOT_A_PEER')
       socket.destroy()
     })
@@ -90,7 +90,7 @@ export class TlsEntrance {
     }
   }
 
-  /** Returns false if it has left before. */
+  /** Stops tracking a connection. Returns false if it was not tracked. */
   #leave(ends: string): boolean {
     this.#arrivals.get(ends)?.cancelDeadline()
     return this.#arrivals.delete(ends)

@@ -1,6 +1,6 @@
 /**
- * The locks and semaphores of an `App`. Each call takes its lock in as many sessions as that needs, runs one attempt, and
- * releases it. A handle is such a call, whose function lasts until `release()`.
+ * Implements the locks and semaphores of an `App`. Each call acquires its lock, retrying across sessions, runs the
+ * callback once, and releases the lock. A handle from `acquire` is modelled as a callback that runs until `release()`.
  */
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
@@ -64,11 +64,11 @@ export interface Wanted {
   readonly requestIn: (session: Session) => LockRequest
 }
 
-/** `wait`: until it is free. `try`: not for others, and by default only briefly for the ensemble. */
+/** `wait` blocks until the lock is free. `try` never waits for a holder, and has a short default timeout. */
 type Mode = 'wait' | 'try'
 
 const lockKeys = [...holdKeys, 'reentrant']
-/** The default `timeoutMs` of a try. An election takes less. */
+/** The default `timeoutMs` in mode `try`: long enough to ride out a leader election. */
 const briefTimeoutMs = 4_000
 
 export class AppLocks {
@@ -129,7 +129,7 @@ export class AppLocks {
     return this.#runAll([name], ({ owner }) => run(owner(name) as HeldLock), call, mode, true)
   }
 
-  /** Runs `fn` with one lock. Returns `undefined` if a try finds it taken. `call` is checked. */
+  /** Runs `fn` with one lock. In mode `try`, returns `undefined` if the lock is taken. `call` must be validated. */
   run<T>(
     wanted: Wanted,
     fn: LockFunction<T>,
@@ -157,7 +157,7 @@ export class AppLocks {
     })
   }
 
-  /** Returns a lock that the caller releases; `undefined` if a try finds it taken. */
+  /** Returns a lock that the caller releases. In mode `try`, returns `undefined` if the lock is taken. */
   acquire(wanted: Wanted, given: HoldCall | undefined, mode: Mode): Promise<HeldLock | undefined> {
     const { what } = wanted
     const call = checkHoldCall(given)
@@ -179,10 +179,10 @@ export class AppLocks {
     )
   }
 
-  /** Takes the lock from those that have it. */
+  /** Revokes the lock from its current holders. */
   async forceRelease(name: string, call: Call | undefined): Promise<readonly Contender[]> {
     const { what, requestIn } = this.named(name)
-    // In one session: a second try could remove the next owner.
+    // Do not retry in a new session: that could remove the next owner.
     return this.#reconnecting.writing(what, call, async (signal) =>
       requestIn(await this.#reconnecting.session(signal)).queue.removeHolders(signal),
     )
@@ -201,7 +201,7 @@ export class AppLocks {
     for (const name of names) this.#pathOf('locks', name)
     const what = `lock ${names.slice(0, 3).join(', ')}${names.length > 3 ? ', …' : ''}`
     checkFunction(fn, what)
-    // Now: after a wait, the calling function may have ended.
+    // Look up the enclosing locks synchronously: after an `await`, the calling callback may have ended.
     const outer = new Map(isReentrant ? names.map((name) => [name, this.#reentry.find(name)]) : [])
     return this.#reconnecting.owning(what, async () => {
       const deadline = this.#deadline(what, call, mode)
@@ -264,7 +264,7 @@ export class AppLocks {
     } catch (error) {
       endWait?.(false)
       if (codeOf(error) !== 'TIMEOUT' || isWaitTimeout(error)) throw error
-      // It has timed out between two sessions.
+      // The call timed out while there was no session.
       publishTimedOut(path)
       throw reconnecting.silenceError({ ...turn, what, path, clock: reconnecting.clock })
     } finally {
@@ -272,7 +272,7 @@ export class AppLocks {
     }
   }
 
-  /** Waits for the other calls that have entered a lock again. */
+  /** Re-enters a held lock, after earlier reentrant calls have left. */
   async #enter(entry: Entry, deadline: Deadline): Promise<Held> {
     const { clock, longWaits } = this.#reconnecting
     const { what, path } = this.named(entry.name)
@@ -293,12 +293,12 @@ export class AppLocks {
     }
   }
 
-  /** Holds an acquired lock until it is released, its session ends, or the app has waited for it long enough. */
+  /** Supervises a handle until it is released, its session ends, or shutdown stops waiting for it. */
   async #keep(what: string, held: Holding, call: CheckedHoldCall): Promise<void> {
     const { clock, closing, onError } = this.#reconnecting
     const over = link(held.sessionAlive)
     held.onRelease(() => over.abort(undefined))
-    // Nobody waits for a handle whose znode is deleted.
+    // Once its znode is deleted, the handle blocks nobody.
     over.onRelease(
       held.ending.onAbort(() => {
         if (codeOf(held.ending.reason) === 'NO_NODE') over.abort(undefined)
@@ -325,11 +325,11 @@ export class AppLocks {
     const { queue, size } = requestIn(session)
     const names = await queue.holders(size ?? 1)
     const [first] = await queue.describe(names.slice(0, 1))
-    // A semaphore is only stuck if none of its permits moves.
+    // Use the newest holder as the key: a semaphore is stuck only if no permit changes hands.
     return first && { key: names.at(-1)?.path ?? '', id: first.id }
   }
 
-  /** Runs the function of a call. Its signal aborts when the app closes, and with the owner that was passed as the options. */
+  /** Runs the callback. Its signal also aborts at shutdown, and when an `Owner` that was passed as the options ends. */
   #attempt<T>(
     name: string,
     kind: Invocation['kind'],
@@ -340,7 +340,7 @@ export class AppLocks {
     const { calls, closing, present } = this.#reconnecting
     const { ownerSignal } = limits
     const either = ownerSignal && link(closing, ownerSignal)
-    // A close frees a handle that is never released.
+    // A handle does not keep the session open, because it may never be released.
     const session = kind === 'handle' ? undefined : present
     const invocation = { name, kind, session, signal, stopping: either ?? closing, limits }
     const ended = attempt(calls, invocation, fn)

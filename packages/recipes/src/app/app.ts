@@ -1,6 +1,6 @@
 /**
- * The processes of one service, as `join` gives them to each of them. Each method is thin: it builds a recipe over the
- * present session. What goes on for longer than a session is in reconnecting-session.ts.
+ * `App`, the facade that `join` returns. Each method is a thin wrapper that builds a recipe on the current session.
+ * reconnecting-session.ts replaces expired sessions, and restarts long-running tasks.
  */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { assert, childPath } from '@conclave/core/internal'
@@ -72,12 +72,12 @@ import type {
   WorkOptions,
 } from './work.ts'
 
-/** The work that announces this process to the others. */
+/** The name of the internal task that registers this process as a member. */
 const announcing = 'member'
 
-/** What an `App` knows of itself. */
+/** The result of `App.health()`. */
 export interface AppHealth {
-  /** True if the session is certain to live, and no work has the state `failed`. A `problem` does not count. */
+  /** True if the session has a valid lease, and no work has the state `failed`. A `problem` does not count. */
   readonly ok: boolean
   /**
    * `opening`: there is no session; another one is being opened. `suspended`: the session may have expired. `closed`:
@@ -86,7 +86,10 @@ export interface AppHealth {
   readonly state: 'connected' | 'suspended' | 'opening' | 'closed'
   /** Why the last attempt to open a session failed; `undefined` if it did not. */
   readonly error: unknown
-  /** The work that goes on, such as that of `lead`. Also locks that are stuck, maps and limiters that are full, and `member` if the others cannot see this process. */
+  /**
+   * The running tasks, such as those of `lead`. Also lists locks that are stuck, maps and limiters that are full, and
+   * `member` if the others cannot see this process.
+   */
   readonly works: readonly WorkHealth[]
 }
 
@@ -102,7 +105,7 @@ export interface AppPeer<Peer> {
  *
  * `Peer` is the type of `peer`, as in `App<SharedPeer>`.
  */
-// With `unknown`, an `App` could not be passed where one with a certain peer is expected.
+// With `unknown`, an `App` could not be passed where one with a specific peer type is expected.
 // oxlint-disable-next-line typescript/no-explicit-any
 export class App<Peer = any> implements AsyncDisposable {
   /** The path that all members have joined. */
@@ -164,8 +167,8 @@ export class App<Peer = any> implements AsyncDisposable {
   }
 
   /**
-   * Runs `work` in the present session, and again in each later one, until it resolves or is stopped. After an error it
-   * runs again, too, after a backoff. `name` is for errors and `health()`.
+   * Runs `work` in the current session, and again in each later one, until it resolves or is stopped. Errors are
+   * retried with backoff. `name` is for errors and `health()`.
    */
   eachSession(name: string, work: SessionWork, options?: WorkOptions): Work {
     checkFunction(work, name)
@@ -203,10 +206,13 @@ export class App<Peer = any> implements AsyncDisposable {
    * Returns what `fn` returns.
    *
    * `fn` must end when its signal aborts: then another member can soon have the lock. `timeoutMs` limits the wait, and
-   * `maxRunMs` the function. If the session ends during the wait, it goes on in the next one.
+   * `maxRunMs` the function. If the session ends during the wait, the wait continues in the next one.
    */
   lock<T>(name: string, fn: (held: HeldLock) => T | PromiseLike<T>, call?: LockCall): Promise<T>
-  /** For wrappers: `Parameters<App['lock']>` takes the last overload. `fn` gets what one of the others says. */
+  /**
+   * For wrappers: `Parameters<App['lock']>` takes the last overload. `fn` receives `HeldLock` for one name, and
+   * `HeldLocks` for a list.
+   */
   lock<T>(
     name: string | readonly string[],
     fn: (held: HeldLock & HeldLocks) => T | PromiseLike<T>,
@@ -221,8 +227,9 @@ export class App<Peer = any> implements AsyncDisposable {
   }
 
   /**
-   * Waits for the lock `name` and returns it, for code that is no function: `await using held = await
-   * app.acquire('invoice/7')`. Release it, or leave the block: also after its signal has aborted, others wait for that.
+   * Waits for the lock `name` and returns it, for use without a callback:
+   * `await using held = await app.acquire('invoice/7')`. Release it, or leave the block: other processes wait for the
+   * release even after the signal has aborted.
    */
   async acquire(name: string, call?: HoldCall): Promise<HeldLock> {
     return awaited(await this.#locks.acquire(this.#locks.named(name), call, 'wait'))
@@ -306,7 +313,7 @@ export class App<Peer = any> implements AsyncDisposable {
     return this.#locks.holder(name, options)
   }
 
-  /** Takes the lock `name` from those that have it, in any process. See `Lock.forceRelease`. */
+  /** Revokes the lock `name` from its holders, in any process. See `Lock.forceRelease`. */
   forceRelease(name: string, call?: Call): Promise<readonly Contender[]> {
     return this.#locks.forceRelease(name, call)
   }
@@ -338,8 +345,8 @@ export class App<Peer = any> implements AsyncDisposable {
   }
 
   /**
-   * Assigns partitions to all members, such as `{ count: 256 }`, and calls `work` for each that
-   * this one gets. See `Partitioner.run`. Goes on in each new session, until it is stopped.
+   * Assigns partitions to all members, such as `{ count: 256 }`, and calls `work` for each that this member gets. See
+   * `Partitioner.run`. Continues in each new session, until it is stopped.
    */
   partitions<Partition extends number | string = number, Checkpoint = unknown>(
     name: string,
@@ -368,7 +375,7 @@ export class App<Peer = any> implements AsyncDisposable {
 
   /**
    * Returns who joins and who leaves: `for await (const { type, member } of app.memberChanges())`. Begins with a
-   * `joined` for each member that is present. Goes on in each new session, until the app closes.
+   * `joined` for each member that is present. Continues in each new session, until the app closes.
    */
   memberChanges(options?: {
     readonly signal?: AbortSignal | undefined
@@ -413,13 +420,13 @@ export class App<Peer = any> implements AsyncDisposable {
     return cache
   }
 
-  /** Waits until `size` calls wait at the barrier `name`; then they go on together. See `Barrier.wait`. */
+  /** Waits until `size` calls wait at the barrier `name`; then they continue together. See `Barrier.wait`. */
   async barrier(name: string, size: number, call?: Call): Promise<void> {
     const path = this.#pathOf('barriers', name)
     await new Barrier(this.#reconnecting, path, size, this.#queueOptions).wait(call)
   }
 
-  /** Returns a number that all members count up and down. Each `add` counts once, whatever fails. */
+  /** Returns a number that all members count up and down. Each `add` is applied once, even across failures. */
   counter(name: string): Counter {
     return new Counter(this.#reconnecting, this.#pathOf('counters', name), this.#context)
   }
@@ -479,32 +486,36 @@ export class App<Peer = any> implements AsyncDisposable {
     return runOnce(this.#member, key, fn, call)
   }
 
-  /** Reads how far the function `key` of `once()` has come. Returns `undefined` if it was never begun. */
+  /** Reads the state of the `once()` call with this key. Returns `undefined` if it never started. */
   onceRecord(key: string, options?: ReadOptions): Promise<OnceRecord | undefined> {
     return readOnce(this.#member, key, options)
   }
 
   /**
-   * Runs `fn` at scheduled times, each of them in one member: `app.schedule('report', '0 3 * * *',
-   * fn)`. `when` is a cron expression, in UTC unless `options` has a time zone, an interval or a date. All
-   * members need the same plan.
+   * Runs `fn` at scheduled times, each of them in one member: `app.schedule('report', '0 3 * * *', fn)`. `when` is a
+   * cron expression, in UTC unless `options` has a time zone, an interval or a date. All members need the same
+   * schedule.
    *
-   * Without `retry`, a scheduled time never runs twice, also if its process dies. Errors of `fn` go to
-   * `onError` of `join` and to `health().works`, and so does a time that is overdue or skipped. A
-   * member runs nothing if its clock is wrong by more than 30 minutes, and reports that there, too.
+   * Without `retry`, a scheduled time never runs twice, even if its process dies. Errors of `fn` go to `onError` of
+   * `join` and to `health().works`, and so does a time that is overdue or skipped. A member runs nothing if its clock
+   * is wrong by more than 30 minutes, and reports that there, too.
    */
   schedule(name: string, when: When | Date, fn: JobFunction, options?: JobOptions): Job {
     return beginJob(this.#member, name, withoutDate(when), fn, options)
   }
 
-  /** Returns the figures of each job of `schedule` and each function of `schedules`, for metrics. Asks nothing of the ensemble. */
+  /**
+   * Returns the statistics of each job of `schedule` and each function of `schedules`, for metrics. Sends no request to
+   * the ensemble.
+   */
   jobStats(): readonly JobStats[] {
     return this.#reconnecting.jobStats
   }
 
   /**
-   * Runs `fn` for plans that are stored in the ensemble, and that any member can set and delete: `await
-   * app.schedules('report', fn).set('acme', '0 6 * * 1')`. The members divide them. Without `fn`, this one runs none.
+   * Runs `fn` for schedules that are stored in the ensemble, and that any member can set and delete:
+   * `await app.schedules('report', fn).set('acme', '0 6 * * 1')`. The members divide them. Without `fn`, this member
+   * runs none.
    */
   schedules<Data = unknown>(
     name: string,
@@ -529,15 +540,15 @@ export class App<Peer = any> implements AsyncDisposable {
     this.#reconnecting.onError(error, work)
   }
 
-  /** Waits until there is a session that is certain to live. */
+  /** Waits until there is a session with a valid lease. */
   async ready(call?: Call): Promise<void> {
     this.#reconnecting.refuseClosed('ready()')
     await this.session(call)
   }
 
   /**
-   * Returns the present session, to read and write znodes: `(await app.session()).txn().guard(owner)`. Ask for it anew
-   * each time: after an expiry, there is another one. The app closes it, after all functions have ended.
+   * Returns the current session, to read and write znodes: `(await app.session()).txn().guard(owner)`. Do not cache it:
+   * an expired session is replaced. The app closes it, after all functions have ended.
    */
   session(call?: Call): Promise<Session> {
     return this.#reconnecting.during('session()', call, (signal) =>
@@ -551,7 +562,7 @@ export class App<Peer = any> implements AsyncDisposable {
   /** Returns the state of the session and of all work. */
   health(): AppHealth {
     const { present, openingError: error, isClosing } = this.#reconnecting
-    // It is no work that the application has asked for, so it only matters if it fails.
+    // The membership task is internal, so list it only if it has failed.
     const works = this.#reconnecting.works.filter(
       (one) => one.name !== announcing || one.state === 'failed',
     )
@@ -573,7 +584,7 @@ export class App<Peer = any> implements AsyncDisposable {
    * If `join` has opened the peer, this closes it too, and `timeoutMs` limits all of it. Default: 28,000.
    */
   async close(call: CloseOptions = {}): Promise<void> {
-    // A listener of a signal or an event passes something else.
+    // Ignore the argument that `close` receives when it is used as a signal or event listener.
     const given = isRecord(call) ? call : {}
     const checked: CloseOptions = checkCallOptions(given, [...callKeys, 'graceMs'])
     const { signal, graceMs = 0, timeoutMs } = checked
@@ -623,7 +634,7 @@ export class App<Peer = any> implements AsyncDisposable {
     return new Group(this.#reconnecting, this.#membersPath, this.#context)
   }
 
-  /** Returns the path of what has this name, such as `/billing/locks/invoice%2F7`. */
+  /** Returns the path of a named recipe, such as `/billing/locks/invoice%2F7`. */
   #pathOf(kind: string, name: string): string {
     return childPath(childPath(this.path, kind), encodeName(name, `one of the ${kind}`))
   }

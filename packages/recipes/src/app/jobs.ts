@@ -1,4 +1,4 @@
-/** `once` and `schedule` of an `App`: the recipes continue in its next session if one ends. */
+/** Implements `App.once` and `App.schedule`. Both continue in the app's next session after an expiry. */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
 import { checkOptions, withCaller } from '@conclave/runtime'
@@ -28,23 +28,27 @@ import type { Work } from './work.ts'
 
 /** A job that was given to `schedule`. */
 export interface Job extends Work {
-  /** Reads the last attempt, of any member, which may still last. Returns `undefined` if there was none. */
+  /** Reads the last attempt, of any member, which may still be running. Returns `undefined` if there was none. */
   lastRun(options?: ReadOptions): Promise<JobRecord | undefined>
-  /** Reads the last attempt and up to `historySize` records beside it, of all members, the newest first. Skipped times have a record, too. */
+  /**
+   * Reads the last attempt and up to `historySize` further records, of all members, the newest first. Skipped times
+   * have a record, too.
+   */
   history(options?: ReadOptions): Promise<readonly JobRecord[]>
   /**
-   * Reads when the next attempt or run is due: the current time if one is due already. Returns `undefined` if the job is
-   * paused, or its plan has no more times.
+   * Reads when the next attempt or run is due: the current time if one is due already. Returns `undefined` if the job
+   * is paused, or its schedule has no more times.
    */
   nextRun(options?: ReadOptions): Promise<Date | undefined>
   /**
-   * Asks for a run, and resolves when the request is stored. One member begins it as soon as no other run lasts, also
-   * in a paused job. Requests that wait together cause one run. If a run waits for its next attempt, that begins instead.
+   * Requests a run, and resolves when the request is stored. One member starts it as soon as no other run is in
+   * progress, even if the job is paused. Pending requests are coalesced into one run. If a run is waiting for a retry,
+   * the retry starts instead.
    */
   runNow(call?: Call): Promise<void>
-  /** Lets no member begin a scheduled time or another attempt, until `resume()`. A run that lasts continues. */
+  /** Stops all members from starting scheduled runs and retries, until `resume()`. A run in progress continues. */
   pause(call?: Call): Promise<void>
-  /** Ends a pause for all members. Its scheduled times count as missed. */
+  /** Resumes the job for all members. Scheduled times during the pause count as missed. */
   resume(call?: Call): Promise<void>
 }
 
@@ -56,7 +60,7 @@ export interface JobMember {
   readonly id: string
 }
 
-/** Performs one call of `once`, in as many sessions as it needs. */
+/** Performs one call of `once`, retrying across sessions. */
 export async function runOnce<T>(
   { reconnecting, path, id }: JobMember,
   key: string,
@@ -92,7 +96,7 @@ export async function runOnce<T>(
   })
 }
 
-/** Reads how far a function has come that runs once. */
+/** Reads the stored state of a `once` key. */
 export function readOnce(
   { reconnecting, path }: JobMember,
   key: string,
@@ -106,7 +110,7 @@ export function readOnce(
   )
 }
 
-/** Begins a job, which continues until it is stopped. Throws if the plan is invalid. */
+/** Begins a job, which continues until it is stopped. Throws if the schedule is invalid. */
 export function beginJob(
   { reconnecting, path, id }: JobMember,
   name: string,
@@ -137,7 +141,7 @@ export function beginJob(
       identity: [fn, JSON.stringify(when), given.timeZone],
     },
   )
-  // Beside the work, so that it also reports while there is no session.
+  // The monitor runs outside `eachSession`, so that it reports even while there is no session.
   const ended = new AbortController()
   void loop.monitor.watch(ended.signal)
   void work.ended.then(() => ended.abort())

@@ -1,4 +1,4 @@
-/** `join`: the entrance to all recipes of a group of processes. */
+/** `join`, the entry point of the recipes: validates the options, opens the first session, and returns an `App`. */
 import { pid } from 'node:process'
 import { hostname } from 'node:os'
 import type { Call } from '@conclave/core'
@@ -25,8 +25,8 @@ export interface AppOptions extends Call {
   /** Time without a heartbeat until a session expires, in ms. Default: that of the source. */
   readonly sessionTimeoutMs?: number | undefined
   /**
-   * Receives what no caller can: errors of jobs and leaders, lost locks, runs that were lost, and work that is stuck. The
-   * second argument names the work. Default: a warning of the process.
+   * Receives background errors: errors of jobs and leaders, lost locks, runs that were lost, and work that is stuck.
+   * The second argument names the work. Default: a warning of the process.
    */
   readonly onError?: ((error: unknown, work: string) => void) | undefined
   /**
@@ -98,7 +98,7 @@ export async function join(
   return new App(path, id, reconnecting, member, host)
 }
 
-/** Returns a name that people recognize, and that no other process has. */
+/** Returns a unique, readable process name. */
 function defaultMemberId(entropy: Entropy): string {
   return `${hostname()}-${String(pid)}-${entropy.id().slice(0, 6)}`
 }

@@ -8,7 +8,9 @@ import type { Clock } from '../support/clock.ts'
 import type { Problem } from '../support/problem.ts'
 import type { Supervisor } from '../support/ownership/supervisor.ts'
 
-/** A function returns at once if it lasts less than this. After `hastyCount` of these in a row, that is reported. */
+/**
+ * A leader's callback should keep running. It is reported if it returns within `hastyMs`, `hastyCount` times in a row.
+ */
 const hastyMs = 1_000
 const hastyCount = 3
 

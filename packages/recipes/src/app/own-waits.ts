@@ -1,8 +1,9 @@
 /**
- * Reports a function that has a lock, and awaits a call that waits for the same lock: it would wait for ever.
+ * Detects self-deadlock: reports a callback that holds a lock, and awaits another call for the same lock.
  *
- * It reads the async stack trace of the waiting call, on which nothing but the report depends. That is only done for a call that began while
- * this app had the lock, and only if the app still has it a moment later. Other calls pay for one entry in a map.
+ * A *suspect* is a call that starts waiting for a lock while this app holds it. If the app still holds the lock a
+ * moment later, the suspect's async stack trace is searched for the holder's callback. The result only triggers a
+ * report, and never affects locking. Other calls cost one map entry.
  */
 import { CoordinationError } from '@conclave/core'
 import { TransientMap } from '@conclave/core/internal'
@@ -17,12 +18,12 @@ const maxInspected = 500
 
 const noLongerNeeded = new Error('no call waits')
 
-/** What runs while this process has a lock. */
+/** The callback of a lock. */
 export type LockFunction<T> = (held: HeldLock) => T | PromiseLike<T>
 
-/** A lock that functions of this app have: one, or several readers. */
+/** A lock that this app holds, in one callback or in several readers. */
 interface Held {
-  /** Calls and awaits each of the functions. It gets a name of its own before an inspection. */
+  /** Wraps each callback, as a marker in stack traces. It gets a unique name before the first inspection. */
   readonly frame: <T>(fn: LockFunction<T>, held: HeldLock) => Promise<T>
   readonly isShared: boolean
   latest: HeldLock
@@ -66,7 +67,7 @@ export class OwnWaits {
     return this.hold(wanted, () => this.holdAll(locks, fn, from + 1), owner)
   }
 
-  /** Settles like `call`, which has just begun to ask for the lock. */
+  /** Settles like `call`, a lock acquisition that has just started, and inspects it if it is a suspect. */
   watch<T>({ what: name, path, isShared }: Wanted, call: Promise<T>): Promise<T> {
     const held = this.#held.get(path)
     return held === undefined || (held.isShared && isShared) ? call : this.#watch(name, held, call)
@@ -109,7 +110,8 @@ export class OwnWaits {
     this.#contended.add(held)
     this.#waitingCount += 1
     if (this.#timer === undefined) void this.#inspect((this.#timer = new AbortController()).signal)
-    // A call that times out is inspected, too. Each promise has one reaction only: a second one ends a stack trace.
+    // Inspect a call that times out, too. Attach only one handler to each promise: a second one cuts off the async
+    // stack trace.
     const call = asked.finally(wake)
     await woken
     suspects.delete(wake)
@@ -125,7 +127,7 @@ export class OwnWaits {
   /** Wakes suspects from time to time, until there are none. */
   async #inspect(signal: AbortSignal): Promise<void> {
     while (this.#contended.size > 0) {
-      // Rejects if no call waits, or the clock of a test has ended with its ensemble.
+      // The sleep rejects when no call is waiting any more, or when a test clock shuts down.
       const isDue = await this.#clock.sleep(inspectionMs, signal).then(
         () => !signal.aborted,
         () => false,
@@ -160,7 +162,7 @@ export class OwnWaits {
   }
 }
 
-/** Returns true if a function of the lock awaits the async function that calls this, directly or through others. */
+/** Returns true if a callback that holds the lock awaits the current async function, directly or indirectly. */
 function isAwaitedBy(held: Held): boolean {
   return isOnStack((held.frameName ??= nameFrame(held.frame)))
 }

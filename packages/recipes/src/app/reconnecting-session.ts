@@ -1,6 +1,7 @@
 /**
- * Keeps a session: opens another one when it ends, and runs long-lasting work again in each of them. `App` builds all
- * its recipes on `eachSession`, `during` and `owning`. shutdown.ts has the order in which all that ends.
+ * Keeps an app supplied with a session: opens a new one whenever the current one ends, and restarts long-running tasks
+ * in it. Also tracks all pending work, for shutdown.ts to drain. `App` builds its recipes on `eachSession`, `during`
+ * and `owning`.
  */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf, TransientMap } from '@conclave/core/internal'
@@ -40,9 +41,9 @@ import {
   type WorkHealth,
 } from './work.ts'
 
-/** A source can fail at once, for example while its peer restarts. */
+/** Opening a session can fail immediately, for example while the peer restarts. */
 const openingBackoff = { fromMs: 100, upToMs: 10_000 }
-/** So many works of one name are probably begun for each request. */
+/** This many tasks with one name suggest a leak, such as starting one per request. */
 const leakCount = 100
 
 /** What a `ReconnectingSession` needs. */
@@ -57,26 +58,26 @@ export interface KeepingOptions {
 
 export class ReconnectingSession {
   readonly grace: Grace
-  /** Supervises the functions of calls: locks and `once`. Each work has its own. */
+  /** Supervises the callbacks of locks and `once`. Each long-running task has its own supervisor. */
   readonly calls: Supervisor
   readonly longWaits: LongWaits
   /** Aborts when the app closes. Then all work ends, and no other session is opened. */
   readonly closing = link()
-  /** Aborts after that, when all work has ended. Until then, functions can use the session to finish. */
+  /** Aborts after `closing`, once all work has ended. Until then, callbacks can still use the session. */
   readonly drained = link()
   readonly interruptions = new CloseInterruptions(this.closing)
   /** How long `close` waits for handles. Set before `closing` aborts. */
   handleMs = 0
   readonly #options: KeepingOptions
-  /** Aborts when the writes from before `closing` have had their time. */
+  /** Aborts at the flush deadline, which cancels the writes that began before `closing`. */
   readonly #flushed = link()
-  /** The present session, or the next one. Rejects only when the app closes. */
+  /** The current session, or the next one. Rejects only when the app closes. */
   #session: Promise<Session>
   #present: Session | undefined
   #openingError: unknown
   /** Everything that `close` waits for, with its name. */
   readonly #running = new TransientMap<Promise<unknown>, string>()
-  /** By their names. */
+  /** The long-running tasks, by name. */
   readonly #works = new Map<string, Set<RepeatedWork>>()
   #closed: Promise<void> | undefined
   #isLeftUnanswered = false
@@ -105,7 +106,7 @@ export class ReconnectingSession {
     return this.#options.entropy
   }
 
-  /** The session that lives now; `undefined` while another one is opened. */
+  /** The current session; `undefined` while a new one is being opened. */
   get present(): Session | undefined {
     return this.#present
   }
@@ -133,7 +134,7 @@ export class ReconnectingSession {
     return this.#running.values()
   }
 
-  /** The state of all work that continues, and of the calls that are stuck. */
+  /** The health of all running tasks, and of stuck calls. */
   get works(): readonly WorkHealth[] {
     const stuck = [...this.calls.stuck, ...this.longWaits.stuck].map(
       ({ name, problem }): WorkHealth => ({
@@ -146,7 +147,7 @@ export class ReconnectingSession {
     return [...this.#allWorks().map((work) => work.health), ...stuck]
   }
 
-  /** The figures of all jobs that continue. */
+  /** The statistics of all running jobs. */
   get jobStats(): readonly JobStats[] {
     return this.#allWorks().flatMap((work) => work.stats?.() ?? [])
   }
@@ -154,7 +155,7 @@ export class ReconnectingSession {
   /** Reports an error that no caller can receive. */
   readonly onError: (error: unknown, work: string) => void
 
-  /** Waits for a session that lives. Rejects if the signal aborts first, or if the app closes and has none. */
+  /** Waits for a live session. Rejects if the signal aborts first, or if the app closes and has none. */
   readonly session = async (signal: Abortable): Promise<Session> => {
     if (!this.drained.aborted && this.#present?.alive.aborted === false) {
       signal.throwIfAborted()
@@ -172,10 +173,9 @@ export class ReconnectingSession {
   }
 
   /**
-   * Runs `work` in the current session, and again in each later one, until it resolves or is stopped. After an error it
-   * runs again, too, after a backoff. It never runs twice at the same time: an interrupted function
-   * must end before the next session gets its turn. `name` is for errors and `health()`, such as
-   * `lead poller`.
+   * Runs `work` in the current session, and again in each later one, until it resolves or is stopped. Errors are
+   * retried with backoff. It never runs twice at the same time: an interrupted function must end before it restarts in
+   * the next session. `name` is for errors and `health()`, such as `lead poller`.
    */
   eachSession(name: string, work: SupervisedWork, options?: RepeatedWorkOptions): RepeatedWork {
     this.refuseClosed(name)
@@ -194,8 +194,8 @@ export class ReconnectingSession {
    * Runs `task` once, with a signal that aborts when the caller cancels or the app closes. `close`
    * waits for it. The task calls `session(signal)` itself, as often as it needs another session.
    *
-   * A function that `close` waits for can still begin such a call, for example to store its result. That call ends
-   * with the last function, so that a stream of calls cannot delay `close`.
+   * During shutdown, a callback can still make such calls, for example to store its result. They are not tracked, and
+   * are cancelled when the last callback ends, so that a stream of calls cannot delay `close`.
    */
   during<T>(
     name: string,
@@ -208,13 +208,18 @@ export class ReconnectingSession {
   readonly writing: Sessions['during'] = (name, call, task) =>
     this.#run(name, call, this.#flushed, task).catch(asWaitTimeout)
 
-  /** Runs a task that becomes an owner, and ends with `closing`. The grace covers it, and `close` waits for it. */
+  /**
+   * Runs a task that acquires ownership, such as a lock call. The task must end on `closing`. The grace period covers
+   * it, and `close` waits for it.
+   */
   async owning<T>(name: string, task: () => Promise<T>): Promise<T> {
     this.refuseClosed(name)
     return withCaller(this.#track(name, this.grace.during(task)))
   }
 
-  /** The same for what such a task leaves behind when its caller continues. Its error is reported. */
+  /**
+   * Like `owning`, for work that continues after the call has returned, such as a held handle. Errors go to `onError`.
+   */
   keepOwning(name: string, rest: Promise<unknown>): void {
     this.#track(
       name,
@@ -222,7 +227,7 @@ export class ReconnectingSession {
     ).catch((error: unknown) => this.onError(error, name))
   }
 
-  /** Returns true if the caller may belong to the function `name` of the work `work`. */
+  /** Returns true if the current code may have been started by the callback `name` of the task `work`. */
   mayBeCalledBy(work: string, name: string): boolean {
     return [...(this.#works.get(work) ?? [])].some((one) => one.supervisor.mayBeCalledBy(name))
   }
@@ -271,7 +276,7 @@ export class ReconnectingSession {
     while (this.#running.size > 0) await Promise.allSettled(this.#running.keys())
     this.drained.abort(closedError())
     await this.#present?.close().catch((error: unknown) => {
-      // A session over the wire waits no longer than its own timeout, which can be over before that of the app.
+      // A remote session gives up after its session timeout, which can be shorter than the app's close timeout.
       if (codeOf(error) === 'TIMEOUT') this.leaveUnanswered('the end of its session')
       // Otherwise the peer may have ended meanwhile, and the session with it.
       else if (!isEnding(error)) throw error
@@ -292,7 +297,7 @@ export class ReconnectingSession {
     return [...this.#works.values()].flatMap((named) => [...named])
   }
 
-  /** Reports a name that is used for two different things, or again and again. */
+  /** Reports a task name that is used with two different definitions, or started suspiciously often. */
   #reportIfRepeated({ name, identity }: RepeatedWork, named: ReadonlySet<RepeatedWork>): void {
     const report = (message: string): void =>
       this.onError(new CoordinationError('BAD_ARGUMENT', message), name)
@@ -363,7 +368,7 @@ export class ReconnectingSession {
       this.#session.catch(() => undefined)
     }
     this.#present = session
-    // A function can return a session that has ended.
+    // A custom session source can return a session that has already ended.
     if (session.alive.aborted) replace()
     else onAbort(session.alive, replace)
   }
@@ -376,7 +381,7 @@ export class ReconnectingSession {
       signal.throwIfAborted()
       try {
         const session = await open({ signal, sessionTimeoutMs })
-        // A function may return a session that has ended, or return one too late.
+        // A custom session source can return an ended session, or resolve after shutdown has begun.
         session.alive.throwIfAborted()
         if (this.isClosing) await session.close()
         signal.throwIfAborted()

@@ -1,23 +1,24 @@
 /**
- * Lets a function that has a lock enter it again.
+ * Reentrant locks: lets a callback that holds a lock acquire it again. The held locks are tracked in the async context.
  *
- * Invariant: of the calls that one function makes, one at a time is inside. Each of them is the outer function of its own calls.
+ * Invariant: concurrent nested calls of one callback enter the lock one at a time. The same applies at each level of
+ * nesting.
  */
 import type { HeldLock, Holding } from '../lock/held-lock.ts'
 import { link, orAborted, type Abortable } from '../support/abort-signals.ts'
 import { CallerValue } from '../support/calls/caller.ts'
 
-/** A lock as one function has it. */
+/** A held lock, with its `LinkedSignal`. */
 export type Held = HeldLock & Pick<Holding, 'ending'>
 
-/** A reentrant lock of the calling function, or of one that has called it. */
+/** One callback's hold on a reentrant lock. It acts as a mutex for that callback's nested calls. */
 export class Entry {
   readonly name: string
-  /** What the function gets. */
+  /** The lock object that the callback receives. */
   readonly held: Held
   /** True once the function has ended, or has released the lock. Later calls queue as usual. */
   isOver = false
-  /** The number of calls that have been inside. */
+  /** The number of nested calls that have entered so far. */
   enteredCount = 0
   /** Resolves when all calls that have entered so far have left. */
   #left: Promise<unknown> = Promise.resolve()
@@ -30,7 +31,7 @@ export class Entry {
     })
   }
 
-  /** Waits for the earlier calls of the function. Rejects when `signal` aborts, or the lock is lost. */
+  /** Enters the lock after earlier nested calls have left. Rejects when `signal` aborts, or the lock is lost. */
   async enter(signal: Abortable): Promise<Held> {
     const earlier = this.#left
     let leave = (): void => undefined
@@ -46,14 +47,14 @@ export class Entry {
       either.release()
     }
     this.enteredCount += 1
-    // The lock belongs to the outer function.
+    // A nested release only admits the next nested call. The outer callback still holds the lock.
     return releasedBy(this.held, () => {
       leave()
       return left
     })
   }
 
-  /** Resolves when the calls that have entered have left. No other one enters. */
+  /** Stops admitting new nested calls, and waits for the pending ones to leave. */
   async end(): Promise<void> {
     this.isOver = true
     await this.#left
@@ -68,7 +69,9 @@ export class Reentry {
     return this.#entries.get()?.findLast((one) => one.name === name && !one.isOver)
   }
 
-  /** Calls a function that has these locks. Settles as it does, after all functions that have entered again. */
+  /**
+   * Runs a callback with these locks in its async context. Settles like the callback, once all nested calls have left.
+   */
   async run<T>(entries: readonly Entry[], fn: () => T | PromiseLike<T>): Promise<T> {
     const outer = this.#entries.get()?.filter(({ isOver }) => !isOver) ?? []
     try {

@@ -1,6 +1,6 @@
 /**
- * Reports why an `App` has no session. A source reports its own waits. This file adds the wait that only the app knows:
- * the source rejects each time, and the app tries again.
+ * Tells `onWait` why an `App` has no session when opening one keeps failing. A session source reports a slow attempt
+ * itself, but cannot see the app's retry loop.
  */
 import type { Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -12,16 +12,16 @@ import type { OpeningOptions } from './session-source.ts'
 type Opener = (options: OpeningOptions) => Promise<Session>
 
 const reportAfterMs = 5_000
-/** A function of the application can reject with ever new messages. */
+/** Bounds the set of reported reasons: a custom source can reject with a different message each time. */
 const maxReasons = 16
 
-/** Returns `open` with the handler among its options. After 5 s of rejections, each reason is reported once. */
+/** Wraps `open`, and passes `onWait` to it. After 5 s of rejections, reports each distinct reason once. */
 export function reportingOpener(
   open: Opener,
   path: string,
   { clock, onWait }: { readonly clock: Clock; readonly onWait: OpeningOptions['onWait'] },
 ): Opener {
-  // A test in virtual time causes its failures on purpose.
+  // Do not warn under a test clock: tests cause failures on purpose.
   const report = safely('onWait', onWait ?? (clock === systemClock ? warn : () => undefined))
   const reported = new Set<string>()
   let failingSinceMs: number | undefined
@@ -33,7 +33,7 @@ export function reportingOpener(
       reported.clear()
       return session
     } catch (error) {
-      // The first rejection may go to the caller of `join`.
+      // Do not report the first rejection, which the caller of `join` may receive.
       const isRepeated = failingSinceMs !== undefined && options.signal?.aborted !== true
       failingSinceMs ??= fromMs
       const waitedMs = clock.now() - failingSinceMs

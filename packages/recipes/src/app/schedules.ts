@@ -1,4 +1,7 @@
-/** `schedules` of an `App`: plans that are stored in the ensemble. The folder plans/ has what happens in one session. */
+/**
+ * Implements `App.schedules`: schedules that are stored in the ensemble (*plans*), and that any member can change at
+ * run time. jobs/plans/ runs them within one session.
+ */
 import type { Call, ReadOptions } from '@conclave/core'
 import { callKeys, checkCallOptions, checkOptions, integerOption } from '@conclave/runtime'
 import { PlanControl } from '../jobs/plans/plan-control.ts'
@@ -54,9 +57,10 @@ export interface PlanOptions<Data = unknown> extends Call {
 /** The stored schedules of one function. `stop()` ends only the runs in this process: the plans stay, and can be changed. */
 export interface Schedules<Data = unknown> extends Work {
   /**
-   * Stores the plan `key`, or replaces it. Only times after now run, unless it had them already. Other times end the
-   * retries of an earlier run, unless that run's function sets them. A run in progress continues. A key has at most 200 bytes.
-   * Rejects with `BAD_ARGUMENT` or `BAD_OPTION` if the plan is invalid.
+   * Stores the plan `key`, or replaces it. New timing applies from now on; unchanged timing keeps the times that are
+   * already due. Changing the timing cancels the retries of an earlier run, unless that run's own callback changes it.
+   * A run in progress continues. A key has at most 200 bytes. Rejects with `BAD_ARGUMENT` or `BAD_OPTION` if the plan
+   * is invalid.
    */
   set(key: string, when: When | Date, options?: PlanOptions<Data>): Promise<void>
   /** Deletes the plan with its last run, if it exists. No run begins after that, and the signal of a run in progress aborts. */
@@ -67,13 +71,13 @@ export interface Schedules<Data = unknown> extends Work {
   list(options?: PlanListOptions): Promise<PlanPage<Data>>
   /** Asks for a run of the plan, as `Job.runNow` does. Rejects with `NO_NODE` if there is no such plan. */
   runNow(key: string, call?: Call): Promise<void>
-  /** Lets no scheduled time and no further attempt of the plan begin, until `resume`. Rejects like `runNow`. */
+  /** Stops the plan's scheduled runs and retries from starting, until `resume`. Rejects like `runNow`. */
   pause(key: string, call?: Call): Promise<void>
-  /** Ends the pause of the plan. Its scheduled times count as missed. Rejects like `runNow`. */
+  /** Resumes the plan. Scheduled times during the pause count as missed. Rejects like `runNow`. */
   resume(key: string, call?: Call): Promise<void>
   /** Reads `nextAt` of the plan. Returns `undefined` if there is no such plan. */
   nextRun(key: string, options?: ReadOptions): Promise<Date | undefined>
-  /** Reads the last attempt of the plan and up to `historySize` records beside it, the newest first. */
+  /** Reads the last attempt of the plan and up to `historySize` further records, the newest first. */
   history(key: string, options?: ReadOptions): Promise<readonly JobRecord[]>
 }
 
@@ -115,7 +119,7 @@ export function beginSchedules<Data>(
       const call = { signal, timeoutMs }
       const znode = planPath(path, key)
       const timing = checkTiming(when, timeZone, clock.now())
-      // A copy: the caller can change its object while this waits.
+      // Copy the data: the caller may mutate it while the write is pending.
       const copy: unknown =
         data === undefined
           ? undefined
@@ -147,14 +151,14 @@ export function beginSchedules<Data>(
   }
 }
 
-/** Returns the methods that each plan has as a job. */
+/** Returns the per-plan equivalents of the methods of `Job`. */
 function controlsOf(
   { reconnecting }: JobMember,
   what: string,
   path: string,
 ): Pick<Schedules, Operation | 'nextRun' | 'history'> {
   const { clock, entropy } = reconnecting
-  // In one session: a second `runNow` could cause a second run.
+  // Do not retry in a new session: a repeated `runNow` could cause a second run.
   const control = <T>(
     as: 'during' | 'writing',
     key: string,
@@ -189,7 +193,7 @@ function beginRuns(
   const what = `schedules ${name}`
   const nameOf = (key?: string): string => (key === undefined ? what : runName(name, key))
   checkOptions(options, optionKeys, what)
-  // Each plan has its own times: the interval only lets `checkPlan` check the options.
+  // The interval is a dummy, since each plan has its own timing. `checkPlan` only validates the options here.
   const { missed, maxLateMs } = checkPlan({ everyMs: 1_000 }, options, clock)
   const monitor = new PlanMonitor(clock, (error, key) => reconnecting.onError(error, nameOf(key)))
   const plans: PlansDefinition = {

@@ -1,6 +1,6 @@
 /**
- * Takes several locks for one function. Every process takes them in the order of their names, so none waits for another
- * that waits for it. If a lock is lost during the wait for a later one, all are released, and the wait begins again.
+ * Acquires several locks for one callback. Every process acquires them in name order, which prevents deadlock. If a
+ * lock is lost while waiting for a later one, all are released, and the acquisition starts over.
  */
 import { CoordinationError } from '@conclave/core'
 import { link, type Abortable, type LinkedSignal } from '../support/abort-signals.ts'
@@ -15,15 +15,18 @@ export interface HeldLocks {
   readonly owner: (name: string) => Owner
 }
 
-/** Takes one lock, until `lost` aborts. Returns `undefined` if it is taken, and the caller does not wait. */
+/** Acquires one lock; `lost` cancels the wait. Returns `undefined` if a non-blocking call finds the lock taken. */
 type Take = (name: string, lost: Abortable) => Promise<Held | undefined>
 
-/** Returns all locks by their names, or `undefined` if `take` does. Keeps none of them then, or if it rejects. */
+/**
+ * Acquires all locks, and returns them by name. If `take` returns `undefined` or rejects, releases all, and does the
+ * same.
+ */
 export async function takeAll(
   names: readonly string[],
   take: Take,
 ): Promise<ReadonlyMap<string, Held> | undefined> {
-  // By UTF-16 code units, which is the same everywhere. Other versions rely on this order.
+  // Sort by UTF-16 code units, independent of the locale. Other releases rely on this order.
   const sorted = [...new Set(names)].sort()
   for (;;) {
     const locks = new Map<string, Held>()
@@ -38,7 +41,7 @@ export async function takeAll(
       }
       if (locks.size === sorted.length && !lost.aborted) return locks
     } catch (error) {
-      // If the caller has cancelled too, the next round rejects.
+      // After a lost lock, start over. If the caller has cancelled as well, the next round rejects.
       if (!lost.aborted) {
         await releaseAll(locks)
         throw error
@@ -56,7 +59,10 @@ export async function releaseAll(locks: ReadonlyMap<string, Held>): Promise<void
   await Promise.all(Array.from(locks.values(), (held) => held.release()))
 }
 
-/** Returns a signal that aborts with that of any lock. A time limit and the end of the call's app or owner abort all of them. */
+/**
+ * Returns a signal that aborts when any lock's signal does. A timeout or a stop also propagates back to every lock's
+ * signal.
+ */
 export function signalOfAll(locks: ReadonlyMap<string, Held>): LinkedSignal {
   const endings = Array.from(locks.values(), ({ ending }) => ending)
   const all = link(...endings)
@@ -67,7 +73,7 @@ export function signalOfAll(locks: ReadonlyMap<string, Held>): LinkedSignal {
   return all
 }
 
-/** Returns what the function gets. */
+/** Builds the callback's argument. */
 export function heldLocksOf(locks: ReadonlyMap<string, Held>, { signal }: LinkedSignal): HeldLocks {
   const owner = (name: string): Owner => {
     const held = locks.get(name)

@@ -1,4 +1,4 @@
-/** The order in which an app and its peer close. `planShutdown` has the times. */
+/** The shutdown sequence of an app and its peer. `planShutdown` computes the deadline of each step. */
 import { CoordinationError, type Call } from '@conclave/core'
 import { briefStepMs, planShutdown, type ShutdownFacts } from '@conclave/runtime'
 import { orAborted } from '../support/abort-signals.ts'
@@ -23,7 +23,10 @@ export interface OwnedPeer extends NonNullable<ShutdownFacts['peer']> {
   close(call: Call & { readonly timeoutMs: number }): Promise<void>
 }
 
-/** Rejects with `TIMEOUT` if a callback still runs in the end. It keeps what it owns until it ends, or its session expires. */
+/**
+ * Shuts down the app, then the peer. Rejects with `TIMEOUT` if a callback is still running at the deadline. That
+ * callback keeps its locks until it ends, or its session expires.
+ */
 export async function shutDown(
   app: ReconnectingSession,
   options: CloseOptions,
@@ -33,7 +36,7 @@ export async function shutDown(
   const until = (ms: number) => ({ signal, timeoutMs: Math.max(1, Math.round(ms - clock.now())) })
   let facts: ShutdownFacts = { startMs: clock.now(), peer }
 
-  // 1. Calls and runs may finish. Without a quorum, only a running callback has a use for the time.
+  // 1. Grace period: calls and runs may finish. Skip it if there is no quorum and none of their callbacks is running.
   if (graceMs > 0 && !app.isClosing) {
     const cannotFinish = (): boolean =>
       app.present?.state !== 'connected' && app.invocations.every(({ kind }) => kind === 'lasting')
@@ -55,13 +58,16 @@ export async function shutDown(
   const last = planShutdown(options, facts)
   await peer.close(until(last.peer))
 
-  // 4. Such a callback may finish while the session's lease still protects its locks.
+  // 4. Let a running callback finish while the session's lease still protects its locks.
   if (!isOutlasted || !(await resolves(app, app.callbacksEnded(), until(last.lease)))) return ended
   if (await resolves(app, closed, until(Math.min(clock.now() + briefStepMs, last.peer)))) return
   app.leaveUnanswered(listOf(app.pending), 'a function has ended only after the peer had to close')
 }
 
-/** Waits until the app is closed, and decides how the call ends if that takes too long. */
+/**
+ * Waits until the app is closed. At the deadline, rejects with `TIMEOUT`, unless only an unreachable ensemble is
+ * holding it up.
+ */
 async function awaitWork(
   app: ReconnectingSession,
   closed: Promise<void>,

@@ -1,4 +1,7 @@
-/** Work that an `App` does for as long as it lives: it runs again in each new session, and after each failure. */
+/**
+ * A long-running task of an `App`, such as `lead` or `schedule`. It restarts in each new session, and after each
+ * failure. The public API calls a task `Work`.
+ */
 import type { Session } from '@conclave/core'
 import type { JobFigures } from '../jobs/runs/reports.ts'
 import { link, type Abortable } from '../support/abort-signals.ts'
@@ -31,7 +34,7 @@ export interface WorkOptions {
 
 /** Work that continues until it is stopped. */
 export interface Work extends AsyncDisposable {
-  /** What it is, such as `lead poller`. */
+  /** The name of the task, such as `lead poller`. */
   readonly name: string
   /**
    * Aborts the signal of the work, and resolves when it has ended. Calling it again has no effect. If the work's own
@@ -44,7 +47,7 @@ export interface Work extends AsyncDisposable {
 
 /** The state of some work, for people and for health checks. */
 export interface WorkHealth {
-  /** What it is, such as `lead poller`. */
+  /** The name of the task, such as `lead poller`. */
   readonly name: string
   /** `waiting`: for a session, or before it begins again. `failed`: the same, after an error. */
   readonly state: 'running' | 'waiting' | 'failed'
@@ -54,7 +57,7 @@ export interface WorkHealth {
   readonly problem?: WorkProblem | undefined
 }
 
-/** The figures of a job of `schedule`, or of all stored schedules of a function of `schedules`. */
+/** The statistics of a job of `schedule`, or of all stored schedules of a function of `schedules`. */
 export interface JobStats extends JobFigures {
   /** The name of the job. */
   readonly name: string
@@ -71,9 +74,12 @@ export type SupervisedWork = (
 export interface RepeatedWorkOptions extends WorkOptions {
   /** Returns the current problem of a recipe that handles the errors of its functions itself. */
   readonly problem?: () => Problem | undefined
-  /** Returns the figures of a job. */
+  /** Returns the statistics of a job. */
   readonly stats?: () => JobStats
-  /** What a second work of this name must have too, such as its function. Otherwise each would get only a part of the runs. */
+  /**
+   * Values that all tasks of this name must share, such as the callback. A mismatch is reported, because each task
+   * would get only some of the runs.
+   */
   readonly identity?: readonly unknown[]
 }
 
@@ -82,12 +88,12 @@ export interface WorkDependencies {
   readonly clock: Clock
   readonly entropy: Entropy
   readonly interruptions: CloseInterruptions
-  /** Waits for a session that lives. Rejects if the signal aborts. */
+  /** Waits for a live session. Rejects if the signal aborts. */
   session(signal: AbortSignal): Promise<Session>
   readonly onError: (error: unknown, work: string) => void
 }
 
-/** No function can stop a work that the application has dropped, so its process need not pay for tracing them. */
+/** Turns off tracing once a task's `stop` function is garbage collected: no callback can call it any more. */
 const unreachable = new FinalizationRegistry<Supervisor>((supervisor) => supervisor.trace(false))
 
 export class RepeatedWork {
@@ -137,7 +143,7 @@ export class RepeatedWork {
     return this.#stopping.aborted
   }
 
-  /** Returns what the application gets. */
+  /** Returns the public handle of the task. */
   handle(): Work {
     const stop = (): Promise<void> => this.stop()
     this.#dependencies.interruptions.onBackgroundStarted(this.#stopping)
@@ -163,12 +169,13 @@ export class RepeatedWork {
     const maxWaitMs =
       own !== undefined && (supervisor.isOnStack() || !isTraceable()) ? ownStopMs : stuckMs
     this.#stopping.abort(new Error(`${this.name} was stopped`))
-    // Callers begin to await after this call has returned; those that return its promise, a microtask later.
+    // Yield twice, so that the caller's `await` shows in the async stack trace. A caller that returns this promise
+    // needs the second microtask.
     await Promise.resolve()
     await Promise.resolve()
     if (supervisor.isOnStack()) return
     if (own === undefined) return this.ended
-    // The function has started this caller, and may await it in a way that no stack trace shows.
+    // The task's own callback started this call, and may be awaiting it invisibly. Bound the wait to avoid a deadlock.
     await new Deadline({ timeoutMs: maxWaitMs }, supervisor.clock, this.name).awaitAtMost(
       this.ended,
     )
@@ -190,7 +197,7 @@ export class RepeatedWork {
         if (result !== 'interrupted') await backoff.wait(stopping)
       }
     } catch (error) {
-      // The waits above reject only when the work is to end, or the clock of a test ends with its ensemble.
+      // The waits above reject only when the task is stopped, or a test clock shuts down.
       if (!stopping.aborted && !isEnding(error)) this.#fail(error)
     }
   }
@@ -204,7 +211,7 @@ export class RepeatedWork {
       await work(session, signal, this.supervisor)
       return signal.aborted ? 'interrupted' : 'done'
     } catch (error) {
-      // An interrupted function usually rejects with the reason of its signal: that is no failure.
+      // An interrupted function usually rejects with the reason of its signal: that is not a failure.
       if (signal.aborted) return 'interrupted'
       this.#fail(error)
       return 'failed'

@@ -10,7 +10,7 @@ import { codeOf } from '../support/error-codes.ts'
 import { inSession, sessionsOf, type Sessions } from '../support/calls/sessions.ts'
 import { Waiter } from './waiter.ts'
 
-/** One transaction lets all waiters pass, and Apache ZooKeeper refuses requests from 1 MiB on. */
+/** One transaction releases all waiters, and must stay below Apache ZooKeeper's limit of 1 MiB. */
 const maxSize = 1_000
 
 /** How long a cancelled call waits to learn whether it has passed after all. */
@@ -26,7 +26,7 @@ export interface BarrierOptions {
   readonly entropy?: Entropy | undefined
 }
 
-/** A barrier at a path. It lets waiters pass in groups of `size`, in the order of their arrival, again and again. */
+/** A cyclic barrier at a path. It releases waiters in groups of `size`, in arrival order. */
 export class Barrier {
   readonly #path: string
   readonly #size: number
@@ -36,7 +36,7 @@ export class Barrier {
 
   /** `size` is from 1 to 1,000, and the same in all members. Creates no znode yet. */
   constructor(session: Session, path: string, size: number, options?: BarrierOptions)
-  /** @internal `join` passes all its sessions. */
+  /** @internal An `App` passes its session provider. */
   // Only the first signature is public.
   // oxlint-disable-next-line typescript/unified-signatures
   constructor(session: Session | Sessions, path: string, size: number, options?: BarrierOptions)

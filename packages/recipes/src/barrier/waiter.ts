@@ -1,12 +1,14 @@
 /**
- * One call at a barrier, over all its sessions. It waits with the ephemeral sequential znode `waiting-ID-SIZE-`.
+ * One `Barrier.wait` call, which can span sessions. The waiter is an ephemeral sequential znode, `waiting-ID-SIZE-`.
  *
- * Whoever finds a whole group deletes its znodes and creates `passed-ID` for each, in one transaction. So a waiter either
- * withdraws or is counted, and only once. That receipt is persistent: a waiter whose session has just ended finds it in
- * the next one, and does not wait for a group that has left. Each waiter deletes its own, and watches no other znode.
+ * A waiter that finds a complete group releases it in one transaction, which deletes each waiter's znode, and creates a
+ * *receipt* `passed-ID` for it. So a waiter either withdraws, or is counted exactly once. Receipts are persistent, so a
+ * waiter that loses its session still learns that it has passed. Each waiter watches only its own znode, and deletes
+ * its own receipt.
  *
- * The id begins with a hash of the member's name. A new call deletes the znodes of that name from other sessions, so that a
- * process that has crashed and started again does not count twice. If such a waiter lives, it enters again.
+ * The id begins with a hash of the member's name. A new call deletes the znodes of that name from other sessions, so
+ * that a process that has crashed and started again does not count twice. A live waiter that is deleted this way
+ * re-enters.
  */
 import { createHash } from 'node:crypto'
 import { CoordinationError, type Session } from '@conclave/core'
@@ -16,9 +18,9 @@ import { Backoff } from '../support/backoff.ts'
 import { codeOf, ignoring } from '../support/error-codes.ts'
 import { confirmEnding, isTransient, retry, type Dependencies } from '../support/writes/retry.ts'
 
-/** The receipt of a process that has died is deleted by a group that passes this much later. */
+/** The age at which a later group deletes the receipt of a dead process. */
 const receiptMs = 3_600_000
-/** The number of receipts that one group looks at for that. */
+/** How many receipts each group checks for that age. */
 const maxSwept = 16
 
 const receiptPrefix = 'passed-'
@@ -32,17 +34,17 @@ interface Waiting {
 }
 
 export class Waiter {
-  /** Its place in its group at its arrival, from 1; 0 before that. */
+  /** The waiter's position in its group on arrival, from 1; 0 until then. */
   arrivedAs = 0
   readonly #path: string
   readonly #size: number
   readonly #context: Omit<Dependencies, 'session'>
   readonly #id: string
-  /** What the ids of all calls of this member begin with; empty if it has no name. */
+  /** The id prefix that all calls of this member share; empty if the member has no name. */
   readonly #prefix: string
-  /** The last session that was asked to create its znode. */
+  /** The session of the last attempt to create the waiter's znode. */
   #enteredIn: Session | undefined
-  /** Settles with that request. */
+  /** Resolves when that create has settled. */
   #created: Promise<unknown> = Promise.resolve()
 
   constructor(
@@ -61,10 +63,10 @@ export class Waiter {
     this.#id = this.#prefix + context.entropy.id()
   }
 
-  /** Resolves when it has passed. If it rejects because the session has ended, call it with the next one. */
+  /** Resolves when the waiter has passed. If the session ends, rejects; call it again with the next session. */
   async wait(session: Session, signal: AbortSignal): Promise<void> {
     const backoff = new Backoff(afterConflict, this.#context.clock, this.#context.entropy)
-    // The ensemble can still have the znode of the last session, or the one whose creation was not answered.
+    // First remove any znode that an earlier session or an unanswered create has left.
     while (!(await this.#leave(session, signal))) {
       try {
         if (this.#enteredIn === undefined && this.#prefix !== '')
@@ -79,7 +81,7 @@ export class Waiter {
     }
   }
 
-  /** Stops waiting. Returns true if it has passed before. Rejects if its session ends first. */
+  /** Withdraws from the barrier. Returns true if the waiter had already passed. Rejects if its session ends first. */
   async withdraw(): Promise<boolean> {
     const session = this.#enteredIn
     return session !== undefined && this.#leave(session, session.alive)
@@ -97,14 +99,14 @@ export class Waiter {
     }
   }
 
-  /** Creates its znode, and returns the name. */
+  /** Creates the waiter's znode, and returns its name. */
   async #enter(session: Session, signal: AbortSignal): Promise<string> {
     const prefix = childPath(this.#path, `waiting-${this.#id}-${String(this.#size)}-`)
     for (;;) {
       signal.throwIfAborted()
       this.#enteredIn = session
       try {
-        // Without the signal: reads do not wait for a cancelled write, so `#leave` could miss the znode.
+        // Do not pass the signal: reads do not wait for a cancelled write, so `#leave` could miss the znode.
         const created = session.create(prefix, undefined, { mode: 'ephemeral', sequential: true })
         this.#created = created.catch(() => undefined)
         const { path } = await orAborted(created, signal)
@@ -118,7 +120,7 @@ export class Waiter {
     }
   }
 
-  /** Resolves when its znode is gone. */
+  /** Releases any complete group, and then waits until the waiter's znode is deleted. */
   async #stay(session: Session, name: string, signal: AbortSignal): Promise<void> {
     const path = childPath(this.#path, name)
     const watch = session.watch(path, { signal })
@@ -130,7 +132,10 @@ export class Waiter {
     }
   }
 
-  /** Lets groups pass for as long as this waiter completes one. Nobody moves back in the queue, so the others need not look again. */
+  /**
+   * Releases complete groups among the waiters up to this one. A waiter's position never grows, so each needs to check
+   * only on arrival.
+   */
   async #openIfComplete(session: Session, name: string, signal: AbortSignal): Promise<void> {
     const backoff = new Backoff(afterConflict, this.#context.clock, this.#context.entropy)
     for (let mayOpen = false; ;) {
@@ -142,7 +147,7 @@ export class Waiter {
       const peers = queue.slice(0, place).filter(({ size }) => size === this.#size)
       this.arrivedAs = ((peers.length - 1) % this.#size) + 1
       if (peers.length < this.#size) return
-      // In a rush, the waiter that completes the first group gets the first try.
+      // To reduce conflicts, the waiter that completes the first group tries at once, and later waiters back off first.
       mayOpen ||= peers.length === this.#size
       try {
         if (mayOpen) await this.#open(session, peers.slice(0, this.#size), names, signal)
@@ -172,7 +177,7 @@ export class Waiter {
     const nowMs = results.find((result) => result.type === 'create')?.stat.ctime ?? 0
     const receipts = names.filter((name) => name.startsWith(receiptPrefix)).slice(0, maxSwept)
     for (const path of receipts.map(pathOf)) {
-      // What fails here is left to a later group.
+      // Best effort: a later group tries again.
       void deleteIfOlder(session, path, nowMs - receiptMs).catch(() => undefined)
     }
   }
@@ -183,7 +188,7 @@ export class Waiter {
     throw new CoordinationError('BAD_ARGUMENT', message, { path: this.#path })
   }
 
-  /** Deletes its znode if it has one. Returns true if it has passed. */
+  /** Deletes the waiter's znode, if any. Returns true if the waiter has passed. */
   async #leave(session: Session, signal: AbortSignal): Promise<boolean> {
     if (this.#enteredIn === undefined) return false
     await orAborted(this.#created, signal)
@@ -197,7 +202,7 @@ export class Waiter {
     return this.#takeReceipt(session, signal)
   }
 
-  /** Returns true if it has a receipt, and begins to delete that. */
+  /** Returns true if the waiter has a receipt, which is then deleted in the background. */
   async #takeReceipt(session: Session, signal: AbortSignal): Promise<boolean> {
     const path = childPath(this.#path, receiptPrefix + this.#id)
     if ((await session.exists(path, { signal })) === undefined) return false

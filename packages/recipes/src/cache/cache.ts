@@ -35,12 +35,12 @@ export class Cache implements AsyncDisposable {
   /** The session whose watch keeps `#znodes` up to date now. */
   #watchedIn: Session | undefined
   #following: { stop(): Promise<void> } | undefined
-  /** Those who wait for the next change, or for the error of a reading. */
+  /** Notified of each change, and of read errors. */
   readonly #listeners = new Set<Listener>()
 
   /** `path` need not exist. Call `ready()` before you read. */
   constructor(session: Session, path: string, options?: CacheOptions)
-  /** @internal `join` passes all its sessions. */
+  /** @internal An `App` passes its session provider. */
   // Only the first signature is public.
   // oxlint-disable-next-line typescript/unified-signatures
   constructor(session: Session | Sessions, path: string, options?: CacheOptions)
@@ -54,7 +54,7 @@ export class Cache implements AsyncDisposable {
   }
 
   /**
-   * The znodes by their whole paths, in no fixed order. Read this property anew after each `await`, and do not write to
+   * The znodes by their full paths, in no fixed order. Read this property again after each `await`, and do not write to
    * the bytes. A stat is that of the znode's last change: it does not count later children.
    */
   get znodes(): ReadonlyMap<string, ReadResult> {
@@ -67,8 +67,8 @@ export class Cache implements AsyncDisposable {
   }
 
   /**
-   * Follows the subtree from now on, and resolves when it was read. That reading has every change that was made before
-   * the first call. Rejects if it fails, for example with `NO_AUTH` or `LIMIT_EXCEEDED`.
+   * Follows the subtree from now on, and resolves when it was read. The initial load includes every change that was
+   * made before the first call. Rejects if it fails, for example with `NO_AUTH` or `LIMIT_EXCEEDED`.
    */
   async ready(call?: Call): Promise<void> {
     await this.#sessions.during(this.#name, call, async (signal) => {
@@ -80,8 +80,8 @@ export class Cache implements AsyncDisposable {
   }
 
   /**
-   * Returns a `created` for each znode, and then each change. A slow loop misses states that are out of date already, and
-   * never the latest. Ends when the cache is closed. Rejects when the session ends, unless it belongs to `join`.
+   * Yields a `created` for each znode, and then each change. A slow consumer skips stale states, but always gets the
+   * latest. Ends when the cache is closed. For a standalone cache, rejects when the session ends.
    */
   changes(
     options: { readonly signal?: AbortSignal | undefined } = {},
@@ -128,7 +128,7 @@ export class Cache implements AsyncDisposable {
     if (this.#closing.signal.aborted) return
     const view = new ZnodeView(session, this.#path, this.#depth)
     try {
-      // A new session can be on a server that lags: the copy must not go back.
+      // Sync first: a new session may be on a lagging server, and the cache must not go back in time.
       await session.sync({ signal })
       const onChange = (path?: string): void => {
         this.#view = view
@@ -156,7 +156,7 @@ export class Cache implements AsyncDisposable {
     this.#listeners.add(listener)
     try {
       await orAborted(read, either.signal)
-      // An owner that began during the first reading must find its predecessor's writes, which may still be queued.
+      // Drain queued events: a lock owner that started during the initial load must see its predecessor's writes.
       const lagging = this.isLive ? this.#view?.caughtUp() : undefined
       if (lagging !== undefined) await orAborted(lagging, either.signal)
     } finally {

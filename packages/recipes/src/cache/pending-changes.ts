@@ -1,17 +1,19 @@
 /**
- * What one loop over a cache has not seen yet. It keeps paths and no queue of changes, so it never has more entries than
- * the cache and the loop have znodes.
+ * Tracks the changes that one `Cache.changes()` iterator has not delivered yet. It keeps a set of dirty paths instead
+ * of an event queue, so its size is bounded by the znodes that the cache has or the consumer has seen.
  */
 import type { ReadResult, Stat } from '@conclave/core'
 
-/** A difference between a cache and what the loop has seen of it. */
+/** A difference between the cache and the state that the consumer has seen. */
 export type CacheChange =
   | {
-      /** `created`: the loop has not seen this path, or has seen its deletion. `changed`: it has other data or stat now. */
+      /**
+       * `created`: the path is new to the consumer, or was last seen deleted. `changed`: its data or stat has changed.
+       */
       readonly type: 'created' | 'changed'
       /** The whole path of the znode. */
       readonly path: string
-      /** Its present data. */
+      /** Its current data. */
       readonly data: Uint8Array
       /** Its metadata, from the same moment. */
       readonly stat: ReadResult['stat']
@@ -29,7 +31,7 @@ export type CacheChange =
 
 export class PendingChanges {
   readonly #znodes: () => ReadonlyMap<string, ReadResult>
-  /** The state of each znode that the loop has seen last. */
+  /** The last delivered state of each znode. */
   readonly #seen = new Map<string, Stat>()
   readonly #paths = new Set<string>()
   /** Kept between calls: a new iterator would step over all deleted entries again. */
@@ -39,7 +41,7 @@ export class PendingChanges {
     this.#znodes = znodes
   }
 
-  /** Notes that a znode has changed. Without a path, any can have. */
+  /** Marks a path as dirty. Without a path, marks all. */
   note(path?: string): void {
     if (path === undefined) {
       this.#paths.clear()
@@ -49,7 +51,7 @@ export class PendingChanges {
       for (const one of this.#znodes().keys()) this.#paths.add(one)
     } else if (this.#seen.has(path) || this.#znodes().has(path)) this.#paths.add(path)
     else this.#paths.delete(path)
-    // An iterator that is not used keeps every table that the set has outgrown.
+    // Replace the iterator: in V8, an idle iterator pins every hash table that its set has outgrown.
     this.#next = this.#paths.values()
   }
 

@@ -43,8 +43,8 @@ export class Election {
    * Waits until this candidate leads. Returns the current leadership if it leads already. If its session was suspended
    * meanwhile, it keeps its place, and gets a new leadership that replaces the old one.
    *
-   * Rejects with `TIMEOUT` or `ABORTED` if the caller cancels, and at once if the session ends. A
-   * candidate campaigns once at a time: otherwise rejects with `BAD_ARGUMENT`.
+   * Rejects with `TIMEOUT` or `ABORTED` if the caller cancels, and at once if the session ends. Rejects with
+   * `BAD_ARGUMENT` if this candidate is already campaigning.
    */
   async campaign(call: Call = {}): Promise<Leadership> {
     const { what } = this.#request
@@ -78,7 +78,7 @@ export class Election {
 
   /**
    * Returns the leader now, and then after each change: another leader, other published data, or `undefined` for none.
-   * Several quick changes can become one. Ends when the signal aborts, and rejects when the session ends.
+   * Several quick changes may be coalesced. Ends when the signal aborts, and rejects when the session ends.
    */
   changes(options?: {
     readonly signal?: AbortSignal | undefined

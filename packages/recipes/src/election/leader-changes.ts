@@ -1,4 +1,4 @@
-/** Who leads, from the view of everybody: one read, or all changes. */
+/** Observes an election: reads its current leader, or streams the changes of leader. */
 import { TextDecoder } from 'node:util'
 import type { ReadOptions, Watch } from '@conclave/core'
 import { tokenOf } from '../support/ownership/ownership.ts'
@@ -42,7 +42,7 @@ export async function* changesOf(
       const leader = await findLeader(queue)
       const target = leader?.path ?? queue.path
       if (watch === undefined || target !== watched) {
-        // Then look again: the leader may have changed before the watch began.
+        // Move the watch, and read again: the leader may have changed before the watch began.
         await watch?.return()
         const depth = leader === undefined ? 'children' : 'node'
         watch = queue.session.watch(target, { signal, depth })
@@ -70,7 +70,7 @@ async function findLeader(
     const [first] = await queue.names(options)
     if (first === undefined) return undefined
     const znode = await queue.session.find(first.path)
-    // Otherwise the leader has just left: read the next one.
+    // A missing znode means that the leader has just left. Read the next one.
     if (znode === undefined) continue
     const { data, stat } = znode
     return {

@@ -49,13 +49,13 @@ export class HeldLeadership implements Leadership {
     return holding && new HeldLeadership(this.#session, holding)
   }
 
-  // These two are fields, so that a function can take them out of its argument: `({ publish }) => …`.
+  // `release` and `publish` are arrow functions, so that callers can destructure them: `({ publish }) => …`.
   readonly release = (): Promise<void> => this.#holding.release()
   readonly publish = async (data: string): Promise<void> => {
     const { path } = this.#holding.proof
     for (;;) {
       this.signal.throwIfAborted()
-      // Before the reply: a transaction after this call takes effect after it, and meets the new version.
+      // Bump the version before the reply: a guarded transaction that is sent next is ordered after this write.
       this.#version += 1
       try {
         const { version } = await this.#session.set(path, data)

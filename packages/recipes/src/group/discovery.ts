@@ -1,4 +1,7 @@
-/** Picks members to send requests to, evenly or at random, and leaves out those that have just failed. */
+/**
+ * Client-side load balancing over a group's members: weighted round-robin or random, with a cooldown for members that
+ * have failed.
+ */
 import { checkOptions, integerOption, wordOption } from '@conclave/runtime'
 import { link } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
@@ -39,7 +42,7 @@ export class Discovery implements Disposable {
   readonly #entropy: Entropy
   readonly #closing = link()
   #reachable: readonly ReachableMember[] = []
-  /** When the rest of a failed member ends, by its id. */
+  /** When each failed member's cooldown ends, by member id. */
   readonly #restingUntil = new Map<string, number>()
   /** How long each member has waited for its turn, in units of weight. */
   readonly #credits = new Map<string, number>()
@@ -66,14 +69,14 @@ export class Discovery implements Disposable {
     })
   }
 
-  /** The members that can be picked, and those that rest, the oldest first. */
+  /** All reachable members, including those in cooldown, oldest first. */
   get members(): readonly ReachableMember[] {
     return this.#reachable
   }
 
   /**
-   * Returns the member for the next request, or `undefined` if there is none. If all members rest, returns one of them:
-   * perhaps it works again.
+   * Returns the member for the next request, or `undefined` if there is none. If all members are in cooldown, picks one
+   * anyway.
    */
   pick(): ReachableMember | undefined {
     const awake = this.#reachable.filter(({ id }) => !this.#isResting(id))
@@ -99,7 +102,7 @@ export class Discovery implements Disposable {
 
   #isResting(id: string): boolean {
     const leftMs = (this.#restingUntil.get(id) ?? 0) - this.#clock.now()
-    // If the clock was set back, a rest would seem longer than any is.
+    // The upper bound ends the cooldown if the clock was set back.
     return leftMs > 0 && leftMs <= this.#restMs
   }
 
@@ -116,7 +119,10 @@ export class Discovery implements Disposable {
     return able.find(({ weight }) => (left -= weight) < 0) ?? able.at(-1)
   }
 
-  /** Gives each member credit for its weight. The one with the most is picked, and pays for all. */
+  /**
+   * Smooth weighted round-robin: each member gains its weight in credit; the richest is picked, and pays the total
+   * weight.
+   */
   #pickInTurn(able: readonly ReachableMember[]): ReachableMember | undefined {
     const credits = this.#credits
     let picked: ReachableMember | undefined

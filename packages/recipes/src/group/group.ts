@@ -1,4 +1,4 @@
-/** Who is there: each member announces itself, and sees the others come and go. */
+/** `Group`: membership with ephemeral znodes. Each member registers itself, and can watch others join and leave. */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
 import { orAborted } from '../support/abort-signals.ts'
@@ -21,7 +21,7 @@ export interface GroupOptions {
   readonly entropy?: Entropy | undefined
 }
 
-/** A member that has come or gone, or tells something else about itself. */
+/** A member that has joined, left, or updated its details. */
 export interface MemberChange {
   /** What has happened. */
   readonly type: 'joined' | 'changed' | 'left'
@@ -43,7 +43,7 @@ export class Group {
 
   /** The group ends with the session. `path` need not exist. */
   constructor(session: Session, path: string, options?: GroupOptions)
-  /** @internal `join` passes all its sessions. */
+  /** @internal An `App` passes its session provider. */
   // Only the first signature is public.
   // oxlint-disable-next-line typescript/unified-signatures
   constructor(session: Session | Sessions, path: string, options?: GroupOptions)
@@ -124,7 +124,7 @@ export class Group {
     )
   }
 
-  /** Returns the members as they are while `follow` runs, in one session after the other. */
+  /** Returns a member list that stays current while `follow` runs, across sessions. */
   #followed(): FollowedMembers {
     const path = this.#path
     let view: ZnodeView | undefined
@@ -136,7 +136,7 @@ export class Group {
         await inSession(this.#sessions, signal, async (session) => {
           const next = new ZnodeView(session, path, 'children')
           await next.follow(signal, () => {
-            // Until it is read, the members are those of the session before.
+            // Keep the previous session's view until the new one has loaded.
             view = next
             onChange()
           })

@@ -1,4 +1,4 @@
-/** A member of a group, and its form as the data of a znode. */
+/** The details of a group member, and their JSON encoding in its znode. */
 import { TextDecoder } from 'node:util'
 import type { ReadResult, Zxid } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -56,7 +56,7 @@ export function encodeMember(details: MemberDetails): string {
   try {
     return JSON.stringify(checked)
   } catch (error) {
-    // BigInt, or a circle.
+    // `data` contains a BigInt or a cycle.
     throw badOption(
       'data',
       typeof data,
@@ -67,7 +67,7 @@ export function encodeMember(details: MemberDetails): string {
 
 /** Returns the member of a znode, or `undefined` if the znode is something else. */
 export function decodeMember(id: string, { data: bytes, stat }: ReadResult): Member | undefined {
-  // Members end with their sessions. A persistent znode is of somebody else.
+  // Members are always ephemeral, so ignore persistent znodes.
   const session = stat.ephemeralOwner
   if (session === undefined) return undefined
   let details: Partial<Record<keyof MemberDetails, unknown>>

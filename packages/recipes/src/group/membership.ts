@@ -1,6 +1,6 @@
 /**
- * One member's place in a group: an ephemeral znode. Its name is a random id that is never used again, so a create
- * whose reply was lost is repeated safely, and a member that is gone stays gone.
+ * One member's registration in a group: an ephemeral znode. Its name is a random id that is never used again, so a
+ * create whose reply was lost is repeated safely, and a member that is gone stays gone.
  */
 import { CoordinationError } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'

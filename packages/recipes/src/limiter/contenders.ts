@@ -1,11 +1,12 @@
 /**
- * The processes that compete for the room of a limiter with `exact: false`: this one, and those that have said that they refuse a key.
- * All read the same topic, so they agree on the list and its order, except for a moment after it has changed.
+ * Tracks the processes that compete for the remaining quota of a limiter with `exact: false`: this process, and all
+ * that have announced that they are refusing a key. Contenders take turns in the order of their ids. All processes read
+ * the same topic, so they agree on the list, except briefly after a change.
  */
 
 export class Contenders {
   readonly #ownId: string
-  /** Until when each of the others counts. That is about one window after its last refusal at most. */
+  /** When each other process stops being a contender: at most about one window after its last refusal. */
   readonly #untilMs = new Map<string, number>()
   #sorted: string[]
   #sortedUntilMs = Infinity

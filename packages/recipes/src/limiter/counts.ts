@@ -1,13 +1,16 @@
-/** What the two kinds of limiter have in common. exact-counts.ts stores each take, and local-counts.ts decides in the process. */
+/**
+ * The interface and types that both rate limiter backends share. exact-counts.ts replicates each *take* (a request for
+ * quota) before it answers. local-counts.ts decides in memory, and publishes afterwards.
+ */
 import type { Call } from '@conclave/core'
 
-/** The answer of a limiter. */
+/** The result of `take` and `wait`. */
 export interface Take {
   /** True if the cost was taken. Otherwise nothing was. */
   readonly isAllowed: boolean
   /** How much the key may still take now. */
   readonly remaining: number
-  /** After a refusal, the time until this cost has room, in ms, unless others take that first. Otherwise 0. */
+  /** After a refusal, the time in ms until enough quota is free, unless other callers take it first. Otherwise 0. */
   readonly retryAfterMs: number
 }
 
@@ -31,7 +34,7 @@ export interface Rate {
 /** One call of a limiter, with checked arguments. */
 export interface Ask {
   readonly key: string
-  /** `Infinity` gives everything back. */
+  /** For `giveBack`, `Infinity` resets the key. */
   readonly cost: number
   readonly rate: Rate
   readonly call: Call | undefined
@@ -41,7 +44,7 @@ export const maxWindowMs = 2 ** 40 - 1
 
 /** The answer to a take. */
 export interface Admission extends Usage {
-  /** After a refusal: the room that the key has all the same, and that this process leaves to others for now. */
+  /** After a refusal: quota that is free, but that this process leaves to other processes until its turn. */
   readonly sharedRoom?: number
 }
 
@@ -70,9 +73,12 @@ export function extensionOf(
   return Math.min(perMs * growth ** (hits - limit - 1), maxWindowMs)
 }
 
-/** What the keys of one limiter have taken. */
+/** The backend of a limiter, which tracks the usage of each key. */
 export interface Counts {
-  /** For each key with calls of `wait`: resolves when the last of them lets another go, with what it expects to remain. */
+  /**
+   * The tail of each key's queue of `wait` calls. Resolves with the expected remaining quota when the next call may
+   * proceed.
+   */
   readonly lines: Map<string, Promise<number>>
   /** For each key, the number of calls of `admit` that wait for their turn. */
   readonly held: Map<string, number>

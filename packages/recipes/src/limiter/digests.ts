@@ -1,4 +1,7 @@
-/** The names of a limiter's keys with `hashKeys`. No other name begins with `$`, so no key can pose as a digest. */
+/**
+ * Hashes a limiter's keys for the option `hashKeys`. Only digests begin with `$`, so an encoded key cannot be mistaken
+ * for one.
+ */
 import { createHash } from 'node:crypto'
 
 export function isDigest(name: string): boolean {

@@ -1,4 +1,7 @@
-/** The counts of an exact limiter, as changes of its table. taker.ts decides a take, and grants.ts has the format. */
+/**
+ * The backend of an exact rate limiter. Each key is an entry in a replicated table, and each call is an atomic update
+ * of that entry. taker.ts decides whether a take is allowed, and grants.ts defines the entry's format.
+ */
 import type { DigestGate } from '../table/digest-gate.ts'
 import { nameOf } from '../table/layout.ts'
 import { unexpired, type Mutation, type Capacity } from '../table/write-set.ts'
@@ -103,7 +106,7 @@ export class ExactCounts implements Counts {
   }
 
   ready(): void {
-    // Each call reads what it needs.
+    // Always ready: there is no local state to load.
   }
 
   get #shared(): Shared {
@@ -117,7 +120,7 @@ export class ExactCounts implements Counts {
     return own
   }
 
-  /** Nothing lists the keys of a limiter, so an entry need not have its key: the hash in its name is enough. */
+  /** Describes a new entry. It omits the key: a limiter's keys are never listed, so the znode's name is enough. */
   #adds(key: string): Mutation<unknown>['adds'] {
     return { key: '', capacity: this.#capacity, bytes: key.length, isSmall: true }
   }

@@ -1,8 +1,9 @@
 /**
- * Carries the deltas of a limiter with `exact: false` between its processes, through a topic. local-counts.ts says what to publish.
+ * Exchanges usage deltas between the processes of a rate limiter with `exact: false`, through a topic. local-counts.ts
+ * decides what to publish.
  *
- * Messages are dated by the leader's clock, so one that is late, or that a new process reads from the topic's past, counts for
- * the rest of its window only. A process has one message in flight at a time, and pauses after each: that bounds its writes.
+ * Messages carry a timestamp of the leader's clock, so a delayed or replayed message counts only for the rest of its
+ * window. To bound its write rate, a process has one message in flight at a time, and pauses after each.
  */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -25,15 +26,17 @@ import { isMessage, type Delta, type Message } from './messages.ts'
 /** The pause after a message. */
 export const pause = { minMs: 20, perKeyMs: 0.1 }
 const afterFailure = { fromMs: 100, upToMs: 10_000 }
-/** The time that `close()` gives to the last message, and that `ready` waits by default. */
+/** The timeout of the final message at shutdown, and the default timeout of `ready`. */
 const limits = { flushMs: 1_000, readyMs: 4_000 }
-/** The topic keeps the longest window, unless that is larger than this. */
+/** The topic retains messages for the longest window, but at least for `minAgeMs`, and only up to `maxBytes`. */
 const retention = { minAgeMs: 600_000, maxBytes: retainedBytes }
 
-/** A process announces that it competes for room this much longer than necessary, so that it need not send a message at each refusal. */
+/**
+ * A process announces its contention for this much longer than necessary, so that not every refusal needs a message.
+ */
 const spareMs = 5_000
 
-/** The limiter, as its exchange sees it. */
+/** The callbacks from the exchange into its limiter. */
 export interface ExchangeListener {
   readonly hasDeltas: () => boolean
   /** Resolves when the first message may be sent. */
@@ -44,11 +47,11 @@ export interface ExchangeListener {
   readonly onClosing: () => void
   /** Returns the deltas for the message with this number. */
   readonly takeDeltas: (number: number) => Delta[]
-  /** Gets each message, including those of this process. `sentMs` is a time of `nowMs`. */
+  /** Receives each message, including this process's own. `sentMs` is converted to the local clock (`nowMs`). */
   readonly onMessage: (sender: string, sentMs: number, deltas: readonly Delta[]) => void
 }
 
-/** Where a limiter is. */
+/** The name and storage locations of a limiter. */
 export interface Place {
   /** Such as `limiter search`. */
   readonly name: string
@@ -63,11 +66,11 @@ export class Exchange {
   readonly id: string
   readonly contenders: Contenders
   /**
-   * The number of the last message of this process that it has read back from the topic. So it has read all earlier messages
-   * of the others.
+   * The number of this process's last message that it has read back from the topic. All earlier messages of other
+   * processes have then been read too.
    */
   confirmedUpTo = 0
-  /** Since when it waits for a message of its own to come back; `Infinity` if it does not. */
+  /** When this process began waiting to read back its own message; `Infinity` if none is outstanding. */
   waitingSinceMs = -Infinity
   readonly #sessions: TableSessions
   readonly #place: Place
@@ -82,13 +85,13 @@ export class Exchange {
   #sentCount = 0
   #sentMs = -Infinity
   #competingUntilMs = -Infinity
-  /** The first message is empty. When it comes back, the topic's past has been read. */
+  /** Initially true: the first message is a marker. Once it is read back, the topic's backlog has been replayed. */
   #mustSend = true
   #maxAgeMs = retention.minAgeMs
   #offset = 'oldest'
   #reportedCode: string | undefined
 
-  /** Begins at once, and ends with the app. */
+  /** Starts the exchange, which runs until the app closes. */
   constructor(sessions: TableSessions, place: Place, listener: ExchangeListener) {
     this.id = sessions.entropy.id().slice(0, 16)
     this.contenders = new Contenders(this.id)
@@ -103,11 +106,11 @@ export class Exchange {
     this.#checkpoints = new Checkpoints(place.checkpoint)
     this.#checkpointDue = new Wakeup(sessions.clock)
     this.#caughtUp = new Promise((resolve) => (this.#onCaughtUp = resolve))
-    // It only fails if the app is closing.
+    // Rejects only at shutdown.
     sessions.during(place.name, undefined, () => this.#run()).catch(() => undefined)
   }
 
-  /** The time of this process, for durations only. */
+  /** The local time, for durations only. */
   get nowMs(): number {
     return this.#leaderClock.localMs
   }
@@ -119,14 +122,14 @@ export class Exchange {
     this.#wakeup.wake()
   }
 
-  /** Tells the others that this process competes for room until this time, unless they know that. */
+  /** Announces that this process contends for quota until `untilMs`, unless an earlier announcement covers that. */
   competeUntil(untilMs: number): void {
     if (untilMs <= this.#competingUntilMs) return
     this.#competingUntilMs = untilMs + spareMs
     this.send()
   }
 
-  /** Resolves when this process has read what the others had published before it began. */
+  /** Resolves when this process has replayed all messages from before its start. */
   async ready({ signal, timeoutMs = limits.readyMs }: Call = {}): Promise<void> {
     const { clock } = this.#sessions
     const what = `ready of ${this.#place.name}`
@@ -154,7 +157,7 @@ export class Exchange {
     if (this.#leaderClock.isKnown(present)) await this.#publish(limits.flushMs).published
   }
 
-  /** Runs the step again and again. Rejects when the app closes. */
+  /** Runs the step in a loop, with backoff after errors. Rejects when the app closes. */
   async #repeat(step: () => Promise<unknown>, signal: AbortSignal): Promise<never> {
     const backoff = new Backoff(afterFailure, this.#sessions.clock, this.#sessions.entropy)
     for (;;) {
@@ -166,7 +169,7 @@ export class Exchange {
         signal.throwIfAborted()
         this.#report(error)
         await backoff.wait(signal)
-        // A message of this process may be lost. The next one shows when it is in touch again.
+        // A message may have been lost. Send another: reading it back confirms that the exchange works again.
         this.send()
       }
     }
@@ -180,7 +183,7 @@ export class Exchange {
     await this.#restore(signal)
     await this.#listener.prepare({ signal, timeoutMs: Infinity })
     this.#mustSend = false
-    // The publisher outlasts sessions, and writes a message exactly once.
+    // No timeout: the publisher retries across sessions, and writes a message exactly once.
     const { published, keyCount } = this.#publish(Infinity)
     const pauseMs = pause.minMs + keyCount * pause.perKeyMs
     await Promise.all([orAborted(published, signal), this.#sessions.clock.sleep(pauseMs, signal)])
@@ -210,7 +213,7 @@ export class Exchange {
         this.#onMessage(['', 0, checkpoint.sentMs, 0, [...checkpoint.deltas]])
     }
     return (this.#restoring ??= restore().catch((error: unknown) => {
-      // After any other error, the topic alone has to do.
+      // After a permanent error, skip the checkpoint, and rely on the topic alone.
       const isRetryable = isTransient(error) || isEnding(error)
       this.#restoring = isRetryable ? undefined : Promise.resolve()
       throw error
@@ -232,7 +235,7 @@ export class Exchange {
   }
 
   async #listen(signal: AbortSignal): Promise<void> {
-    // This writes, so the peer has the latest checkpoint afterwards.
+    // Learning the time takes a write, so the local peer has the latest checkpoint afterwards.
     await this.#learnTime(signal)
     await this.#restore(signal)
     const options = { since: this.#offset, signal, timeoutMs: Infinity }
@@ -271,7 +274,7 @@ export class Exchange {
     })
   }
 
-  /** Reports what another attempt will not mend, such as an ACL. */
+  /** Reports an error that a retry will not fix, such as an ACL violation. Suppresses repeats of the same code. */
   #report(cause: unknown): void {
     const code = codeOf(cause) ?? 'ABORTED'
     if (isTransient(cause) || isEnding(cause) || code === this.#reportedCode) return

@@ -1,17 +1,21 @@
 /**
- * What a limiter stores for a key: when how much was allowed, by the leader's clock, and to which processes last. The time of
- * the latest grant is the `mtime` of its znode, so no process has to know it in advance.
+ * The stored state of one key of an exact rate limiter: a log of *grants* (allowed takes, each with its cost and its
+ * time on the leader's clock), and the processes that were granted most recently. The latest grant takes its time from
+ * the znode's `mtime`, so the writer need not know the leader's time in advance.
  */
 import { packValue, unpackValue } from '../support/encoding/message-pack.ts'
 import type { Entry } from '../table/layout.ts'
 
-/** Beyond so many grants, those within one of `slotCount` parts of the window count as the latest of them. */
+/**
+ * Beyond `exactCount` grants, the window is divided into `slotCount` slots, and the grants of a slot are merged into
+ * its latest.
+ */
 const exactCount = 32
 const slotCount = 64
 const maxTakers = 16
 
 export interface Grant {
-  /** When it was written; `Infinity` while it is not. */
+  /** When the grant was written; `Infinity` if it is not written yet. */
   readonly atMs: number
   readonly cost: number
 }
@@ -53,7 +57,7 @@ export function withGrant(
   return packValue([times.slice(0, -1), costs, latest] satisfies Stored, 'the state of a limiter')
 }
 
-/** Returns the payload without the latest `cost`; `undefined` if nothing is left. */
+/** Returns the payload after refunding `cost` from the newest grants; `undefined` if nothing is left. */
 export function withoutLatest({ grants, takers }: Grants, cost: number): Uint8Array | undefined {
   let left = grants.reduce((sum, grant) => sum + grant.cost, 0) - cost
   const [times, costs]: [number[], number[]] = [[], []]
@@ -78,7 +82,7 @@ export function costAfter({ grants }: Grants, ms: number): number {
   return grants.reduce((sum, { atMs, cost }) => (atMs > ms ? sum + cost : sum), 0)
 }
 
-/** Returns the time of the latest grant that must leave the window before at most `allowed` is in it. */
+/** Returns the time of the newest grant that must expire for the usage to drop to `allowed`. */
 export function blockingMs({ grants }: Grants, allowed: number): number {
   let sum = 0
   return grants.findLast(({ cost }) => (sum += cost) > allowed)?.atMs ?? -Infinity

@@ -1,4 +1,7 @@
-/** A rate limit for each key, over all members: the checks of arguments, and the order of `wait`. counts.ts has the two kinds. */
+/**
+ * The public API of the distributed rate limiter. Validates arguments, queues `wait` calls in order, and delegates the
+ * counting to a backend: exact-counts.ts or local-counts.ts.
+ */
 import { CoordinationError, type Call } from '@conclave/core'
 import { show } from '@conclave/core/internal'
 import {
@@ -30,11 +33,11 @@ import { ExactCounts } from './exact-counts.ts'
 import type { LocalLimiters } from './local-limiters.ts'
 
 const limitBounds = { min: 1, max: Number.MAX_SAFE_INTEGER, what: 'a number of takes' }
-/** The longest time for which a request waits for the turn of its process, and the interval at which it tries. */
+/** How long `admit` waits for this process's turn, and how often it retries. */
 const hold = { maxMs: 1_000, retryMs: 20 }
 const takeKeys = ['cost', ...callKeys]
 
-/** Options of a limiter. Give all processes the same. */
+/** Options of a limiter. Use the same options in all processes. */
 export interface LimiterOptions extends SizeLimits {
   /** How much a key may take within any window of `perMs`, from 1. Required. */
   readonly limit: number
@@ -111,8 +114,9 @@ export class Limiter {
   }
 
   /**
-   * @internal Takes 1 for an HTTP request. While processes share the room of the key, as many requests as there is room for wait
-   * for their turn instead of being refused. `sharedRoom` is only above 0 if the turn has not come in time.
+   * @internal Takes 1 for an HTTP request. If quota is free but it is another process's turn, the request waits instead
+   * of being refused. No more requests wait than the free quota can serve. `sharedRoom` of the result is above 0 only
+   * if that wait timed out.
    */
   async admit(key: string, call?: Call): Promise<Admission> {
     const ask = this.#ask(key, call)
@@ -135,7 +139,7 @@ export class Limiter {
     return this.#counts.count(this.#ask(key, call), hit)
   }
 
-  /** Reads how much the key may take, and whether `cost` has room. Takes nothing. */
+  /** Reads how much the key may take, and whether `cost` would be allowed. Takes nothing. */
   async peek(key: string, options?: TakeOptions): Promise<Usage> {
     return this.#counts.peek(this.#ask(key, options))
   }
@@ -154,7 +158,7 @@ export class Limiter {
     await this.#counts.ready(call)
   }
 
-  /** Waits until the limit allows `cost` for the key, and takes it. The calls of one process go in their order. */
+  /** Waits until the limit allows `cost` for the key, and takes it. The calls of one process are served in order. */
   async wait(key: string, options?: TakeOptions): Promise<Take> {
     const { cost } = this.#ask(key, options)
     const { lines } = this.#counts
@@ -167,14 +171,14 @@ export class Limiter {
     try {
       return await this.#sessions.during(what, callOf(options), async (signal) => {
         const remaining = await orAborted(ahead, signal)
-        // Those that there is room for share a write.
+        // If enough quota remains, release the next waiter now, so that both takes share a write.
         if (remaining >= cost) letNextGo(remaining - cost)
         const taken = await this.#takeWhenFree(key, cost, signal, options?.timeoutMs)
         letNextGo(taken.remaining)
         return taken
       })
     } catch (error) {
-      // Without a quorum all try at once, or each would wait for the timeouts of those before it.
+      // During an outage, release all waiters at once. Otherwise their timeouts would add up.
       const isSilent = codeOf(error) === 'TIMEOUT' && options?.timeoutMs === undefined
       letNextGo(isSilent ? Infinity : ahead)
       throw error
@@ -200,7 +204,7 @@ export class Limiter {
     signal: AbortSignal,
     timeoutMs: number | undefined,
   ): Promise<Take> {
-    // The signal has the caller's limit.
+    // `signal` already enforces the caller's `timeoutMs`.
     const call = {
       signal,
       timeoutMs: timeoutMs === undefined ? undefined : Infinity,

@@ -1,11 +1,13 @@
 /**
- * The counts of a limiter with `exact: false`. This process decides each take from what it knows, and exchange.ts publishes the
- * takes afterwards. docs/decisions/0046-limiters-that-decide-in-the-process.md has the reasons.
+ * The backend of a rate limiter with `exact: false`. Each take is decided from in-memory counts, and exchange.ts
+ * publishes it to the other processes afterwards. See docs/decisions/0046-limiters-that-decide-in-the-process.md.
  *
- * Invariant: what this process allows a key that it has not forgotten is never more than the limit, whatever the others do.
+ * Invariant: this process alone never exceeds a key's limit, whatever the other processes do, unless the key was
+ * evicted.
  *
- * When room becomes free under overload, all processes see it at once, and each would take all of it. So while a key is
- * being refused, a process takes only a share of the room before the others have read its takes, and the last units go by turns.
+ * Under overload, all processes see quota become free at once, and each would take all of it. So while a key is being
+ * refused (*contention*), a process takes only a share of the free quota until its takes are published, and processes
+ * take turns for the last units.
  */
 import { CoordinationError, type Call } from '@conclave/core'
 import type { TableSessions } from '../table/table-context.ts'
@@ -28,19 +30,23 @@ import { Tallies } from './tallies.ts'
 import type { Contention, Tally } from './tally.ts'
 
 /**
- * A process publishes a key when it has taken this part of the limit, and every take once the key has used `busy` of it. So what 10
- * other processes have not published cannot lift a key that looks quiet above its limit.
+ * When to publish a key, as fractions of its limit. With a limit of 100, a process publishes after every 5 takes, and
+ * after every take once 50 are used. So the unpublished takes of 10 other processes cannot push a seemingly quiet key
+ * over its limit.
  */
 const publishParts = { unpublished: 1 / 20, busy: 1 / 2 }
-/** Each of these times is a part of the window, up to a maximum. */
+/** Each duration is a fraction of the window, capped at `maxMs`. */
 const times = {
-  /** Processes compete for a key until this long after the time at which a refused caller may retry. */
+  /** Contention lasts this long beyond a refused caller's retry time. */
   contention: { part: 1 / 10, maxMs: 1_000 },
   turn: { part: 1 / 100, maxMs: 100 },
-  /** A process whose message has not come back after this time is on its own. An election takes less. */
+  /**
+   * A process that has not read back its own message within this time assumes that it is isolated, and stops holding
+   * back. A leader election is shorter.
+   */
   silence: { part: 1 / 4, maxMs: 3_000 },
 }
-/** A message ends after so many keys and takes, which are 130 KB at most. */
+/** The maximum number of keys plus takes in one message, which comes to at most 130 KB. */
 const maxMessageItems = 2_000
 
 export class LocalCounts implements Counts {
@@ -105,7 +111,7 @@ export class LocalCounts implements Counts {
     refuseAborted(call)
     const tally = this.#tallies.use(nameOf(key), rate, this.#exchange.nowMs)
     const published = tally.remove(cost)
-    // A reset also concerns what the others have not published.
+    // A reset also clears the unpublished takes of other processes.
     tally.returned += cost === Infinity ? cost : published
     tally.contention = undefined
     this.#maybePublish(tally)
@@ -136,7 +142,7 @@ export class LocalCounts implements Counts {
     const retryAfterMs = Math.ceil(waitMs > 0 ? waitMs : pause.minMs)
     contention.ownUntilMs = nowMs + retryAfterMs + timeOf(times.contention, rate)
     contention.untilMs = Math.max(contention.untilMs, contention.ownUntilMs)
-    // The others must know of this process to leave it a share, and of all that it has taken.
+    // Announce the contention and publish all takes, so that the other processes leave this one a share.
     this.#exchange.competeUntil(contention.ownUntilMs)
     this.#maybePublish(tally)
     const { remaining, resetMs } = usageOf(tally, cost, rate, nowMs)
@@ -194,7 +200,7 @@ export class LocalCounts implements Counts {
     for (const delta of all) {
       const [name, limit, perMs, returned, , isRefusing] = delta
       if (sentMs + perMs <= nowMs) continue
-      // Processes without `hashKeys` follow the first that has it, so all count under the same names.
+      // Once any process hashes its keys, all do, so that they count under the same names.
       if (isDigest(name)) this.#tallies.hashNames()
       const rate = { limit, perMs }
       const tally = this.#tallies.use(name, rate, nowMs)
@@ -218,7 +224,7 @@ function isDue({ used, unpublished, returned, contention, rate: { limit } }: Tal
   )
 }
 
-/** Returns the contention for the key, which lasts until this time or longer. */
+/** Returns the key's contention, after creating or extending it to last at least until `untilMs`. */
 function contentionOf(tally: Tally, untilMs: number): Contention {
   tally.contention ??= { untilMs, ownUntilMs: -Infinity, turnsFromMs: -Infinity, lastTaker: '' }
   tally.contention.untilMs = Math.max(tally.contention.untilMs, untilMs)
@@ -232,7 +238,7 @@ function usageOf(tally: Tally | undefined, cost: number, { limit }: Rate, nowMs:
     isAllowed,
     remaining,
     retryAfterMs: isAllowed || !tally ? 0 : Math.ceil(tally.freeMs(limit - cost) - nowMs),
-    // Rounded, because the sum of two times with fractions can be a little more than the window.
+    // Round to nearest: floating-point error can make the difference slightly longer than the window.
     resetMs: Math.round((tally?.firstEndMs ?? nowMs) - nowMs),
   }
 }

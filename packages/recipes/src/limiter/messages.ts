@@ -1,4 +1,7 @@
-/** What the processes of a limiter with `exact: false` publish. Versions up to 0.4.0 ignore `windowHits`. */
+/**
+ * The format of the messages in which the processes of a rate limiter with `exact: false` share their usage. Versions
+ * up to 0.4.0 ignore `windowHits`.
+ */
 
 /** The changes of one key since the sender's last message. */
 export type Delta = [
@@ -14,7 +17,9 @@ export type Delta = [
   windowHits?: number,
 ]
 
-/** The sender contends for room until `competingMs` after `sentMs`, which is a time of the leader. */
+/**
+ * One published message. `sentMs` is on the leader's clock. The sender contends for quota until `sentMs + competingMs`.
+ */
 export type Message = [
   sender: string,
   number: number,
@@ -28,7 +33,7 @@ export function bytesOf([name, , , , takes]: Delta): number {
   return 24 + name.length + 5 * takes.length
 }
 
-/** Anybody can publish to a topic, and a later version may send something else. */
+/** Validates a message: anybody can publish to the topic, and a later version may use another format. */
 export function isMessage(value: unknown): value is Message {
   if (!Array.isArray(value)) return false
   const [sender, number, sentMs, competingMs, deltas] = value as unknown[]

@@ -1,11 +1,13 @@
 /**
- * Decides the takes of one process from one limiter.
+ * The sliding-window algorithm of an exact rate limiter: decides whether to allow a take, given the key's stored
+ * grants.
  *
- * Invariant: a take is only allowed by a time that the leader has shown, and is stamped with a later one. So no window of the
- * leader's clock has more than the limit, whatever the clock of this process does.
+ * Invariant: a take is allowed only on the basis of a timestamp that the leader has issued, and is stamped with a later
+ * one. So no window on the leader's clock exceeds the limit, even if the local clock is wrong.
  *
- * When room becomes free, the process next to the leader would win each race for it. So a process that is being refused
- * holds back for a moment, and the longer the more recently it was allowed. They take turns without any write.
+ * Fairness: when quota becomes free, the process closest to the leader would win every race. So a recently refused
+ * process delays its next take briefly, and the most recently granted process delays longest. Processes thus take turns
+ * without extra writes.
  */
 import type { Entropy } from '../support/entropy.ts'
 import type { Entry } from '../table/layout.ts'
@@ -13,7 +15,7 @@ import type { Step, Time } from '../table/write-set.ts'
 import type { Admission, Rate, Usage } from './counts.ts'
 import { blockingMs, costAfter, readGrants, withGrant, type Grants } from './grants.ts'
 
-/** A process holds back for at most this part of the window, and this time. */
+/** The longest fairness delay: a fraction of the window, capped at `maxMs`. */
 const courtesy = { part: 1 / 20, maxMs: 100 }
 const maxRefusedKeys = 10_000
 
@@ -21,7 +23,7 @@ export class Taker {
   readonly #tag: number
   /** When each key was refused last. */
   readonly #refused = new Map<string, number>()
-  /** A flood asks about the same entry again and again. */
+  /** Caches the last decoded entry, because a flood of requests hits the same key. */
   #last: { readonly entry: Entry | undefined; readonly grants: Grants } | undefined
 
   constructor(entropy: Entropy) {
@@ -61,8 +63,8 @@ export class Taker {
       }
       return { entry: { payload, ttlMs: windowMs, expiresMs: Infinity }, result }
     }
-    // In the remaining case, only the leader's clock has yet to confirm that there is room. That is no refusal: the batch asks
-    // the leader, and calls this again.
+    // If neither holds, the quota is free by the local estimate, but the leader's clock has not confirmed it. That does
+    // not count as a refusal: the batch fetches the leader's time, and calls `take` again.
     if (nowMs < freeMs || isRacing) this.#onRefused(key, nowMs)
     const retryAfterMs = Math.max(1, Math.ceil(turnMs - nowMs))
     const left = remaining < cost ? remaining : 0
@@ -73,11 +75,14 @@ export class Taker {
     }
   }
 
-  /** Returns 1 if this process was allowed last, and less for each that was allowed after it. */
+  /**
+   * Returns this process's fraction of the longest delay: 1 if it got the latest grant, and less the older its last
+   * grant is.
+   */
   #placeAmong({ takers }: Grants, blockedMs: number): number {
     const at = takers.indexOf(this.#tag)
     if (at >= 0) return (at + 1) / takers.length
-    // Those that are not listed draw lots, anew for each grant.
+    // Processes without a recent grant go first, in a pseudo-random order that changes with each grant.
     const lot = (Math.imul(this.#tag ^ blockedMs, 0x9e3779b1) >>> 0) / 2 ** 32
     return lot / (2 * takers.length + 1)
   }
@@ -88,7 +93,7 @@ export class Taker {
   }
 }
 
-/** Returns what a take would find. */
+/** Returns the usage of a key without taking anything, for `peek`. */
 export function usageOf(entry: Entry | undefined, cost: number, rate: Rate, time: Time): Usage {
   const { limit, perMs } = rate
   const nowMs = Math.max(time.earliestMs, time.provenMs)

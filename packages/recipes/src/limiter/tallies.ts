@@ -1,20 +1,21 @@
 /**
- * The keys that one process knows of a limiter with `exact: false`, and which of them are due to be published.
+ * The in-memory counters (one `Tally` per key) of a rate limiter with `exact: false`, and the queue of keys to publish.
  *
- * Invariant: there are at most `maxKeys`. To make room it forgets the keys that have used the smallest part of their limit.
+ * Invariant: there are at most `maxKeys` keys. Eviction removes those with the lowest *weight*, the used fraction of
+ * their limit.
  */
 import { Buffer } from 'node:buffer'
 import type { Rate } from './counts.ts'
 import { digestOf } from './digests.ts'
 import { Tally } from './tally.ts'
 
-/** A full limiter forgets this part of its keys at once, so that the search is rare. */
+/** The fraction of keys that a full limiter evicts at once, to amortize the search. */
 const forgottenPart = 1 / 4
 const minSweepCount = 1_024
 
 export class Tallies {
   readonly #all = new Map<string, Tally>()
-  /** Keys with a single take wait behind the others, so that a scan cannot delay the deltas of a heavy key. */
+  /** The publish queue. Keys with a single take come last, so that a flood of distinct keys cannot delay a hot key. */
   readonly #due = { first: new Set<Tally>(), later: new Set<Tally>() }
   readonly #maxKeys: number
   #sweepCount: number
@@ -29,20 +30,20 @@ export class Tallies {
     return this.#due.first.size + this.#due.later.size > 0
   }
 
-  /** Returns the key without its expired takes, if it is known. */
+  /** Returns the key's tally, if any, after dropping its expired takes. */
   find(name: string, nowMs: number): Tally | undefined {
     const tally = this.#all.get(this.#isHashed ? digestOf(name) : name)
     tally?.expire(nowMs)
     return tally
   }
 
-  /** The same, but adds a key that is not known. */
+  /** Like `find`, but creates a missing tally. */
   use(given: string, rate: Rate, nowMs: number): Tally {
     const name = this.#isHashed ? digestOf(given) : given
     const known = this.find(name, nowMs)
     if (known !== undefined) return known
     if (this.#all.size >= this.#sweepCount) this.#sweep(nowMs)
-    // A copy, because a part of a string, such as an address from a header, keeps all of that string in memory.
+    // Copy the name: a substring, such as an address from a header, would keep its whole parent string in memory.
     const tally = new Tally(Buffer.from(name, 'latin1').toString('latin1'), rate)
     this.#all.set(tally.name, tally)
     return tally
@@ -66,7 +67,7 @@ export class Tallies {
       .sort((a, b) => weightOf(b) - weightOf(a))
   }
 
-  /** Keeps the key for `due`. */
+  /** Queues the key for publishing. */
   markDue(tally: Tally): void {
     if (tally.used === 1 && tally.returned === 0) this.#due.later.add(tally)
     else {
@@ -75,12 +76,12 @@ export class Tallies {
     }
   }
 
-  /** Keeps every key with unpublished takes for `due`. */
+  /** Queues every key that has unpublished takes. */
   markAllDue(): void {
     for (const tally of this.#all.values()) if (tally.unpublished > 0) this.markDue(tally)
   }
 
-  /** Returns the keys to publish, and takes each from the list. */
+  /** Dequeues the keys to publish, one at a time. */
   *due(): Generator<Tally> {
     for (const tallies of [this.#due.first, this.#due.later]) {
       for (const tally of tallies) {
@@ -100,7 +101,7 @@ export class Tallies {
     this.#sweepCount = Math.min(Math.max(2 * this.#all.size, minSweepCount), this.#maxKeys)
   }
 
-  /** Of keys with the same weight, the oldest go first. */
+  /** Evicts the `count` keys with the lowest weight. Among equal weights, the oldest go first. */
   #forgetLightest(count: number): void {
     const weights = new Float64Array(this.#all.size)
     let at = 0

@@ -1,11 +1,11 @@
 /**
- * What one process knows of one key of a limiter with `exact: false`: its own takes, and those that the others have published.
- * All times are of this process's clock. A take is kept as the time at which it leaves the window.
+ * The in-memory usage of one key of a rate limiter with `exact: false`: this process's takes, plus those that other
+ * processes have published. Each take is stored with the local time at which it leaves the window.
  */
 import type { Rate } from './counts.ts'
 import type { Delta } from './messages.ts'
 
-/** Takes within one of so many parts of the window count as the latest of them. */
+/** The window is divided into this many slots. The takes of a slot are merged, and expire with the latest of them. */
 const slotCount = 64
 
 interface Slot {
@@ -27,7 +27,7 @@ export class Tally {
   contention: Contention | undefined
   /** Set if the key counts in a fixed window. `extended` lasts until the new end of the window is published. */
   window: 'fixed' | 'extended' | undefined
-  /** The last message of this process with the key, and the cost in its messages that had not come back then. */
+  /** The number of the last message that included this key, and the key's total cost in flight when it was sent. */
   #sentIn = 0
   #sentCost = 0
   /** The earliest first. */
@@ -75,7 +75,7 @@ export class Tally {
     else slots.splice(at + 1, 0, { endMs, cost, unpublished })
   }
 
-  /** Makes all takes leave the window together, no earlier than `endMs`, and count at least `hits`. */
+  /** Merges all takes into one slot that expires no earlier than `endMs`, and raises the count to at least `hits`. */
   extend(endMs: number, hits: number): void {
     this.used = Math.max(this.used, hits)
     const { used: cost, unpublished, lastEndMs = endMs } = this
@@ -90,19 +90,20 @@ export class Tally {
   ): void {
     const rate = { limit, perMs }
     const isFixed = typeof windowHits === 'number'
-    // A refund does not concern takes that came after it.
+    // A refund must not remove takes that came after it.
     if (returned > 0) this.remove(returned, isFixed ? Infinity : sentMs + perMs + perMs / slotCount)
     for (let at = 0; at + 1 < takes.length; at += 2) {
       const endMs = sentMs + (takes[at] ?? 0)
       if (endMs <= nowMs) continue
-      // A hit joins the open window. To adopt the sender's end would move it later with each exchange, by the error of the clocks.
+      // In a fixed window, keep the local end time. Adopting the sender's would push it later by the clock error on
+      // every exchange.
       this.add(isFixed ? (this.lastEndMs ?? endMs) : endMs, takes[at + 1] ?? 0, false, rate)
       if (isFixed && windowHits > 0) this.extend(endMs, windowHits)
     }
     if (isFixed) this.window ??= 'fixed'
   }
 
-  /** Removes `cost` from the latest takes up to a time. Returns the part of it that was published. */
+  /** Refunds `cost` from the newest takes that expire by `upToMs`. Returns how much of it had been published. */
   remove(cost: number, upToMs = Infinity): number {
     let left = cost
     let published = 0
@@ -121,19 +122,21 @@ export class Tally {
     return published
   }
 
-  /** Returns the time from which at most `allowed` is in the window. */
+  /** Returns the time at which the usage drops to `allowed`. */
   freeMs(allowed: number): number {
     let left = this.used
     if (left <= allowed) return -Infinity
     return this.#slots.find(({ cost }) => (left -= cost) <= allowed)?.endMs ?? -Infinity
   }
 
-  /** Returns what this process has taken and the others may not know, if they have its messages up to `confirmedUpTo`. */
+  /**
+   * Returns the cost that other processes may not have seen: unpublished, or sent in a message after `confirmedUpTo`.
+   */
   unconfirmed(confirmedUpTo: number): number {
     return this.unpublished + (this.#sentIn > confirmedUpTo ? this.#sentCost : 0)
   }
 
-  /** Returns what is unpublished, for the message with this number. From now on it counts as published. */
+  /** Returns the unpublished changes as a delta for message `number`, and marks them as published. */
   takeDelta(nowMs: number, number: number, confirmedUpTo: number): Delta {
     const { returned } = this
     const takes: number[] = []
@@ -156,7 +159,7 @@ export class Tally {
     for (const { endMs, cost, unpublished } of this.#slots) {
       if (cost > unpublished) takes.push(Math.ceil(endMs - nowMs), cost - unpublished)
     }
-    // The next message of this process subtracts these.
+    // Add unpublished refunds back, because the next message will subtract them.
     if (takes.length > 0 && this.returned < Infinity) takes.push((takes.pop() ?? 0) + this.returned)
     return [this.name, this.rate.limit, this.#spanMs(nowMs), 0, takes, false]
   }
@@ -171,7 +174,7 @@ export class Tally {
     return [name, rate.limit, this.#spanMs(nowMs), returned, takes, false, windowHits]
   }
 
-  /** An extended window is longer than `perMs`. */
+  /** Returns the length of the window, which exceeds `perMs` if it was extended. */
   #spanMs(nowMs: number): number {
     return Math.max(this.rate.perMs, Math.ceil((this.lastEndMs ?? nowMs) - nowMs))
   }
@@ -179,7 +182,9 @@ export class Tally {
 
 /** The state of a key that processes may compete for. */
 export interface Contention {
-  /** The end of the contention, after the last refusal by any process, and by this one. */
+  /**
+   * When the contention ends, based on the last refusal by any process (`untilMs`) and by this process (`ownUntilMs`).
+   */
   untilMs: number
   ownUntilMs: number
   /** Turns begin at this time, with the process after `lastTaker`. */

@@ -1,4 +1,4 @@
-/** What a contender waits for, and the one watch that it has for that. */
+/** Lets a *contender* (an entry in a lock's queue) wait for the znode that blocks it, with one watch at a time. */
 import type { Change, Session, Watch } from '@conclave/core'
 import { orAborted, type Abortable } from '../support/abort-signals.ts'
 import { endWatch } from '../support/ownership/ownership.ts'
@@ -15,7 +15,7 @@ export interface Blocker {
 /** Returns what a contender must wait for, given all contenders before it; `undefined` if it is its turn. */
 export type FindBlocker = (ahead: readonly QueuedName[]) => Blocker | undefined
 
-/** Watches one blocker after the other. */
+/** Watches the current blocker, and moves the watch when the blocker changes. */
 export class BlockerWatch {
   readonly #session: Session
   readonly #signal: Abortable
@@ -23,7 +23,7 @@ export class BlockerWatch {
   #blocker: Blocker | undefined
   #watch: Watch | undefined
 
-  /** The wait rejects with the reason of the signal when that aborts. `onGone` hears of each deletion that it notices. */
+  /** The wait rejects with the reason of the signal when that aborts. `onGone` is called for each observed deletion. */
   constructor(session: Session, signal: Abortable, onGone: (path: string) => void) {
     this.#onGone = onGone
     this.#session = session
@@ -31,9 +31,9 @@ export class BlockerWatch {
   }
 
   /**
-   * Waits until the contender must look at the queue again, and returns what `look` does. A new blocker can have left or
-   * changed before the watch began: this looks whether it is there if that is enough, because reading the whole queue
-   * again takes longer.
+   * Waits until the blocker may have cleared, then calls `look` to recheck the queue, and returns its result. A new
+   * blocker may have cleared before its watch began. If only its deletion matters, a cheap `exists` covers that race;
+   * otherwise the queue is rechecked at once.
    */
   async wait<Look>(blocker: Blocker, look: () => Look): Promise<Look> {
     const { path, until } = blocker
@@ -52,8 +52,8 @@ export class BlockerWatch {
     for (;;) {
       const change = this.#watch && (await orAborted(this.#watch.next(), this.#signal))
       if (change?.done === false && change.value.type === 'deleted') this.#onGone(change.value.path)
-      // At once: the former owner can be in this session, and enter the queue again as soon as its release has resolved. A
-      // read after that write would wait for it.
+      // Recheck synchronously. The previous owner may share this session, and re-enter the queue as soon as its release
+      // resolves. A later read would have to wait for that write.
       if (change?.done !== false || wakes(change.value, until)) return look()
     }
   }
@@ -63,7 +63,7 @@ export class BlockerWatch {
   }
 }
 
-/** Returns true if a change may let the contender pass. */
+/** Returns true if a change may unblock the contender. */
 function wakes({ type }: Change, until: Blocker['until']): boolean {
   return type === 'deleted' || type === 'gap' || (until === 'changed' && type === 'changed')
 }

@@ -1,4 +1,7 @@
-/** The way to a lock, a permit or a leadership in one session: enter the queue, wait for the turn, or leave again. */
+/**
+ * Acquires a lock, a semaphore permit or a leadership within one session: enters the queue as a *contender*, waits for
+ * its turn, and leaves the queue on failure.
+ */
 import type { Call } from '@conclave/core'
 import { assert } from '@conclave/core/internal'
 import { callKeys, checkCallOptions } from '@conclave/runtime'
@@ -36,7 +39,9 @@ export interface LockRequest {
   readonly size?: number
   /** Runs before it enters the queue. Rejects if this contender does not belong there. */
   readonly onEntering?: () => Promise<void>
-  /** The same in the queue, before the wait, unless it has created the queue. */
+  /**
+   * Like `onEntering`, but runs after entering, before the wait. Skipped for the contender that has created the queue.
+   */
   readonly onEntered?: () => Promise<void>
 }
 
@@ -49,7 +54,7 @@ export interface HoldCall extends Call, TimeLimits {}
 /** The options that `HoldCall` has. */
 export const holdKeys = [...callKeys, ...timeLimitKeys]
 
-/** The same after the check. */
+/** A validated `HoldCall`. */
 export interface CheckedHoldCall extends HoldCall {
   /** The `signal`, if the options are an owner. */
   readonly ownerSignal?: AbortSignal | undefined
@@ -63,12 +68,12 @@ export function checkHoldCall(given: HoldCall | undefined, known = holdKeys): Ch
   return { signal, timeoutMs, ownerSignal: ownerSignalOf(given), ...checkTimeLimits(given) }
 }
 
-/** How other libraries limit a holder. */
+/** Options of other lock libraries. They are rejected, so that nobody relies on them. */
 const mistakenKeys = ['ttl', 'ttlMs', 'lockTimeout', 'maxHoldMs']
 
 /**
- * Enters the queue, and returns the lock when its turn has come. Unless it `waits`, returns `undefined` if others are in
- * the way. Rejects when `signal` aborts, which is that of a `Deadline` with `timeoutMs`, and leaves the queue.
+ * Enters the queue, and returns the lock once it is acquired. If `waits` is false, returns `undefined` instead of
+ * waiting. When `signal`, which comes from the call's `Deadline`, aborts, leaves the queue and rejects.
  */
 export async function contend(
   request: LockRequest,
@@ -95,7 +100,7 @@ export async function contend(
       node = new LockNode(queue, kind)
       const ownership = await node.own(acquisition, signal, onEntered)
       if (typeof ownership !== 'string') {
-        // A standby waits for days.
+        // Keep elections out of the wait metrics: a standby can wait for days.
         if (kind !== 'leader') publishAcquired(queue.path, sinceMs, queue.clock.now())
         return new Holding(acquisition, node, ownership)
       }
@@ -118,13 +123,13 @@ export async function contend(
   }
 }
 
-/** Most tries at a lock that is held end here, without a write. */
+/** Returns true if the lock is held. This read-only check lets most failing `tryLock` calls avoid a write. */
 async function isTaken(
   { queue, findBlocker }: LockRequest,
   signal: LinkedSignal,
 ): Promise<boolean> {
   const { session, path } = queue
-  // Otherwise each try would leave its requests behind for as long as there is no quorum.
+  // Wait for a connection first. Otherwise the requests of timed-out calls would pile up during an outage.
   if (session.state === 'suspended') await certainty(session, signal)
   const { numChildren = 0 } = (await orAborted(session.exists(path), signal)) ?? {}
   if (numChildren === 0 || findBlocker(await orAborted(queue.names(), signal)) === undefined)
@@ -134,7 +139,7 @@ async function isTaken(
   )
 }
 
-/** Waits for the lock, for the classes that have one session. */
+/** Waits for the lock. Used by the standalone classes, which have a single session. */
 export async function acquire(request: LockRequest, deadline: Deadline): Promise<Holding> {
   const { timeoutMs } = deadline
   const held = await deadline.during((signal) =>
@@ -170,7 +175,7 @@ export class LockSide {
     return held.endingWith(ownerSignalOf(call))
   }
 
-  /** Takes the lock if nobody is in its way. Returns `undefined` otherwise. */
+  /** Takes the lock if it is available. Returns `undefined` otherwise. */
   async tryAcquire(call?: Call): Promise<HeldLock | undefined> {
     const deadline = this.#deadline(checkCallOptions(call))
     const acquisition = { waits: false, timeoutMs: deadline.timeoutMs }

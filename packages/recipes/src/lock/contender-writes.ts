@@ -1,8 +1,9 @@
 /**
- * The writes with which a contender enters a queue and leaves it.
+ * Creates and deletes the znode of a *contender*: an ephemeral sequential entry in a lock's queue.
  *
  * The first contender creates the queue's znode and its own in one transaction, whose success proves that nobody is
- * ahead. If nobody has come meanwhile, it deletes both in another. All others create and delete only their own znode.
+ * ahead. If it is still alone at its release, it deletes both in one transaction too. All others create and delete only
+ * their own znode.
  *
  * Deviation: the queue's znode is a container, so that the ensemble deletes it after the last of several contenders. In
  * kazoo's layout it stays, because a lock of kazoo creates it only once.
@@ -23,7 +24,9 @@ export interface Entered extends CreatedZnode {
 
 const contender = { mode: 'ephemeral', sequential: true } as const
 
-/** Creates the znode of a new contender. Finds it if the answer was lost, so that it never blocks the others. */
+/**
+ * Creates the znode of a new contender. After a lost reply, searches for the znode, so that no orphan blocks the queue.
+ */
 export async function enter(
   queue: ContenderQueue,
   local: LocalQueue,
@@ -31,7 +34,8 @@ export async function enter(
 ): Promise<Entered> {
   const prefix = childPath(queue.path, contenderName(queue.layout, kind, queue.entropy.id()))
   for (;;) {
-    // Otherwise this contender would overtake the one that has asked first, if that is refused.
+    // Wait while an earlier local contender is creating the queue. If that write fails, this contender would overtake
+    // it.
     while (local.isOpening) await local.opened()
     const isOpener = !local.hasZnode
     if (isOpener) local.beginOpening()
@@ -67,7 +71,7 @@ export async function leave(
 ): Promise<'gone' | undefined> {
   const { session } = queue
   let mayBeDeleted = false
-  // Only its creator knows that the queue's znode is not one of the application.
+  // Only the creator deletes the queue's znode, since an existing znode might belong to the application.
   if (isFirst && queue.layout === 'native' && local.isAlone) {
     local.hasZnode = false
     try {
@@ -104,14 +108,14 @@ async function createQueue(queue: ContenderQueue, prefix: string): Promise<Enter
     } catch (error) {
       if (codeOf(error) === 'NODE_EXISTS') return undefined
       if (codeOf(error) === 'NO_NODE') await ensureZnode(queue, parentOf(path))
-      // An ACL above the queue can refuse to create one that exists.
+      // The parent's ACL can forbid the create even though the queue already exists.
       else if (codeOf(error) === 'NO_AUTH' && (await session.exists(path))) return undefined
       else throw error
     }
   }
 }
 
-/** Returns the contender whose creation was not answered, if there is one. */
+/** Searches for the contender's znode after the reply to its create was lost. */
 async function find(queue: ContenderQueue, prefix: string): Promise<Entered | undefined> {
   // The session can be on another server now, which may not have applied the creation yet.
   const names = await queue.names({ read: 'linearizable' })

@@ -1,4 +1,4 @@
-/** What a contender holds after its turn has come. contend.ts has the way there. */
+/** An acquired lock: its signal, its fencing token and its release. contend.ts acquires it. */
 import { listen, type Abortable, type LinkedSignal } from '../support/abort-signals.ts'
 import { Deadline } from '../support/calls/deadline.ts'
 import type { Owner, OwnershipProof } from '../support/ownership/owner.ts'
@@ -8,9 +8,9 @@ import type { LockNode, Acquisition } from './lock-node.ts'
 /** A lock that this process holds. Release it, or leave the block of `await using`. */
 export interface HeldLock extends Owner, AsyncDisposable {
   /**
-   * Aborts the signal, then lets the next contender in. Resolves when that is done. Without a quorum it resolves when the
-   * session is no longer certain, or `timeoutMs` has passed once more, and the release goes on. Calling it again has no
-   * effect.
+   * Aborts the signal, then releases the lock. Resolves when that is done. Without a quorum, resolves when the
+   * session's lease lapses or another `timeoutMs` has passed, and the release continues in the background. Calling it
+   * again has no effect.
    */
   readonly release: () => Promise<void>
   /** The same as `release()`. */
@@ -42,7 +42,7 @@ export class Holding implements HeldLock {
     return this.#ownership.proof
   }
 
-  /** The same as `signal`. To abort it keeps the lock until `release`. */
+  /** `signal` as a `LinkedSignal`. Aborting it does not release the lock. */
   get ending(): LinkedSignal {
     return this.#ownership.ending
   }
@@ -57,7 +57,7 @@ export class Holding implements HeldLock {
     return this.#node.queue.session.alive
   }
 
-  /** Aborts the signal with that of another owner, if there is one. The lock is kept until `release`. */
+  /** Links the signal to an enclosing owner's signal, if there is one. The lock is still held until `release`. */
   endingWith(owner: AbortSignal | undefined): this {
     const end = (): void => this.ending.abort(owner?.reason)
     if (owner?.aborted === true) end()
@@ -74,7 +74,7 @@ export class Holding implements HeldLock {
    * Begins another ownership with the same znode, after the session was suspended. Waits until it is connected. Returns
    * `undefined` if the lock was released, or somebody deleted the znode. Before it rejects, it deletes the znode.
    *
-   * From then on, `release` has no effect here: the znode proves the new ownership.
+   * After a renewal, `release` on this object has no effect, because the new `Holding` owns the znode.
    */
   async renew(signal: Abortable): Promise<Holding | undefined> {
     if (this.#isReleased()) return undefined
@@ -94,7 +94,7 @@ export class Holding implements HeldLock {
     return renewed
   }
 
-  /** A field, so that a function can take it out of its argument: `({ release }) => …`. */
+  /** An arrow function, so that callers can destructure it: `({ release }) => …`. */
   readonly release = (): Promise<void> => {
     this.#released ??= this.#release()
     return this.#released
@@ -109,7 +109,7 @@ export class Holding implements HeldLock {
   }
 
   async #release(): Promise<void> {
-    // First the signal: the next owner must not begin before this one was told to stop.
+    // Abort the signal first: the next owner must not start before this one has been told to stop.
     this.#ownership.finish(`${this.#acquisition.what} was released`)
     this.#onRelease?.()
     const { session, clock } = this.#node.queue

@@ -1,15 +1,15 @@
 /**
- * The names of the znodes in a queue of contenders. With the names of Curator or kazoo, processes in Java or Python
- * compete for the same lock.
+ * Builds and parses the znode names of *contenders*, the entries in a lock's queue. With the naming scheme of Curator
+ * or kazoo, Java and Python processes can compete for the same lock.
  *
- * Each name holds the random id of one attempt, then the digits of a sequential znode. The id finds a znode again whose
- * creation was not answered.
+ * A name has a random id, followed by the sequence number. The id lets a client find its znode if the reply to the
+ * create is lost.
  */
 import { wordOption } from '@conclave/runtime'
 
 /**
- * Whose znodes a recipe uses. `curator`: `InterProcessMutex` for locks, `LeaderLatch` for elections. `kazoo`: `Lock` and
- * `Election`.
+ * The naming scheme of a recipe's znodes. `curator`: `InterProcessMutex` for locks, `LeaderLatch` for elections.
+ * `kazoo`: `Lock` and `Election`.
  */
 export type Layout = 'native' | 'curator' | 'kazoo'
 
@@ -35,7 +35,7 @@ export function contenderName(layout: Layout, kind: ContenderKind, id: string): 
   }
 }
 
-/** A name that was read. */
+/** The parts of a contender's name. */
 export interface ParsedName {
   readonly kind: ContenderKind
   /** An int32: after 2,147,483,647 comes -2,147,483,648. But see `isUnordered`. */
@@ -46,7 +46,7 @@ const native = /^(lock|read|permit|leader)-[0-9a-f]{32}-(-?\d{9,10})$/
 const curator = /(lock|latch)-(-?\d{9,10})$/
 const kazoo = /__lock__(-?\d{9,10})$/
 
-/** Returns the kind and the number of a contender; `undefined` if the znode is no contender. */
+/** Returns the kind and the number of a contender; `undefined` if the znode is not a contender. */
 export function parseName(layout: Layout, name: string): ParsedName | undefined {
   switch (layout) {
     case 'native': {
@@ -66,7 +66,7 @@ export function parseName(layout: Layout, name: string): ParsedName | undefined 
   }
 }
 
-/** Returns true if `a` entered the queue before `b`, also where the numbers have overflowed between them. */
+/** Returns true if `a` entered the queue before `b`, even if the sequence number has wrapped between them. */
 export function isBefore(
   a: Pick<ParsedName, 'sequence'>,
   b: Pick<ParsedName, 'sequence'>,
@@ -75,8 +75,9 @@ export function isBefore(
 }
 
 /**
- * Returns true if the number does not tell when its contender came. Apache ZooKeeper's counter stops at its maximum, and
- * overflows only for creates that are in flight together. So it gives the numbers around the overflow again and again.
+ * Returns true if the sequence number is too close to the overflow to give an order. Apache ZooKeeper's counter
+ * saturates at its maximum, and wraps only for creates that are in flight together, so it issues those numbers
+ * repeatedly.
  */
 export function isUnordered({ sequence }: Pick<ParsedName, 'sequence'>): boolean {
   return sequence === maxSequence || sequence < -maxSequence + maxCreatesInFlight

@@ -1,19 +1,19 @@
 /**
- * The contenders that one read of a queue has found, less those that are known to have left since. It serves all
- * contenders of a session that are in it, so that a long queue is not read again for each hand-over.
+ * A cached list of a lock's queue, from which contenders are removed as their deletions are seen. All waiters of a
+ * session share it, so that a long queue is not listed again for each hand-over.
  */
 import type { Session } from '@conclave/core'
 import { nameOf } from '@conclave/core/internal'
 import { isBefore, isUnordered, parseName, type Layout } from './layout.ts'
 import type { QueuedName } from './queue.ts'
 
-/** Asking for one znode costs about as much as listing this many. */
+/** One `exists` costs about as much as listing this many children. */
 const namesPerRead = 8
 
 export class Listing {
   readonly #layout: Layout
   readonly #names: QueuedName[]
-  /** True if the numbers of the contenders tell their order. */
+  /** True if the list is sorted by sequence number, which allows a binary search. */
   readonly #isNumbered: boolean
 
   /** Keeps `names`, which are in the order in which they entered. */
@@ -35,12 +35,12 @@ export class Listing {
     if (index >= 0) this.#names.splice(index, 1)
   }
 
-  /** Returns true if `check` is cheaper than another list. */
+  /** Returns true if `check` is cheaper than listing the queue again. */
   isWorthChecking(names: readonly QueuedName[]): boolean {
     return names.length * namesPerRead <= this.#names.length
   }
 
-  /** Reads which of these contenders have left. */
+  /** Checks which of these contenders still exist, and removes the others. */
   async check(session: Session, names: readonly QueuedName[]): Promise<void> {
     const stats = await Promise.all(names.map(({ path }) => session.exists(path)))
     for (const [index, { path }] of names.entries()) {

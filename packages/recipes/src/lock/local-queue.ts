@@ -1,15 +1,16 @@
 /**
- * What the contenders of one session share about a queue. Of those that wait, only the first reads and watches it: the
- * others cannot have their turn before that one. So many waiters in a process cost no more each than a few.
+ * The state that one session's contenders (holders and waiters) for the same lock share. Only the first local waiter
+ * reads and watches the queue, since the others cannot acquire before it. So the cost per waiter does not grow with
+ * their number.
  *
- * Nothing here decides who is an owner. It only saves requests.
+ * This is only an optimization. It never decides who owns the lock.
  */
 import type { Session } from '@conclave/core'
 import { TransientMap } from '@conclave/core/internal'
 import { Listing } from './listing.ts'
 import type { Contender, ContenderQueue, QueuedName } from './queue.ts'
 
-/** Number of queues without a contender of the session of which it remembers that their znode was there. */
+/** For how many idle queues a session remembers that their znode exists. */
 const maxRemembered = 1_024
 
 /** The queues of one session, by layout and path. */
@@ -19,11 +20,11 @@ interface SessionQueues {
   readonly remembered: Set<string>
 }
 
-/** The place of a contender among the waiting ones of its session. */
+/** A contender's position among the waiters of its session. */
 export interface QueuePosition {
-  /** Resolves when all before it have passed. */
+  /** Resolves when all earlier waiters have called `pass`. */
   readonly reached: Promise<void>
-  /** Lets the next one look at the queue. Calling it again has no effect. */
+  /** Lets the next waiter check the queue. Idempotent. */
   readonly pass: () => void
 }
 
@@ -40,7 +41,7 @@ export class LocalQueue {
   readonly #queues: SessionQueues
   readonly #key: string
   #count = 0
-  /** Set while a contender creates the queue's znode: the others that want to enter. */
+  /** The contenders that wait while another contender creates the queue's znode; `undefined` at other times. */
   #entering: (() => void)[] | undefined
   /** Wakes each waiting contender, in their order. */
   #waiting: Set<() => void> | undefined
@@ -49,7 +50,7 @@ export class LocalQueue {
   #first: QueuedName | undefined
   #readingHolder: Promise<Contender | undefined> | undefined
 
-  /** Returns the one for this queue's session. Call `hold` at once. */
+  /** Returns the shared instance for this queue and session. Call `hold` synchronously afterwards. */
   static of({ session, layout, path }: ContenderQueue): LocalQueue {
     let queues = bySession.get(session)
     if (queues === undefined) {
@@ -106,7 +107,10 @@ export class LocalQueue {
     this.#entering = undefined
   }
 
-  /** Adds a waiting contender, whose znode has this czxid. One that is ahead of an earlier caller waits by itself. */
+  /**
+   * Queues a waiter whose znode has this czxid. A waiter that arrives out of czxid order bypasses the local queue, and
+   * watches on its own.
+   */
   lineUp(czxid: number): QueuePosition {
     if (czxid <= this.#lastCzxid) return noPosition
     this.#lastCzxid = czxid
@@ -121,7 +125,7 @@ export class LocalQueue {
     return { reached, pass }
   }
 
-  /** Reads the first contender. Waiters that give up share the reading. Never rejects. */
+  /** Reads the current holder, for timeout errors. Concurrent callers share one read. Never rejects. */
   holder(queue: ContenderQueue): Promise<Contender | undefined> {
     const read = async (): Promise<Contender | undefined> => {
       for (;;) {

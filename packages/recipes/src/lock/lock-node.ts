@@ -1,11 +1,10 @@
 /**
- * One contender's place in a queue: from the creation of its znode to the deletion.
+ * The life cycle of one *contender*, an ephemeral sequential znode in a lock's queue: enter, wait, own, leave.
  *
- * - Only the deletion of one znode before it wakes it, so a release wakes one contender, not all of them.
- * - Its own znode is compared by czxid and session, never by name alone.
- * - An owner begins only after its session has seen the release of the one before, and so every write before that.
- * - A node whose request is cancelled never stays in the queue: the deletion is repeated until it
- *   is done or the session ends.
+ * - A waiter watches one predecessor, so a release wakes one contender (no thundering herd).
+ * - A contender identifies its own znode by czxid and session, never by name alone.
+ * - Ownership starts only after the session has seen the previous owner's release, and so all earlier writes.
+ * - A cancelled contender never stays in the queue: its deletion is retried until it succeeds or the session ends.
  */
 import { CoordinationError, type Stat } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -24,25 +23,25 @@ import type { Contender, ContenderQueue, QueuedName } from './queue.ts'
 
 /** How long a caller that has cancelled waits for the deletion of its znode. After that it continues without waiting. */
 const leavingMs = 1_000
-/** A caller waits only this long if the ensemble has not answered the creation of its znode, or if it has timed out for a known reason. */
+/** Replaces `leavingMs` if the create is still unanswered, or if the cause of the timeout is already known. */
 const briefLeavingMs = 100
 
 /** How a contender behaves in its queue. */
 export interface Acquisition {
-  /** What it wants, for errors: `lock /a`. */
+  /** The resource, for errors: `lock /a`. */
   readonly what: string
-  /** That of its call. It limits the wait, and once more the release. */
+  /** The call's timeout. It applies to the wait, and separately to the release. */
   readonly timeoutMs: number | undefined
   readonly findBlocker: FindBlocker
-  /** Whether others watch for the moment in which it becomes an owner. */
+  /** True for semaphores: a new owner rewrites its znode, to wake the next waiter. */
   readonly isMarked: boolean
-  /** Whether it waits, or returns `busy`. */
+  /** If false, `own` returns `busy` instead of waiting. */
   readonly waits: boolean
-  /** Is called when it has a place in a queue that others may be in. */
+  /** Called when the contender has entered a queue in which it may have to wait. */
   readonly onQueued?: (() => void) | undefined
 }
 
-/** One look at the queue. */
+/** One check of the queue. */
 interface Look {
   readonly certain: AbortSignal
   /** The contenders before this one, and its own znode. */
@@ -55,14 +54,14 @@ export class LockNode {
   wasDeleted = false
   readonly #local: LocalQueue
   readonly #entered: Promise<Entered>
-  /** Set while the ownership can begin without a look at the queue: `certain()` from before the znode's creation. */
+  /** `certain()` from before the create. If it has not aborted, the queue's creator owns the lock without any read. */
   #certainSinceEntry: AbortSignal | undefined
-  /** The list of contenders that the last look used. */
+  /** The list of contenders that the last check used. */
   #listing: Listing | undefined
   #leaving: Promise<void> | undefined
   /** Set once `own` has seen its znode. */
   #znode: Entered | undefined
-  /** True once it is in a queue that it has not created. */
+  /** True once the contender has missed the uncontended fast path. */
   #hasWaited = false
 
   /** Enters the queue. The methods wait until the znode exists. End with `leave` or `cancel`. */
@@ -96,7 +95,8 @@ export class LockNode {
     }
     this.#hasWaited = true
     acquisition.onQueued?.()
-    // Before `onEntered`, whose reads can overtake each other: a contender that lines up late lists the queue by itself.
+    // Join the local queue before `onEntered`, whose reads can finish out of order. An out-of-order waiter must list
+    // the queue itself.
     const place = acquisition.waits ? this.#local.lineUp(entered.stat.czxid) : undefined
     try {
       if (onEntered !== undefined && !entered.isFirst) await orAborted(onEntered(), signal)
@@ -111,8 +111,8 @@ export class LockNode {
   }
 
   /**
-   * Looks at the queue until nobody is in the way, and calls `pass` as soon as that is known. Everything that a new owner
-   * must know is read at once, so a hand-over takes one read after the watch event.
+   * Rechecks the queue until nothing blocks this contender, and calls `pass` as soon as that is known. The reads of a
+   * check run in parallel, so a hand-over takes one round trip after the watch event.
    */
   async #await(
     { path, stat: created }: Entered,
@@ -121,7 +121,7 @@ export class LockNode {
     pass: () => void,
   ): Promise<Ownership | 'busy' | 'gone'> {
     const { session } = this.queue
-    // Before the reads, so that no deletion slips between them and the ownership.
+    // Watch before reading, so that no deletion of the own znode is missed.
     const ownWatch = session.watch(path)
     const blocked = new BlockerWatch(session, signal, (gone) => this.#listing?.remove(gone))
     const look = (): Look => this.#look(path, findBlocker, pass)
@@ -164,19 +164,19 @@ export class LockNode {
     }
   }
 
-  /** Lets the values and caches of the session take in what the previous owner has written. */
+  /** Waits until the session's values and caches have the previous owner's writes. */
   #catchUp(certain: AbortSignal, signal: Abortable): Promise<void> | undefined {
     return caughtUp(this.queue.session, certain, signal)?.then(() => signal.throwIfAborted())
   }
 
-  /** Reads what decides about the turn of the contender at `path`. */
+  /** Starts the reads that decide whether the contender at `path` may own the lock. */
   #look(path: string, findBlocker: FindBlocker, pass: () => void): Look {
     const { session } = this.queue
-    // Before the reads, so that a suspension between them and the ownership is noticed.
+    // Get the lease signal before reading, so that a suspension during the reads is noticed.
     const certain = session.certain()
     this.#listing = this.#local.listing
     const known = this.#listing?.before(path)
-    // Nobody can enter ahead, so those of an old list are too many, never too few.
+    // A stale list is safe: nobody can enter ahead, so it can only have too many predecessors.
     const isFree = known !== undefined && findBlocker(known) === undefined
     if (isFree) pass()
     const reads = Promise.all([isFree ? known : this.#ahead(path, known), session.exists(path)])
@@ -184,7 +184,10 @@ export class LockNode {
     return { certain, reads }
   }
 
-  /** Reads the contenders before the one at `path`; `undefined` if that one is not there. `known` were ahead earlier. */
+  /**
+   * Reads the predecessors of the contender at `path`; `undefined` if that contender is gone. `known` is the cached
+   * list of them.
+   */
   async #ahead(
     path: string,
     known: readonly QueuedName[] | undefined,
@@ -206,7 +209,7 @@ export class LockNode {
 
   /**
    * Leaves after an error, and returns the error for the caller. Its outcome is `unknown` if the znode could not be
-   * deleted soon; then the deletion continues in the background. A `TIMEOUT` says who was in the way.
+   * deleted soon; then the deletion continues in the background. A `TIMEOUT` names the holder.
    */
   async cancel(acquisition: Acquisition, error: unknown): Promise<unknown> {
     const { session, clock, path } = this.queue
@@ -221,7 +224,7 @@ export class LockNode {
     const left = leave().catch(() => undefined)
     const within = (timeoutMs: number): Promise<true | undefined> =>
       new Deadline({ timeoutMs }, clock, acquisition.what).awaitAtMost(left)
-    // A try times out only because there is no answer.
+    // A non-blocking call times out only if the ensemble is unresponsive, so do not wait for the deletion.
     const isTimedOutTry = code === 'TIMEOUT' && !acquisition.waits
     let known = isTimedOutTry ? undefined : await within(briefLeavingMs)
     const isWorthWaiting =
@@ -254,7 +257,7 @@ export class LockNode {
     try {
       await this.queue.session.set(path, this.queue.id)
     } catch (error) {
-      // The next read shows whether it is there, and marked.
+      // The next check shows whether the znode exists and was marked.
       const isLost = isOutcomeUnknown(error) && !this.queue.session.alive.aborted
       if (codeOf(error) !== 'NO_NODE' && !isLost) throw error
     }

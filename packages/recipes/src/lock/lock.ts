@@ -1,4 +1,4 @@
-/** `Lock`: one owner at a time, in the order in which they asked. */
+/** `Lock`: a fair (FIFO) distributed mutex over one session. */
 import type { Call, ReadOptions, Session } from '@conclave/core'
 import { checkCallOptions, checkOptions } from '@conclave/runtime'
 import { Deadline } from '../support/calls/deadline.ts'
@@ -29,7 +29,7 @@ export const oneAtATime: FindBlocker = (ahead) => {
   return last && { path: last.path, until: 'deleted' }
 }
 
-/** Returns the request of a contender that wants to be alone. */
+/** Returns the request for an exclusive lock. */
 export function lockRequest(queue: ContenderQueue, what: string): LockRequest {
   return { queue, kind: 'lock', findBlocker: oneAtATime, what }
 }

@@ -30,7 +30,7 @@ export interface Contender {
 
 /** Options that all recipes with a queue share. */
 export interface QueueOptions {
-  /** The name that others see in `holder()` and `waiters()`. Default: the id of the session. */
+  /** The name that other processes see in `holder()` and `waiters()`. Default: the id of the session. */
   readonly id?: string | undefined
   /** The clock for timeouts. Default: that of the machine. */
   readonly clock?: Clock | undefined
@@ -83,7 +83,10 @@ export class ContenderQueue {
     })
   }
 
-  /** Reads those that have their turn: the first `size`, or else the readers at the front or the one writer. */
+  /**
+   * Reads the current holders: the first `size` contenders, or without `size`, the leading readers or the single
+   * writer.
+   */
   async holders(size: number | undefined, options?: ReadOptions): Promise<QueuedName[]> {
     const names = await this.names(options)
     const writerAt = names.findIndex(({ kind }) => kind !== 'read')
@@ -109,13 +112,13 @@ export class ContenderQueue {
     }
   }
 
-  /** Returns the contenders among these znodes. */
+  /** Parses and sorts the contenders among these children. */
   #inOrder(children: readonly string[]): QueuedName[] {
     const names: QueuedName[] = []
     for (const name of children) {
       const parsed = parseName(this.layout, name)
       if (parsed === undefined) continue
-      // With a spread, this took four times as long.
+      // Copy the fields explicitly: an object spread takes four times as long.
       const { kind, sequence } = parsed
       names.push({ kind, sequence, path: childPath(this.path, name) })
     }

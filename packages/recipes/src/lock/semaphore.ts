@@ -17,8 +17,8 @@ import { ContenderQueue, type Contender, type QueueOptions } from './queue.ts'
 const maxSize = 1_000_000
 
 /**
- * The first contender that waits looks at all owners. Each later one waits until the one before it becomes an owner or
- * leaves. So a release wakes one contender, whichever owner it was.
+ * Returns a semaphore's waiting rule. The first waiter watches all owners. Each later waiter watches its predecessor
+ * until that acquires or leaves. So any release wakes exactly one waiter.
  */
 function upTo(size: number, path: string): FindBlocker {
   return (ahead) => {
@@ -111,13 +111,15 @@ async function dropOtherSize({ path, session }: ContenderQueue, size: number): P
   try {
     await session.delete(path, { version: znode.stat.version })
   } catch (error) {
-    // The check in the queue decides then.
+    // Ignore a lost race: `refuseOtherSize` checks again after entering.
     const isRace = ['NO_NODE', 'NOT_EMPTY', 'BAD_VERSION'].includes(codeOf(error) ?? '')
     if (!isRace && !isOutcomeUnknown(error)) throw error
   }
 }
 
-/** The znode cannot be replaced while it has a child. So this is checked when the own contender is there. */
+/**
+ * Rejects if the semaphore has another size. Call it after entering the queue: a znode with a child cannot be replaced.
+ */
 async function refuseOtherSize({ path, session }: ContenderQueue, size: number): Promise<void> {
   const { data } = await session.get(path)
   const stored = new TextDecoder().decode(data)

@@ -1,4 +1,7 @@
-/** A map that all members share. table/ stores it, and keeps the promises about time and lost answers. */
+/**
+ * `SharedMap`: a replicated key-value map with optional TTLs. table/ implements storage, expiry and exactly-once
+ * writes.
+ */
 import { CoordinationError, type Call, type ReadOptions } from '@conclave/core'
 import {
   callKeys,
@@ -20,13 +23,13 @@ const maxValueBytes = 512 * 1024
 const maxTtlMs = 2 ** 40 - 1
 const writeKeys = ['ttlMs', ...callKeys]
 
-/** Options of a map. Give all processes the same. */
+/** Options of a map. Use the same options in all processes. */
 export interface MapOptions extends SizeLimits {
   /** Time until a key expires if its write has no `ttlMs`, in ms. Default: it never does. */
   readonly ttlMs?: number | undefined
   /**
-   * If true, a full map drops keys instead of refusing a write: of a sample, those that expire soonest, or else were written
-   * longest ago. For caches. Default: false.
+   * If true, a full map evicts keys instead of refusing a write. From a sample, it picks those that expire soonest,
+   * then the least recently written. For caches. Default: false.
    */
   readonly evict?: boolean | undefined
 }
@@ -57,7 +60,9 @@ const remove: Mutation<boolean> = {
   apply: (entry, time) => ({ entry: undefined, result: unexpired(entry, time) !== undefined }),
 }
 
-/** Keys with values and optional expiry. Get it from `app.map`. Each write takes effect once, also if its answer is lost. */
+/**
+ * Keys with values and optional expiry. Get it from `app.map`. Each write takes effect once, even if its reply is lost.
+ */
 export class SharedMap<T = unknown> {
   readonly #tables: Tables
   readonly #name: string
@@ -104,8 +109,9 @@ export class SharedMap<T = unknown> {
   }
 
   /**
-   * Replaces the value with what `change` returns for it, atomically, and returns that. `undefined` stands for an absent key, in
-   * both directions. `change` must be synchronous and without side effects: it is called again if the key changes meanwhile.
+   * Replaces the value with `change(value)`, atomically, and returns the new value. `undefined` stands for an absent
+   * key, as argument and as result. `change` must be synchronous and without side effects: it is called again if the
+   * key changes meanwhile.
    */
   async update<Next extends T | undefined>(
     key: string,
@@ -134,8 +140,8 @@ export class SharedMap<T = unknown> {
   }
 
   /**
-   * Returns the keys with their values, in no fixed order. A key that is there during the whole loop comes once; one that is
-   * added or removed meanwhile may be missing. `timeoutMs` limits each step.
+   * Returns the keys with their values, in no fixed order. A key that exists throughout the iteration appears exactly
+   * once; one that is added or removed meanwhile may be missing. `timeoutMs` limits each step.
    */
   async *entries(options?: ReadOptions): AsyncIterableIterator<[string, T]> {
     checkRead(options)
@@ -156,7 +162,10 @@ export class SharedMap<T = unknown> {
     await this.beginClear({ signal: call?.signal, timeoutMs: call?.timeoutMs }).run()
   }
 
-  /** @internal Prepares a `clear` whose `removeNow` removes a key out of turn, so that later writes of the key stay. */
+  /**
+   * @internal Prepares a `clear`, which `run` performs. `removeNow` clears one key early and exempts it, so that later
+   * writes of it survive.
+   */
   beginClear(call: Call): { removeNow(key: string): Promise<unknown>; run(): Promise<void> } {
     const what = `clear of ${this.#name}`
     const spared = new Set<string>()
@@ -187,7 +196,7 @@ export class SharedMap<T = unknown> {
     return keys
   }
 
-  /** @internal Returns the number of these keys. */
+  /** @internal Returns the number of keys that `keys` would return. */
   async count(call: Call): Promise<number> {
     let count = 0
     for await (const chunk of this.#table.liveChunks(`size of ${this.#name}`, call, () => false)) {
@@ -225,7 +234,7 @@ export class SharedMap<T = unknown> {
     return this.#write('update', key, apply, 0, options, options.read === 'linearizable')
   }
 
-  /** @internal Returns what tells whether all members can find a key under its digest. */
+  /** @internal Returns the gate that says whether all members support hashed keys. */
   digestGate(): DigestGate {
     return this.#tables.digestGate(this.#path)
   }

@@ -1,6 +1,7 @@
 /**
  * Recognizes the contenders of a lock by the names of their znodes: those of this package, of Curator and of kazoo. The
- * patterns are stricter than those in lock/layout.ts, which knows that a queue is one.
+ * patterns are stricter than those in lock/layout.ts, because they are applied to arbitrary znodes, not only to known
+ * lock queues.
  */
 import type { Layout } from '../lock/layout.ts'
 

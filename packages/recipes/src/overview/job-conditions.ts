@@ -1,15 +1,18 @@
-/** Tells operators which jobs need them. The dashboard and `conclave jobs` say the same. */
+/** Classifies the health of jobs, for both the dashboard and `conclave jobs`. */
 import type { JobState } from './jobs.ts'
 import type { SchedulesState } from './schedules.ts'
 
 /**
- * How a job is doing. `held`: a wrong clock has run it for a future time. `blocked`: it is overdue, because its last run
- * has not ended. `overdue`: no process runs it, or its last time was skipped. `failed`: its last run has failed or was interrupted, for good.
- * `retrying`: the same, and another attempt follows.
+ * The health of a job:
+ * - `held`: a process with a wrong clock ran it for a future time.
+ * - `blocked`: it is overdue, because its last run has not ended.
+ * - `overdue`: no process runs it, or its last scheduled time was skipped.
+ * - `failed`: its last run failed or was interrupted, and no retry is left.
+ * - `retrying`: its last run failed or was interrupted, and a retry is pending.
  */
 export type JobCondition = 'held' | 'blocked' | 'overdue' | 'failed' | 'retrying' | 'paused' | 'ok'
 
-/** What is due and has not begun after this time is overdue. */
+/** A run is overdue if it has not started this long after it was due. */
 const overdueMs = 60_000
 const ranks: Readonly<Record<JobCondition, number>> = {
   held: 0,
@@ -20,12 +23,12 @@ const ranks: Readonly<Record<JobCondition, number>> = {
   paused: 4,
   ok: 5,
 }
-/** Records of `once` can be many, so they come after the scheduled jobs that went wrong. */
+/** Failed `once` records can be numerous, so they rank after failed scheduled jobs. */
 const failedOnceRank = 3
 
 /**
- * Returns how a job, or the worst stored plan of a function, is doing at `nowMs`, in ms since 1970. Somebody has dealt with
- * a job that is paused.
+ * Returns the condition of a job, or the worst condition among stored schedules, at `nowMs` (ms since 1970). `paused`
+ * takes precedence over failures, because an operator has already acted.
  */
 export function jobCondition(job: JobState | SchedulesState, nowMs: number): JobCondition {
   if ('planCount' in job) {
@@ -36,7 +39,7 @@ export function jobCondition(job: JobState | SchedulesState, nowMs: number): Job
   if (!isManual && (plannedMs ?? nowMs) - nowMs > overdueMs) return 'held'
   const dueMs = pausedMs === undefined ? Math.max(nextMs, retryMs ?? nextMs) : Infinity
   const isRunning = state === 'running'
-  // A request may wait for a run of any length.
+  // A `runNow` request is not overdue while another run is in progress.
   if (nowMs - Math.min(dueMs, (isRunning ? undefined : requestedMs) ?? Infinity) > overdueMs) {
     return isRunning ? 'blocked' : 'overdue'
   }
@@ -46,7 +49,7 @@ export function jobCondition(job: JobState | SchedulesState, nowMs: number): Job
   return state === 'failed' || state === 'interrupted' ? 'failed' : 'ok'
 }
 
-/** Returns the jobs that do not run, then those that went wrong, then the paused ones, then the rest in their order. */
+/** Sorts jobs by urgency: stalled, failed, paused, then the rest. The sort is stable. */
 export function troubledFirst(jobs: readonly JobState[], nowMs: number): readonly JobState[] {
   const rank = (job: JobState): number => {
     const condition = jobCondition(job, nowMs)

@@ -1,4 +1,4 @@
-/** The last run of each job of `schedule` and `once`. */
+/** Builds the overview's entry for a job of `schedule` or `once` from the record of its last run. */
 import { TextEncoder } from 'node:util'
 import {
   parseRun,
@@ -15,8 +15,8 @@ export interface JobState extends Place {
   /** Whether it was given to `schedule` or to `once`. */
   readonly kind: 'schedule' | 'once'
   /**
-   * How far the last run has come; `idle` if there was none. `interrupted`: its process ended, or lost its session,
-   * before the job was done.
+   * The state of the last run; `idle` if there was none. `interrupted`: its process ended, or lost its session, before
+   * the job was done.
    */
   readonly state: 'idle' | RunState
   /** The process that ran it: the `id` that it gave to `join`. Empty if there was no run. */
@@ -50,7 +50,7 @@ export interface JobState extends Place {
   readonly skippedMs?: number | undefined
 }
 
-/** What operators have asked of a job, and what it has skipped. */
+/** A job's pause and `runNow` requests, and its last skipped time. */
 export type JobRequests = Pick<JobDetails, 'pausedMs' | 'requestedMs' | 'skipped'>
 
 /** A record begins like this: `JSON.stringify` keeps the order in which run-znode.ts writes the fields. */
@@ -62,7 +62,7 @@ export function maybeRecord(data: Uint8Array): boolean {
   return data.length > beginning.length && beginning.every((byte, at) => data[at] === byte)
 }
 
-/** Returns true if the name is that of a run that lasts. */
+/** Returns true for the name of the ephemeral znode that marks a run in progress. */
 export function isRunName(name: string): boolean {
   return runName.test(name)
 }

@@ -1,4 +1,4 @@
-/** Who has a lock, and who waits: for locks, read/write locks, semaphores and leaderships. */
+/** Builds the overview's entries for locks, read/write locks, semaphores and leaderships: their holders and waiters. */
 import type { Layout } from '../lock/layout.ts'
 import type { RecognizedName } from './contenders.ts'
 import { placeOf, type Place } from './places.ts'
@@ -29,13 +29,13 @@ export interface LockUser {
 export interface LockState extends Place {
   /** What it is. A lock with readers is a `read-write-lock`. kazoo's elections are locks. */
   readonly kind: 'lock' | 'read-write-lock' | 'semaphore' | 'leadership'
-  /** Whose znodes it uses. */
+  /** The naming scheme of its znodes. */
   readonly layout: Layout
   /** The size of a semaphore; otherwise `undefined`. */
   readonly size: number | undefined
-  /** Those that have it, the first one first. */
+  /** The holders, in queue order. */
   readonly owners: readonly LockUser[]
-  /** Those that wait, in the order in which they get it. */
+  /** The waiters, in queue order. */
   readonly waiters: readonly LockUser[]
 }
 

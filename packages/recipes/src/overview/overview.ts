@@ -1,9 +1,9 @@
 /**
- * `overview`: what the recipes have written into the tree, for people and tools. It reads the tree in one scan, at one
- * zxid, so all that it says was true at the same time. Only a tree that exceeds a scan is read znode by znode, and one
- * with large topics, maps or limiters in parts: see stores.ts.
+ * `overview`: summarizes the state of all recipes in the tree, for operators and tools. Normally it reads one
+ * consistent snapshot. A tree that is too large for a scan is read znode by znode, and a tree with large topics, maps
+ * or limiters is read in parts (stores.ts).
  *
- * It recognizes znodes by their names and data, and leaves out what could be something else.
+ * Znodes are recognized by their names and data. Ambiguous znodes are ignored.
  */
 import { TextDecoder } from 'node:util'
 import type { ReadOptions, ScannedZnode, ZnodeSource, Zxid } from '@conclave/core'
@@ -40,17 +40,17 @@ export interface GroupState {
   readonly members: readonly Member[]
 }
 
-/** What the recipes have written. All lists are sorted by path. */
+/** The state of all recipes. All lists are sorted by path. */
 export interface Overview {
   /** The zxid that it shows; 0 if there was nothing to read, or if the tree was read in parts: it exceeded a scan, or has large `stores`. */
   readonly zxid: Zxid
   /** The number of znodes that were read. */
   readonly znodeCount: number
-  /** False if there are more znodes than `maxZnodes`. Then there may be more of everything. */
+  /** False if there are more znodes than `maxZnodes`. Then any list may be incomplete. */
   readonly isComplete: boolean
   /**
-   * The znodes with children that the session may not read, and the number of those. The lists lack whatever is there.
-   * Empty unless `isComplete`.
+   * The znodes that have children which the session may not read. The other lists omit those children. Empty unless
+   * `isComplete`.
    */
   readonly unreadable: readonly {
     /** The path of the parent. */
@@ -64,11 +64,11 @@ export interface Overview {
   readonly jobs: readonly JobState[]
   /** The functions of `schedules` that have plans. */
   readonly schedules: readonly SchedulesState[]
-  /** Shared-out partitions. */
+  /** The partition sets, with their owners. */
   readonly partitions: readonly PartitionsState[]
-  /** Processes that have joined others. */
+  /** The groups of joined processes. */
   readonly groups: readonly GroupState[]
-  /** Topics, maps and limiters, up to 5,000. Their sizes are not of `zxid`. */
+  /** Topics, maps and limiters, up to 5,000. Their sizes are read separately, not at `zxid`. */
   readonly stores: readonly StoreState[]
 }
 
@@ -82,8 +82,9 @@ const openingBrace = 0x7b
 const semaphoreSize = /^[1-9]\d{0,6}$/
 
 /**
- * Reads who has which lock, which jobs have run, who has which partitions, and who is there. It costs one scan of the
- * znodes below `path`, without the contents of large topics, maps and limiters. Rejects with `NO_NODE` if that does not exist.
+ * Reads who has which lock, which jobs have run, who has which partitions, and which members are present. It costs one
+ * scan of the znodes below `path`, without the contents of large topics, maps and limiters. Rejects with `NO_NODE` if
+ * that does not exist.
  */
 export async function overview(
   session: ZnodeSource,
@@ -112,7 +113,10 @@ async function overviewOf(
   maxZnodes: number,
 ): Promise<Omit<Overview, 'stores'>> {
   const found = new FoundZnodes()
-  /** By the path of their parent. A scan skips what it may not read, and only `numChildren` shows that. */
+  /**
+   * The number of children not seen yet, by parent. A scan silently skips unreadable znodes; only `numChildren` reveals
+   * them.
+   */
   const unseen = new Map<string, number>()
   const count = (path: string, more: number): void => {
     const sum = (unseen.get(path) ?? 0) + more
@@ -144,7 +148,7 @@ async function overviewOf(
 
 type Znode = Parameters<typeof decodeMember>[1] & { readonly path: string }
 
-/** What a scan has found so far. It keeps nothing of znodes that no recipe has written. */
+/** Collects the recipes' znodes during a scan, and discards all others. */
 class FoundZnodes {
   readonly #decoder = new TextDecoder()
   /** Contenders by the path of their lock. */
@@ -158,7 +162,9 @@ class FoundZnodes {
   readonly #runs = new Set<string>()
   /** Members by the path of the znode above them. */
   readonly #members = new Map<string, Member[]>()
-  /** The ids of the owners of partitions, by path. Other znodes can look like them, unless there is an assignment. */
+  /**
+   * Candidate owner ids of partitions, by path. They count only if the partition set also has an `assignment` znode.
+   */
   readonly #owners = new Map<string, string>()
   readonly #assignments = new Set<string>()
 
@@ -195,7 +201,7 @@ class FoundZnodes {
     for (const [folder, members] of this.#members) {
       const isNamed = lastOf(folder) === 'members'
       const path = isNamed ? parentOf(folder) : folder
-      // Only `join` gives names to members.
+      // Skip the members of a partition set. Unlike the members of an app, they have no names.
       if (isNamed && owners.has(path) && members.every((one) => one.name === undefined)) continue
       groups.push({ path, folder, members })
     }

@@ -1,4 +1,4 @@
-/** Which process has which partitions. */
+/** Builds the overview's entry for a set of partitions: which process owns which. */
 import { decodeName } from '../support/encoding/names.ts'
 import { byPath, lastOf, parentOf, placeOf, type Place } from './places.ts'
 
@@ -66,7 +66,7 @@ export function groupOwners(
   return groups
 }
 
-/** Puts 2 before 10. */
+/** Compares names so that numbers sort naturally: `2` before `10`. */
 function inOrder(a: string, b: string): number {
   return a.length - b.length || byPath({ path: a }, { path: b })
 }

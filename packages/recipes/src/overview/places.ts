@@ -1,4 +1,4 @@
-/** Where something is in the tree, in the words of the people who named it. */
+/** Maps a znode path back to the application's names: `/shop/locks/invoice%2F7` is `invoice/7` in the group `/shop`. */
 import { decodeName } from '../support/encoding/names.ts'
 
 /** The place of a lock, a job or partitions. */
@@ -49,7 +49,7 @@ export function placeOf(path: string): Place {
     : { name: path, group: undefined, path }
 }
 
-/** Compares by path, for lists that keep their order between two readings. */
+/** Compares by path, so that lists have a stable order. */
 export function byPath(a: { readonly path: string }, b: { readonly path: string }): number {
   return a.path < b.path ? -1 : 1
 }

@@ -1,4 +1,7 @@
-/** The stored plans of each function of `schedules`: how many there are, and which need somebody. jobs/plans has their layout. */
+/**
+ * Summarizes stored schedules (*plans*) for the overview: how many exist, and which have failed or skipped a run.
+ * jobs/plans defines their znodes.
+ */
 import type { ReadResult } from '@conclave/core'
 import { storedPlanOf, type StoredPlan } from '../jobs/plans/plan-list.ts'
 import { timesOf } from '../jobs/plans/plan-times.ts'
@@ -49,15 +52,17 @@ interface Tally {
   nextMs: number | undefined
 }
 
-/** A plan, or with one more element the record of its last run. */
+/** Matches the path of a plan, or of its child, the record of its last run. */
 const planPath = /^((.*\/schedules\/[^/]+)\/plans\/\d+\/[^/]+)(\/[^/]+)?$/
 const maxListed = 25
 
-/** Counts the plans that a scan finds. It keeps a plan, without its data, until its record comes. */
+/**
+ * Counts the plans that a scan finds. Each plan is buffered, without its data, until the scan reaches its run record.
+ */
 export class FoundPlans {
   readonly #tallies = new Map<string, Tally>()
   readonly #waiting = new Map<string, { readonly tally: Tally; readonly reading: PlanReading }>()
-  /** To find the next time of a cron expression takes up to a millisecond, and many plans ask for the same. */
+  /** Memoizes the next times of cron expressions. Each takes up to a millisecond, and many plans share one. */
   readonly #nextTimes = new Map<string, number | undefined>()
 
   /** Returns false if the znode is neither a plan nor its record. */

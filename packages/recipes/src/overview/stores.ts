@@ -1,6 +1,6 @@
 /**
- * Topics, maps and limiters: the recipes whose znodes can be millions. Each keeps its size in a few znodes, so this finds
- * them near the root, reads those, and lets the overview go around the rest.
+ * Finds the *stores* (topics, maps and limiters) for the overview. A store can have millions of znodes, but keeps its
+ * size in a few. This file reads only those, and lets the overview's scan skip the rest.
  */
 import type { Call, ScannedZnode, ZnodeSource } from '@conclave/core'
 import { childPath, isAncestor } from '@conclave/core/internal'
@@ -25,15 +25,18 @@ const kinds = new Map<string, StoreState['kind']>([
   ['maps', 'map'],
   ['limiters', 'limiter'],
 ])
-/** The search leaves out znodes with more children, and ends after so many znodes. Then a scan finds the rest. */
+/**
+ * The search skips znodes with more than `maxChildren`, and stops after `maxZnodes`. The main scan finds any remaining
+ * stores.
+ */
 const search = { maxChildren: 256, maxZnodes: 2_000 }
 const maxStores = 5_000
 const maxReadings = 16
 const absences: readonly unknown[] = ['NO_NODE', 'NO_AUTH', 'LIMIT_EXCEEDED']
 
-/** The stores of a tree, as far as they are known. */
+/** The stores that have been found so far. */
 export class FoundStores {
-  /** The number of znodes in those that were read. */
+  /** The total number of znodes in the measured stores. */
   znodeCount = 0
   readonly #source: ZnodeSource
   readonly #call: Call
@@ -50,7 +53,7 @@ export class FoundStores {
     return new Set(this.#stores.keys())
   }
 
-  /** Notes a znode. Returns true if it is where a store would be. */
+  /** Adds the path as a candidate, and returns true, if its parent is `topics`, `maps` or `limiters`. */
   add(path: string): boolean {
     if (!kinds.has(lastOf(parentOf(path)))) return false
     if (!this.#candidates.has(path) && this.#candidates.size < maxStores) {
@@ -85,7 +88,7 @@ export class FoundStores {
     }
   }
 
-  /** Reads the sizes of those that were noted since the last call, and returns all, sorted by path. */
+  /** Measures the new candidates, and returns all stores, sorted by path. */
   async read(): Promise<StoreState[]> {
     while (this.#unread.length > 0) {
       await Promise.all(this.#unread.splice(0, maxReadings).map((path) => this.#readOne(path)))

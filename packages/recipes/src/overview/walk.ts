@@ -1,6 +1,6 @@
 /**
- * Reads a subtree that is too large for a scan, or changes too fast for one. It keeps only the paths that it has not read
- * yet, and its znodes are not of one zxid.
+ * Reads a subtree that is too large for a scan, or changes too fast for one. It keeps only the paths that it has not
+ * read yet, and the result is not a consistent snapshot.
  */
 import type { ReadOptions, ScannedZnode, Session, ZnodeSource } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
@@ -11,15 +11,21 @@ type Reader = Pick<Session, 'find' | 'children'>
 /** A znode, or the path of one that the session may not read. */
 export type Walked = Omit<ScannedZnode, 'zxid'> | string
 
-/** So many reads are outstanding. Each can bring 1 MiB. */
+/** The number of reads in flight. Each can return 1 MiB. */
 const batchSize = 64
 
-/** Returns true for a session. The data of a stopped peer is in memory, so its scans have no limit. */
+/**
+ * Returns true if the source is a session. The other source, a stopped peer's data, needs no walk: its scans are
+ * unlimited.
+ */
 export function canWalk(source: ZnodeSource): source is ZnodeSource & Reader {
   return 'find' in source && 'children' in source
 }
 
-/** Goes level by level, so that jobs and locks come before the depths of a large subtree. Leaves out the subtrees of `skipped`. */
+/**
+ * Walks breadth-first, so that jobs and locks come before the depths of a large subtree. Leaves out the subtrees of
+ * `skipped`.
+ */
 export async function* walk(
   reader: Reader,
   root: string,

@@ -66,7 +66,7 @@ function apportion(
   })
   const counts = new Map(shares.map(({ id, whole }) => [id, whole]))
   const left = count - shares.reduce((sum, { whole }) => sum + whole, 0)
-  // A member that has one more already comes first: then nothing moves.
+  // Round up first for members that already hold the extra partition, so that it need not move.
   const inOrder = shares
     .filter(({ fraction }) => fraction > tolerance)
     .sort((a, b) => Number(b.keepsOne) - Number(a.keepsOne) || b.fraction - a.fraction)

@@ -1,4 +1,4 @@
-/** Backoff by name: what a member leaves alone for a while, such as a partition whose function has ended by itself. */
+/** Exponential backoff per name, such as for each partition whose callback has ended early. */
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import type { BackoffBounds } from '../support/backoff.ts'
@@ -16,7 +16,7 @@ export class Backoffs {
     this.#entropy = entropy
   }
 
-  /** Starts a backoff after a run that began at `beganMs`. After a long run, it is a short backoff again. */
+  /** Starts a backoff after a run that began at `beganMs`. A long run resets the delay. */
   start(name: string, beganMs: number): void {
     const { fromMs, upToMs } = this.#bounds
     const nowMs = this.#clock.now()
@@ -46,7 +46,7 @@ export class Backoffs {
 
   #isActive({ untilMs }: { readonly untilMs: number }): boolean {
     const leftMs = untilMs - this.#clock.now()
-    // If the clock was set back, a backoff would seem longer than any is.
+    // The upper bound ends the backoff if the clock was set back.
     return leftMs > 0 && leftMs <= this.#bounds.upToMs
   }
 }

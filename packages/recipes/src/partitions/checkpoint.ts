@@ -1,5 +1,5 @@
 /**
- * The checkpoint of one partition, for one owner.
+ * Reads and commits the checkpoint (the saved progress) of one partition, fenced by its ownership.
  *
  * Invariant: an owner begins with the last checkpoint that was committed. Each commit checks the version of the owner's
  * znode, which the next owner changes before it reads the checkpoint.
@@ -20,7 +20,7 @@ export class CheckpointZnode {
   readonly #owner: Owner
   /** The newest checkpoint that was given. */
   #text = ''
-  /** The write that waits for the one before it. Commits that come meanwhile share it. */
+  /** The queued write. Commits that arrive before it starts are coalesced into it. */
   #waiting: Promise<void> | undefined
   /** Resolves when all writes have ended. One at a time: a repeated write must not overtake a later one. */
   #written: Promise<void> = Promise.resolve()
@@ -31,7 +31,10 @@ export class CheckpointZnode {
     this.#owner = owner
   }
 
-  /** Reads the checkpoint; `undefined` if there is none. The session has made the owner, so it sees all earlier commits. */
+  /**
+   * Reads the checkpoint; `undefined` if there is none. A local read is enough: this session wrote the ownership, so it
+   * has seen all earlier commits.
+   */
   async read(): Promise<unknown> {
     const path = this.#path
     const znode = await this.#dependencies.session.find(path, { signal: this.#owner.signal })

@@ -1,11 +1,11 @@
-/** The partitions whose functions keep throwing in this member. */
+/** Counts consecutive callback failures per partition, so that an unhealthy member can give up its partitions. */
 import type { Clock } from '../support/clock.ts'
 import type { Problem } from '../support/problem.ts'
 import type { RunResult } from './partition-run.ts'
 
 /** A function that runs for this time has recovered. */
 const recoveredMs = 60_000
-/** A partition keeps failing after this number of failures in a row. */
+/** After this many consecutive failures, a partition counts as persistently failing. */
 const persistentCount = 3
 
 interface Failure {

@@ -1,4 +1,7 @@
-/** Decides what a member does next, from the znodes and from what it runs. Pure functions. */
+/**
+ * The reconciliation logic of a partitioner, as pure functions: which partitions a member stops, frees or takes, and
+ * whether it should write a new assignment.
+ */
 import { assign, isSameAssignment, type Assignment } from './assignment.ts'
 import type { PartitionState } from './partition-znodes.ts'
 
@@ -6,7 +9,7 @@ import type { PartitionState } from './partition-znodes.ts'
 export interface OwnState {
   /** The id of the member. */
   readonly id: string
-  /** The partitions that it wants to assign. It leaves others alone. */
+  /** The partitions in this member's options. It ignores all others. */
   readonly partitions: ReadonlySet<string>
   /** The partitions whose function runs. */
   readonly running: ReadonlySet<string>
@@ -22,9 +25,9 @@ export interface NextSteps {
   readonly stop: readonly string[]
   /** Partitions whose function must end, because somebody else has deleted or replaced the znode that proves the ownership. */
   readonly lost: readonly string[]
-  /** Partitions that it has in the tree, and gives back. */
+  /** Partitions that the member still owns, and should release. */
   readonly free: readonly string[]
-  /** Partitions that it takes. */
+  /** Partitions that the member should acquire. */
   readonly take: readonly string[]
 }
 
@@ -54,15 +57,15 @@ export function nextSteps(state: PartitionState, own: OwnState): NextSteps {
 /** A better assignment than the current one. */
 export interface Plan {
   readonly assignment: Assignment
-  /** The number of members that should write it before this one. */
+  /** The number of older members, which get to write the assignment first. */
   readonly rank: number
   /** True if a partition has no living member. Otherwise the plan only rebalances. */
   readonly isUrgent: boolean
 }
 
 /**
- * Returns the plan of this member, or `undefined` if it has none. The oldest member plans; the others can stand in for
- * it, and then assign the same partitions as it did.
+ * Returns a new assignment, or `undefined` if this member has none to propose. Normally the oldest member writes it. A
+ * younger member is a fallback, and keeps the set of partitions that the current assignment has.
  */
 export function planOf(state: PartitionState, own: OwnState): Plan | undefined {
   const members = state.members.filter(({ weight }) => weight > 0)

@@ -1,12 +1,13 @@
 /**
- * One member of a partitioner in one session: follows the assignment, and plans it if it is the oldest member.
+ * The control loop of one member of a partitioner, in one session. It runs the partitions that are assigned to it. The
+ * oldest member also computes the assignment.
  *
- * Invariant: no partition has two owners whose signals have not aborted. A member runs a function only after it has
- * written itself into the owner's znode. That write fails as long as another owner is there: the other one removes itself
- * when its function has ended, or is gone with its session, after its signals have aborted.
+ * Invariant: no partition has two owners whose signals have not aborted. A member runs a callback only after writing
+ * its id into the partition's owner znode. That write fails until the previous owner has either released the partition
+ * (after its callback ended), or lost its session (after its signals aborted).
  *
- * A member in which all functions keep failing withdraws: it has the weight 0 for a while, so the others take over. One
- * partition that fails everywhere does not move the healthy ones, and the last member with a weight stays.
+ * A member whose callbacks all keep failing *withdraws*: it sets its weight to 0 for a while, so that other members
+ * take over. A single bad partition does not move the healthy ones, and the last member with a weight never withdraws.
  */
 import type { Session } from '@conclave/core'
 import { onAbort } from '@conclave/runtime'
@@ -27,11 +28,11 @@ import { PartitionWrites, type WrittenPartition } from './partition-writes.ts'
 import { readState, type PartitionPaths, type PartitionState } from './partition-znodes.ts'
 import { Backoffs } from './backoffs.ts'
 
-/** After a change, waits for others that belong together, so that they are handled in one step. */
+/** Debounces changes, so that related changes are handled in one step. */
 const gatherMs = 5
 /** A new member gets its partitions after this time: members that start together cause one new assignment. */
 const joinPauseMs = 200
-/** A member plans if all that are older have not done it for this time each. */
+/** A member waits this long per older member before it writes the assignment itself. */
 const standInMs = 1_000
 /** The backoff after a conflict, if no change arrives before. */
 const retryMs = 100
@@ -125,7 +126,7 @@ export class PartitionMember {
       session.off('state', wake)
       release()
       ending.abort(undefined)
-      // A write that is still in flight must not begin anything.
+      // Keep a write that is still in flight from starting a callback.
       this.#isLeaving = true
       this.#stopAll('this member no longer takes part')
       await Promise.all([...this.#runs.values()].map((run) => run.ended))
@@ -136,7 +137,7 @@ export class PartitionMember {
   #leave(): void {
     this.#isLeaving = true
     this.#stopAll('this member is leaving')
-    // Without a weight it gets nothing. If this fails, the others wait until it is gone.
+    // Weight 0 triggers a reassignment. If this write fails, the reassignment waits until the member has left.
     this.#options.membership.update({ weight: 0 }).catch(() => undefined)
     this.#wakeup.wake()
   }
@@ -169,7 +170,7 @@ export class PartitionMember {
       const reason = `somebody has deleted or replaced ${paths.owner(partition)}, which proved this ownership`
       this.#runs.get(partition)?.stop(reason)
     }
-    // While the session is not certain, nothing new begins. Its next state wakes this member.
+    // Take no partitions without a valid lease. The session's next state change wakes the loop.
     const certain = session.certain()
     await Promise.all([
       this.#plan(state, own),
@@ -180,7 +181,7 @@ export class PartitionMember {
     ])
   }
 
-  /** Withdraws or returns. Returns true if it has: then `state` is out of date, and another step follows. */
+  /** Withdraws this member, or ends its withdrawal. Returns true if it did either; `state` is then stale. */
   async #maybeChangeWeight(state: PartitionState): Promise<boolean> {
     const { membership, partitions, weight, clock } = this.#options
     const assigned = (state.assignment.get(membership.id) ?? []).filter((one) =>

@@ -1,4 +1,4 @@
-/** The function of one partition, while this member has it. */
+/** Runs the callback of one partition while this member owns it. */
 import type { Session, Stat } from '@conclave/core'
 import { attempt } from '../support/ownership/attempt.ts'
 import { caughtUp } from '../support/ownership/copies.ts'
@@ -64,7 +64,7 @@ export class PartitionRun {
     context: RunContext,
     work: (owner: Owner) => Promise<void>,
   ) {
-    // The znode stays from owner to owner, so its last set is the grant, not its creation.
+    // The znode persists across owners, so the fencing token is its mzxid, not its czxid.
     this.#ownership = new Ownership(certain, path, { ...stat, czxid: stat.mzxid })
     this.ended = this.#run(context, work)
   }

@@ -1,5 +1,6 @@
 /**
- * The writes of a member. Each checks what it depends on, so a view that lags causes a conflict, and never two owners.
+ * The writes that assign, acquire and release partitions. Each checks the versions that it depends on, so a stale view
+ * causes a conflict, never two owners.
  */
 import { TextEncoder } from 'node:util'
 import type { ReadResult, Session, Stat } from '@conclave/core'
@@ -28,7 +29,7 @@ export class PartitionWrites {
     this.#id = id
   }
 
-  /** Replaces the assignment that the state has. */
+  /** Replaces the assignment, unless it has changed since `state` was read. */
   async assign(state: PartitionState, assignment: Assignment): Promise<ReadResult> {
     const { assignment: path } = this.#paths
     const text = formatAssignment(assignment)
@@ -75,7 +76,7 @@ export class PartitionWrites {
     const previousOwners = new Set(partitions.map((one) => state.owners.get(one)?.owner ?? ''))
     for (const previous of previousOwners) {
       if (previous === '' || previous === this.#id) continue
-      // The create fails if the previous owner is still a member. Both together change nothing.
+      // Assert that the previous owner is gone: create-then-delete is a no-op that fails if its znode exists.
       const path = this.#paths.member(previous)
       txn.create(path).delete(path)
     }

@@ -8,8 +8,8 @@
  * - `<root>%checkpoints/<partition>`: the last checkpoint, as JSON. It is beside the root, because all members watch
  *   everything below that. No encoded name ends like this.
  *
- * A partition without an owner stays as a znode, even when no member wants it any more: a new znode would begin with an
- * old version. So there are as many as there were ever different partitions.
+ * Owner znodes are never deleted, even for unused partitions, because a recreated znode would reuse old versions. So
+ * one exists for every partition name ever used.
  */
 import { TextDecoder } from 'node:util'
 import type { ReadResult } from '@conclave/core'
@@ -55,7 +55,7 @@ export interface PartitionOwnerRecord {
   readonly version: number
 }
 
-/** What the znodes say. Partitions have their names as elements of a path. */
+/** The parsed state of a partitioner's znodes. Partition names are in their encoded form. */
 export interface PartitionState {
   /** The members, the oldest first. */
   readonly members: readonly Member[]
@@ -65,7 +65,7 @@ export interface PartitionState {
   readonly owners: ReadonlyMap<string, PartitionOwnerRecord>
 }
 
-/** Reads the znodes of a view. What has another form counts as missing. */
+/** Parses the znodes of a view. Malformed data counts as missing. */
 export function readState(
   paths: PartitionPaths,
   znodes: ReadonlyMap<string, ReadResult>,

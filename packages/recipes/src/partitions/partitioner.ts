@@ -1,4 +1,4 @@
-/** Distributes partitions of work, such as the shards of a queue, among the members that are there. */
+/** Distributes partitions of work, such as the shards of a queue, among the live members. */
 import { emitWarning } from 'node:process'
 import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -19,9 +19,8 @@ import type { PartitionWork } from './partition-run.ts'
 import { PartitionPaths } from './partition-znodes.ts'
 
 /**
- * What is distributed: pass `count` or `keys`, the same for all members. While they differ, for
- * example during an update, those of the oldest member count, and each member leaves alone what it
- * does not know.
+ * What is distributed: pass `count` or `keys`, the same for all members. While they differ, for example during an
+ * update, the oldest member's options apply, and each member ignores partitions that it does not know.
  */
 export interface PartitionOptions<Partition extends number | string = number> {
   /**
@@ -54,7 +53,7 @@ const maxPartitions = 4_096
 const maxKeyLength = 128
 
 /**
- * One member of those to which partitions are assigned.
+ * One participant in a set of partitions.
  *
  * Each partition has at most one owner at a time. Members that come and go move as few partitions as possible.
  */
@@ -98,8 +97,8 @@ export class Partitioner<Partition extends number | string = number> {
    * partition is free for a while, from a second to a minute, and then taken again. If all functions of this member
    * keep throwing, the other members take its partitions, and it tries again after 30 s to 5 minutes.
    *
-   * Resolves after all functions have ended and everything is given back. Rejects if the session ends, also after all
-   * functions have ended.
+   * Resolves once all functions have ended, and their partitions are released. If the session ends, waits for the
+   * functions too, and then rejects.
    */
   async run<Checkpoint = unknown>(
     work: PartitionWork<Partition, Checkpoint>,

@@ -1,24 +1,25 @@
-/**
- * Abort signals of recipes: signals that follow others, and waits that end with them. deadline.ts has the limits of a call.
- */
+/** Abort signal utilities: `LinkedSignal`, which combines several signals, and waits that a signal can cancel. */
 import { TransientSet } from '@conclave/core/internal'
 import { createAskingController, onAbort } from '@conclave/runtime'
 import { startTimer, type Clock } from './clock.ts'
 
 type Callback = () => void
 
-/** What a wait can be cancelled by. */
+/** Either kind of signal. */
 export type Abortable = AbortSignal | LinkedSignal
 
 /**
- * Why the signal of a function has aborted. `asked`: by the function itself, with `release()`, `stop()` or `delete()`.
- * `stopped`: its work is stopped, or its app closes. `lost`: the ownership has ended, or is no longer certain.
+ * Why a callback's signal aborted:
+ * - `asked`: the callback itself called `release()`, `stop()` or `delete()`.
+ * - `stopped`: its task was stopped, or the app is shutting down.
+ * - `timeout`: it exceeded `maxRunMs`.
+ * - `lost`: its ownership has ended, or is no longer certain.
  */
 export type Abort = 'asked' | 'stopped' | 'timeout' | 'lost'
 
 /**
- * Aborts with others, or when `abort` is called. Its `AbortSignal` is only made for those who ask: making and aborting
- * one costs more than all else that a lock does in this thread.
+ * A signal that aborts when any of its sources aborts, or when `abort` is called. The native `AbortSignal` is created
+ * lazily, because creating and aborting one costs more than everything else that a lock does in this thread.
  */
 export class LinkedSignal {
   #sources: readonly Abortable[]
@@ -36,7 +37,7 @@ export class LinkedSignal {
     for (const source of sources) this.#releases.push(listen(source, () => this.#abortWith(source)))
   }
 
-  /** Also asks the signals that it follows. */
+  /** Polls the sources too, without waiting for their `abort` events. */
   get aborted(): boolean {
     this.#pollSources()
     return this.#reasonOf !== undefined
@@ -46,12 +47,12 @@ export class LinkedSignal {
     return (this.#reason ??= this.#reasonOf?.())
   }
 
-  /** What was given with the abort. Read it only after that. */
+  /** The kind of abort. Only meaningful once aborted. */
   get why(): Abort {
     return this.#why
   }
 
-  /** The same as an `AbortSignal`, for sessions and for the application. */
+  /** The native `AbortSignal`, for sessions and for the application. */
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
       const isAborted = this.aborted
@@ -61,7 +62,7 @@ export class LinkedSignal {
     return this.#controller.signal
   }
 
-  /** True once somebody has asked for `signal`. Until then, no code of the application can have noticed an abort. */
+  /** True once `signal` has been read. Until then, application code cannot have noticed an abort. */
   get isExposed(): boolean {
     return this.#controller !== undefined
   }
@@ -70,12 +71,12 @@ export class LinkedSignal {
     if (this.aborted) throw this.reason
   }
 
-  /** Aborts, unless it is aborted. */
+  /** Aborts the signal. Idempotent. */
   abort(reason: unknown, why?: Abort): void {
     this.abortLazily(() => reason, why)
   }
 
-  /** Like `abort`, but makes the reason only if somebody reads it. */
+  /** Like `abort`, but creates the reason only when it is read. */
   abortLazily(reasonOf: () => unknown, why: Abort = 'lost'): void {
     if (this.#reasonOf !== undefined) return
     this.#why = why
@@ -86,7 +87,7 @@ export class LinkedSignal {
     this.#callbacks = undefined
   }
 
-  /** Stops following the others. */
+  /** Detaches from the sources without aborting, and runs the `onRelease` callbacks. */
   release(): void {
     const releases = this.#releases
     this.#sources = []
@@ -94,7 +95,7 @@ export class LinkedSignal {
     for (const release of releases) release()
   }
 
-  /** Calls back when it is released or aborts. */
+  /** Registers a cleanup that runs on release or abort. */
   onRelease(callback: Callback): void {
     if (this.#reasonOf === undefined) this.#releases.push(callback)
     else callback()
@@ -118,19 +119,20 @@ export class LinkedSignal {
 }
 
 /**
- * Returns a signal that aborts with the first of `sources`, and with its reason. A signal of `session.certain()` looks
- * at the clock whenever `aborted` is read; so does the new one. `AbortSignal.any` would not.
+ * Returns a signal that aborts as soon as any of `sources` does, with the same reason. The signal of
+ * `session.certain()` checks the clock whenever `aborted` is read. A linked signal preserves that; `AbortSignal.any`
+ * would not.
  */
 export function link(...sources: readonly Abortable[]): LinkedSignal {
   return new LinkedSignal(sources)
 }
 
-/** Calls back when the signal aborts, unless the returned function is called first. Check `aborted` before. */
+/** Adds an abort listener, and returns a function that removes it. Never fires for an already aborted signal. */
 export function listen(signal: Abortable, callback: Callback): Callback {
   return signal instanceof LinkedSignal ? signal.onAbort(callback) : onAbort(signal, callback)
 }
 
-/** Calls back after `ms`, unless `over` aborts or is released first, or the clock of a test ends with its ensemble. */
+/** Calls back after `ms`. The timer is cancelled when `over` aborts or is released, or when a test clock shuts down. */
 export function after(clock: Clock, ms: number, over: LinkedSignal, callback: Callback): void {
   over.onRelease(startTimer(clock, ms, callback))
 }
@@ -138,7 +140,7 @@ export function after(clock: Clock, ms: number, over: LinkedSignal, callback: Ca
 /** Settles like the promise. Rejects with the reason of the signal if that aborts first. */
 export function orAborted<T>(promise: Promise<T>, signal: Abortable): Promise<T> {
   return new Promise((resolve, reject) => {
-    // The reason belongs to whoever aborted: it is passed on as it is.
+    // Pass on the abort reason unchanged, even if it is not an Error.
     // oxlint-disable-next-line typescript/prefer-promise-reject-errors
     const abort = (): void => reject(signal.reason)
     if (signal.aborted) {

@@ -1,16 +1,16 @@
-/** Calls functions that the application has given for its errors. If they fail, the recipe must continue. */
+/** Invokes the application's handlers, such as `onError`, so that a failing handler cannot break a recipe. */
 import { emitWarning } from 'node:process'
 import { messageOf, textPropertyOf } from '@conclave/core/internal'
 
 const minorErrors = new WeakSet<object>()
 
-/** Marks an error that only a function of the application receives: it is no reason for a warning of the process. */
+/** Marks an error as minor: a custom `onError` receives it, but the default handler emits no warning. */
 export function asMinor<E extends Error>(error: E): E {
   minorErrors.add(error)
   return error
 }
 
-/** Reports an error that no caller can receive, unless the application has given a function for that. */
+/** Emits a process warning for a background error. This is the default `onError`. */
 export function warnOfError(error: unknown, work: string): void {
   if (minorErrors.has(error as object)) return
   const text = textPropertyOf(error, 'stack') ?? messageOf(error)
@@ -18,8 +18,8 @@ export function warnOfError(error: unknown, work: string): void {
 }
 
 /**
- * Returns a function that calls `report` and never throws. If `report` throws or rejects, that becomes a warning of the
- * process. `name` is the option that `report` was given as.
+ * Wraps `report` so that it never throws: an exception or rejection becomes a process warning. `name` is the handler's
+ * option name, for that warning.
  */
 export function safely<Args extends readonly unknown[]>(
   name: string,

@@ -1,7 +1,4 @@
-/**
- * Delays between attempts: each is longer than the one before, and random, so that members do not
- * act together.
- */
+/** Exponential backoff with jitter, so that processes do not retry in lockstep. */
 import type { Clock } from './clock.ts'
 import type { Entropy } from './entropy.ts'
 
@@ -27,7 +24,7 @@ export class Backoff {
     this.#nextMs = bounds.fromMs
   }
 
-  /** Waits for half of the delay, and a random part of the other half. Rejects if the signal aborts. */
+  /** Sleeps for 50 to 100 % of the current delay, and doubles the delay. Rejects if the signal aborts. */
   async wait(signal: AbortSignal): Promise<void> {
     const ms = (this.#nextMs * (1 + this.#entropy.fraction())) / 2
     this.#nextMs = Math.min(this.#nextMs * 2, this.#bounds.upToMs)

@@ -3,7 +3,7 @@
  * that tests can control the time.
  */
 
-// Taken now, because a test environment may replace the globals later.
+// Captured at load time, because a test environment may replace the globals later.
 const { AbortController } = globalThis
 
 /** A clock with timers. */
@@ -12,13 +12,13 @@ export interface Clock {
   now(): number
   /** Resolves after `ms`. Rejects with the reason of the signal as soon as it aborts. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>
-  /** A sentence that the `TIMEOUT` of a wait by this clock ends with. The test kit says there that its time is virtual. */
+  /** A sentence to append to `TIMEOUT` messages. The test kit uses it to point out that time is virtual. */
   readonly timeoutNote?: string | undefined
-  /** @internal A time in ms that nobody can set, for durations. Default: `now`. */
+  /** @internal Monotonic time in ms, for durations. Default: `now`. */
   readonly monotonic?: (() => number) | undefined
 }
 
-/** Returns the message of a `TIMEOUT` by this clock. */
+/** Appends the clock's `timeoutNote` to a message. */
 export function withNote({ timeoutNote }: Clock, message: string): string {
   return timeoutNote === undefined ? message : `${message}. ${timeoutNote}`
 }
@@ -38,12 +38,14 @@ export const systemClock: Clock = {
   },
 }
 
-/** The reason with which timers are stopped. Without one, each abort makes a `DOMException` with its stack. */
+/** A shared abort reason. Without a reason, each abort would allocate a `DOMException` with a stack trace. */
 const noLongerNeeded = new Error('the timer is no longer needed')
 
-/** Calls back after `ms`, unless the returned function is called first, or the clock of a test ends with its ensemble. */
+/**
+ * Calls back after `ms`, and returns a function that cancels the timer. A test clock that shuts down cancels it too.
+ */
 export function startTimer(clock: Clock, ms: number, callback: () => void): () => void {
-  // Most calls with a timeout end long before it. To abort a `sleep` would cost more than the rest of such a call.
+  // Fast path: most timers are cancelled, and aborting a `sleep` would cost more than the rest of the call.
   if (clock === systemClock && ms <= maxTimerMs) {
     const handle = setTimeout(callback, ms)
     return () => clearTimeout(handle)
@@ -61,7 +63,7 @@ function timer(ms: number, signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted()
     const abort = (): void => {
       clearTimeout(handle)
-      // The reason belongs to whoever aborted: it is passed on as it is.
+      // Pass on the abort reason unchanged, even if it is not an Error.
       // oxlint-disable-next-line typescript/prefer-promise-reject-errors
       reject(signal?.reason)
     }

@@ -1,4 +1,7 @@
-/** Looks into errors of sessions by their fields: applications can load the class `CoordinationError` twice. */
+/**
+ * Classifies errors by their fields. `instanceof` is unreliable, because an application can load `CoordinationError`
+ * twice.
+ */
 import type { CoordinationError, ErrorCode } from '@conclave/core'
 import { textPropertyOf } from '@conclave/core/internal'
 import type { Abortable } from './abort-signals.ts'
@@ -8,7 +11,7 @@ export function codeOf(error: unknown): ErrorCode | undefined {
   return isCoordinationError(error) ? error.code : undefined
 }
 
-/** Returns a handler for `catch` that passes on all errors but those with this code. */
+/** Returns a `catch` handler that swallows errors with this code, and rethrows all others. */
 export function ignoring(code: ErrorCode): (error: unknown) => undefined {
   return (error) => {
     if (codeOf(error) !== code) throw error
@@ -27,14 +30,14 @@ export function isEnding(error: unknown): boolean {
   return endings.includes(codeOf(error) ?? '')
 }
 
-/** Returns true if the signal has aborted, and the error is what calls that obey the signal reject with. */
+/** Returns true if the signal has aborted, and the error results from that abort. */
 export function isCausedBy(signal: Abortable, error: unknown): boolean {
   if (!signal.aborted) return false
-  // The second name is that of axios.
+  // axios uses `CanceledError`.
   const isAbort = ['AbortError', 'CanceledError'].includes(textPropertyOf(error, 'name') ?? '')
   if (error === signal.reason || isAbort) return true
   if (!isCoordinationError(error)) return false
-  // A recipe gives its calls a signal of its own, whose reason has that of the caller's as its cause.
+  // Recipes wrap the caller's abort reason in their own `ABORTED` error, so follow the chain of causes.
   const isNested = error.code === 'ABORTED' && isCoordinationError(error.cause)
   return error.cause === signal.reason || (isNested && isCausedBy(signal, error.cause))
 }

@@ -1,6 +1,6 @@
 /**
- * An async iterator over something that changes. It has no queue: it asks for the next item when the loop does, so a
- * slow loop misses what is out of date already, and never the last state.
+ * A pull-based async iterator over changing state. Nothing is buffered: each `next()` takes an item from the source, so
+ * a slow consumer skips stale states, but always sees the latest.
  */
 import { link } from './abort-signals.ts'
 import { codeOf } from './error-codes.ts'
@@ -9,20 +9,20 @@ import { codeOf } from './error-codes.ts'
 export interface FeedSource<Item> {
   /** Returns the next item, or `undefined` if there is none before the next change. */
   take(): { readonly item: Item } | undefined
-  /** Calls `onChange` when there may be another item, until the signal aborts. If it rejects, so does the loop. */
+  /** Calls `onChange` when there may be another item, until the signal aborts. If it rejects, so does the iterator. */
   follow(signal: AbortSignal, onChange: () => void): Promise<void>
 }
 
 type Result<Item> = IteratorResult<Item, undefined>
 
-/** Begins with the first `next()`. Leaving the loop ends it. */
+/** Starts following the source at the first `next()`, and stops when the consumer leaves its loop. */
 export class Feed<Item> implements AsyncIterableIterator<Item>, AsyncDisposable {
   readonly #source: FeedSource<Item>
   readonly #stop: ReturnType<typeof link>
   #following: Promise<void> | undefined
   #isOver = false
   #failure: { readonly error: unknown } | undefined
-  /** Those who wait for a change. */
+  /** The resolvers of pending `next()` calls. */
   #waiting: (() => void)[] = []
 
   /** Ends without an error when the signal aborts. */
@@ -62,11 +62,11 @@ export class Feed<Item> implements AsyncIterableIterator<Item>, AsyncDisposable 
     try {
       if (!signal.aborted) await this.#source.follow(signal, this.#wake)
     } catch (error) {
-      // As for a watch: what the application has closed itself is no error.
+      // As with a watch, a session that the application closed ends the iteration without an error.
       if (codeOf(error) !== 'SESSION_CLOSED') this.#failure = { error }
     }
     this.#isOver = true
-    // The caller's signal can live for long. Only the rest of the items is left.
+    // Detach from the caller's signal, which may be long-lived. The remaining items can still be read.
     this.#stop.release()
     this.#wake()
   }

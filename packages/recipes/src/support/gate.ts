@@ -1,10 +1,13 @@
-/** Bounds the requests that topics and tables have on their way, so that those of locks and sessions never wait behind many. */
+/**
+ * Limits the in-flight requests of topics, maps and limiters, so that lock and session requests never queue behind many
+ * of them.
+ */
 
-/** Lets tasks run in the order of their arrival, as long as their weights fit. One alone always fits. */
+/** A weighted FIFO semaphore. A task that exceeds the capacity runs alone. */
 export class Gate {
   readonly #capacity: number
   #used = 0
-  /** At most one for each topic, table and subscriber. */
+  /** Needs no limit: each topic, table and subscriber has at most one waiter. */
   readonly #waiting = new Set<{ readonly weight: number; readonly enter: () => void }>()
 
   constructor(capacity: number) {

@@ -1,4 +1,4 @@
-/** The check of a recipe's function. `@conclave/runtime` has those of options. */
+/** Argument checks for recipes. The general option checks are in `@conclave/runtime`. */
 import { CoordinationError, type Call } from '@conclave/core'
 import { show } from '@conclave/core/internal'
 import { callKeys, checkCallOptions, isRecord } from '@conclave/runtime'
@@ -10,8 +10,8 @@ export function checkFunction(value: unknown, what: string): void {
 }
 
 /**
- * Separates the `signal` and `timeoutMs` of a call from the options of what it opens, whose keys are `known`. As in any call, the
- * options can be an owner or a context. Throws `BAD_OPTION`.
+ * Splits mixed options into the call's `signal` and `timeoutMs`, and the recipe's own options, whose keys are `known`.
+ * As in any call, `options` may be an `Owner` or a context object with a signal. Throws `BAD_OPTION`.
  */
 export function splitCall<Options extends Call>(
   options: Options,

@@ -1,4 +1,4 @@
-/** What keeps work from being done although it continues. `health().works` shows it. */
+/** The problems that `health().works` reports for a task that is running but makes no progress. */
 
 /** A function or a holder is stuck after this time. */
 export const stuckMs = 60_000

@@ -2,10 +2,10 @@
 import { link } from './abort-signals.ts'
 import type { Clock } from './clock.ts'
 
-/** Without a reason, each abort makes a `DOMException` with its stack. */
+/** A shared abort reason. Without a reason, each abort would allocate a `DOMException` with a stack trace. */
 const woken = new Error('the loop was woken')
 
-/** One loop waits, anything wakes it. */
+/** An auto-reset event with a single waiter. */
 export class Wakeup {
   readonly #clock: Clock
   #isDue = false
@@ -30,7 +30,7 @@ export class Wakeup {
         if (untilMs === Infinity) return
         const leftMs = Math.max(0, untilMs - this.#clock.now())
         this.#clock.sleep(leftMs, timer.signal).then(resolve, (error: unknown) => {
-          // The clock of a test ends with its ensemble. Its error is passed on as it is.
+          // A test clock rejects when it shuts down. Pass on its error unchanged.
           // oxlint-disable-next-line typescript/prefer-promise-reject-errors
           if (!timer.aborted) reject(error)
         })

@@ -1,7 +1,8 @@
 /**
- * Carries out changes of several keys in one transaction, each exactly once. It reads the keys, plans, and commits with the
- * versions that it has read. Processes that change different keys do not wait for each other. A batch that loses a race
- * takes a ticket, and later batches of all processes let it pass.
+ * Applies a batch of key mutations to a table (the storage of a map or limiter) in one transaction, each exactly once.
+ * Uses optimistic concurrency: reads the keys, plans the writes, and commits with version checks, so writers of
+ * different keys do not block each other. A batch that loses a race takes a ticket (turns.ts), and later batches of all
+ * processes wait for it.
  */
 import type { Session } from '@conclave/core'
 import { orAborted } from '../support/abort-signals.ts'
@@ -25,7 +26,7 @@ import { noSize } from './size.ts'
 import type { BatchReading, TableReader } from './table-reader.ts'
 
 const afterConflict = { fromMs: 1, upToMs: 100 }
-/** The time of an attempt says how long others wait for a ticket. One that has lasted through an election says nothing. */
+/** Caps the measured duration of an attempt, from which a ticket's timeout is derived. An election would inflate it. */
 const maxAttemptMs = 300
 
 /** The changes of each key, by the path of its entry, in the order of their calls. */
@@ -34,13 +35,13 @@ export type MutationsByPath = Map<string, Set<PendingMutation>>
 type SendingLane = Pick<Lane<unknown, unknown>, 'onSending' | 'onAnswered'>
 
 export class Batch {
-  /** What is not answered yet. After `run`, the keys that did not fit. */
+  /** The mutations that are not settled yet. After `run`, these are the keys that did not fit into the batch. */
   pending: MutationsByPath
-  /** True if it has waited for a quorum, and so has let the event loop turn. */
+  /** True if the batch has waited for a quorum, and so has yielded to the event loop. */
   hasWaited = false
   readonly #reader: TableReader
   readonly #lane: SendingLane
-  /** The entries that the current plan drops to make room. Their own changes wait for the next batch. */
+  /** The entries that the current plan evicts. Pending mutations of these keys wait for the next batch. */
   #victims: MutationsByPath = new Map()
   #isSynced = false
   #hasSearched = false
@@ -51,7 +52,7 @@ export class Batch {
     this.pending = pending
   }
 
-  /** Answers the calls. */
+  /** Commits the batch, retrying after conflicts, and settles its calls. */
   async run(session: Session, signal: AbortSignal): Promise<void> {
     const { context, layout, writerId, clock } = this.#reader
     const backoff = new Backoff(afterConflict, context.clock, context.entropy)
@@ -82,7 +83,7 @@ export class Batch {
     }
   }
 
-  /** Reads and plans, and again after it has got what the plan lacks. */
+  /** Reads the keys and plans the writes. Plans again after making room, fetching the leader's time, or syncing. */
   async #plan(session: Session): Promise<{ writeSet: WriteSet; reading: BatchReading }> {
     const { name, clock } = this.#reader
     this.#victims = new Map()
@@ -124,7 +125,7 @@ export class Batch {
     return new Map([...victims, ...[...this.pending].filter(([path]) => !victims.has(path))])
   }
 
-  /** Adds victims. Returns false if there are no more, or no more fit into one write. */
+  /** Selects more entries to evict. Returns false if there are none, or no more fit into one write. */
   async #maybeEvict(session: Session, lack: Lack): Promise<boolean> {
     const maxCount = maxVictims - this.#victims.size
     const chosen = maxCount > 0 ? await this.#reader.evictor.choose(session, lack, maxCount) : []
@@ -134,7 +135,7 @@ export class Batch {
     return chosen.length > 0
   }
 
-  /** Puts the removal of expired keys before the changes. Returns false if there are none. */
+  /** Prepends the removal of expired keys to the batch, at most once. Returns false if it has added none. */
   async #maybeMakeRoom(session: Session): Promise<boolean> {
     if (this.#hasSearched) return false
     this.#hasSearched = true
@@ -156,7 +157,7 @@ export class Batch {
     signal: AbortSignal,
   ): Promise<boolean> {
     const keys = writeSet.written
-    // A call that was cancelled since the plan was told that it has no effect.
+    // Plan again if a call was cancelled in the meantime: its caller was told that it had no effect.
     if (keys.some(({ answers }) => answers.some(({ call }) => call?.isSettled))) return false
     const { clock } = this.#reader
     const txn = session.txn()

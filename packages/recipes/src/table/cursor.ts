@@ -1,4 +1,7 @@
-/** Reads all entries of a table, a few at a time. It can continue in another session. Its entries are not of one zxid. */
+/**
+ * Iterates over all entries of a table (the storage of a map or limiter) in chunks. A cursor can resume in a new
+ * session. The result is not a consistent snapshot.
+ */
 import type { ReadResult, Session } from '@conclave/core'
 import { ignoring } from '../support/error-codes.ts'
 import { decodeEntry, type Entry, type Layout } from './layout.ts'
@@ -26,7 +29,7 @@ export class Cursor {
   /** The entries that are listed, and not read yet. */
   #paths: string[] = []
 
-  /** `start` says at which bucket it begins, from 0 to below 1. `order` arranges the entries of a bucket. */
+  /** `start`, in [0, 1), selects the first bucket. `order` arranges the entries within a bucket. */
   constructor(layout: Layout, start = 0, order = (paths: string[]) => paths) {
     this.#layout = layout
     this.#start = start
@@ -37,7 +40,7 @@ export class Cursor {
     return this.#buckets?.length === 0 && this.#paths.length === 0
   }
 
-  /** Reads the next entries. If it rejects, none is skipped. */
+  /** Reads the next chunk. Safe to retry: a failed call skips no entries. */
   async next(session: Session): Promise<readonly Found[]> {
     return (await this.nextChunk(session, () => true)).found
   }

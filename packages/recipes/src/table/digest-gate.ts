@@ -1,6 +1,6 @@
 /**
- * Tells whether keys may be stored as digests. Members of 0.4.0 and older look for a key only under its own name, so `hashKeys`
- * takes effect when the last of them has left.
+ * A rolling-upgrade gate for the option `hashKeys`. Members of 0.4.0 and older cannot find a key that is stored as a
+ * digest, so the gate opens only when the last of them has left.
  */
 import type { Call, Session } from '@conclave/core'
 import { childPath, parentOf } from '@conclave/core/internal'
@@ -27,7 +27,7 @@ export class DigestGate {
     inSession(sessions, signal, (session) =>
       retry({ session, clock, entropy }, () => this.#follow(session, folder, signal)),
     )
-      // The app closes, or may not read its members. In doubt, the option applies.
+      // The app is closing, or may not read its members. If the state is still unknown, allow hashing.
       .catch(() => this.#set(this.isOpen ?? true))
   }
 

@@ -1,6 +1,7 @@
 /**
- * Chooses the entries that a full table drops: of a sample, those that expire soonest, or else were written longest ago. It only
- * reads. A batch removes them in the write that needs their room, so the size holds at every commit.
+ * Chooses the entries to evict from a full map. From a sample, it picks those that expire soonest, then the least
+ * recently written. It only reads: the batch deletes the victims in the transaction that needs their space, so the size
+ * limit holds at every commit.
  */
 import type { Session } from '@conclave/core'
 import type { Entropy } from '../support/entropy.ts'
@@ -9,9 +10,11 @@ import type { Layout } from './layout.ts'
 import { sizeOf, type Mutation, type Lack } from './write-set.ts'
 
 const sampleSize = 256
-/** The part of a sample that is dropped before the next one is read. Redis, too, looks at five keys to drop one. */
+/**
+ * The fraction of a sample that is evicted before the next sample is read. Redis also samples five keys per eviction.
+ */
 const droppedShare = 1 / 5
-/** More would not fit into one write beside its changes. A large value can need several writes to get its room. */
+/** The most evictions that fit into one transaction. Making room for a large value can take several. */
 export const maxVictims = 256
 
 export interface Victim {
@@ -24,7 +27,7 @@ export interface Victim {
 export class Evictor {
   readonly #layout: Layout
   readonly #entropy: Entropy
-  /** What is left of the last sample, by path, the first to drop first. */
+  /** The unused candidates of the last sample, by path, in eviction order. */
   #candidates = new Map<string, Victim>()
   #cursor: Cursor | undefined
 
@@ -33,7 +36,10 @@ export class Evictor {
     this.#entropy = entropy
   }
 
-  /** Returns at most `maxCount` entries that free what is lacking. Returns fewer if all others are spared. */
+  /**
+   * Returns up to `maxCount` entries whose eviction covers the shortfall. Returns too few if only spared entries
+   * remain.
+   */
   async choose(session: Session, lack: Lack, maxCount: number): Promise<Victim[]> {
     const spared = new Set(lack.spared)
     const chosen: Victim[] = []
@@ -57,7 +63,7 @@ export class Evictor {
     this.#candidates.delete(path)
   }
 
-  /** Reads on from where the last sample has ended, so each entry is looked at equally often. */
+  /** Reads the next sample. Resumes where the last one ended, so that all entries are sampled equally often. */
   async #sample(session: Session, spared: ReadonlySet<string>): Promise<Found[]> {
     const sample = new Map<string, Found>()
     for (let hasRestarted = false; sample.size < sampleSize;) {
@@ -73,7 +79,10 @@ export class Evictor {
     return [...sample.values()]
   }
 
-  /** A sample can be a small part of one bucket, where neighbours such as `order-71` and `order-79` have the same age. */
+  /**
+   * Shuffles a bucket: a sample may cover only part of it, and adjacent keys such as `order-71` and `order-79` tend to
+   * have the same age.
+   */
   readonly #shuffle = (paths: string[]): string[] =>
     paths
       .map((path) => ({ path, rank: this.#entropy.fraction() }))
@@ -81,11 +90,13 @@ export class Evictor {
       .map(({ path }) => path)
 }
 
-/** A short sample is the whole table, so it gives all the keys that are lacking. */
+/**
+ * Ranks a sample, and keeps the best victims. A short sample is the whole table, so it must supply `lackCount` keys.
+ */
 function candidatesOf(sample: Found[], lackCount: number): Map<string, Victim> {
   const share = Math.ceil(sample.length * droppedShare)
   const first = sample
-    // Two entries that never expire differ by NaN.
+    // Two entries without expiry give `Infinity - Infinity`, which is NaN, and falls through to the zxids.
     .sort(
       (a, b) => a.entry.expiresMs - b.entry.expiresMs || a.znode.stat.mzxid - b.znode.stat.mzxid,
     )

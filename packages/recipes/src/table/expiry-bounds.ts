@@ -1,6 +1,7 @@
 /**
- * Lower bounds for the expiry of entries, which each receipt carries after its size. They answer, without reading an entry, when
- * anything that was written after a zxid can first expire. ADR 0053 has the reasons.
+ * Lower bounds on the expiry times in a map or limiter. Each writer stores a few bounds in its *receipt*, the znode
+ * that it updates with every batch. They tell the sweeper, without reading any entry, how soon anything written after a
+ * given zxid can expire. See ADR 0053.
  *
  * Invariant: for each write of an expiring entry, some bound has a zxid no lower than the write's, and a time no later than its expiry.
  */
@@ -27,7 +28,7 @@ export function parseBounds({ data, stat }: ReadResult): ExpiryBound[] {
   })
 }
 
-/** Returns the text of at most `maxBounds` bounds that imply the given ones. */
+/** Serializes the bounds, after merging them conservatively into at most `maxBounds`. */
 export function formatBounds(bounds: readonly ExpiryBound[], nowMs: number): string {
   const kept: ExpiryBound[] = []
   for (const bound of bounds.toSorted((a, b) => b.zxid - a.zxid)) {

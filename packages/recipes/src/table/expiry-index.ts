@@ -1,12 +1,13 @@
 /**
- * The entries of a table that expire first, as one scan has found them. Together with expiry-bounds.ts, which covers later
- * writes, it tells which entries can have expired. So a table is only scanned again when the index is used up.
+ * An in-memory index of the entries of a map or limiter that expire soonest, built by one full scan. Together with
+ * expiry-bounds.ts, which covers later writes, it tells which entries may have expired. Another scan is needed only
+ * when the index is exhausted.
  */
 import type { ReadResult } from '@conclave/core'
 import { earliestExpiryAfter } from './expiry-bounds.ts'
 import type { Ledger } from './size.ts'
 
-/** The index keeps at least this part of a table, and at most twice that. So a scan reads 16 entries for each one that is due. */
+/** The index keeps 1/16 to 1/8 of the entries, so a scan costs at most 16 reads per entry that expires. */
 const kept = { part: 1 / 16, minCount: 256 }
 
 export class ExpiryIndex {
@@ -17,7 +18,7 @@ export class ExpiryIndex {
   /** The scanned entries that are not in `#expiries` expire at this time or later. */
   #horizonMs = Infinity
 
-  /** Takes the ledger as it was before the scan. Without a scan, the index relies on the bounds alone. */
+  /** `ledger` must be read before the scan. Without it, the index is empty, and relies on the expiry bounds alone. */
   constructor(ledger?: Ledger) {
     const znodes = ledger ? znodesOf(ledger) : []
     this.#zxid = znodes.reduce((last, { stat }) => Math.max(last, stat.mzxid), 0)

@@ -1,4 +1,7 @@
-/** Whether a table is full, for `health()`: from a refusal in this process until the table has shrunk, or has taken a new key. */
+/**
+ * Tracks whether a map or limiter is full, for `health()`. It counts as full from the moment it rejects a write of this
+ * process, until it shrinks or accepts a new key.
+ */
 import type { CoordinationError } from '@conclave/core'
 import type { WriteSet } from './write-set.ts'
 import { sumOf, type Size } from './size.ts'
@@ -11,11 +14,11 @@ export class Fullness {
     return this.#refused?.error
   }
 
-  /** Notes what a batch has decided for a table of this size. */
+  /** Updates the state from a planned batch. `before` is the table's size before that batch. */
   onPlan({ full, growth }: WriteSet, before: Size): void {
     if (full === undefined && this.#refused === undefined) return
     const size = sumOf([before, growth])
-    // A value can be too large for an empty table.
+    // An empty table that rejects an oversized value is not full.
     if (full !== undefined && size.keyCount > 0) this.#refused = { error: full, size }
     else if (growth.keyCount > 0) this.#refused = undefined
     else this.onSize(size)
@@ -24,7 +27,7 @@ export class Fullness {
   onSize({ keyCount, bytes }: Size): void {
     if (this.#refused === undefined) return
     const { size } = this.#refused
-    // Entries that are overwritten change their sizes a little all the time.
+    // Require a drop of 10 % in bytes, because overwrites make the size fluctuate.
     if (keyCount < size.keyCount || bytes < 0.9 * size.bytes) this.#refused = undefined
   }
 }

@@ -17,7 +17,9 @@ const bucketCount = 256
 /** With names of at most 96 bytes, the list of a bucket fits into ZooKeeper's frame of 1 MiB. */
 export const maxBucketKeys = 8_192
 const maxKeyLength = 4_096
-/** A key that is its own name. Any other is named by its hash, and stored in the entry. */
+/**
+ * Keys that match are used as znode names directly. Other keys are hashed for the name, and stored inside the entry.
+ */
 const plainKey = /^[\w:@+=,-][\w:@+=,.-]{0,95}$/
 
 /** What is stored for a key. */
@@ -25,7 +27,7 @@ export interface Entry {
   readonly payload: Uint8Array
   /** When it expires, by the leader's clock; `Infinity` if never, or if it has `ttlMs`. */
   readonly expiresMs: number
-  /** In an entry that is not written yet: it expires this long after its write. */
+  /** The TTL of an entry that is not written yet. It counts from the write. */
   readonly ttlMs?: number | undefined
   /** When it was written, by the leader's clock; `undefined` if it is not written yet. */
   readonly writtenMs?: number | undefined
@@ -76,7 +78,7 @@ export class Layout {
   }
 }
 
-/** Returns the name of a key, which has at most 96 characters of ASCII. */
+/** Returns the znode name for a key: at most 96 ASCII characters. */
 export function nameOf(key: string): string {
   if (plainKey.test(key)) return key
   return `#${createHash('sha256').update(key, 'utf16le').digest('base64url')}`
@@ -118,7 +120,7 @@ export function encodeEntry(key: string, { payload, ttlMs, expiresMs }: Entry): 
   return data
 }
 
-/** Returns the entry in a znode; `undefined` if there is none, or if something else has written it. */
+/** Decodes an entry. Returns `undefined` if the znode is missing, or has foreign data. */
 export function decodeEntry(znode: ReadResult | undefined): Entry | undefined {
   if (znode === undefined || znode.data.length < headerBytes) return undefined
   const { data, stat } = znode

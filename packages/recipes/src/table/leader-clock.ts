@@ -1,6 +1,7 @@
 /**
- * The clock of the ensemble's leader, which decides about expiry and limits. Each write tells its time in `mtime`. Between
- * writes, this process knows an interval that the time lies in. Its own time of day is never used.
+ * Estimates the clock of the ensemble's leader, which governs expiry and rate limits. The `mtime` of each write is a
+ * sample of that clock. Between samples, the time is known as an interval, `earliestMs` to `latestMs`. The local wall
+ * clock is never trusted.
  */
 import type { Session } from '@conclave/core'
 import type { Clock } from '../support/clock.ts'
@@ -8,7 +9,7 @@ import type { Entropy } from '../support/entropy.ts'
 import { codeOf } from '../support/error-codes.ts'
 import { ensureZnode, retry } from '../support/writes/retry.ts'
 
-/** How much two clocks may differ in speed. */
+/** The assumed maximum drift between two clocks: 100 ppm. */
 const drift = 1e-4
 /** After this time a sample is renewed in the background, and after twice this time it is no longer used. */
 const renewMs = 30_000
@@ -16,11 +17,11 @@ const renewMs = 30_000
 const maxWidthMs = 50
 
 export class LeaderClock {
-  /** The last time that the leader has shown. It has certainly passed. */
+  /** The latest timestamp received from the leader. That time has certainly passed. */
   provenMs = 0
   readonly #path: string
   readonly #context: { readonly clock: Clock; readonly entropy: Entropy }
-  /** A sample ends with its session: the machine may have slept. */
+  /** The session of the sample. A new session needs a new sample, because the machine may have been suspended. */
   #session: Session | undefined
   #sampledMs = 0
   /** The bounds of the leader's time minus `localMs`, when the sample was taken. */
@@ -39,23 +40,26 @@ export class LeaderClock {
     return clock.monotonic?.() ?? clock.now()
   }
 
-  /** The leader's clock shows at least this. */
+  /** A lower bound of the leader's current time. */
   get earliestMs(): number {
     const { localMs } = this
     return localMs + this.#lowMs - (localMs - this.#sampledMs) * drift
   }
 
-  /** The leader's clock shows at most this. */
+  /** An upper bound of the leader's current time. */
   get latestMs(): number {
     const { localMs } = this
     return localMs + this.#highMs + (localMs - this.#sampledMs) * drift
   }
 
-  /** Returns false if `learn` must be awaited first. `seenMs` is the time of some write, which a new leader may have made. */
+  /**
+   * Returns false if `learn` must be awaited first. Refreshes an ageing or doubtful sample in the background. `seenMs`
+   * is the `mtime` of any write; if it is beyond the estimate, the leader may have changed.
+   */
   isKnown(session: Session, seenMs = 0): boolean {
     const ageMs = this.localMs - this.#sampledMs
     if (session !== this.#session || ageMs < 0 || ageMs > 2 * renewMs) return false
-    // A write of an earlier leader can stay in the future, so it asks for one sample a second at most.
+    // Resample at most once a second: a timestamp of an earlier leader can stay in the future for long.
     const isDoubtful = ageMs > 1_000 && (this.#isWide || seenMs > this.latestMs)
     if (isDoubtful || ageMs > renewMs) this.learn(session).catch(() => undefined)
     return true
@@ -70,7 +74,7 @@ export class LeaderClock {
     return (this.#learning ??= learn().finally(() => (this.#learning = undefined)))
   }
 
-  /** Writes, so that `provenMs` is a time after this call. */
+  /** Makes a write to get a fresh timestamp, which becomes `provenMs`. */
   async probe(session: Session): Promise<void> {
     const dependencies = { ...this.#context, session }
     const set = async (): Promise<void> => {
@@ -92,7 +96,8 @@ export class LeaderClock {
     const driftMs = Math.abs(localMs - this.#sampledMs) * drift
     const lowMs = Math.max(own.lowMs, this.#lowMs - driftMs)
     const highMs = Math.min(own.highMs, this.#highMs + driftMs)
-    // Otherwise the leader's clock was set, or another peer leads.
+    // Intersect the old and new intervals. If they are disjoint, the leader or its clock has changed, so use the new
+    // one alone.
     const agrees = session === this.#session && lowMs <= highMs
     this.#lowMs = agrees ? lowMs : own.lowMs
     this.#highMs = agrees ? highMs : own.highMs

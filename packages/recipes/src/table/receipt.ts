@@ -1,7 +1,7 @@
 /**
- * Makes each batch of a writer take effect at most once, and tells whether it has. A batch also sets its writer's receipt, with
- * the version that was read. After a lost answer, the writer sets the receipt again with that version: only one of the
- * two writes can succeed, and the data says which.
+ * Makes the write batches of a map or limiter exactly-once. Each writer has a znode, its *receipt*, that every batch
+ * updates with a version check. After a lost reply, the writer rewrites the receipt with the same expected version.
+ * Only one of the two writes can succeed, and the batch number in the receipt shows which.
  */
 import { CoordinationError, type ReadResult, type Transaction } from '@conclave/core'
 import { codeOf } from '../support/error-codes.ts'
@@ -22,7 +22,7 @@ export async function createReceipt(dependencies: Dependencies, writers: string)
   return path
 }
 
-/** Adds the write of the receipt to a batch. `nowMs` is the leader's time. */
+/** Adds the update of the receipt to a batch's transaction. `nowMs` is the leader's time. */
 export function sign(txn: Transaction, receipt: Receipt, batch: WriteSet, nowMs: number): void {
   const before = parseSize(receipt.data)
   const size = formatSize(sumOf([before, batch.growth]), before.batch + 1)

@@ -1,6 +1,7 @@
 /**
- * The size of a table, without a znode that all writers change. Each receipt has what its writer has added and removed, and
- * `writers` itself has the sum of the receipts that were deleted. So the size is the sum of a few znodes.
+ * Tracks the size of a map or limiter as a sharded counter, so that writers do not contend for one znode. Each writer
+ * keeps its net change in its own *receipt*, `writers/ID`. The parent `writers` holds the total of deleted receipts.
+ * The size is the sum of all these.
  */
 import { TextDecoder } from 'node:util'
 import type { ReadResult, Session } from '@conclave/core'
@@ -17,7 +18,7 @@ export interface Size {
 
 export const noSize: Size = { keyCount: 0, bytes: 0, expiringCount: 0 }
 
-/** The znodes that have the size. */
+/** The counter's znodes, with their sum. */
 export interface Ledger {
   readonly size: Size
   /** `writers` itself; `undefined` if nothing was ever written. */
@@ -37,12 +38,12 @@ export function sumOf(sizes: readonly Size[]): Size {
   return sum
 }
 
-/** Returns a text such as `12 3400 7 0`. The last number is that of a receipt's last batch. */
+/** Serializes a size, such as `12 3400 7 0`: keys, bytes, expiring keys, and the number of the writer's last batch. */
 export function formatSize({ keyCount, bytes, expiringCount }: Size, batch = 0): string {
   return `${keyCount} ${bytes} ${expiringCount} ${batch}`
 }
 
-/** Reads that text. Anything else counts as zeros. */
+/** Reverses `formatSize`. Malformed fields count as 0. */
 export function parseSize(data: Uint8Array): Size & { readonly batch: number } {
   const numbers = decoder.decode(data).split(' ', 4)
   const [keyCount = 0, bytes = 0, expiringCount = 0, batch = 0] = numbers.map(
@@ -60,7 +61,7 @@ export async function readLedger(session: Session, { writers }: Layout): Promise
     ])
     const paths = ids.map((id) => `${writers}/${id}`)
     const found = await Promise.all([...paths, writers].map((path) => session.find(path)))
-    // Otherwise receipts have moved into the base meanwhile.
+    // Retry if the sweeper has folded receipts into the base during the read.
     if (found.at(-1)?.stat.mzxid !== base?.stat.mzxid) continue
     const receipts = paths.flatMap((path, at) => (found[at] ? [{ path, ...found[at] }] : []))
     const size = sumOf(found.map((znode) => (znode ? parseSize(znode.data) : noSize)))

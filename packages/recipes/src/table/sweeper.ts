@@ -1,9 +1,11 @@
 /**
- * Deletes expired entries and old receipts. Nothing depends on when it does: reads and changes look at the time themselves.
+ * Garbage-collects a table (the storage of a map or limiter): deletes expired entries, and the *receipts* (per-writer
+ * znodes) of inactive writers. Correctness does not depend on its timing, because reads and writes check expiry
+ * themselves.
  *
- * Each process that uses a table runs a sweeper. They take turns: a pass begins by setting `writers`, and none begins soon after
- * that. A pass reads only the entries that expiry-index.ts names, and scans the table when the index is used up. An unused table
- * is polled less and less often, and not at all once nothing in it expires.
+ * Each process that uses a table runs a sweeper. A sweeper claims a pass by setting the znode `writers`, and the others
+ * skip theirs while that write is recent. A pass reads only the entries that expiry-index.ts names, and scans the table
+ * when the index is used up. An unused table is polled less and less often, and not at all once nothing in it expires.
  */
 import type { Session } from '@conclave/core'
 import { listen } from '../support/abort-signals.ts'
@@ -19,11 +21,11 @@ import { formatSize, noSize, parseSize, readLedger, sumOf, type Ledger, type Siz
 import type { TableReader } from './table-reader.ts'
 import { submit } from './writer.ts'
 
-/** The time between two passes. It grows with the table, so that they take a small part of the time. */
+/** The pause between passes. It grows with the table, so that sweeping takes a small share of the time. */
 const pause = { minMs: 10_000, perKeyMs: 0.1, maxIdleMs: 3_600_000 }
-/** A writer has this long to find out what became of a batch. */
+/** How long an idle receipt is kept. Its writer needs it to resolve a lost reply. */
 const receiptMs = 600_000
-/** So many receipts are no reason for a pass, and so many are deleted by one. */
+/** Up to `tolerated` receipts do not trigger a pass. A pass deletes at most `perPass`. */
 const receiptCounts = { tolerated: 16, perPass: 1_000 }
 const unreported: readonly unknown[] = ['TIMEOUT', 'BAD_VERSION', 'NO_NODE']
 
@@ -96,7 +98,7 @@ export class Sweeper {
         else index.set(path, entry.expiresMs)
       }
       await this.#remove(expired, index, signal)
-      // The reads of an inline peer never let the event loop turn.
+      // Yield to the event loop: reads from a peer in this thread never do.
       await context.clock.sleep(0, signal)
     }
     this.#reader.onScanned(session, index)
@@ -113,7 +115,9 @@ export class Sweeper {
     }
   }
 
-  /** Sets `writers`, and moves old receipts into it. Returns false if the last pass is too recent. */
+  /**
+   * Claims the pass by setting `writers`, and folds old receipts into it. Returns false if the last pass is too recent.
+   */
   async #beginPass(session: Session, { base, receipts, size }: Ledger): Promise<boolean> {
     const { layout, clock } = this.#reader
     if (base === undefined || Math.abs(clock.latestMs - base.stat.mtime) < pauseMsOf(size)) {
@@ -130,7 +134,9 @@ export class Sweeper {
     return true
   }
 
-  /** The next poll tries again. Reports what that will not mend, such as an ACL. */
+  /**
+   * Reports an error that the next poll will not fix, such as an ACL violation. Suppresses repeats of the same code.
+   */
   #onFailed(error: unknown, signal: AbortSignal): void {
     signal.throwIfAborted()
     const code = codeOf(error) ?? 'ABORTED'

@@ -1,4 +1,7 @@
-/** What the tables of one app share: its sessions, and the bounds that keep them from crowding out its locks. */
+/**
+ * The state that all tables (maps and limiters) of one app share: sessions, the write queue, and limits that keep table
+ * traffic from delaying locks.
+ */
 import type { Session } from '@conclave/core'
 import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
@@ -8,7 +11,10 @@ import type { Sessions } from '../support/calls/sessions.ts'
 import { WriteQueue } from '../support/writes/write-queue.ts'
 import { Writer, type QueuedMutation } from './writer.ts'
 
-/** Each has a few hundred KiB at most, so a write of a lock never waits behind much. */
+/**
+ * The maximum number of commits in flight. Each is at most a few hundred KiB, so a lock's write never queues behind
+ * much.
+ */
 const maxCommits = 4
 
 /** What tables need of their app. */

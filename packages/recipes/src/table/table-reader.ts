@@ -1,4 +1,7 @@
-/** One table, as the batches and the sweeper of this process see it: what they read, and what they remember. */
+/**
+ * The read side of one table (the storage of a map or limiter): fetches the znodes that a write batch needs, and holds
+ * the cached state that batches and the sweeper share.
+ */
 import type { Session, Stat } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import { ensureZnode, type Dependencies } from '../support/writes/retry.ts'
@@ -13,9 +16,9 @@ import type { Reading, Capacity } from './write-set.ts'
 import { createReceipt, type Receipt } from './receipt.ts'
 import { noSize, readLedger, type Size } from './size.ts'
 
-/** A size is used again for this long if the table is this far from its limits. */
+/** The cached size is reused for `ms`, if the table has at least this much headroom in keys and bytes. */
 const reuse = { ms: 50, keyCount: 10_000, bytes: 16 * 1024 * 1024 }
-/** A search for expired keys ends when it has found so many, or has read so many chunks. */
+/** A search for expired keys stops after finding `keyCount` keys, or reading `chunkCount` chunks. */
 const search = { keyCount: 128, chunkCount: 8 }
 
 /** What a batch reads. */
@@ -33,9 +36,9 @@ export class TableReader {
   readonly clock: LeaderClock
   readonly evictor: Evictor
   readonly fullness = new Fullness()
-  /** The name of its tickets. */
+  /** Identifies this process in the ticket queue (turns.ts). */
   readonly writerId: string
-  /** An index ends with its session: the next session may be of an ensemble that has lost writes. */
+  /** The expiry index is valid for one session only: a recovery between sessions may have lost writes. */
   #indexed: { readonly session: Session; readonly index: ExpiryIndex } | undefined
   #receiptPath: string | undefined
   #size = noSize
@@ -78,7 +81,7 @@ export class TableReader {
     const bucketPaths = [...new Set(paths.map(parentOf))]
     for (;;) {
       const path = this.#receiptPath
-      // In this order: then a bucket shows each deletion after its entry was read.
+      // Read the buckets first, so that their version checks catch any deletion after the entries were read.
       const [buckets, znodes, receipt, keys, tickets, size] = await Promise.all([
         Promise.all(bucketPaths.map((one) => session.exists(one))),
         Promise.all(paths.map((one) => session.find(one))),
@@ -104,7 +107,9 @@ export class TableReader {
     }
   }
 
-  /** Returns the paths of some expired entries, to make room. Searches that find few take a tenth of the time at most. */
+  /**
+   * Returns the paths of some expired entries, to make room. Searches that find few are throttled to 10 % of the time.
+   */
   async findExpired(session: Session): Promise<string[]> {
     const beganMs = this.clock.localMs
     if (this.#size.expiringCount <= 0 || beganMs < this.#nextSearchMs) return []

@@ -1,4 +1,7 @@
-/** The keys of one map or limiter, for the calls of one app: reads, changes, and a walk over all. */
+/**
+ * A *table* is the replicated key-value store behind one map or limiter. `Table` offers reads, exactly-once mutations
+ * and iteration. `Tables` holds the tables that an app is using.
+ */
 import { CoordinationError, type Call, type ReadOptions, type Session } from '@conclave/core'
 import { integerOption, withCaller } from '@conclave/runtime'
 import { orAborted } from '../support/abort-signals.ts'
@@ -17,10 +20,10 @@ import { Sweeper } from './sweeper.ts'
 import { submit } from './writer.ts'
 
 const maxOpenTables = 1_000
-/** To make a path and to look it up for the first time takes a fifth of a read. So a table keeps some, of short keys. */
+/** Limits of the key-to-path cache. Building a path string and first looking it up would cost a fifth of a read. */
 const keptPaths = { maxCount: 10_000, maxKeyLength: 256 }
 
-/** The limits of a map or a limiter. All of it is in the memory of every peer. */
+/** The size limits of a map or a limiter. Every peer holds all its data in memory. */
 export interface SizeLimits {
   /** Maximum number of keys, from 1 to 1,000,000. A new key beyond it rejects with `LIMIT_EXCEEDED`. Default: 100,000. */
   readonly maxKeys?: number | undefined
@@ -46,7 +49,7 @@ export class Table {
     this.sweeper = new Sweeper(reader)
   }
 
-  /** Makes a change of the entry at `path`, exactly once. */
+  /** Mutates the entry at `path`, exactly once. */
   change<T>(what: string, path: string, change: Mutation<T>, options?: Call): Promise<T> {
     return withCaller(submit(this.reader, what, path, change, options))
   }
@@ -85,12 +88,15 @@ export class Table {
     for (const cursor = new Cursor(layout); ;) {
       yield await this.#step(what, options, (session) => cursor.nextChunk(session, mustRead))
       if (cursor.isDone) return
-      // The reads of an inline peer never let the event loop turn.
+      // Yield to the event loop: reads from a peer in this thread never do.
       await context.clock.sleep(0)
     }
   }
 
-  /** The same without expired entries, and after all acknowledged writes. It also reads the entries that can have expired. */
+  /**
+   * Like `chunks`, but linearizable and without expired entries. To filter these, it also reads entries that may have
+   * expired.
+   */
   async *liveChunks(
     what: string,
     call: Call,
@@ -146,7 +152,7 @@ export class Table {
     return call.promise
   }
 
-  /** Settles the call with the result of the task, in a session that is certain to live. */
+  /** Runs `read` in a session with a valid lease, retrying across sessions, and settles the call with the result. */
   #read<T>(call: PendingCall<T>, read: SessionRead<T>): void {
     if (call.isSettled) return
     const { sessions } = this.reader.context
@@ -167,7 +173,7 @@ export class Table {
 
 type SessionRead<T> = (session: Session, signal: AbortSignal) => Promise<T>
 
-/** The tables that an app uses. One that is no longer used or swept is forgotten. */
+/** The open tables of an app. A table is dropped once it is unused and has nothing left to sweep. */
 export class Tables {
   readonly context: TableContext
   readonly #open = new Map<string, Table>()
@@ -191,7 +197,7 @@ export class Tables {
     return table
   }
 
-  /** Returns the gate of the app, which begins to watch at the first call. `path` is that of any table. */
+  /** Returns the app's `DigestGate`, which is created on first use. `path` can be that of any table. */
   digestGate(path: string): DigestGate {
     const { sessions, timeouts } = this.context
     return (this.#digestGate ??= new DigestGate(sessions, timeouts, path))
@@ -206,7 +212,7 @@ export class Tables {
     this.#open.set(path, table)
     table.sweeper.run().then(
       () => this.#open.delete(path),
-      // The app closes. Functions that it waits for can still use the table.
+      // The app is closing. Keep the table for callbacks that are still running.
       () => undefined,
     )
     return table

@@ -1,4 +1,7 @@
-/** Decides what a batch of changes answers and writes, from the znodes that were read. It does no I/O: batch.ts does. */
+/**
+ * Plans one batch of mutations to a map or limiter: given the znodes that were read, computes each call's result and
+ * the writes to commit. batch.ts does the I/O.
+ */
 import { CoordinationError, type ReadResult, type Stat, type Transaction } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import type { PendingCall } from '../support/calls/call-timeouts.ts'
@@ -15,39 +18,45 @@ import { noSize, sumOf, type Size } from './size.ts'
 /** A batch ends after this many bytes, so with one more entry it fits into ZooKeeper's frame of 1 MiB. */
 const maxBatchBytes = 256 * 1024
 
-/** The leader's time, as a change sees it. */
+/** The leader's time, as a mutation sees it. */
 export interface Time {
-  /** It has certainly passed. */
+  /** A timestamp from the leader, which has certainly passed. */
   readonly provenMs: number
-  /** It has passed, unless a clock was set. Nothing may be allowed or deleted because of it. */
+  /** An estimated lower bound, which is wrong if a clock was adjusted. Never grant or delete anything based on it. */
   readonly earliestMs: number
-  /** Returns true if this time has certainly passed. If it only may have, the batch asks the leader and is planned again. */
+  /**
+   * Returns true if this time has certainly passed. If that is uncertain, the batch fetches the leader's time, and
+   * plans again.
+   */
   hasPassed(ms: number): boolean
 }
 
-/** What a table may hold. */
+/** The size limits of a table. */
 export interface Capacity {
   readonly maxKeys: number
   readonly maxBytes: number
-  /** True if other entries are dropped for a change that does not fit. */
+  /** True if a full table evicts entries instead of rejecting the write. */
   readonly evicts?: boolean
 }
 
-/** The room that the evicting changes of a batch lack. */
+/** How much must be evicted for a batch to fit. */
 export interface Lack {
   readonly keyCount: number
   readonly bytes: number
-  /** The paths that must not be dropped for it: those that are planned, and the first that does not fit. */
+  /** The paths that must not be evicted: the keys already planned, and the first key that does not fit. */
   readonly spared: readonly string[]
 }
 
 /** A change of one key. */
 export interface Mutation<T> {
-  /** Returns the next entry, or the same one. It also gets an entry that has expired, and may be called again. */
+  /**
+   * Returns the new entry, or the same object for no change. Receives expired entries too, and may be called
+   * repeatedly.
+   */
   readonly apply: (entry: Entry | undefined, time: Time) => Step<T>
-  /** True if a result without a write must still have seen all writes before the call. */
+  /** True if the result must be linearizable even when nothing is written. */
   readonly isStrict: boolean
-  /** `undefined` if it only removes. */
+  /** Describes the entry to write; `undefined` if the mutation never stores one. */
   readonly adds?: Addition | undefined
 }
 
@@ -55,7 +64,7 @@ export interface Addition {
   readonly key: string
   readonly capacity: Capacity
   readonly bytes: number
-  /** True if an entry stays small by itself. Then a known key may grow beyond `maxBytes`. */
+  /** True if entries have a small bounded size. An existing key may then be updated even beyond `maxBytes`. */
   readonly isSmall?: boolean
 }
 
@@ -71,14 +80,14 @@ export interface PendingMutation {
   readonly call: PendingCall<unknown> | undefined
 }
 
-/** What was read. Each bucket was read before its entries. */
+/** The state that a batch has read. Each bucket was read before its entries. */
 export interface Reading {
   readonly buckets: ReadonlyMap<string, Stat | undefined>
   readonly znodes: ReadonlyMap<string, ReadResult | undefined>
   readonly size: Size
 }
 
-/** What becomes of one key. */
+/** The planned write and results for one key. */
 export interface KeyPlan {
   readonly path: string
   readonly before: ReadResult | undefined
@@ -110,13 +119,18 @@ export class WriteSet {
   growth = noSize
   /** No entry that the batch writes expires before this time. */
   earliestExpiryMs = Infinity
-  /** True if an answer without a write is only right if the reading was up to date. */
+  /**
+   * True if a strict mutation writes nothing. No version check validates its result, so the read must follow a sync.
+   */
   needsSync = false
-  /** The refusal of all changes that the table has no room for. */
+  /** The error for mutations that do not fit into the table, if there are any. */
   full: CoordinationError | undefined
-  /** The first key that lacks room, and all keys after it, are neither in `written` nor in `unwritten`. */
+  /**
+   * Set if eviction is needed. The first key that does not fit, and all later keys, are in neither `written` nor
+   * `unwritten`.
+   */
   lack: Lack | undefined
-  /** The growth with these keys too. */
+  /** `growth`, plus the keys that are waiting for eviction. */
   #fullGrowth = noSize
   readonly #name: string
   readonly #reading: Reading
@@ -150,7 +164,8 @@ export class WriteSet {
       const stat = buckets.get(bucket)
       if ((stat === undefined || before !== undefined) && !guarded.has(bucket)) {
         guarded.add(bucket)
-        // The version of an entry begins again when it is deleted and created. That of its bucket shows it.
+        // Guard against ABA: a recreated entry restarts its version, but every deletion bumps the version of its
+        // bucket.
         if (stat === undefined) txn.create(bucket)
         else txn.check(bucket, stat.version)
       }
@@ -164,7 +179,7 @@ export class WriteSet {
     for (const bucket of shrunk) txn.set(bucket, '')
   }
 
-  /** Returns the size of the write. */
+  /** Applies the mutations of one key, and returns the size of the resulting write. */
   #planKey(path: string, pending: Iterable<PendingMutation>): number {
     const before = this.#reading.znodes.get(path)
     let entry = decodeEntry(before)
@@ -195,7 +210,7 @@ export class WriteSet {
     return bytes
   }
 
-  /** Returns the data of the next entry, and counts it. Throws if there is no room for it. */
+  /** Encodes the new entry, and accounts for its size. Throws if it does not fit. */
   #replace(
     path: string,
     old: Uint8Array | undefined,

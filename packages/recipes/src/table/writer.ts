@@ -1,4 +1,4 @@
-/** Makes batches of the changes that wait for one table. */
+/** Groups the queued mutations of one map or limiter into batches, and runs them. */
 import type { Call, Session } from '@conclave/core'
 import { isEnding } from '../support/error-codes.ts'
 import { isTransient } from '../support/writes/retry.ts'
@@ -8,7 +8,7 @@ import type { Mutation, PendingMutation } from './write-set.ts'
 import type { TableReader } from './table-reader.ts'
 
 const maxBatchKeys = 256
-/** Refusals need no I/O, so a loop of them would keep the event loop from turning. It turns after so many. */
+/** Yield to the event loop after this many calls without I/O. Otherwise a loop of refused takes would starve it. */
 const maxAnswersPerTurn = 500
 
 /** A change of the entry at `path`. */
@@ -18,7 +18,10 @@ export interface QueuedMutation {
   readonly change: Mutation<unknown>
 }
 
-/** Makes a change of the entry at `path`, after all earlier ones of its table. Throws `BUSY`. */
+/**
+ * Queues a mutation of the entry at `path`, behind all earlier mutations of its table. Throws `BUSY` if the queue is
+ * full.
+ */
 export function submit<T>(
   reader: TableReader,
   what: string,
@@ -61,7 +64,7 @@ export class Writer implements BatchWriter<QueuedMutation, unknown> {
     } catch (error) {
       if (isTransient(error) || isEnding(error) || signal.aborted || session.alive.aborted)
         throw error
-      // A quota or an ACL can refuse these keys and allow others.
+      // Fail only this batch, not the whole queue: a quota or an ACL can reject these keys and allow others.
       lane.onAnswered()
       const cause = reader.layout.redact(error)
       for (const ofKey of batch.pending.values()) for (const { call } of ofKey) call?.fail(cause)

@@ -1,6 +1,6 @@
 /**
- * Messages and batches as bytes. A batch is a format byte, the id that its publisher gave it, and each message after its
- * length. So a message that cannot be decoded takes no other one with it.
+ * The binary format of a topic's batches: a format byte, the batch id, and length-prefixed messages. The prefixes let a
+ * reader skip an undecodable message without losing the rest.
  */
 import { CoordinationError } from '@conclave/core'
 import { packView, unpackValue } from '../support/encoding/message-pack.ts'
@@ -37,9 +37,9 @@ export function packBatch(id: string, messages: readonly Uint8Array[]): Uint8Arr
   return batch
 }
 
-/** Goes through the messages of a batch. */
+/** Iterates over the messages of a batch. */
 export class BatchReader {
-  /** The number of messages that it has passed. */
+  /** The number of messages consumed so far. */
   count = 0
   readonly #bytes: Buffer
   #at = headerBytes
@@ -56,7 +56,10 @@ export class BatchReader {
     return this.count > 0 && this.#at >= this.#bytes.length
   }
 
-  /** Passes one message, and returns where it begins. In a damaged batch, passes the rest and returns `undefined`. */
+  /**
+   * Skips one message, and returns its start offset. If the batch is corrupt, skips to its end, and returns
+   * `undefined`.
+   */
   skip(): number | undefined {
     const bytes = this.#bytes
     const start = this.#at + lengthBytes
@@ -66,7 +69,7 @@ export class BatchReader {
     return this.#at <= bytes.length ? start : undefined
   }
 
-  /** Passes one message, and returns it. Throws if it cannot be decoded. */
+  /** Reads the next message. Throws if it cannot be decoded. */
   read(): unknown {
     const start = this.skip()
     if (start === undefined) throw new RangeError('the batch is damaged')

@@ -1,4 +1,4 @@
-/** Subscribes for an operator, over one session and without joining the app. */
+/** Lets operator tools subscribe to a topic with a single session, without joining its app. */
 import { CoordinationError, type Session } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
 import { checkCallOptions } from '@conclave/runtime'

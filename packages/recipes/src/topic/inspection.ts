@@ -1,11 +1,11 @@
-/** Topics for operators, without joining their app. */
+/** Lets operator tools read the size of a topic, without joining its app. */
 import type { ReadOptions, ScannedZnode, ZnodeSource } from '@conclave/core'
 import { ignoring } from '../support/error-codes.ts'
 import { positionOf } from './position.ts'
 import { measureSegment } from './retention.ts'
 import { headerOf } from './topic-znodes.ts'
 
-/** How much a topic keeps. */
+/** The size and retention settings of a topic. */
 export interface TopicSize {
   /** The size of the messages that it keeps, as `maxBytes` counts it. */
   readonly bytes: number

@@ -1,29 +1,34 @@
-/** The limits of topics. docs/recipes/topics.md lists those that applications meet. */
+/**
+ * The limits of topics. docs/recipes/topics.md lists those that applications can hit. A topic stores messages in
+ * *batches* (one znode each), which are grouped into *segments*.
+ */
 const kib = 1024
 const mib = 1024 * kib
 
-/** One message. With its path, it fits in the frame of a default Apache ZooKeeper. */
+/** The largest message. With its path, it fits into Apache ZooKeeper's default frame size. */
 export const maxMessageBytes = 1_000_000
-/** A batch of several messages. A write of a lock waits behind few of these. */
+/** The largest batch of several messages. Kept small, so that a lock's write does not queue behind much data. */
 export const maxBatchBytes = 128 * kib
-/** What a batch costs a peer besides its data. Retention counts it, so it bounds the number of znodes, too. */
+/** A peer's memory overhead per batch. Retention counts it, and so also bounds the number of znodes. */
 export const znodeBytes = 512
 /** A segment is deleted in one transaction, which must fit in a frame. */
 export const maxSegmentBatches = 512
 /** A segment of large batches is sealed at about this size. */
 export const maxSegmentBytes = 2 * mib
 
-/** The topics of an app, and the encoded name of one. Their list fits in a frame. */
+/**
+ * The maximum number of topics in an app, and the longest encoded name. Together they let the list fit into one frame.
+ */
 export const maxTopics = 4_096
 export const maxNameBytes = 200
-/** What all topics of an app keep together. */
+/** The total retained size of all topics of an app. */
 export const maxStoredBytes = 256 * mib
 
-/** The messages of a process that are not committed yet. */
+/** The total size of a process's uncommitted messages. */
 export const maxBacklogBytes = 32 * mib
-/** The batches that a process has sent and that have no answer yet. */
+/** The total size of a process's batches in flight. */
 export const maxSentBytes = 512 * kib
-/** The batches that a process keeps for its subscribers. */
+/** The size of a process's cache of batches for its subscribers. */
 export const maxRecentBytes = 16 * mib
 
 /** The time that a call waits for the ensemble, unless it has a `timeoutMs`. */

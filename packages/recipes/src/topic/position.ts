@@ -1,27 +1,30 @@
-/** Places in a topic, as offsets for applications and as paths of znodes. Decision record 38 has the layout. */
+/**
+ * Positions in a topic, and their conversion to and from offset strings and znode paths. A topic is a sequence of
+ * segments; each segment holds batches, and each batch holds messages. Decision record 38 has the layout.
+ */
 import { show } from '@conclave/core/internal'
 import { badOption } from '@conclave/runtime'
 
 /** A segment of one incarnation of a topic. */
 export interface SegmentId {
-  /** Random, so that a topic that was deleted and made again shares no path and no offset with the former one. */
+  /** A random id, so that a deleted and recreated topic shares no path or offset with its predecessor. */
   readonly incarnation: string
   readonly segment: number
 }
 
-/** The place before a batch, which need not exist yet. */
+/** The position just before a batch, which need not exist yet. */
 export interface Position extends SegmentId {
   readonly batch: number
 }
 
-/** What an offset says: go on with this batch, after `index` of its messages. */
+/** A parsed offset: resume in this batch, after skipping `index` messages. */
 export interface Cursor extends Position {
   readonly index: number
 }
 
 const digits = (value: number, count: number): string => String(value).padStart(count, '0')
 
-/** The last parts of offsets. They are kept, because each message needs one. */
+/** Caches the zero-padded message indexes, because every message's offset needs one. */
 const indexTexts: string[] = [digits(0, 5)]
 
 function segmentName({ incarnation, segment }: SegmentId): string {
@@ -41,7 +44,7 @@ export function batchPath(topic: string, at: Position): string {
   return batchPrefix(topic, at) + digits(at.batch, 10)
 }
 
-/** Returns the place of the znode at `path` below a topic: a segment's is before its first batch. */
+/** Parses the path of a batch or a segment. A segment maps to the position before its first batch. */
 export function positionOf(path: string): (Position & { readonly isBatch: boolean }) | undefined {
   const [, incarnation, segment, batch] = /([\da-f]{12})-(\d{12})(?:\/b(\d{10}))?$/.exec(path) ?? []
   if (incarnation === undefined) return undefined
@@ -60,7 +63,7 @@ export function withBatch({ incarnation, segment }: SegmentId, batch: number): P
   return { incarnation, segment, batch }
 }
 
-/** Compares two places of one incarnation. */
+/** Compares two positions of the same incarnation. */
 export function isBefore(one: Position, other: Position): boolean {
   return one.segment === other.segment ? one.batch < other.batch : one.segment < other.segment
 }
@@ -82,7 +85,7 @@ export function offsetsIn(at: Position): (count: number, isLast: boolean) => str
       : prefix + (indexTexts[count] ??= digits(count, 5))
 }
 
-/** Reads the option `since`. Throws `BAD_OPTION` if it is no offset. */
+/** Parses the option `since`. Throws `BAD_OPTION` if it is not an offset. */
 export function cursorOf(offset: unknown): Cursor {
   const form = /^([\da-f]{12})-(\d{12})-(\d{6})-(\d{5})$/
   const [, incarnation, segment, batch, index] =

@@ -1,8 +1,8 @@
 /**
- * Appends batches to one topic, one at a time, each at most once.
+ * Appends batches of messages to the newest segment of one topic, one at a time, each at most once.
  *
- * A write whose answer is lost may still be on its way, also from a session that has ended. So the writer seals the
- * segment, after which that write can no longer succeed, and then looks for the batch there.
+ * A write whose reply was lost may still be in flight, even from a session that has ended. To resolve it, the publisher
+ * *seals* the segment (bumps its version, so that no append can succeed any more), and then searches it for the batch.
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { assert } from '@conclave/core/internal'
@@ -34,9 +34,12 @@ import { measureTopic, trimTopic } from './retention.ts'
 import { unlessRepeatable, type Sweeper } from './sweeper.ts'
 import { batchCountOf, openTopic, seal, type OpenTopic, type Retention } from './topic-znodes.ts'
 
-/** The weight of a small write: at most 64 are on their way. */
+/** The minimum weight of a write in the gate, which limits the writes in flight to 64. */
 export const minWeight = maxSentBytes / 64
-/** A seal refuses the batches that others have on their way. With fewer batches between two seals, a slow writer could starve. */
+/**
+ * Sealing a segment fails other publishers' batches in flight. With fewer batches per segment, a slow publisher could
+ * starve.
+ */
 const minSegmentBatches = 8
 
 /** What the writers of a process share. */
@@ -48,14 +51,14 @@ export interface WriterDependencies {
   readonly onError: (error: unknown, work: string) => void
 }
 
-/** Its calls resolve with the offsets of their messages. */
+/** Writes the queued messages of one topic. Each call resolves with its message's offset. */
 export class Publisher implements BatchWriter<Uint8Array, string> {
   readonly #path: string
   readonly #shared: WriterDependencies
   #retention: Partial<Retention> | undefined
-  /** The topic as this writer has last seen it. Its end is never after the real one. */
+  /** The cached state of the topic. Its end can lag behind the real end, but is never ahead. */
   #topic: OpenTopic | undefined
-  /** The session in which it has seen that. A recovery may lie between two sessions. */
+  /** The session that the cache is valid for. A recovery between two sessions may have lost writes. */
   #session: Session | undefined
   #isFull = false
   #trimming: Promise<void> | undefined
@@ -105,7 +108,7 @@ export class Publisher implements BatchWriter<Uint8Array, string> {
     this.#shared.sweeper.onOpened(this.#topic.header.maxAgeMs)
   }
 
-  /** Settles the calls, unless the segment was sealed before. */
+  /** Appends one batch, and settles its calls. If the segment was already sealed, the calls stay queued. */
   async #append(
     lane: Lane<Uint8Array, string>,
     session: Session,
@@ -138,7 +141,7 @@ export class Publisher implements BatchWriter<Uint8Array, string> {
     assert(at !== undefined, 'a batch has the path that it was created with')
     const count = at.batch + 1
     this.#topic = { header, end: withBatch(at, count) }
-    // No writer knows the sizes of the others' batches, so each takes its own for typical.
+    // Estimate the segment's size from this batch, since the sizes of other publishers' batches are unknown.
     const bytes = data.length + znodeBytes
     const isLarge = count * bytes >= Math.min(maxSegmentBytes, header.maxBytes / 8)
     this.#isFull = count >= (isLarge ? minSegmentBatches : maxSegmentBatches)
@@ -146,7 +149,7 @@ export class Publisher implements BatchWriter<Uint8Array, string> {
     resolveAll(calls, at)
   }
 
-  /** Returns the place of a batch without an answer, or `undefined` if it is not in the topic and never will be. */
+  /** Resolves a lost reply. Returns the batch's position, or `undefined` if it was not written and never will be. */
   async #find(session: Session, id: string, from: Position): Promise<Position | undefined> {
     const dependencies = this.#with(session)
     await seal(dependencies, this.#path, from)
@@ -167,7 +170,7 @@ export class Publisher implements BatchWriter<Uint8Array, string> {
   }
 
   async #roll(session: Session, { header, end }: OpenTopic): Promise<void> {
-    // A flood does not outrun its retention.
+    // Wait for the last trim, so that publishing cannot outrun retention.
     await this.#trimming
     const dependencies = this.#with(session)
     const next = await seal(dependencies, this.#path, end)

@@ -1,4 +1,7 @@
-/** Finds what comes after a place in a topic, for a subscriber that the watch has not served. It is here that gaps are found. */
+/**
+ * The catch-up path of a topic's subscriber: reads the next batch from the ensemble when it is not cached, and detects
+ * gaps.
+ */
 import type { Session } from '@conclave/core'
 import {
   batchPath,
@@ -15,17 +18,21 @@ import { batchCountOf, isSealed, readRoot } from './topic-znodes.ts'
 
 /**
  * Why messages may be missing. `expired`: retention has deleted them. `unknown-offset`: the offset is of another topic,
- * of one that was deleted and made again, or of messages that the ensemble has lost. `unreadable`: a message cannot be decoded.
+ * of one that was deleted and recreated, or of messages that the ensemble has lost. `unreadable`: a message cannot be
+ * decoded.
  */
 export type GapReason = 'expired' | 'unknown-offset' | 'unreadable'
 
-/** What a subscriber does next: read a batch, go on at another place, or wait for a change. */
+/** What a subscriber does next: deliver a batch, move to another position, or wait for a change. */
 export type Step =
   | { readonly type: 'batch'; readonly data: Uint8Array }
   | { readonly type: 'move'; readonly to: Position; readonly gap?: GapReason | undefined }
   | { readonly type: 'wait' }
 
-/** Reads up to `aheadCount` batches, and keeps them in `recent`. The session must have seen `at` if it ever existed. */
+/**
+ * Returns the next step from `at`, and prefetches up to `aheadCount` batches into `recent`. The session must be synced
+ * at least up to `at`.
+ */
 export async function readOn(
   session: Session,
   path: string,
@@ -52,14 +59,14 @@ export async function readOn(
   return { type: 'move', to: withBatch(at, at.batch + 1), gap: 'expired' }
 }
 
-/** Returns true if the cursor is after a message that a segment of `count` batches does not have. */
+/** Returns true if the cursor is past the end of a segment with `count` batches. */
 function isBeyond({ batch, index }: Cursor, count: number): boolean {
   return batch > count || (batch === count && index > 0)
 }
 
 async function afterMissingSegment(session: Session, path: string, at: Cursor): Promise<Step> {
   const { header, segments = [] } = (await readRoot(session, path)) ?? {}
-  // The tail makes the topic again.
+  // The topic was deleted. Wait until `Tail` recreates it.
   if (header === undefined) return { type: 'wait' }
   const oldest = startOf(header, header.first)
   if (header.incarnation !== at.incarnation)

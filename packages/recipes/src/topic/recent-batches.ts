@@ -1,4 +1,7 @@
-/** The batches that a process has got last, for all its subscribers. A batch never changes, unless the ensemble loses it. */
+/**
+ * A FIFO cache of topic batches, shared by all subscribers of a process. Batches are immutable, unless a recovery loses
+ * them.
+ */
 import { maxRecentBytes, znodeBytes } from './limits.ts'
 
 export class RecentBatches {
@@ -10,7 +13,7 @@ export class RecentBatches {
     return this.#batches.get(path)
   }
 
-  /** Drops the batches of a topic, because others may have taken their places. */
+  /** Invalidates the batches of a topic, whose paths may have been reused after a recovery. */
   forget(topic: string): void {
     for (const [path, { length }] of this.#batches) {
       if (!path.startsWith(`${topic}/`)) continue
@@ -21,12 +24,12 @@ export class RecentBatches {
 
   add(path: string, data: Uint8Array): void {
     if (this.#batches.has(path)) return
-    // A view would keep the larger buffer in which it has arrived.
+    // Copy a view, which would otherwise pin the larger receive buffer.
     const isView = data.buffer.byteLength > data.length + znodeBytes
     this.#batches.set(path, isView ? new Uint8Array(data) : data)
     this.#bytes += data.length + znodeBytes
     if (this.#bytes <= maxRecentBytes) return
-    // Many at once: each walk begins with the holes that earlier deletions have left.
+    // Evict in bulk: each new iterator of a `Map` must first skip the holes of earlier deletions.
     for (const [oldest, { length }] of this.#batches) {
       if (this.#bytes <= maxRecentBytes * 0.75) break
       this.#batches.delete(oldest)

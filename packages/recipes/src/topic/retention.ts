@@ -1,6 +1,6 @@
 /**
- * Measures a topic, and deletes what it need not keep. Any process may do that at any time: each deletion is one
- * transaction that takes a whole sealed segment, and notes in the header how far the topic is deleted.
+ * Measures a topic, and deletes segments that exceed its retention. Safe in any process at any time: each deletion is
+ * one transaction that removes a whole sealed (read-only) segment, and advances the start in the topic's header.
  */
 import type { ReadOptions, ReadResult, Session, Stat, ZnodeSource } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
@@ -16,7 +16,7 @@ interface Segment extends SegmentId {
   readonly stat: Stat
   /** What retention counts: the data of its batches, and `znodeBytes` for each. */
   readonly bytes: number
-  /** True if its data says that. */
+  /** True if `bytes` is already cached in the segment's data. */
   readonly isMeasured: boolean
 }
 
@@ -29,7 +29,7 @@ export interface MeasuredTopic {
   readonly bytes: number
 }
 
-/** Reads no batch, and writes nothing. Returns `undefined` if there is no topic at `path`. */
+/** Measures a topic from its metadata alone. Returns `undefined` if there is no topic at `path`. */
 export async function measureTopic(
   session: Session,
   path: string,
@@ -46,7 +46,7 @@ export async function measureTopic(
   return { path, header: root.header, stat: root.stat, segments, bytes }
 }
 
-/** A sealed segment has its size as its data, once somebody has noted it. */
+/** Returns a segment's size: cached in its data by `trimTopic`, or else summed from its batches. */
 export async function measureSegment(
   source: Pick<ZnodeSource, 'exists'>,
   path: string,
@@ -67,7 +67,8 @@ export async function measureSegment(
 
 /**
  * Deletes the oldest segments while the topic is too large, and those that are too old at `nowMs` of the ensemble's
- * clock. `shareBytes` is what the app's other topics leave to it. Rejects with a conflict if another process was faster.
+ * clock. `shareBytes` is this topic's share of the app-wide limit. Rejects with a conflict if another process was
+ * faster.
  */
 export async function trimTopic(
   { session }: Dependencies,
@@ -82,9 +83,9 @@ export async function trimTopic(
   const newest = segments.findLast((one) => one.incarnation === header.incarnation)
   for (const [at, segment] of segments.entries()) {
     const isOwn = segment.incarnation === header.incarnation
-    // An older one that is not sealed comes from a dump. Nobody writes to it.
+    // Skip only the active segment. An older unsealed segment was loaded from a dump, and receives no writes.
     if (segment === newest && !isSealed(segment.stat)) continue
-    // Subscribers get time for the segment that was just sealed, however large it is.
+    // Exempt the last sealed segment from `maxBytes`, so that subscribers have time to read it.
     const isTooLarge = bytes > shareBytes || (bytes > header.maxBytes && at < segments.length - 2)
     if (isOwn) isKeeping ||= !isTooLarge && nowMs - segment.stat.mtime < header.maxAgeMs
     if (isOwn && isKeeping) {
@@ -98,7 +99,10 @@ export async function trimTopic(
   }
 }
 
-/** Seals the newest segment if it is in the way of retention. Deletes a topic that nobody uses. */
+/**
+ * Seals the active segment if it is old or large, so that retention can delete it. Deletes a topic that is empty and
+ * unused.
+ */
 export async function retireTopic(
   dependencies: Dependencies,
   { path, header, stat, segments }: MeasuredTopic,
@@ -120,7 +124,8 @@ export async function retireTopic(
 
 function headerWithout(header: Header, { segment, stat }: Segment): Header {
   const count = batchCountOf(stat)
-  // After a segment that was deleted by hand, nobody knows what a subscriber has missed.
+  // An empty segment leaves `sweptTo` unchanged, unless an earlier segment was deleted by hand and may have held
+  // messages.
   const isComplete = count === 0 && (segment === header.first || isSkip(header.first - 1, segment))
   return { ...header, first: segment + 1, sweptTo: isComplete ? header.sweptTo : [segment, count] }
 }

@@ -6,13 +6,13 @@ import type { Session, Stat } from '@conclave/core'
 import { epochOf, epochsSkippedByRestart } from '@conclave/core/internal'
 import { retry, type Dependencies } from '../support/writes/retry.ts'
 
-/** A skip has from one to nine times this many segments. The 12 digits of a segment outlast all epochs. */
+/** A skip spans one to nine times this many segment numbers. Their 12 digits last longer than the epochs do. */
 const minSkip = 1_000_000
 
-/** An epoch of each session's ensemble. One reading is enough, because no session survives a recovery. */
+/** Caches the ensemble's epoch per session. One read is enough, because no session survives a recovery. */
 const epochs = new WeakMap<Session, number>()
 
-/** Returns true if enough epochs for a recovery have passed since the last write to the newest segment. */
+/** Returns true if a recovery, which skips many epochs, may have happened since the segment's last append. */
 export async function mayHaveLostEnd(dependencies: Dependencies, segment: Stat): Promise<boolean> {
   const { session } = dependencies
   const epoch = epochs.get(session) ?? epochOf(await retry(dependencies, () => session.sync()))

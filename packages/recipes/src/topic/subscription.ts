@@ -1,6 +1,6 @@
 /**
- * One subscriber's way through a topic. It has no queue, only its place and the batch there: a slow loop reads from the
- * ensemble what it has not taken yet, and delays nobody.
+ * One subscriber's iterator over a topic. It holds only its position and the current batch, not a queue. A slow
+ * consumer reads its backlog from the ensemble, and delays nobody.
  */
 import type { Session } from '@conclave/core'
 import { listen, orAborted, type LinkedSignal } from '../support/abort-signals.ts'
@@ -21,7 +21,7 @@ import {
 import { readOn, type GapReason, type Step } from './read-on.ts'
 import type { Tail, TailDependencies } from './tail.ts'
 
-/** The batches that the subscribers of a process read at a time. */
+/** The maximum number of batch reads in flight, over all subscribers of a process. */
 export const maxReadCount = 16
 
 /** What a subscriber gets. */
@@ -31,15 +31,18 @@ export type TopicEvent<T> =
       readonly type: 'message'
       /** The message. Each subscriber has its own copy. */
       readonly message: T
-      /** What `publish` has returned for it. Pass it as `since` to go on after this message. */
+      /** What `publish` has returned for it. Pass it as `since` to resume after this message. */
       readonly offset: string
     }
   | {
-      /** Messages may be missing here. Load again what you derive from them; the oldest that the topic still has follow. */
+      /**
+       * Messages may be missing here. Reload any state derived from them. Delivery continues with the oldest retained
+       * message.
+       */
       readonly type: 'gap'
       /** Why they are missing. */
       readonly reason: GapReason
-      /** Pass it as `since` to go on after this gap. */
+      /** Pass it as `since` to resume after this gap. */
       readonly offset: string
     }
 
@@ -70,9 +73,9 @@ export class Subscriber<T> implements Subscription<T> {
   readonly #shared: SubscriberDependencies
   readonly #over: LinkedSignal
   #isOver = false
-  /** The place of the next batch. */
+  /** The position of the next batch. */
   #at: Position
-  /** The messages of that batch that came before `since`. */
+  /** How many messages of that batch to skip, because they precede `since`. */
   #skipCount: number
   #batch: { reader: BatchReader; offsetAfter: ReturnType<typeof offsetsIn> } | undefined
   #gap: TopicEvent<T> | undefined
@@ -83,7 +86,7 @@ export class Subscriber<T> implements Subscription<T> {
   #hasChanged = false
   #wake: (() => void) | undefined
 
-  /** Ends when `over` aborts, and aborts it when it ends. */
+  /** Aborting `over` ends the subscription, and ending the subscription aborts `over`. */
   constructor(tail: Tail, from: Cursor, over: LinkedSignal, shared: SubscriberDependencies) {
     this.#tail = tail
     this.#at = from
@@ -148,7 +151,7 @@ export class Subscriber<T> implements Subscription<T> {
     }
   }
 
-  /** Takes one step through the topic. */
+  /** Advances by one step: loads the next batch, moves the position, or waits for a change. */
   async #fill(): Promise<void> {
     this.#hasChanged = false
     const step = await this.#nextStep()

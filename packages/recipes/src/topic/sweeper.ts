@@ -1,6 +1,6 @@
 /**
- * Applies retention to all topics of an app, also to those that nobody uses any longer. Every process that uses a topic
- * takes part, and one of them sweeps at a time. Publishers trim their own topic sooner: see publisher.ts.
+ * Applies retention to all topics of an app, including abandoned ones. Every process that uses a topic takes part, and
+ * one of them sweeps at a time. Publishers trim their own topic sooner: see publisher.ts.
  */
 import type { Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
@@ -15,7 +15,10 @@ import { measureTopic, retireTopic, trimTopic, type MeasuredTopic } from './rete
 
 const intervalMs = { min: 250, max: 30_000 }
 
-/** A handler for `catch`: what another process has done, or the next sweep will do, is no error. */
+/**
+ * A `catch` handler that ignores conflicts and transient errors: another process has done the work, or the next sweep
+ * will.
+ */
 export function unlessRepeatable(error: unknown): undefined {
   if (!isConflict(error) && !isTransient(error)) throw error
   return undefined
@@ -37,7 +40,7 @@ export class Sweeper {
   readonly #entropy: Entropy
   readonly #wakeup: Wakeup
   #intervalMs = intervalMs.max
-  /** What this process has written since its last sweep. */
+  /** The bytes that this process has published since its last sweep. */
   #writtenBytes = 0
 
   /** `path` is the parent of the topics. */
@@ -48,7 +51,7 @@ export class Sweeper {
     this.#wakeup = new Wakeup(clock)
   }
 
-  /** Sweeps often enough for a topic with this retention. */
+  /** Shortens the sweep interval, if a topic with this retention needs that. */
   onOpened(maxAgeMs: number): void {
     const neededMs = Math.max(intervalMs.min, maxAgeMs / 4)
     if (neededMs >= this.#intervalMs) return
@@ -56,7 +59,10 @@ export class Sweeper {
     this.#wakeup.wake()
   }
 
-  /** Sweeps at once after much was written, because many topics together can be too large before any single one is. */
+  /**
+   * Counts published bytes, and triggers an early sweep after many: the app-wide limit can be hit before any topic's
+   * own.
+   */
   onWritten(bytes: number): void {
     this.#writtenBytes += bytes
     if (this.#isUrgent) this.#wakeup.wake()
@@ -72,7 +78,8 @@ export class Sweeper {
       signal.throwIfAborted()
       const expected = this.#isUrgent ? undefined : version
       this.#writtenBytes = 0
-      // The write fails if another process has swept meanwhile. Its time is that of the clock that has stamped the segments.
+      // Claim the sweep; the version check fails if another process has swept meanwhile. The write also returns the
+      // leader's time.
       const turn = await session
         .set(this.#path, '', { version: expected, signal })
         .catch(unlessRepeatable)

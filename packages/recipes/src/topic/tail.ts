@@ -1,6 +1,6 @@
 /**
- * Follows the end of one topic for all subscribers of a process. Its watch only saves reads and says when to look: what a
- * subscriber gets depends on its own place alone, so a lost event loses no message.
+ * Watches the end of one topic on behalf of all subscribers in a process. The watch only fills a cache and wakes
+ * subscribers. Each subscriber reads from its own position, so a lost watch event loses no message.
  */
 import type { Change, Session } from '@conclave/core'
 import { link, orAborted, whenAborted } from '../support/abort-signals.ts'
@@ -33,19 +33,23 @@ export class Tail {
   readonly path: string
   /** Called after each change of `session` or `end`. */
   readonly listeners = new Set<() => void>()
-  /** A session that sees all that this process has seen before; `undefined` while there is none. */
+  /** The current session, once it is synced; otherwise `undefined`. */
   session: Session | undefined
-  /** The place of the next batch. The watch will report that one. */
+  /** The position of the next batch to be published. */
   end: Position | undefined
-  /** How often the ensemble has lost the end of the topic, by a recovery or a restore. Earlier places then mean nothing. */
+  /**
+   * How often a recovery or a restore has truncated the topic. Each truncation invalidates the subscribers' positions.
+   */
   lossCount = 0
-  /** The zxid that has created the znode before `end`; `undefined` if retention had deleted that. */
+  /**
+   * The czxid of the znode just before `end`, to detect truncation; `undefined` if retention had deleted that znode.
+   */
   #endCzxid: number | undefined
   readonly #shared: TailDependencies
   readonly #retention: Opening['retention']
   readonly #work: { stop(): Promise<void> }
 
-  /** `retention` is for the case that the topic must be made again. */
+  /** `retention` is used if the topic has to be recreated. */
   constructor(path: string, retention: Opening['retention'], shared: TailDependencies) {
     this.path = path
     this.#retention = retention
@@ -55,7 +59,7 @@ export class Tail {
       try {
         await Promise.race([this.#follow(session, own.signal), this.#keep(session, own.signal)])
       } catch (error) {
-        // Its error can arrive before the session says that it is over.
+        // A session-ended error can arrive before `session.alive` aborts.
         if (!isEnding(error)) throw error
       } finally {
         own.abort(undefined)
@@ -66,13 +70,13 @@ export class Tail {
   }
 
   stop(): Promise<void> {
-    // Without a tail, nobody notices a loss.
+    // Drop the cached batches: from now on, nothing would detect a truncation.
     this.#shared.recent.forget(this.path)
     return this.#work.stop()
   }
 
   async #follow(session: Session, signal: AbortSignal): Promise<void> {
-    // The watch comes first, so that no batch is between the reading and the watch.
+    // Watch before reading, so that no batch is missed.
     const changes = session.watch(this.path, { depth: 'subtree', signal })
     await this.#readEnd(session, signal)
     for await (const change of changes) {
@@ -113,7 +117,9 @@ export class Tail {
     this.#moveTo(end, czxid)
   }
 
-  /** Returns true if the znode before the known end is gone or is another one, although retention has not reached it. */
+  /**
+   * Detects truncation: returns true if the last known znode is missing or replaced, and retention is not the cause.
+   */
   async #isEndLost(session: Session, header: Header, signal: AbortSignal): Promise<boolean> {
     const { end } = this
     if (end?.incarnation !== header.incarnation || this.#endCzxid === undefined) return false

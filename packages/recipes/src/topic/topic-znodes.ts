@@ -1,5 +1,6 @@
 /**
- * The znodes of one topic: its root with a header, and segments whose children are the batches.
+ * Creates, opens and seals the znodes of one topic. The root holds a JSON header. Its children are *segments*, and
+ * their children are batches of messages. *Sealing* a segment bumps its version, which stops further appends.
  *
  * Invariants: only the newest segment has version 0, and each batch is written with a check of that version. So a
  * sealed segment never changes its batches, and the order of (segment, batch) is the order of the commits.
@@ -33,7 +34,7 @@ export interface Header extends Retention {
   readonly incarnation: string
   /** The oldest segment that retention has not deleted. */
   readonly first: number
-  /** The place after the last batch that retention has deleted. A subscriber that was there has missed nothing. */
+  /** The position after the last batch that retention has deleted. A subscriber at that position has missed nothing. */
   readonly sweptTo: readonly [segment: number, batch: number]
 }
 
@@ -42,22 +43,24 @@ export interface Root {
   /** `undefined` if the znode has other data. */
   readonly header: Header | undefined
   readonly stat: Stat
-  /** The oldest first. Those of another incarnation are the rest of a topic that was partly deleted by hand. */
+  /**
+   * The segments, oldest first. Any of another incarnation are leftovers of a topic that was partly deleted by hand.
+   */
   readonly segments: readonly SegmentId[]
 }
 
 /** A topic that can be written. */
 export interface OpenTopic {
   readonly header: Header
-  /** The place of the next batch. */
+  /** The position of the next batch. */
   readonly end: Position
 }
 
 /** What `openTopic` writes to the root. */
 export interface Opening {
-  /** Replaces what the header says. */
+  /** Overwrites the stored retention. */
   readonly retention?: Partial<Retention> | undefined
-  /** The same, but only for a topic that does not exist. */
+  /** The retention to use if the topic has to be created. */
   readonly initial?: Partial<Retention> | undefined
   /** Keeps an empty topic from being deleted as unused. */
   readonly isTouching?: boolean | undefined
@@ -82,7 +85,10 @@ export function isSealed(segment: Stat): boolean {
   return segment.version > 0
 }
 
-/** Finds the end of a topic, and makes the topic if there is none. Rejects with `LIMIT_EXCEEDED` if there are too many. */
+/**
+ * Finds the end of a topic, and creates the topic if necessary. Rejects with `LIMIT_EXCEEDED` if there are too many
+ * topics.
+ */
 export async function openTopic(
   dependencies: Dependencies,
   path: string,
@@ -95,7 +101,10 @@ export async function openTopic(
   }
 }
 
-/** Seals a segment and begins the next one. Returns the start of that, or `undefined` if it was sealed or deleted before. */
+/**
+ * Seals a segment, and creates the next. Returns the new start position, or `undefined` if the segment was already
+ * sealed or deleted.
+ */
 export async function seal(
   dependencies: Dependencies,
   path: string,
@@ -132,7 +141,8 @@ async function tryOpen(
   const segment = await session.exists(segmentPath(path, newest))
   if (segment === undefined) return undefined
   if (isSealed(segment)) {
-    // Its successor was made in the same transaction. If the root has no new child, somebody has deleted that.
+    // Sealing creates the next segment atomically. If the root's children are unchanged, that segment was deleted by
+    // hand.
     const isBroken = (await session.exists(path))?.pzxid === root.stat.pzxid
     return isBroken ? begin(dependencies, path, root, initial) : undefined
   }
@@ -149,7 +159,7 @@ async function tryOpen(
   return { header, end: withBatch(newest, batchCountOf(segment)) }
 }
 
-/** Seals the segments before the newest again if they come from a dump, which has no versions. */
+/** Reseals the older segments after a load from a dump, which resets their versions. */
 async function sealLoaded(
   session: Session,
   path: string,
@@ -163,7 +173,7 @@ async function sealLoaded(
   }
 }
 
-/** Begins an incarnation. `root` is what is left of a former one. */
+/** Creates the topic with a new incarnation id. `root` is what remains of an earlier incarnation, if anything. */
 async function begin(
   dependencies: Dependencies,
   path: string,

@@ -1,4 +1,4 @@
-/** Publish and subscribe: the public face of a topic, and the checks of its arguments. */
+/** `Topic`: the public publish/subscribe API. Validates arguments, and delegates to topics.ts. */
 import { CoordinationError, type Call } from '@conclave/core'
 import { callKeys, checkCallOptions, checkOptions, integerOption } from '@conclave/runtime'
 import { encodeMessage } from './batch.ts'
@@ -8,7 +8,10 @@ import type { Subscription } from './subscription.ts'
 import type { Retention } from './topic-znodes.ts'
 import type { Topics } from './topics.ts'
 
-/** How much of a topic is kept for subscribers that are behind. What is given is stored with the topic, for all processes. */
+/**
+ * How much of a topic is kept for subscribers that are behind. These settings are stored with the topic, and apply to
+ * all processes.
+ */
 export interface TopicOptions {
   /** Older messages are deleted, in ms. From 1,000. Default: what the topic has, at first 600,000. */
   readonly maxAgeMs?: number | undefined
@@ -35,7 +38,10 @@ const retentionBounds = {
   maxBytes: { min: 16_384, max: maxStoredBytes, what: 'a size in bytes' },
 }
 
-/** Messages that all subscribers get in one order, each once. Get it from `app.topic`. It holds nothing, so it needs no closing. */
+/**
+ * Messages that all subscribers get in one order, each once. Get it from `app.topic`. It holds no resources, so it
+ * needs no closing.
+ */
 export class Topic<T = unknown> {
   /** The znode below which the messages are. */
   readonly path: string
@@ -56,7 +62,7 @@ export class Topic<T = unknown> {
 
   /**
    * Publishes a message, and returns its offset once it is committed. The messages of one process keep the order of the
-   * calls, also if nobody awaits them. Values are MessagePack, so binary data and dates pass.
+   * calls, even if nobody awaits them. Values are MessagePack, so binary data and dates are preserved.
    *
    * Rejects with `TIMEOUT` if the ensemble does not answer within `timeoutMs`. Default: 10,000. Rejects with `BUSY` if too
    * many messages wait, and with `LIMIT_EXCEEDED` for one of more than 1,000,000 bytes.
@@ -75,7 +81,7 @@ export class Topic<T = unknown> {
 
   /**
    * Subscribes: `for await (const event of await topic.subscribe())`. Each message that is published after this has
-   * resolved arrives once, or a `gap` does. Goes on in each new session, until the loop is left or the app closes.
+   * resolved arrives once, or a `gap` does. Continues in each new session, until the loop is left or the app closes.
    */
   async subscribe(options: SubscribeOptions = {}): Promise<Subscription<T>> {
     checkCallOptions(options, subscribeKeys)

@@ -1,4 +1,7 @@
-/** What all topics of one process share: the bounds on memory and on requests, the watches, and the sweeper. */
+/**
+ * Coordinates all topics of one app: the shared publish queue, the limits on memory and requests, one watch per topic,
+ * and the retention sweeper.
+ */
 import type { Call, Session } from '@conclave/core'
 import { link, orAborted } from '../support/abort-signals.ts'
 import type { Clock } from '../support/clock.ts'
@@ -32,7 +35,7 @@ export interface TopicsDependencies {
   readonly clock: Clock
   readonly entropy: Entropy
   readonly onError: (error: unknown, work: string) => void
-  /** True for a process that only follows a topic, and is no member: it sweeps nothing. */
+  /** True for an operator tool that only subscribes. It does not run the sweeper. */
   readonly isGuest?: boolean
 }
 
@@ -96,7 +99,7 @@ export class Topics {
     return subscriber
   }
 
-  /** Returns the topic with all that was committed before the call. */
+  /** Syncs, and then opens the topic, so that its end includes everything committed before the call. */
   async #open(
     path: string,
     retention: Partial<Retention> | undefined,

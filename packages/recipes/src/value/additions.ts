@@ -1,4 +1,4 @@
-/** Writes the additions to one counter. All that wait share a write. */
+/** Batches `Counter.add`: all pending additions to a counter are summed into one exactly-once write. */
 import { CoordinationError, type Session } from '@conclave/core'
 import { show } from '@conclave/core/internal'
 import { isEnding } from '../support/error-codes.ts'
@@ -6,7 +6,7 @@ import type { Sessions } from '../support/calls/sessions.ts'
 import { WriteQueue, type Lane } from '../support/writes/write-queue.ts'
 import { ExactWriter, WriterName, type TextChange } from './exact-writer.ts'
 
-/** Its calls add an integer, and resolve with the new count. */
+/** A queue whose calls each add an integer, and resolve with the new count. */
 export type Additions = WriteQueue<number, number>
 
 /** The count after an addition, or why it is refused. */
@@ -15,7 +15,7 @@ type Sum = number | CoordinationError
 /** Returns the queue for all counters of these sessions. */
 export function additionsIn(sessions: Sessions): Additions {
   const { clock, entropy } = sessions
-  // One for all counters: a counter remembers only its last 64 writers.
+  // Reuse one writer id, because a counter remembers only its last 64 writers.
   const name = new WriterName(entropy)
   return new WriteQueue(sessions, {
     name: 'additions to counters',
@@ -36,7 +36,7 @@ async function addAll(
   let taken = [...lane.waiting]
   let sums: readonly Sum[] = []
   const change: TextChange = {
-    // Each attempt takes along those that have come since the last one.
+    // Each retry also includes the additions that have arrived meanwhile.
     apply(text) {
       taken = [...lane.waiting]
       sums = sumsOf(
@@ -54,7 +54,8 @@ async function addAll(
       return String(count)
     },
   }
-  // In a later session, the same change first finds out what became of its last write.
+  // Writes the change, and settles the calls. When called again in a new session, it first resolves the last write's
+  // outcome.
   async function finish(present: Session): Promise<void> {
     try {
       await writer.write(present, change, signal)
@@ -70,7 +71,7 @@ async function addAll(
   await writer.inTurn(signal, () => finish(session))
 }
 
-/** Returns the count that a counter's znode has. Throws `BAD_ARGUMENT` if it is no integer. */
+/** Parses the text of a counter's znode. Throws `BAD_ARGUMENT` if it is not an integer. */
 export function countOf(text: string | undefined, path: string): number {
   if (text === undefined) return 0
   const count = Number(text)

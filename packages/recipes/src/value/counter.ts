@@ -16,7 +16,7 @@ export interface CounterOptions {
   readonly entropy?: Entropy | undefined
 }
 
-/** All counters of a session or an app write together, so that `app.counter(name).add()` costs no more than a kept one. */
+/** One write queue per session or app, so that creating a `Counter` for each call is as cheap as reusing one. */
 const additionsOf = new WeakMap<Session | Sessions, Additions>()
 
 /** The integer in one znode, as text. A znode that does not exist counts as 0. */
@@ -27,7 +27,7 @@ export class Counter {
 
   /** `path` need not exist. */
   constructor(session: Session, path: string, options?: CounterOptions)
-  /** @internal `join` passes all its sessions. */
+  /** @internal An `App` passes its session provider. */
   // Only the first signature is public.
   // oxlint-disable-next-line typescript/unified-signatures
   constructor(session: Session | Sessions, path: string, options?: CounterOptions)
@@ -52,9 +52,8 @@ export class Counter {
   }
 
   /**
-   * Adds an integer, which can be negative, and returns the new count. Each call counts once, also if a reply is lost.
-   * Rejects with outcome `unknown` only if the caller cancels, or if the session ends and is not
-   * one of `join`.
+   * Adds an integer, which can be negative, and returns the new count. Each call counts once, even if a reply is lost.
+   * Rejects with outcome `unknown` only if the caller cancels, or if the session of a standalone counter ends.
    */
   async add(by = 1, call?: Call): Promise<number> {
     if (!Number.isSafeInteger(by)) {

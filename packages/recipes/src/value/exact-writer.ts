@@ -1,10 +1,9 @@
 /**
- * Changes the text of a znode so that each change takes effect exactly once, also if the reply to a write is lost, or
- * the session with it.
+ * Exactly-once read-modify-write of a znode's text, even if a reply or the session is lost.
  *
- * Each write is a transaction: it sets the znode, and notes in a child `writers` which change of which writer this was.
- * A writer that does not know whether its write took effect finds the answer there. Both are set with the versions that
- * were read, so only one of several writers succeeds, and the others begin again with the new text. turns.ts
+ * Each write is a transaction that sets the znode, and records the writer's id and change number in the child
+ * `writers`. After a lost reply, the writer looks there to learn whether its write was applied. Both znodes are set
+ * with version checks, so one of several concurrent writers succeeds, and the others retry with the new text. turns.ts
  * keeps that fair.
  */
 import { TextDecoder, TextEncoder } from 'node:util'
@@ -26,9 +25,9 @@ import { Turn } from '../support/writes/turns.ts'
 /** The backoff after a conflict with another writer. */
 const afterConflict = { fromMs: 1, upToMs: 100 }
 
-/** A change of a text. It goes on in another session if the first one ends. */
+/** One logical update. It can be resumed in a new session. */
 export interface TextChange {
-  /** Returns the new text for the present one; `undefined` means that the znode does not exist. */
+  /** Returns the new text for the current one; `undefined` means that the znode does not exist. */
   readonly apply: (text: string | undefined) => string | Promise<string>
   /** The last write, if it is unknown whether it took effect. */
   open?: OpenWrite | undefined
@@ -54,7 +53,7 @@ interface Stored {
   readonly writers: ReadResult | undefined
 }
 
-/** The name under which changes are noted. Writers can share one, unless they write the same znode at the same time. */
+/** A writer's id and change counter. Writers may share one, unless they write the same znode concurrently. */
 export class WriterName {
   readonly id: string
   #lastChange = 0
@@ -68,14 +67,14 @@ export class WriterName {
   }
 }
 
-/** Makes one change after the other. */
+/** Applies changes to one znode, one at a time. */
 export class ExactWriter {
   readonly #path: string
   readonly #writersPath: string
   readonly #clock: Clock
   readonly #entropy: Entropy
   readonly #name: WriterName
-  /** The number of the present change. */
+  /** The number of the current change. */
   #change = 0
   #last: Promise<unknown> = Promise.resolve()
 
@@ -116,7 +115,7 @@ export class ExactWriter {
     try {
       for (;;) {
         signal.throwIfAborted()
-        // A refusal comes after the write that caused it, so only a lost result needs a quorum.
+        // After a conflict, the local peer already has the winning write. Only a lost reply needs a linearizable read.
         const read = change.open === undefined ? 'local' : 'linearizable'
         let stored = await this.#read(session, { read, signal })
         const ticketCount = change.open === undefined ? stored.writers?.stat.numChildren : undefined
@@ -167,8 +166,8 @@ export class ExactWriter {
   }
 
   /**
-   * Finds out what became of the open write. Returns its text if it took effect. If it did not, and never will, forgets
-   * it.
+   * Resolves the outcome of the write that is in doubt. Returns its text if it was applied, and clears it if it never
+   * will be.
    */
   #settle(change: TextChange, { value, writers }: Stored): string | undefined {
     const { open } = change
@@ -179,7 +178,7 @@ export class ExactWriter {
     const isUnchanged =
       value?.stat.czxid === before.value?.stat.czxid &&
       value?.stat.version === before.value?.stat.version
-    // The write may still be on its way. The same one again does no harm: only one of the two can take effect.
+    // The write may still be in flight. Resending is safe: the version check lets only one copy succeed.
     if (isUnchanged) return undefined
     const laterCount = (writers?.stat.version ?? 0) - (before.writers?.stat.version ?? 0)
     if (!known.has(this.#name.id) && known.size >= maxWriters && laterCount > maxWriters) {
@@ -202,7 +201,7 @@ export class ExactWriter {
   }
 
   async #read(session: Session, options: ReadOptions): Promise<Stored> {
-    // In this order: then the writers are never older than the value.
+    // Read `writers` last, so that it is never older than the value.
     const [value, writers] = await Promise.all([
       session.find(this.#path, options),
       session.find(this.#writersPath, options),
@@ -244,15 +243,17 @@ export function textOf(znode: ReadResult | undefined): string | undefined {
   return znode === undefined ? undefined : new TextDecoder().decode(znode.data)
 }
 
-/** Returns true if another writer was faster, or the peer was too busy: then the change can begin again. */
+/**
+ * Returns true if the write was definitely rejected, and can be retried: another writer was faster, or the peer was
+ * busy.
+ */
 function isRetryableRefusal(error: unknown): boolean {
   const code = codeOf(error)
   return code === 'BAD_VERSION' || code === 'NODE_EXISTS' || code === 'BUSY'
 }
 
 /**
- * The number of writers that are kept, those that wrote last. A writer can find out what became of a write unless this
- * many others have written since.
+ * How many recent writers are recorded. A lost reply can be resolved unless this many other writers have written since.
  */
 const maxWriters = 64
 
@@ -269,7 +270,7 @@ function readWriters(data: Uint8Array | undefined): ReadonlyMap<string, number> 
   return writers
 }
 
-/** Returns the text after one more change. Leaves out the writers that have not written for longest. */
+/** Serializes the writers with this change added. Drops the least recent writers beyond `maxWriters`. */
 function formatWriters(writers: ReadonlyMap<string, number>, id: string, change: number): string {
   const others = [...writers].filter(([other]) => other !== id)
   const kept = [...others, [id, change] as const].slice(-maxWriters)

@@ -1,18 +1,18 @@
 /**
- * Follows the znode of a value once for all `Value` objects of a session or an app. A handler can then ask for a value in
- * each request: the objects that it drops are collected, and nothing else is kept for them.
+ * Shares one watch per znode among all `Value` objects of a session or an app. Listeners are held weakly, so a request
+ * handler can create a `Value` for each request without leaking it.
  */
 import type { ReadResult } from '@conclave/core'
 import type { Sessions } from '../support/calls/sessions.ts'
 import { ZnodeView } from '../support/ownership/znode-view.ts'
 
 /**
- * Receives each state of the znode; `undefined` if it does not exist. `synced` says that a new session has caught up: the next
- * state is the present one, even if it is older than the last, because the ensemble may have lost writes.
+ * Receives each state of the znode; `undefined` if it does not exist. `synced` says that a new session has caught up:
+ * the next state is authoritative, even if it is older than the last, because the ensemble may have lost writes.
  */
 export type Listener = (znode: ReadResult | undefined | 'synced') => void
 
-/** Ends with `stop()`. */
+/** A listener's subscription. */
 export interface Following {
   stop(): Promise<void>
 }
@@ -20,8 +20,8 @@ export interface Following {
 const followers = new WeakMap<object, Map<string, Follower>>()
 
 /**
- * Calls `listener` for as long as the caller keeps it, or until `stop()`. `owner` is the session or the app that
- * `sessions` belong to.
+ * Calls `listener` until `stop()`, or until it is garbage collected. `owner` is the session or app within which the
+ * watch is shared.
  */
 export function followValue(
   owner: object,
@@ -40,9 +40,9 @@ class Follower {
   readonly #listeners = new Set<WeakRef<Listener>>()
   readonly #work: Following
   readonly #onStopped: () => void
-  /** One listener is never collected, so that somebody reports an invalid text. */
+  /** A strong reference to one listener, so that invalid text is still reported. */
   #kept: Listener | undefined
-  /** The number of listeners at which those are removed that were collected. */
+  /** The number of listeners at which dead references are next pruned. */
   #pruneAt = 0
 
   constructor(sessions: Sessions, path: string, onStopped: () => void) {

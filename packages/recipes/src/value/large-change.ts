@@ -1,6 +1,7 @@
 /**
- * One update of a large value: reads the present text, uploads the new one, and lets `ExactWriter` switch the manifest.
- * A text that fits into one chunk is stored as that of any value, so that processes without `large` can read it.
+ * One update of a large value: reads the current text, uploads the new text in chunks, and atomically points the
+ * *manifest* (the data of the value's znode) at them. A text that fits into one chunk is stored inline, so that
+ * processes without `large` can read it.
  */
 import { Buffer } from 'node:buffer'
 import { orAborted } from '../support/abort-signals.ts'
@@ -12,7 +13,7 @@ import { sweep } from './large/sweep.ts'
 import { retry } from '../support/writes/retry.ts'
 import { textOf, type ExactWriter, type TextChange } from './exact-writer.ts'
 
-/** Ends an attempt whose reading of the value's znode is out of date. */
+/** Thrown to restart an attempt that is based on a stale read. */
 const outOfDate = new Error('the value has changed')
 
 /** What the changes of one value share. */
@@ -31,7 +32,7 @@ export class LargeChange {
   /** The upload of the last attempt. */
   #uploadId: string | undefined
 
-  /** `compute` returns the new text for the present one. */
+  /** `compute` returns the new text for the current one. */
   constructor(parts: LargeParts, compute: (content: Content) => Promise<string>) {
     this.#parts = parts
     this.#compute = compute
@@ -45,12 +46,12 @@ export class LargeChange {
       const text = this.#computed?.text ?? stored
       const isLatest = znode !== undefined && textOf(znode) === stored
       if (isLatest) reader.take({ stat: znode.stat, stored, content: { text } })
-      // The change has taken effect, so nothing may fail it now.
+      // The change is applied, so a failed refresh must not fail the call.
       else await reader.read(value).catch(() => undefined)
       return text
     } finally {
       reader.own = undefined
-      // If this fails or is cancelled, the readers sweep.
+      // Best effort: readers clean up whatever is left.
       await orAborted(this.#cleanUp(value), value.signal).catch(() => undefined)
     }
   }

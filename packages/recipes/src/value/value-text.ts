@@ -1,4 +1,4 @@
-/** A value as the text of its znode. */
+/** Converts a shared value to and from the text of its znode. */
 import { Buffer } from 'node:buffer'
 import { CoordinationError } from '@conclave/core'
 import { messageOf, show } from '@conclave/core/internal'
@@ -15,7 +15,7 @@ export interface ValueFormat<T> {
   readonly format?: ((value: T) => string) | undefined
 }
 
-/** Reads and writes texts, and refuses what is no value. */
+/** Parses and formats values, and rejects invalid ones. */
 export class ValueText<T> {
   readonly #parse: (text: string) => T
   readonly #format: (value: T) => string

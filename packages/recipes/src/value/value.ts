@@ -1,4 +1,4 @@
-/** A setting that all members share: everyone can change it, and everyone has the latest one at hand. */
+/** `Value`: a shared setting. Any member can update it, and a watch keeps each member's local copy current. */
 import { TextDecoder } from 'node:util'
 import { emitWarning } from 'node:process'
 import { CoordinationError, type Call, type ReadResult, type Session } from '@conclave/core'
@@ -74,17 +74,17 @@ export class Value<T> implements AsyncDisposable {
   #current: T
   /** The zxid that set the text of `#current`. */
   #currentAt = 0
-  /** True from the sync of a new session until its first reading. */
+  /** True from the sync of a new session until its first read, which may be older than `#current` after a recovery. */
   #mayGoBack = false
   /** The number of times that `#current` was replaced. */
   #changeCount = 0
   #following: Following | undefined
-  /** Each loop over `changes()` waits with one of these. */
+  /** One listener for each active `changes()` iterator. */
   readonly #listeners = new Set<() => void>()
 
   /** `path` need not exist. Call `ready()` before you use `current`. */
   constructor(session: Session, path: string, options: ValueOptions<T>)
-  /** @internal `join` passes all its sessions. */
+  /** @internal An `App` passes its session provider. */
   // Only the first signature is public.
   // oxlint-disable-next-line typescript/unified-signatures
   constructor(session: Session | Sessions, path: string, options: ValueOptions<T>)
@@ -125,10 +125,10 @@ export class Value<T> implements AsyncDisposable {
   }
 
   /**
-   * Replaces the value by what `change` returns for the present one, and returns that. If another member is faster,
-   * calls `change` again with the new value. Each update takes effect once, also if a reply is lost.
+   * Replaces the value with `change(current)`, and returns the new value. If another member is faster, calls `change`
+   * again with the new value. Each update takes effect once, even if a reply is lost.
    *
-   * If the present text is not valid, `change` gets the last valid value. Rejects with `BAD_ARGUMENT` if `parse` would
+   * If the stored text is not valid, `change` gets the last valid value. Rejects with `BAD_ARGUMENT` if `parse` would
    * not accept the new one, and with the error of `change`. Rejects with `LIMIT_EXCEEDED` if it is too large.
    */
   async update(change: (current: T) => T | Promise<T>, call?: Call): Promise<T> {
@@ -145,8 +145,8 @@ export class Value<T> implements AsyncDisposable {
   }
 
   /**
-   * Returns the present value, and then each new one. A slow loop misses values that are out of date already, and never
-   * the latest. Rejects when the session ends, unless it belongs to `join`.
+   * Yields the current value, and then each new one. A slow consumer skips stale values, but always gets the latest.
+   * For a standalone value, rejects when the session ends.
    */
   changes(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncIterableIterator<T> {
     checkCallOptions(options, ['signal'])
@@ -208,7 +208,7 @@ export class Value<T> implements AsyncDisposable {
       apply: (stored = unset) => {
         const content = plainContentOf(stored)
         if ('text' in content) return compute(content)
-        // The update would replace a value that it has not seen.
+        // Do not overwrite a large value that this process cannot read.
         const message = `${this.#name} was not updated: ${messageOf(content.error)}`
         throw new CoordinationError('BAD_OPTION', message, { path: this.#path })
       },
@@ -230,14 +230,14 @@ export class Value<T> implements AsyncDisposable {
           )
   }
 
-  /** A field, because the follower keeps it only for as long as this object does. */
+  /** A field, because `followValue` holds its listeners weakly: this one must live as long as the `Value`. */
   readonly #takeZnode = (znode: ReadResult | undefined | 'synced'): void => {
     if (znode === 'synced') return void (this.#mayGoBack = true)
     const stored = new TextDecoder().decode(znode?.data)
     this.#take(znode && { stat: znode.stat, stored, content: plainContentOf(stored) })
   }
 
-  /** Takes over what a session has read, unless this process knows something newer. */
+  /** Adopts a state that was read, unless a newer one is known. */
   #take(reading: Reading | undefined): void {
     let value = this.#initial
     if (this.#mayGoBack && reading?.stat.mzxid !== this.#currentAt) this.#currentAt = 0

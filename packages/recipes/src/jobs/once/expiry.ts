@@ -1,9 +1,10 @@
 /**
- * Runs a function of `once` again as soon as its record has expired. The ensemble deletes the record only some seconds later.
+ * Lets a `once` callback run again as soon as its record's `keepMs` is over, although the ensemble deletes the expired
+ * record only seconds later.
  *
- * The leader's clock decides, so that no member runs the function early. A member learns that time by creating a child of
- * the record. The child also keeps the record from being deleted and created again, until the transaction that begins the
- * run removes it.
+ * The leader's clock decides, so that no member runs the function early. A member learns that time by creating a child
+ * of the record. That child also pins the record against deletion and recreation. The transaction that starts the run
+ * removes the child.
  */
 import type { Transaction } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
@@ -11,7 +12,7 @@ import { orAborted, type Abortable } from '../../support/abort-signals.ts'
 import { isConflict, isTransient, retry, type Dependencies } from '../../support/writes/retry.ts'
 import { type Run, type RunReading, type RunZnode } from '../runs/run-znode.ts'
 
-/** Begins a run, with more writes in its transaction. */
+/** Starts a run. `also` adds further writes to its transaction. */
 export type Begin = (also?: (txn: Transaction) => void) => Promise<Run | undefined>
 
 /** Returns true if the record has expired at `nowMs`. */
@@ -46,7 +47,7 @@ export async function beginIfExpired(
     if (signal.aborted || !(isConflict(error) || isTransient(error))) throw error
     return undefined
   } finally {
-    // If this fails, the child ends with the session.
+    // Best effort: the child is ephemeral.
     if (run === undefined) retry(dependencies, () => session.delete(probe)).catch(() => undefined)
   }
 }

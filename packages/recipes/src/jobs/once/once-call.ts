@@ -4,8 +4,9 @@ import { callKeys, checkCallOptions, durationOption, wordOption } from '@conclav
 import { checkTimeLimits, timeLimitKeys, type TimeLimits } from '../../support/ownership/attempt.ts'
 
 /**
- * Options of a call. `timeoutMs` limits how long it waits for other members in all, also over several sessions, and once
- * more for its result to be stored, but not the function. `signal` ends the wait, and also aborts the signal of the function.
+ * Options of `once`. `timeoutMs` limits the total wait for other members, across sessions, and separately the wait for
+ * the result to be stored. It does not limit the function. `signal` cancels the wait, and also aborts the function's
+ * signal.
  */
 export interface OnceCall extends Call, TimeLimits {
   /**
@@ -24,8 +25,8 @@ export interface OnceCall extends Call, TimeLimits {
    */
   readonly failed?: 'again' | 'keep' | undefined
   /**
-   * For how long the record counts after the last run, in ms, from 1,000 to 2^40 - 1. After that, the next
-   * call runs the function again. Use it for keys without end, such as one for each invoice: every peer has all records
+   * How long the record stays valid after the last run, in ms, from 1,000 to 2^40 - 1. After that, the next call runs
+   * the function again. Use it for an unbounded set of keys, such as one for each invoice: every peer has all records
    * in memory. The first call for a key decides. Default: for ever.
    */
   readonly keepMs?: number | undefined

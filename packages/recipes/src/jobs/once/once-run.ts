@@ -4,8 +4,8 @@
  * A call can outlive its session: `join` continues it in the next one. If the function has finished, but its result is
  * not stored, the next session stores it. That is safe as long as no other member has begun.
  *
- * The caller need not wait for that. But another member can then get another value, so a caller with a value waits, unless
- * its `timeoutMs` has passed once more.
+ * A caller whose function has returned a value waits until it is stored, for at most another `timeoutMs`, because a
+ * rerun elsewhere could produce a different value. Other callers stop waiting when the session's lease lapses.
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -40,16 +40,16 @@ const idle: StoredRun = { state: 'idle' }
 /** How a call ends: with a result, or with the error of the function. */
 type Outcome<T> = { readonly value: T | undefined } | { readonly error: unknown }
 
-/** A run that has ended, but whose end is not stored. */
+/** A run that has ended, but whose outcome is not stored yet. */
 interface Unstored<T> {
   readonly run: Run
   readonly stored: StoredRun
   readonly outcome: Outcome<T> | undefined
-  /** Release it when the end is stored. */
+  /** Scopes the timers of the caller's wait. Released once the outcome is stored. */
   readonly storing: LinkedSignal
 }
 
-/** What a call needs of its app or its class. */
+/** The dependencies of a call, from an `App` or a standalone `Once`. */
 export interface OnceContext {
   /** For reports and errors, such as `once migration-42`. */
   readonly name: string
@@ -72,10 +72,10 @@ export class OnceRun<T> {
   #unstored: Unstored<T> | undefined
   /** The member that ran the function when the record was read last. */
   #holder: string | undefined
-  /** Lets the caller go on before the end of the run is stored. */
+  /** Settles the caller's promise, possibly before the outcome is stored. */
   #leave: (outcome: Outcome<T>) => void = () => undefined
   #hasLeft = false
-  /** The time of the record that has not expired by the leader's clock, although it has by this one. */
+  /** The write time of a record that looks expired by the local clock, but is still valid by the leader's. */
   #validMs: number | undefined
 
   constructor(
@@ -92,8 +92,8 @@ export class OnceRun<T> {
   }
 
   /**
-   * Performs the call, in one session after the other. `result` is for the caller. `ended` resolves when nothing is left to
-   * be stored, which can be later.
+   * Performs the call, across sessions. `result` is for the caller. `ended` resolves when nothing is left to be stored,
+   * which can be later.
    */
   begin(sessions: Pick<Sessions, 'session'>): {
     readonly result: Promise<T | undefined>
@@ -119,7 +119,7 @@ export class OnceRun<T> {
         for (;;) {
           const outcome = (await this.#store(znode)) ?? (await this.#turn(session, znode))
           if (outcome === undefined) continue
-          // The caller continues with what the function has written, through any process.
+          // Let local values and caches catch up with the function's writes, whichever process ran it.
           await caughtUp(session, this.#cancelled, session.certain())
           return outcome
         }
@@ -130,7 +130,7 @@ export class OnceRun<T> {
     }
   }
 
-  /** Stores the end of the last run, if there is one. */
+  /** Stores the outcome of the last run, if that is pending. */
   async #store(znode: RunZnode): Promise<Outcome<T> | undefined> {
     if (this.#unstored === undefined) return undefined
     const { run, stored, outcome, storing } = this.#unstored
@@ -188,7 +188,7 @@ export class OnceRun<T> {
     const { keepMs } = this.#call
     const begun = znode.begin({ keepMs }, { keepMs }, certain)
     const run = await orAborted(begun, signal).catch((error: unknown) => {
-      // The caller no longer waits, so a run that begins after all must leave the turn to others.
+      // The caller has given up. If the run starts anyway, reset the record, so that another member can take over.
       begun.then((late) => late && znode.end(late, idle)).catch(() => undefined)
       throw error
     })
@@ -284,7 +284,7 @@ export class OnceRun<T> {
       this.#limitStoring(session, ended.outcome, this.#unstored.storing)
   }
 
-  /** Lets the caller go on if the end of the run cannot be stored in time. */
+  /** Releases the caller if the outcome cannot be stored in time. */
   #limitStoring(session: Session, outcome: Outcome<T>, storing: LinkedSignal): void {
     const { timeoutMs = Infinity } = this.#call
     const leave = (): void => {
@@ -298,15 +298,15 @@ export class OnceRun<T> {
     else storing.onRelease(listen(certain, leave))
   }
 
-  /** Returns how the call ends whose function has thrown after an abort; `undefined` if it goes on. */
+  /** Returns the call's outcome after an interrupted run; `undefined` if the call should try again. */
   #interruption({ ownership }: Run): Outcome<T> | undefined {
     const { reason } = ownership.ending
-    // The session has too many watches to notice the end of an ownership. So the next run would end at once, too.
+    // The session has hit its watch limit, and cannot monitor the ownership. A retry would abort at once too.
     const isFatal = codeOf(reason) === 'LIMIT_EXCEEDED'
     return this.#cancelled.aborted || isFatal ? { error: reason } : undefined
   }
 
-  /** Returns the error for the caller. A timeout says why. */
+  /** Adds the cause to a `TIMEOUT`: another member's run, or an unresponsive ensemble. */
   #explained(error: unknown): unknown {
     if (codeOf(error) !== 'TIMEOUT') return error
     const { name: what, path, runner } = this.#context
@@ -360,7 +360,7 @@ function jsonOf(value: unknown): string | undefined | null {
   }
 }
 
-/** Returns the error for a member in which the function did not run. */
+/** Builds the error for a failure that an earlier run has recorded. */
 function failureOf(stored: StoredRun, path: string): Error {
   const advice = 'fix the cause, then delete this znode'
   return new Error(`once ${path} ${describeFailure(stored)}; ${advice}`)

@@ -34,7 +34,7 @@ export interface OnceRecord extends RunRecord {
   readonly result: unknown
 }
 
-/** A function that runs once, for the key that the path ends with. It ends with its session. */
+/** A function that runs once per path. This object is usable only as long as its session. */
 export class Once {
   /** The path of the record. */
   readonly path: string
@@ -73,7 +73,7 @@ export class Once {
     return new OnceRun(fn, checkOnceCall(call), context).begin(sessions).result
   }
 
-  /** Reads how far the function has come. Returns `undefined` if it was never begun, or has expired. */
+  /** Reads the state of the function's last run. Returns `undefined` if it was never begun, or has expired. */
   async record(options?: ReadOptions): Promise<OnceRecord | undefined> {
     const reading = await new RunZnode(this.#session, this.path, this.#runner).read(options)
     if (reading === undefined || hasExpired(reading, this.#runner.clock.now())) return undefined

@@ -1,6 +1,6 @@
 /**
- * Since when processes have been available to run the plans of a function. A plan that became due since then is not late,
- * however long it waits for a slot.
+ * Tracks since when some process has been available to run a set of stored schedules (*plans*). A plan that became due
+ * after that time is merely queued, so it is not skipped as late, however long it waits for a concurrency slot.
  *
  * A process counts as available since its session last became connected. While it has a backlog, it stores that time in a
  * znode, so that a process that takes the backlog over, as in a deploy, does not skip it.
@@ -12,7 +12,7 @@ import type { Clock } from '../../support/clock.ts'
 import { ignoring } from '../../support/error-codes.ts'
 import { certainty } from '../../support/ownership/ownership.ts'
 
-/** A backlog is written when it is this old, and again after this time. */
+/** A backlog is persisted once it is this old, and then refreshed at this interval. */
 const writeMs = 10_000
 
 interface Backlog {
@@ -55,13 +55,13 @@ export class Availability {
     this.sinceMs = Math.min(this.sinceMs, backlog.sinceMs)
   }
 
-  /** Notes when the first plan that waits was due. */
+  /** Persists the backlog if needed. `dueMs` is when the oldest waiting plan became due. */
   onWaiting(dueMs: number): void {
     const seenMs = this.#clock.now()
     if (seenMs - dueMs < writeMs || Math.abs(seenMs - this.#writtenMs) < writeMs) return
     this.#writtenMs = seenMs
     const text = JSON.stringify({ sinceMs: this.sinceMs, seenMs } satisfies Backlog)
-    // If this fails, so does the next run, and that is reported.
+    // Ignore a failure: the next run would fail the same way, and is reported.
     this.#write(text).catch(() => undefined)
   }
 

@@ -1,6 +1,7 @@
 /**
- * Detects that the callback fails in this process whichever plan it runs for. Such a process fails fast and always has free
- * slots, so without a breaker it would take the backlog of the healthy ones and use up its attempts.
+ * A circuit breaker for stored schedules (*plans*): detects a process in which the callback fails for every plan. Such
+ * a process fails fast and always has free slots, so without a breaker it would take the backlog of the healthy ones
+ * and use up its attempts.
  */
 
 /** The breaker trips when this many different plans fail in a row. One plan with bad data says nothing about the process. */
@@ -29,7 +30,7 @@ export class CircuitBreaker {
     this.#failedMs = nowMs
   }
 
-  /** Notes the claim of a run that an open breaker leaves to other processes. */
+  /** Records the start of a trial run, which keeps a tripped breaker open for further runs. */
   onTrial(path: string, startedMs: number): void {
     this.#trial = { path, startedMs }
   }

@@ -1,4 +1,4 @@
-/** The plans of one member in the order in which they are due: a binary heap whose entries can be changed by path. */
+/** A min-heap of stored schedules (*plans*) by due time, indexed by path so that entries can be updated and removed. */
 
 /** A plan, and when it is due. */
 export interface DuePlan {
@@ -9,7 +9,7 @@ export interface DuePlan {
 interface Entry extends DuePlan {
   dueMs: number
   index: number
-  /** Orders plans that are due together, so that `oldest` predicts `first`. */
+  /** Breaks ties, so that `oldest` and `first` agree on the order. */
   readonly serial: number
 }
 
@@ -28,7 +28,7 @@ export class DueHeap {
     return this.#entries[0]
   }
 
-  /** Returns the first `count` plans in order, but only one that is due after `upToMs`. */
+  /** Returns up to `count` plans in order. Stops after the first plan that is due later than `upToMs`. */
   oldest(count: number, upToMs: number): DuePlan[] {
     const found: Entry[] = []
     // The children of the found entries, the oldest last.

@@ -1,8 +1,9 @@
 /**
- * The znodes below `offers`, through which members share due plans. Each member writes one ephemeral znode and watches all.
+ * Work sharing for stored schedules (*plans*). Each member publishes a *posting*, an ephemeral znode below `offers`,
+ * with the due plans that it offers to other members. It also watches their postings.
  *
- * An offer grants nothing: whoever takes it claims the run as the bucket's owner would. So an outdated or lost offer is harmless,
- * and so is a member of version 0.4, which has no such znode.
+ * An offer is only a hint: the taker must still claim the run with a version check. So stale or lost offers are
+ * harmless, and so are members of version 0.4, which post nothing.
  */
 import { TextDecoder } from 'node:util'
 import { childPath } from '@conclave/core/internal'
@@ -12,7 +13,7 @@ import { retry, type Dependencies } from '../../support/writes/retry.ts'
 import { ZnodeView } from '../../support/ownership/znode-view.ts'
 import { plansPath } from './plan-znodes.ts'
 
-/** The time between two writes of a member, and after a write that was refused. */
+/** The pause after a successful write (`intervalMs`), and after a failed one (`refusedMs`). */
 const intervalMs = 100
 const refusedMs = 5_000
 
@@ -49,7 +50,7 @@ export class OfferBoard {
   readonly #postings = new Map<string, Posting>()
   /** Their offers, by the same path. */
   readonly #offers = new Map<string, ReadonlyMap<string, number>>()
-  /** `undefined` until a write has succeeded, and after one has failed. */
+  /** The last published text; `undefined` before the first write, and after a failed one. */
   #published: string | undefined
   #writing: Promise<void> | undefined
   #cancelPause: (() => void) | undefined
@@ -66,7 +67,10 @@ export class OfferBoard {
     this.#view = new ZnodeView(dependencies.session, folder, 'children')
   }
 
-  /** The other members that take offers. None if this member cannot publish, as under a quota: it runs its plans itself then. */
+  /**
+   * The other members that accept offers. Empty if this member cannot publish, for example over a quota, so that it
+   * runs its plans itself.
+   */
   get takers(): readonly Posting[] {
     if (this.#published === undefined) return []
     return [...this.#postings.values()].filter(({ isFailing }) => !isFailing)
@@ -146,7 +150,7 @@ export class OfferBoard {
   }
 }
 
-/** Returns `undefined` for a znode that is no posting. */
+/** Parses a posting. Returns `undefined` for any other data. */
 function parsePosting(data: Uint8Array | undefined): Posting | undefined {
   try {
     const posting = JSON.parse(new TextDecoder().decode(data)) as Posting

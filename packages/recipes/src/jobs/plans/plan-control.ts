@@ -1,4 +1,6 @@
-/** `PlanControl`: what operators do with one stored schedule. It needs no function, so tools can use it. */
+/**
+ * `PlanControl`: operator actions on one stored schedule (*plan*). It does not need the callback, so tools can use it.
+ */
 import {
   CoordinationError,
   type Call,
@@ -54,7 +56,7 @@ export class PlanControl {
     return describePlan(this.#dependencies.session, this.path, options)
   }
 
-  /** Reads the last attempt and what the plan keeps beside it, also skipped times, the newest first. */
+  /** Reads the last attempt and the plan's history, including skipped times, newest first. */
   async history(options?: ReadOptions): Promise<readonly JobRecord[]> {
     const found = await readWithRecord(this.#dependencies.session, this.path, options)
     return found === undefined ? [] : runsOf(found.record).flatMap((one) => jobRecordOf(one) ?? [])
@@ -72,7 +74,7 @@ export class PlanControl {
       const hasRecord = (await session.exists(reading.recordPath)) !== undefined
       const write = (requests: Requests): Transaction => {
         const txn = session.txn().set(path, withRequests(reading, requests), reading.stat.version)
-        // The version alone could be that of a plan that was deleted and set again.
+        // Also check the record's unique path: a deleted and recreated plan could have the same version.
         return hasRecord ? txn.check(reading.recordPath, -1) : txn
       }
       return { requests: reading.plan, write }

@@ -57,7 +57,7 @@ export interface PlanListOptions extends ReadOptions {
   readonly limit?: number | undefined
 }
 
-/** A page of plans. Their order never changes, but it is not that of the alphabet. */
+/** A page of plans. The order is stable, but not alphabetical. */
 export interface PlanPage<Data = unknown> {
   /** The plans. One that is deleted meanwhile is left out, so a page before the last can have fewer than `limit`. */
   readonly plans: readonly StoredPlan<Data>[]
@@ -67,7 +67,7 @@ export interface PlanPage<Data = unknown> {
 
 const limitBounds = { min: 1, max: 1_000, what: 'a number of plans' }
 const batchSize = 50
-/** A reader begins no run. */
+/** A placeholder `Runner`: reading never starts a run. */
 const reader = { id: '', clock: systemClock, entropy: systemEntropy }
 
 /**
@@ -124,7 +124,7 @@ export async function readWithRecord(
   return { reading, record: stored, version }
 }
 
-/** Returns a plan as applications see it. Throws if this process cannot follow it. */
+/** Returns a plan as applications see it. Throws if this process cannot evaluate its schedule. */
 export function storedPlanOf<Data>(
   path: string,
   reading: PlanReading,

@@ -1,6 +1,7 @@
 /**
- * One member's part in the stored schedules of a function, in one session. It tracks the plans of the buckets that a partitioner
- * assigns to it, and those that other members offer, and starts the due ones. plan-runs.ts has the claim, which alone decides who runs.
+ * The scheduler loop of one process for a set of stored schedules (*plans*), within one session. Plans are hashed into
+ * buckets, which a partitioner spreads over the members. The loop starts the due plans of its own buckets, and plans
+ * that other members offer. Only the claim in plan-runs.ts decides who actually runs a plan.
  *
  * Invariant: each plan of its buckets is stale, queued, in progress here, watched while it runs elsewhere, or has no more times.
  * A change of a plan and the end of its run make it stale, and a stale plan is read again.
@@ -27,15 +28,15 @@ import { bucketCount, bucketPath, type PlanState } from './plan-znodes.ts'
 /** The number of plans that are read together, and of runs that begin in one turn of the event loop. */
 const readCount = 64
 const startCount = 16
-/** After computing scheduled times for this long, other work of the process gets a turn. */
+/** Yield to the event loop after computing scheduled times for this long. */
 const sliceMs = 10
-/** The longest sleep: somebody can set the clock, and the monitor has no timer. */
+/** The longest sleep. The loop must notice clock adjustments, and drive the monitor, which has no timer. */
 const maxSleepMs = 10_000
-/** The time after which a plan is tried again that could not be read or written. */
+/** The retry delay for a plan that could not be read or written. */
 const refusedMs = 5_000
 /** The time between two comparisons of the clock with that of the ensemble's leader. */
 const clockCheckMs = 300_000
-/** An offer is queued later by a random part of this, so that members claim offers in different orders. */
+/** The maximum random delay for an offer, so that members claim offers in different orders. */
 const jitterMs = 50
 
 export class PlanMember {
@@ -94,7 +95,10 @@ export class PlanMember {
     }
   }
 
-  /** Takes part until the signal aborts, or rejects with what prevents that. Settles after all runs have ended, or the session has. */
+  /**
+   * Runs the loop until the signal aborts, or rejects on a fatal error. Settles once all runs, or the session, have
+   * ended.
+   */
   async run(): Promise<void> {
     const { path, runner, grace, monitor, worker } = this.#plans
     const { clock, entropy } = runner
@@ -115,13 +119,13 @@ export class PlanMember {
     const following = Promise.all([buckets, offers])
     following.catch((error: unknown) => leaving.abort(error))
     try {
-      // During the grace time the other members get the buckets.
+      // Leave when the shutdown's grace period starts, so that other members take over the buckets.
       while (!leaving.aborted && !grace.hasBegun) await this.#step()
     } finally {
       this.#hasLeft = true
       const sessionEnd = link(this.#session.alive)
       leaving.abort(new CoordinationError('ABORTED', `this member leaves the plans at ${path}`))
-      // One long run must not keep the other plans from the next session.
+      // Stop waiting when the session ends: one long run must not block the other plans in the next session.
       const runs = Promise.race([Promise.all(worker.inProgress.values()), whenAborted(sessionEnd)])
       await Promise.allSettled([buckets, offers, this.#board.leave(), runs])
       sessionEnd.abort(undefined)
@@ -172,7 +176,7 @@ export class PlanMember {
     }
   }
 
-  /** Runs the plan if it is still due for this member. Any other step follows from the read after this. */
+  /** Runs the plan if it is still due for this member. Otherwise does nothing: the plan is read again afterwards. */
   async #claim(path: string, prefetched: PlanState | undefined): Promise<void> {
     const state = prefetched ?? (await this.#runs.read(path))
     if (state === undefined || !this.#mayStart) return
@@ -291,7 +295,10 @@ export class PlanMember {
     this.#wakeup.wake()
   }
 
-  /** Rejects if the clock is wrong, so that this member gives up its buckets. One that is behind would never run them. */
+  /**
+   * Rejects if the local clock is far off, so that this member gives up its buckets. With a slow clock, it would never
+   * run their plans.
+   */
   async #checkClock(): Promise<void> {
     const { path, runner } = this.#plans
     const beforeMs = runner.clock.now()

@@ -26,7 +26,7 @@ export class PlanMonitor {
   /** The plans of this member whose last attempt has failed, or was lost. */
   readonly #failing = new Set<string>()
   #failure: unknown
-  /** The next scheduled time of each plan that runs here. */
+  /** The next scheduled time of each plan that is running in this process. */
   readonly #running = new Map<string, number>()
 
   /** `onError` must not throw. */
@@ -100,7 +100,10 @@ export class PlanMonitor {
     this.#rare.note('refused', new CoordinationError(code, message, { path, cause }))
   }
 
-  /** Reports what is overdue, and what was held back. `waiting` waits for a slot if `isFull`, and else for a healthy process. */
+  /**
+   * Reports overdue plans, and flushes throttled reports. `waiting` is the oldest blocked plan: it lacks a slot if
+   * `isFull`, and a healthy process otherwise.
+   */
   check(waiting: DuePlan | undefined, isFull: boolean): void {
     const beforeMs = this.#clock.now() - overdueMs
     this.#rare.flush()
@@ -120,7 +123,7 @@ export class PlanMonitor {
     }
   }
 
-  /** Reports what was held back, because the work ends. */
+  /** Flushes all throttled reports, when the task stops. */
   flush(): void {
     this.#rare.flush(true)
   }

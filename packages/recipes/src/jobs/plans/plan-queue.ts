@@ -1,4 +1,7 @@
-/** The plans that a member may run, in the order in which it starts them. An entry is a hint: only a claim begins a run. */
+/**
+ * A member's priority queue of stored schedules (*plans*), with one heap per *lane*. An entry is only a hint: a run
+ * starts only after a successful claim.
+ */
 import { DueHeap, type DuePlan } from './due-heap.ts'
 import type { PlanState } from './plan-znodes.ts'
 import { PrefetchedPlans } from './prefetched-plans.ts'
@@ -12,9 +15,12 @@ import { PrefetchedPlans } from './prefetched-plans.ts'
 export type Lane = 'first' | 'retry' | 'yielded' | 'foreign'
 export const ownLanes: readonly Lane[] = ['first', 'retry', 'yielded']
 
-/** How long a due retry is left to the processes that it prefers. They may all be busy. */
+/**
+ * How long a due retry is reserved for processes in which it has not just failed. The limit matters if they are all
+ * busy.
+ */
 export const headStartMs = 2_000
-/** An offer goes before a member's own due plans only if it is older by this much, because its claim can collide. */
+/** An offer takes priority over own due plans only if it is older by this much, because its claim may conflict. */
 const foreignPenaltyMs = 1_000
 /** If one of the first 24 due plans of a lane is unread, the first 128 are read together. */
 const lookaheadCount = 24

@@ -1,9 +1,9 @@
 /**
- * Reads and runs single stored schedules in one session. plan-member.ts decides which, and when.
+ * Claims and runs individual stored schedules (*plans*) in one session. plan-member.ts decides which, and when.
  *
- * Invariant: a scheduled time has each attempt at most once, and no two overlap. A process claims a run by replacing the
- * record at the version that it has read, and checks the plan's version in the same transaction. So any process may claim any
- * plan, however old its reading is, and a run can continue while its bucket moves.
+ * Invariant: each attempt of a scheduled time runs at most once, and attempts never overlap. A process claims a run by
+ * replacing the record at the version that it has read, and checks the plan's version in the same transaction. So any
+ * process may claim any plan, even from a stale read, and a run can continue while its bucket moves.
  */
 import type { Session } from '@conclave/core'
 import { codeOf } from '../../support/error-codes.ts'
@@ -52,7 +52,7 @@ export interface PlanRun<Data = unknown> extends Owner {
   readonly delete: () => Promise<boolean>
 }
 
-/** What a member knows of the plans of one function. */
+/** The configuration and shared state of one `schedules` call. */
 export interface PlansDefinition {
   readonly path: string
   readonly rules: PlanRules
@@ -100,7 +100,7 @@ export class PlanRuns {
     if (step.type === 'run') {
       return grace.during(() => this.#run(path, { ...state, version }, step, certain))
     }
-    // The report comes first: no member repeats it after the write, whose reply can be lost.
+    // Report before writing: the write's reply can be lost, and afterwards no member would report this.
     const znode = this.#znodeOf(reading)
     if (step.type === 'skip') {
       const skipped = skippedRecord(step.missed, { ...rules, times: timesOf(reading) }, runner)
@@ -171,7 +171,10 @@ export class PlanRuns {
     void Promise.resolve().then(() => worker.freeSlot(path))
   }
 
-  /** Writes a record with the last one in its history, or without a history if there is no room for it. */
+  /**
+   * Calls `write` with the history that includes `last`. Retries without a history if a size limit or quota rejects
+   * that.
+   */
   async #withHistory<T>(
     last: PlanRecord,
     skipped: StoredRun | undefined,
@@ -203,7 +206,7 @@ export class PlanRuns {
     return true
   }
 
-  /** Without the znodes above it: they would bring back a plan that was deleted meanwhile. */
+  /** Recreates a missing record. Does not create parents, which would resurrect a deleted plan. */
   async #createRecord({ recordPath }: PlanReading): Promise<void> {
     const session = this.#session
     try {

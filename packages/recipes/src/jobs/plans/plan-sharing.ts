@@ -1,4 +1,7 @@
-/** Decides which due plans a member offers to the others, and which lanes of its queue it serves itself (ADR 0057). */
+/**
+ * The work-sharing policy for stored schedules (*plans*): which due plans a member offers to other members (*takers*),
+ * and which lanes of its queue (plan-queue.ts) it runs itself. See ADR 0057.
+ */
 import { retryMsOf } from '../runs/run-record.ts'
 import type { OfferBoard } from './offer-board.ts'
 import { ownLanes, type Lane, type PlanQueue } from './plan-queue.ts'
@@ -60,8 +63,8 @@ export class PlanSharing {
   }
 
   /**
-   * Publishes the offers, and returns when the passing of time alone changes a decision. `fullSinceMs` is when the last slot
-   * was taken; `undefined` if one is free.
+   * Publishes the offers, and returns the time at which to call this again. `fullSinceMs` is when the last free slot
+   * was taken; `undefined` if a slot is free.
    */
   update(fullSinceMs: number | undefined, nowMs: number): number {
     const { worker, queue, board, watches, onWithdrawn } = this.#parts

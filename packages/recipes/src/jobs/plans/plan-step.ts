@@ -1,4 +1,7 @@
-/** Decides what a member does next with one stored schedule. It adds to next-step.ts: lost runs, and what counts as late. */
+/**
+ * Decides what to do next with one stored schedule (*plan*): run, skip, report or wait. Builds on the rules for jobs in
+ * next-step.ts, and adds the reporting of lost runs, and a lateness that excludes time spent in the queue.
+ */
 import type { MissedTimes } from '../runs/history.ts'
 import { isLost } from '../runs/run-record.ts'
 import { allowsAnother, type RunRules } from '../runs/run-rules.ts'
@@ -7,12 +10,12 @@ import type { Plan } from '../times/next-run.ts'
 import { backdatedTimes, progressOf, timesOf } from './plan-times.ts'
 import type { PlanState } from './plan-znodes.ts'
 
-/** What holds for all plans of one function. */
+/** The options that all plans of one callback share. */
 export type PlanRules = RunRules & Omit<Plan, 'times'>
 
 /**
- * The next step of a plan, and when it is due. `dueMs` is `Infinity` if only a write can make the plan due. `report`: its last run was
- * interrupted for good, and no process has reported that.
+ * The next step of a plan, and when it is due. `dueMs` is `Infinity` if only a write can make the plan due. `report`:
+ * its last run was interrupted with no retry left, and no process has reported that.
  */
 export type PlanStep = { readonly isRetry?: boolean } & (
   | (NextAttempt & { readonly type: 'run' })
@@ -21,8 +24,8 @@ export type PlanStep = { readonly isRetry?: boolean } & (
 )
 
 /**
- * Decides the next step. Since `availableMs`, processes have been available to run the plans. Throws if this process cannot follow
- * the plan.
+ * Decides the next step. Since `availableMs`, processes have been available to run the plans. Throws if this process
+ * cannot evaluate the plan's schedule.
  */
 export function planStep(
   rules: PlanRules,
@@ -33,12 +36,12 @@ export function planStep(
   if (record.state === 'running') return { type: 'wait', dueMs: Infinity }
   const times = timesOf(reading)
   const progress = progressOf(reading, record, times)
-  // Its attempts can also have ended with a `set`, or with the option `retry`.
+  // Retries can also be cancelled by a `set`, or by a lowered `retry` option.
   const isLast = isLost(progress.stored) || !allowsAnother(rules, record)
   if (record.state === 'interrupted' && isLast && record.isReported !== true) {
     return { type: 'report', dueMs: Math.min(record.startedMs ?? nowMs, nowMs) }
   }
-  // From then on the plan could have run, and has only waited for Conclave. That is not being late.
+  // Time after `readyMs` was spent in Conclave's queue, and does not count as lateness.
   const readyMs = Math.max(
     availableMs,
     reading.sinceMs,

@@ -1,4 +1,4 @@
-/** The scheduled times of stored schedules. */
+/** Validates and evaluates the timing of a stored schedule (*plan*), including what happens when `set` changes it. */
 import { badOption } from '@conclave/runtime'
 import type { MissedTimes } from '../runs/history.ts'
 import { retryMsOf } from '../runs/run-record.ts'
@@ -7,7 +7,7 @@ import { checkTexts, isDate, isDateText, timeOf } from '../times/date-text.ts'
 import { scheduledTimes, type ScheduledTimes, type When } from '../times/scheduled-times.ts'
 import type { PlanReading, PlanRecord, PlanTiming } from './plan-znodes.ts'
 
-/** Returns the times as they are stored. Throws `BAD_ARGUMENT` or `BAD_OPTION` if they are invalid. */
+/** Converts the timing to its stored form. Throws `BAD_ARGUMENT` or `BAD_OPTION` if it is invalid. */
 export function checkTiming(when: When | Date, timeZone: unknown, nowMs: number): PlanTiming {
   if (timeZone !== undefined && typeof timeZone !== 'string') {
     throw badOption('timeZone', timeZone, "expected a name such as 'Europe/Berlin'")
@@ -21,7 +21,10 @@ export function checkTiming(when: When | Date, timeZone: unknown, nowMs: number)
   return { when: { atMs: timeOf(when) } }
 }
 
-/** Returns the times of a plan. Throws if this process cannot follow it, for example in a time zone that it lacks. */
+/**
+ * Returns the scheduled times of a plan. Throws if this process cannot evaluate them, for example in an unknown time
+ * zone.
+ */
 export function timesOf({ plan: { when, timeZone }, sinceMs }: PlanReading): ScheduledTimes {
   if (typeof when === 'string' || 'everyMs' in when) return scheduledTimes(when, timeZone, sinceMs)
   const { atMs } = when
@@ -48,7 +51,7 @@ export function backdatedTimes(
   skippedMs = -Infinity,
 ): MissedTimes | undefined {
   if (lastRunMs === undefined) return undefined
-  // The last run was for one of these repeating times, so the earlier ones are accounted for.
+  // The recurring timing is unchanged since the last run, so all earlier times are accounted for.
   if (!isSingleDate(reading) && sinceMs === reading.sinceMs) return undefined
   const firstMs = times.after(Math.max(startMs(reading), skippedMs)) ?? Infinity
   if (firstMs >= lastRunMs) return undefined
@@ -56,8 +59,8 @@ export function backdatedTimes(
 }
 
 /**
- * Returns what decides about the next run of a plan. A run of times that `set` has replaced gets no further attempt,
- * unless its own function has called that.
+ * Returns the state from which a plan's next run is decided. Changing the timing with `set` cancels pending retries,
+ * unless the run's own callback made that change.
  */
 export function progressOf(
   reading: PlanReading,
@@ -66,7 +69,7 @@ export function progressOf(
 ): Progress {
   const { plannedMs = 0, skippedMs, sinceMs } = record
   const isOwnTime = (ms: number): boolean => times.upTo(ms) === ms
-  // Older versions do not say which times their run had. And a plan from a dump is younger than its record says.
+  // The run's timing is unknown if an older version wrote the record, or if the plan was loaded from a dump.
   const isUnknown = sinceMs === undefined || sinceMs < reading.stat.ctime
   const isReplaced = (): boolean =>
     sinceMs !== reading.sinceMs &&

@@ -1,6 +1,7 @@
 /**
- * The watches of a bucket's owner. One watch for each bucket reports changes of its plans, but not of their records. A plan
- * has a watch of its own only while another process may write its record: while it is offered, or runs elsewhere.
+ * Watches the stored schedules (*plans*) in the hash buckets that this member owns. One watch per bucket reports
+ * changes of its plans, but not of their run records. A plan gets its own watch only while another process may write
+ * its record: while it is offered, or runs elsewhere.
  */
 import type { Session, Watch } from '@conclave/core'
 import { childPath, parentOf } from '@conclave/core/internal'
@@ -57,7 +58,7 @@ export class PlanWatches {
       for (const name of names) onChanged(childPath(bucket, name))
     }
     this.#buckets.set(bucket, paths)
-    // The watch comes first, so that no change is between the list and the watch.
+    // Watch before listing, so that no change is missed.
     const changes = this.#session.watch(bucket, { depth: 'children', signal })
     try {
       await list()

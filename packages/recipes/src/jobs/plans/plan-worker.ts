@@ -1,10 +1,13 @@
-/** The state of one process's runs that outlasts its sessions, and which process a retry prefers. */
+/**
+ * The per-process state of `schedules` that survives session changes: runs in progress, concurrency slots and the
+ * circuit breaker. Also decides whether to leave a retry to another process.
+ */
 import { openRequestMs } from '../runs/requests.ts'
 import type { StoredRun } from '../runs/run-record.ts'
 import { CircuitBreaker } from './circuit-breaker.ts'
 import { runsOf, type PlanState } from './plan-znodes.ts'
 
-/** The member of the current session. */
+/** Implemented by the `PlanMember` of the current session. */
 export interface WorkerListener {
   onSlotFree(): void
   /** `failure` is why the plan could not be read or written. */
@@ -36,8 +39,8 @@ export class PlanWorker {
   }
 
   /**
-   * Returns true if one of the workers `others` is a better place for the pending retry: the run has not failed there, or
-   * longer ago than here. A retry that `runNow()` has brought forward waits for nobody.
+   * Returns true if the pending retry should be left to one of `others`, because the run has never failed there, or
+   * less recently than here. Never true for a retry that `runNow()` has requested.
    */
   shouldYield({ reading, record }: PlanState, others: readonly string[]): boolean {
     if (openRequestMs(reading.plan, record) !== undefined) return false

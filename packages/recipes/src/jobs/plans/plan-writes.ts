@@ -1,4 +1,7 @@
-/** Sets and deletes stored schedules. Both do no harm twice, so they are repeated until their result is known. */
+/**
+ * Sets and deletes stored schedules (*plans*). Both operations are idempotent, and are retried until their outcome is
+ * known.
+ */
 import { CoordinationError, type ReadOptions } from '@conclave/core'
 import { childPath, messageOf, parentOf } from '@conclave/core/internal'
 import { orAborted } from '../../support/abort-signals.ts'
@@ -16,8 +19,8 @@ import {
 } from './plan-znodes.ts'
 
 /**
- * Creates or replaces the plan at `path`. Its record and its pause stay, and so does its start if the times are the same.
- * `isOwn` says that the plan's running function calls this.
+ * Creates or replaces the plan at `path`. Keeps its run record and pause state, and its `sinceMs` if the timing is
+ * unchanged. `isOwn` is true if the caller is the plan's own running callback.
  */
 export function setPlan(
   dependencies: Dependencies,
@@ -48,7 +51,7 @@ export function setPlan(
       const record = await session.find(recordPath)
       const ownRun = isOwn && record ? parseRun(record.data, recordPath).run : undefined
       const setBy = sinceMs === undefined ? ownRun : plan.setBy
-      // The version alone could be that of a plan that was deleted and set again.
+      // Also check the record's unique path: a deleted and recreated plan could have the same version.
       if (record !== undefined) txn.check(recordPath, -1)
       const text = JSON.stringify({ id: plan.id, sinceMs, setBy, ...given, ...requests })
       txn.set(path, text, stat.version)
@@ -58,8 +61,8 @@ export function setPlan(
 }
 
 /**
- * Deletes the plan at `path`, if there is one. In one transaction: a plan without its record could repeat a run. With
- * `only`, it returns false and deletes nothing if `set` has changed that plan. `runPath` is the znode of its run.
+ * Deletes the plan at `path` with its record, atomically: a plan without a record could repeat a run. With `only`,
+ * returns false and deletes nothing if `set` has changed the plan since that read. `runPath` is the znode of its run.
  */
 export function deletePlan(
   dependencies: Dependencies,
@@ -87,7 +90,7 @@ export function deletePlan(
     if (only !== undefined) {
       if (contentOf(planReadingOf(path, znode)) !== contentOf(only)) return false
       txn.check(path, znode.stat.version)
-      // The version alone could be that of a plan that was deleted and set again.
+      // Also check the record's unique path: a deleted and recreated plan could have the same version.
       if (await session.exists(only.recordPath)) txn.check(only.recordPath, -1)
     }
     const add = async (one: string): Promise<void> => {

@@ -1,5 +1,5 @@
 /**
- * The znodes of stored schedules, below the path of their function:
+ * The znode layout of stored schedules (*plans*), below the path of one `schedules` name:
  *
  * - `plans/<bucket>/<key>`: the plan, as JSON, with what operators have asked for.
  * - `plans/<bucket>/<key>/<id>`: the record of its last run, see run-znode.ts. The id is random and stays until the plan is
@@ -43,9 +43,9 @@ export interface PlanTiming {
 export interface PlanJson extends PlanTiming, Requests {
   /** The name of the child that has the record. */
   readonly id: string
-  /** Since when the plan has these times, if that was before the last write of the znode. */
+  /** When the current timing was set. If missing, the znode's `mtime` applies. */
   readonly sinceMs?: number | undefined
-  /** The run whose function has set these times. It keeps its further attempts. Older versions leave it out. */
+  /** The run whose callback has set this timing, and which therefore keeps its retries. Older versions omit it. */
   readonly setBy?: string | undefined
   readonly data?: unknown
 }
@@ -62,7 +62,7 @@ export interface PlanRecord extends StoredRun {
 export interface PlanReading {
   readonly plan: PlanJson
   readonly stat: Stat
-  /** Since when the plan has its times, by the clock of the ensemble's leader. Earlier ones were not missed. */
+  /** When the current timing was set, by the leader's clock. Earlier scheduled times do not count as missed. */
   readonly sinceMs: number
   readonly recordPath: string
 }
@@ -75,7 +75,7 @@ export interface PlanState {
   readonly version: number | undefined
 }
 
-/** The record before the first run. `overview` takes a znode for a job if `state` comes first. */
+/** The record before the first run. `state` must not be the first field, or `overview` would mistake it for a job. */
 export const idleRecord: PlanRecord = { sinceMs: 0, state: 'idle' }
 
 /** Returns the path of the znode above the buckets. */
@@ -145,7 +145,7 @@ export function planReadingOf(path: string, znode: ReadResult): PlanReading {
   return { plan: plan as PlanJson, stat, sinceMs, recordPath: childPath(path, plan.id) }
 }
 
-/** Returns the text of a plan with other requests. The write must not change since when it has its times. */
+/** Serializes a plan with updated requests. Stores `sinceMs` explicitly, because the write changes the `mtime`. */
 export function withRequests({ plan, sinceMs }: PlanReading, requests: Requests): string {
   return JSON.stringify({ ...plan, ...requests, sinceMs })
 }

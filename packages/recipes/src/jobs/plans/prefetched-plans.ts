@@ -1,12 +1,13 @@
 /**
- * The states of due plans as they were last read, so that a claim needs no read. A session's reads wait for its writes in
- * flight, so a read before each claim would cost as much time as a commit. The claim fails if its state is outdated.
+ * Caches the state of stored schedules (*plans*) that are due, so that claiming a run needs no read. A session's reads
+ * wait for its writes in flight, so a read before each claim would cost as much time as a commit. The claim fails if
+ * its state is outdated.
  */
 import { maxHistoryBytes, type PlanState } from './plan-znodes.ts'
 
-/** The limit for plans that are not next in the queue. The next ones may double it. */
+/** The size limit of the cache. Plans at the head of the queue may use up to twice as much. */
 const maxBytes = 8 * 2 ** 20
-/** About the memory of one run's record, and of a plan without its data. */
+/** The approximate memory of a run record, or of a plan without its data. */
 const objectBytes = 1_024
 
 export class PrefetchedPlans {

@@ -30,13 +30,13 @@ export interface JobRecord extends RunRecord {
 export interface MissedTimes {
   readonly firstMs: number
   readonly lastMs: number
-  /** Set if the last of them is too late. */
+  /** By how much the last of these times is late, if that is why it is skipped. */
   readonly lateMs: number | undefined
   /** The scheduled time of the last run, if they are before it. */
   readonly lastRunMs?: number
 }
 
-/** To find a time of a cron expression takes up to a millisecond. */
+/** Caps the count of skipped times: computing each cron time takes up to a millisecond. */
 const maxCounted = 100
 
 /** Returns the record for the history that says why these times have not run. */
@@ -80,13 +80,12 @@ function reasonOf({ lateMs, lastRunMs }: MissedTimes, maxLateMs: number): string
 
 /** Returns the record `last` and the history before it, the newest first. */
 export function allRuns(history: readonly StoredRun[], last: StoredRun): readonly StoredRun[] {
-  // It is there if times were skipped after it, or a member has begun a run and put it back. And a reader can have an
-  // outdated record.
+  // `last` is already in the history if times were skipped after it, if a claim was rolled back, or if `last` is stale.
   const isKept = last.state === 'idle' || history.some(({ run }) => run === last.run)
   return isKept ? history : [last, ...history]
 }
 
-/** Returns the first of the runs that fit. */
+/** Keeps the leading runs, up to `size` entries and `maxBytes`. */
 export function trimmed(
   runs: readonly StoredRun[],
   size: number,

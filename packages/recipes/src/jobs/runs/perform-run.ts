@@ -1,4 +1,4 @@
-/** One attempt of a job or a stored schedule, from the write that has begun it to the one that ends it. */
+/** Executes one already claimed attempt of a job or a stored schedule: calls the callback, and stores the outcome. */
 import { CoordinationError } from '@conclave/core'
 import { attempt } from '../../support/ownership/attempt.ts'
 import { codeOf } from '../../support/error-codes.ts'
@@ -25,8 +25,8 @@ export interface JobRun extends Owner {
 export type JobFunction = (run: JobRun) => unknown
 
 /**
- * A member runs nothing if its clock differs from that of the ensemble's leader by more. Otherwise one clock that is a day
- * ahead would end a job for a day: nobody runs a time before the last one.
+ * A member runs no jobs if its clock differs from the leader's by more than this. Otherwise a clock that is a day ahead
+ * would stall a job for a day, because times before the last run are never run.
  */
 const maxClockErrorMs = 30 * 60_000
 
@@ -52,7 +52,7 @@ export interface RunContext {
   readonly supervisor: Supervisor
   /** Aborts when the job is stopped. */
   readonly stopping: AbortSignal
-  /** The record to put back if the function does not begin. */
+  /** The record to restore if the callback does not start. */
   readonly before: StoredRun
   /** Receives each error of the attempt. Never throws. */
   readonly onFailure: (error: unknown) => void
@@ -72,7 +72,7 @@ export async function performRun(
   const { startedMs = 0, plannedMs = 0, requestedMs, attempt: number = 1 } = stored
   const wrongClock = clockErrorOf(subject, znode.path, startedMs - run.leaderMs)
   if (wrongClock !== undefined || ownership.hasEnded || stopping.aborted) {
-    // Leave the scheduled time, or the request, to the next step of any member.
+    // Roll back the claim, so that any member can still run this time or request.
     await znode.end(run, context.before)
     return wrongClock
   }
@@ -109,7 +109,7 @@ export async function performRun(
   let ended = endedRecord(stored, ending, supervisor.clock.now())
   if (ending.state === 'interrupted' && ending.abort === 'stopped') ended = uncounted(ended)
   if (ending.state === 'interrupted' && ending.hasReturned) {
-    // A plan that is deleted loses nothing. Its function often does that itself.
+    // A run is not lost if its schedule was deleted, which the callback often does itself.
     const isGone = codeOf(ending.error) === 'NO_NODE' && !(await znode.exists())
     if (isGone) ended = { ...ended, state: 'done' }
     else if (isLost(ended)) {

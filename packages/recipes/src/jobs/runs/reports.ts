@@ -1,4 +1,4 @@
-/** What the monitors of jobs and of stored schedules share: their figures, and reports that can come thousands of times. */
+/** Run statistics and throttled error reports, for the monitors of jobs and stored schedules. */
 import { CoordinationError } from '@conclave/core'
 import { asMinor } from '../../support/application-callbacks.ts'
 import type { Clock } from '../../support/clock.ts'
@@ -7,7 +7,7 @@ import { isLost, type StoredRun } from './run-record.ts'
 /** A scheduled time that has not begun after this time is overdue. Also the time between two reports of a kind. */
 export const overdueMs = 60_000
 
-/** The figures of a job, or of the stored schedules of a function, as one process knows them. */
+/** The statistics of a job, or of the stored schedules of a function, as one process knows them. */
 export interface JobFigures {
   /** The number of attempts that have ended in this process. */
   readonly attemptCount: number
@@ -18,11 +18,13 @@ export interface JobFigures {
   /** The number of scheduled times that this process has recorded as skipped. */
   readonly skippedCount: number
   /**
-   * When a run succeeded last, in ms since 1970; `undefined` if none is known. For a job in any process, for stored schedules in
-   * this one.
+   * When a run last succeeded, in ms since 1970; `undefined` if unknown. Covers all processes for a job, but only this
+   * process for stored schedules.
    */
   readonly lastDoneMs: number | undefined
-  /** When a scheduled time was lost last: skipped, or not done after its last attempt. Otherwise like `lastDoneMs`. */
+  /**
+   * When a scheduled time was last lost: skipped, or unsuccessful in all attempts. Has the same scope as `lastDoneMs`.
+   */
   readonly lastLossMs: number | undefined
   /** Whether the job is paused. Always false for stored schedules. */
   readonly isPaused: boolean
@@ -54,7 +56,7 @@ export class RunCounts {
     this.stats.totalMs += Math.max(0, endedMs - startedMs)
   }
 
-  /** Notes a record of any process. */
+  /** Updates `lastLossMs` from a record that any process has written. */
   see(stored: StoredRun): void {
     const { startedMs = 0, endedMs = startedMs } = stored
     if (isLost(stored)) this.stats.lastLossMs = Math.max(this.stats.lastLossMs ?? 0, endedMs)
@@ -68,10 +70,12 @@ interface Report {
   count: number
 }
 
-/** `overtaken`: a later time has run within a minute, as after each failover of a job that runs every second. */
+/**
+ * `overtaken` is a minor skip: a later time ran within a minute, as after a failover of a job that runs every second.
+ */
 type Skip = 'skipped' | 'overtaken'
 
-/** Makes each kind of report at most once a minute, with the number of cases that were held back. */
+/** Throttles each kind of report to one a minute, with the count of suppressed cases. */
 export class RareReports<Kind> {
   readonly #clock: Clock
   readonly #onError: (error: unknown) => void
@@ -107,7 +111,7 @@ export class RareReports<Kind> {
     report.count += 1
   }
 
-  /** Reports what was held back for a minute, or all of it because the work ends. */
+  /** Emits the suppressed reports whose minute is over. With `isLast`, emits all. */
   flush(isLast = false): void {
     const beforeMs = isLast ? Infinity : this.#clock.now() - overdueMs
     for (const [kind, { reportedMs, error, count }] of [...this.#reports]) {

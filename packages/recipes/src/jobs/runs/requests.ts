@@ -1,4 +1,7 @@
-/** What operators ask of a job or a stored schedule: a run, a pause, or its end. Each keeps these fields in a znode of its own. */
+/**
+ * Stores operator requests (`runNow`, `pause`, `resume`) in the znode of a job or a stored schedule, with
+ * compare-and-set.
+ */
 import type { Call, ReadOptions, Transaction } from '@conclave/core'
 import { checkCallOptions, readKeys } from '@conclave/runtime'
 import { Backoff } from '../../support/backoff.ts'
@@ -15,20 +18,20 @@ export interface Requests {
   readonly resumedMs?: number | undefined
   /** When `runNow()` was called; `undefined` once a run has begun for that. */
   readonly requestedMs?: number | undefined
-  /** The number of requests so far. It tells a caller whose reply was lost that there has been one. */
+  /** The number of `runNow` requests so far. It lets a caller detect its own request after a lost reply. */
   readonly requestCount?: number | undefined
 }
 
 /** The name of a method that changes them. */
 export type Operation = 'runNow' | 'pause' | 'resume'
 
-/** Returns the requests to write; `undefined` if they are as wanted. `first` is what the call has read first. */
+/** Returns the new state, or `undefined` if no write is needed. `first` is the state that this call read first. */
 type Change = (details: Requests, nowMs: number, first: Requests) => Requests | undefined
 
 const changes: Readonly<Record<Operation, Change>> = {
   runNow(details, requestedMs, first) {
     const { requestCount = 0 } = details
-    // Any request since the call will do. It can be our own, whose reply was lost.
+    // Any pending request, or any made since this call began, satisfies it. That may be our own, after a lost reply.
     if (details.requestedMs !== undefined || details.requestCount !== first.requestCount) return
     return { ...details, requestedMs, requestCount: requestCount + 1 }
   },
@@ -38,11 +41,14 @@ const changes: Readonly<Record<Operation, Change>> = {
     details.pausedMs === undefined ? undefined : { ...details, pausedMs: undefined, resumedMs },
 }
 
-/** Where the requests are. */
+/** Access to the znode that stores the requests. */
 export interface RequestsZnode {
   /** For messages, such as `the job at /a`. */
   readonly subject: string
-  /** Reads them, with the transaction that replaces just this state. Rejects if there is no such job. */
+  /**
+   * Reads the requests. `write` builds a transaction that fails if they have changed since. Rejects if there is no such
+   * job.
+   */
   read(
     options: ReadOptions,
   ): Promise<{ readonly requests: Requests; readonly write: (requests: Requests) => Transaction }>
@@ -50,7 +56,7 @@ export interface RequestsZnode {
 
 const writeBackoff = { fromMs: 20, upToMs: 2_000 }
 
-/** Stores a request. Repeats that until it is certain. */
+/** Stores a request, retrying after conflicts and lost replies. */
 export async function request(
   { session, clock, entropy }: Dependencies,
   znode: RequestsZnode,
@@ -77,13 +83,13 @@ export async function request(
   }
   await new Deadline(call, clock, `${operation}() of ${znode.subject}`).during(({ signal }) =>
     store(signal).catch((error: unknown) => {
-      // The session calls every abort `ABORTED`, also that of `timeoutMs`.
+      // The session reports every abort as `ABORTED`, even one caused by `timeoutMs`.
       throw signal.aborted && codeOf(signal.reason) === 'TIMEOUT' ? signal.reason : error
     }),
   )
 }
 
-/** Returns when the run was requested that has not begun yet; `undefined` if there is none. */
+/** Returns the time of the pending `runNow` request; `undefined` if there is none. */
 export function openRequestMs(requests: Requests, last: StoredRun): number | undefined {
   return last.returnedMs ?? requests.requestedMs
 }

@@ -1,12 +1,12 @@
-/** What a znode says about the last run of a function: who ran it, when, and how it ended. */
+/** The stored record of the last run of a job or a `once` call: who ran it, when, and how it ended. */
 import { TextDecoder } from 'node:util'
 import { CoordinationError } from '@conclave/core'
 import { messageOf, show, textPropertyOf } from '@conclave/core/internal'
 import type { Ending } from '../../support/ownership/attempt.ts'
 
 /**
- * How far a run has come. `interrupted`: its process ended, or lost its session, before the function did; or the
- * function ended because of its signal.
+ * The state of a run. `interrupted`: its process ended, or lost its session, before the function did; or the function
+ * ended because of its signal.
  */
 export type RunState = 'running' | 'done' | 'failed' | 'interrupted'
 
@@ -32,7 +32,7 @@ export interface RunRecord {
   readonly error: RecordedError | undefined
 }
 
-/** The same as JSON in a znode. `idle`: there was no run yet. */
+/** The JSON form of a run in its znode. `idle` means that there was no run yet. */
 export interface StoredRun {
   readonly state: RunState | 'idle'
   /** The name of the child that exists while the run is in progress. */
@@ -51,7 +51,7 @@ export interface StoredRun {
   readonly nextMs?: number | undefined
   /** When the plan of a job was changed, if there was no run since. Earlier times of the new plan were not missed. */
   readonly sinceMs?: number
-  /** The number of this attempt, and of all that its writer allows. Left out if that is one. */
+  /** The number of this attempt, and the maximum that its writer allows. Omitted if there are no retries. */
   readonly attempt?: number
   readonly attempts?: number
   /** The number of attempts so far that a `close()` or `stop()` has interrupted. `attempts` is higher by this. */
@@ -60,13 +60,16 @@ export interface StoredRun {
   readonly backoffMs?: number
   /** When `runNow()` asked for this run. `plannedMs` is that of an earlier run then. */
   readonly requestedMs?: number | undefined
-  /** When `runNow()` asked for a run that a member has begun, and left before its function began. */
+  /** The time of a `runNow()` request that a member claimed, but rolled back before the callback started. */
   readonly returnedMs?: number | undefined
   /** True if a member has reported that this run is lost. Otherwise the next one that reads the record does. */
   readonly isReported?: boolean
-  /** Only in a history: the scheduled times from `firstMs` to `plannedMs` have not run. `isLate`: nor has a later one. */
+  /**
+   * Only in a history: the times from `firstMs` to `plannedMs` were skipped. `isLate` is false if a later time ran
+   * instead.
+   */
   readonly skipped?: { readonly firstMs: number; readonly count: number; readonly isLate: boolean }
-  /** For how long the record of `once` counts after its last write. Older versions leave it out. */
+  /** For how long the record of `once` stays valid after its last write. Older versions leave it out. */
   readonly keepMs?: number | undefined
 }
 
@@ -125,7 +128,7 @@ export function isLost(stored: StoredRun): boolean {
 export function retryMsOf(stored: StoredRun): number | undefined {
   const { state, attempt = 1, attempts = 1, startedMs = 0, endedMs, backoffMs = 0 } = stored
   if (attempt >= attempts || (state !== 'failed' && state !== 'interrupted')) return undefined
-  // Nobody knows when a process died.
+  // A crashed run has no end time, so count from its start.
   return (endedMs ?? startedMs) + backoffMs
 }
 

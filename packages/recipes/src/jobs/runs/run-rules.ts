@@ -58,8 +58,8 @@ export function checkRules(options: RunOptions): RunRules {
 }
 
 /**
- * Returns what the record of an attempt says about the next one. It is written first, because the process can die.
- * `previous` is the attempt before it, unless it is the first.
+ * Returns the retry fields for a new attempt's record. They are stored when the attempt starts, in case the process
+ * dies. `previous` is the preceding attempt, if any.
  */
 export function attemptFields(
   { attempts, backoffMs, maxBackoffMs }: RunRules,
@@ -82,7 +82,10 @@ export function uncounted(stored: StoredRun): StoredRun {
   return { ...stored, attempts: stored.attempts + 1, uncounted: (stored.uncounted ?? 0) + 1 }
 }
 
-/** Returns true if the rules allow an attempt after this one. A function whose `retry` was taken away may not be safe to repeat. */
+/**
+ * Returns true if the current rules allow a retry. They override the record: if `retry` was removed, the callback may
+ * no longer be idempotent.
+ */
 export function allowsAnother({ attempts }: RunRules, stored: StoredRun): boolean {
   return attempts > 1 && (stored.attempt ?? 1) - (stored.uncounted ?? 0) < attempts
 }

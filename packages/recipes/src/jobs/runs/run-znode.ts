@@ -1,12 +1,12 @@
 /**
- * A znode that lets one member at a time run something. Its data names the run. A child of that name, which is
- * ephemeral, proves that the run is in progress.
+ * Mutual exclusion and state for the runs of a job or a `once` key. The znode's data is the record of the last run.
+ * While a run is in progress, it has an ephemeral child, whose name is in the record.
  *
- * - A run begins with one transaction: it replaces the data, if that has the version that was read, and creates the
- *   child. So of two members one is refused, and nobody begins on outdated data. A first run can create both.
- * - The name of the child is random and never used again. It also finds a run whose transaction was not answered.
- * - If the data names a child that is gone, the process of that run has ended, or somebody has deleted the child. Then the
- *   signal of the run aborts.
+ * - A run starts with one transaction that replaces the record (with a version check) and creates the child. So only
+ *   one of two competing members succeeds, and none starts from stale data. A first run can create both znodes.
+ * - The child's name is unique, so a member can find its run after a lost reply.
+ * - If the record names a missing child, the run's session has ended, or the child was deleted. The run's signal then
+ *   aborts.
  */
 import type { ReadOptions, Session, Stat, Transaction, Watch } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
@@ -52,7 +52,7 @@ export interface Run {
   readonly version: number | undefined
 }
 
-/** What the record of a job says about a run, apart from how far it has come. */
+/** The fields of a new run's record that the caller of `begin` supplies. */
 export type Planned = Omit<StoredRun, 'state' | 'run' | 'by' | 'startedMs'>
 
 /** A znode that does not exist yet. With `keepMs`, the ensemble deletes it that long after the last run. */
@@ -82,7 +82,9 @@ export class RunZnode {
     }
   }
 
-  /** Replaces the record between two runs. Returns false if it has changed since `version`, or may not be replaced. */
+  /**
+   * Replaces the record between two runs. Returns false if it has changed since `version`, or after a transient error.
+   */
   async replace(stored: StoredRun, version: number): Promise<boolean> {
     try {
       await this.session.set(this.path, textOf(stored), { version })
@@ -114,7 +116,7 @@ export class RunZnode {
       if (stored.state !== 'running') return reading
       const child = await this.session.exists(this.#childPath(stored.run ?? ''), options)
       if (child !== undefined) return reading
-      // The end of a run changes the data and deletes the child together. So this run has not ended by itself.
+      // A normal end updates the record and deletes the child atomically. So an unchanged record means an interruption.
       const again = await this.session.exists(this.path, options)
       if (again?.mzxid === mzxid) return { ...reading, stored: { ...stored, state: 'interrupted' } }
     }
@@ -148,8 +150,8 @@ export class RunZnode {
   }
 
   /**
-   * Ends a run and stores how it ended. Repeats that until it is certain, in this session or a later one. Returns false
-   * if another member has begun meanwhile, because the session of the run had ended.
+   * Ends a run and stores how it ended. Retries until the outcome is known, and can be called again in a later session.
+   * Returns false if another member has begun meanwhile, because the session of the run had ended.
    *
    * Rejects if the ensemble refuses the record, for example because of a quota. The run has ended then, too.
    */
@@ -160,7 +162,7 @@ export class RunZnode {
       return await this.#store(run, stored)
     } catch (error) {
       if (!isTooLarge(error)) throw error
-      // Otherwise the run would last as long as this session, and all members would wait for it.
+      // Fall back to a minimal record. Otherwise the run would block all members until this session ends.
       const brief: StoredRun = { ...run.stored, state: stored.state }
       const unstored = `${this.path} has finished, but the ensemble refused its result`
       const kept = stored.result === undefined ? brief : { ...brief, unstored }
@@ -172,11 +174,11 @@ export class RunZnode {
   async #store(run: Run, stored: StoredRun): Promise<boolean> {
     const backoff = new Backoff(retryBackoff, this.#runner.clock, this.#runner.entropy)
     const child = this.#childPath(run.name)
-    // Nearly always the znode and the child are as the run has left them. The transaction fails otherwise.
+    // Try first without a read: the record and the child are nearly always unchanged.
     for (let { version } = run, hasChild = true; ; version = undefined) {
       if (version === undefined) {
         const now = await this.session.find(this.path, linearizable)
-        // Somebody has deleted the record: nothing is left to be ended.
+        // The record was deleted, so there is nothing to store.
         if (now === undefined) return true
         const current = parseRun(now.data, this.path)
         if (current.run !== run.name) return false
@@ -228,12 +230,12 @@ export class RunZnode {
         )
         return child && { stat: child, version: record?.version }
       } catch (error) {
-        // An earlier transaction may have been applied: then the next one was refused because of it.
+        // The conflict may come from our own earlier transaction, whose reply was lost.
         if (isConflict(error)) {
           const stat = wasLost ? await this.session.exists(path, linearizable) : undefined
           return stat && { stat, version: undefined }
         }
-        // Aborting after a lost result could leave a run behind that nobody performs.
+        // Keep retrying after a lost reply: giving up could leave a claimed run that nobody executes.
         if (!isTransient(error)) throw error
         wasLost ||= codeOf(error) !== 'BUSY'
         await backoff.wait(this.session.alive)

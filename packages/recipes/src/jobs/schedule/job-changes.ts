@@ -9,7 +9,10 @@ export class JobChanges {
   readonly #wakeup: Wakeup
   #end: { readonly error?: unknown } | undefined
 
-  /** Create it before the first reading. It ends when the signal aborts. */
+  /**
+   * Starts the watch, which ends when the signal aborts. Create this before the first read, so that no change is
+   * missed.
+   */
   constructor(session: Session, path: string, clock: Clock, signal: AbortSignal) {
     this.#watch = session.watch(path, { depth: 'children', signal })
     this.#wakeup = new Wakeup(clock)

@@ -1,4 +1,4 @@
-/** `JobControl`: what operators do with a job. It needs neither the plan nor the function, so tools can use it. */
+/** `JobControl`: operator actions on a job. It needs neither the schedule nor the callback, so tools can use it. */
 import {
   CoordinationError,
   type Call,
@@ -41,30 +41,31 @@ export class JobControl {
   }
 
   /**
-   * Asks for a run, and resolves when the request is stored. One member begins it as soon as no other run is in progress, even
-   * in a paused job. Requests that wait together cause one run. Rejects with `NO_NODE` if there is no such job.
+   * Asks for a run, and resolves when the request is stored. One member begins it as soon as no other run is in
+   * progress, even in a paused job. Pending requests are coalesced into one run. Rejects with `NO_NODE` if there is no
+   * such job.
    */
   runNow(call?: Call): Promise<void> {
     return this.#request('runNow', call)
   }
 
-  /** Lets no member begin a scheduled time or another attempt. A run in progress continues. Rejects like `runNow`. */
+  /** Stops all members from starting scheduled runs and retries. A run in progress continues. Rejects like `runNow`. */
   pause(call?: Call): Promise<void> {
     return this.#request('pause', call)
   }
 
-  /** Ends a pause. Its scheduled times count as missed. Rejects like `runNow`. */
+  /** Resumes the job. Scheduled times during the pause count as missed. Rejects like `runNow`. */
   resume(call?: Call): Promise<void> {
     return this.#request('resume', call)
   }
 
-  /** Reads the last attempt, which may still last. Returns `undefined` if there was none. */
+  /** Reads the last attempt, which may still be running. Returns `undefined` if there was none. */
   async lastRun(options?: ReadOptions): Promise<JobRecord | undefined> {
     const reading = await this.#read(options)
     return reading && jobRecordOf(reading.stored)
   }
 
-  /** Reads the last attempt and what the job keeps beside it, also skipped times, the newest first. */
+  /** Reads the last attempt and the job's history, including skipped times, newest first. */
   async history(options?: ReadOptions): Promise<readonly JobRecord[]> {
     const reading = await this.#read(options)
     if (reading === undefined) return []

@@ -1,9 +1,9 @@
 /**
- * The child `details` of a job's znode: what operators have asked for, and the earlier runs. It is not part of the record,
- * which older versions replace without the fields that they do not know.
+ * The child `details` of a job's znode, which holds operator requests and the run history. It is separate from the run
+ * record, because older versions drop unknown fields when they rewrite the record.
  *
- * The transaction that begins a run also writes it, with the version that was read. So no run begins after a pause, a
- * request begins one run, and the replaced record is in the history, whichever process dies.
+ * The transaction that starts a run also writes `details`, with a version check. So even across crashes, no run starts
+ * after a pause, a request starts exactly one run, and the replaced record reaches the history.
  */
 import { TextDecoder } from 'node:util'
 import { CoordinationError, type ReadOptions, type Session, type Transaction } from '@conclave/core'
@@ -19,7 +19,7 @@ export const detailsName = 'details'
 export interface JobDetails extends Requests {
   /** The last scheduled times that were recorded as skipped. The history has them too, if it has room. */
   readonly skipped?: StoredRun | undefined
-  /** When a run succeeded last, before that of the record. */
+  /** When a run last succeeded, not counting the run in the current record. */
   readonly doneMs?: number | undefined
   /** The records before the current one, the newest first. */
   readonly history: readonly StoredRun[]
@@ -31,7 +31,7 @@ export interface DetailsReading {
   readonly version: number | undefined
 }
 
-/** Each run writes the history, and each member reads it. */
+/** Kept small, because every run writes the history, and every member reads it. */
 const maxHistoryBytes = 65_536
 
 /** Reads the details of the job at `path`. Rejects with `BAD_ARGUMENT` if something else wrote them. */

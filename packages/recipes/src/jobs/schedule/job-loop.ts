@@ -1,6 +1,6 @@
 /**
- * One member's part in a job, in one session after the other. next-step.ts decides what runs, perform-run.ts calls the
- * function, and job-monitor.ts reports what does not run.
+ * The loop that each member runs for a scheduled job. Its state survives session changes. next-step.ts decides what
+ * runs, perform-run.ts calls the function, and job-monitor.ts reports what does not run.
  *
  * The job's znode holds the last scheduled time that has run. A run begins by replacing it, with the version that was
  * read. So a member that is late, or whose clock differs, cannot run a time again. There is one run at a time: a
@@ -29,12 +29,12 @@ import {
 import { JobMonitor } from './job-monitor.ts'
 import { nextStep, type NextStep } from './next-step.ts'
 
-/** A member looks at its clock again after this time, because somebody can set it. */
+/** The longest sleep, so that clock adjustments are noticed. */
 const maxSleepMs = 60_000
-/** Members wait for a random part of this after a scheduled time, so that it is not always the same one that runs. */
+/** The maximum jitter after a scheduled time, which spreads the runs over the members. */
 const spreadMs = 50
 
-/** What a member knows of a job. */
+/** The local configuration of a job. `plan` is its schedule. */
 export interface JobDefinition {
   /** For reports, such as `schedule invoices`. */
   readonly name: string
@@ -66,11 +66,11 @@ interface JobReading {
 export class JobLoop {
   readonly monitor: JobMonitor
   readonly #job: JobDefinition
-  /** When this member began to follow its plan. */
+  /** When this member started the job. */
   #startedMs: number
   /** A member stores its plan once. Otherwise members with different plans would overwrite each other for ever. */
   #hasStoredPlan = false
-  /** 0 once a quota has refused a write: it must not end a job because of its history. */
+  /** Drops to 0 once a quota rejects a write, so that the history cannot block the job. */
   #historySize: number
 
   constructor(job: JobDefinition) {
@@ -105,7 +105,7 @@ export class JobLoop {
         const child = await readDetails(session, path)
         this.monitor.onRecord(record.stored)
         this.monitor.onDetails(child.details)
-        // A member that is closing still follows the runs of the others, or its monitor would miss them.
+        // During shutdown, start no runs, but keep watching, so that the monitor sees the runs of other members.
         if (record.stored.state === 'running' || grace?.hasBegun === true) await changes.next()
         else
           await this.#step({ session, znode, changes, fn, supervisor, signal }, { record, child })
@@ -136,7 +136,8 @@ export class JobLoop {
   }
 
   #nextStep(record: RunReading, details: JobDetails, nowMs: number): NextStep {
-    // If the record is deleted, a time that has run must not count as missed. The clock can go back.
+    // Advance past the last run, so that it does not look missed if the record is deleted. Cap at now: the clock can go
+    // back.
     const { plannedMs = 0 } = record.stored
     this.#startedMs = Math.min(Math.max(this.#startedMs, plannedMs <= nowMs ? plannedMs : 0), nowMs)
     return nextStep(this.#job, record, details, this.#startedMs, nowMs)
@@ -175,7 +176,7 @@ export class JobLoop {
     const { session, znode, fn, supervisor, signal } = context
     const { monitor } = this
     const certain = await certainty(session, signal)
-    // After a wait for a quorum, it may be too late for this time.
+    // After a long wait for a quorum, decide again: the run may now be too late.
     if (runner.clock.now() - nowMs > 1_000 || grace?.hasBegun === true) return
     const perform = async (): Promise<CoordinationError | undefined> => {
       const skipped = missed && skippedRecord(missed, plan, runner)

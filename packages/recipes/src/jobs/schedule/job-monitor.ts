@@ -1,6 +1,6 @@
 /**
- * Notices that a job fails or does not run. job-loop.ts tells it what it sees. It has a timer of its own, because that
- * loop is silent while a function hangs or there is no quorum.
+ * Detects and reports a job that fails or is overdue, from the records that job-loop.ts passes in. The monitor has its
+ * own timer, because that loop is blocked while a callback hangs or there is no quorum.
  */
 import { CoordinationError } from '@conclave/core'
 import type { Clock } from '../../support/clock.ts'
@@ -28,7 +28,7 @@ export class JobMonitor {
   /** The record as this member saw it last. */
   #seen: StoredRun | undefined
   #details: JobDetails = { history: [] }
-  /** The last skipped time that it knows of; `undefined` before the first reading. */
+  /** The latest known skipped time; `undefined` before the first read. */
   #skippedMs: number | undefined
   readonly #counts = new RunCounts()
   readonly #rare: RareReports<'interrupted'>
@@ -69,7 +69,7 @@ export class JobMonitor {
         await clock.sleep(leftMs > 0 ? Math.min(leftMs, overdueMs) : overdueMs, signal)
       }
     } catch {
-      // The signal has aborted, or the clock of a test has ended with its ensemble.
+      // The signal has aborted, or a test clock has shut down.
     }
     this.#rare.flush(true)
   }
@@ -80,7 +80,7 @@ export class JobMonitor {
     this.#seen = stored
     if (seen !== undefined && stored.nextMs !== seen.nextMs) this.#checkPlan(stored)
     if (stored.run !== seen?.run) {
-      // Further attempts and requested runs use up no scheduled time.
+      // Retries and manual runs do not consume a scheduled time.
       const isScheduled = stored.plannedMs !== seen?.plannedMs
       if (isScheduled || (stored.attempt ?? 1) === 1) this.#overdue = undefined
       // Counted from now, not from the start of the run: the clock of its member can differ.
@@ -108,7 +108,7 @@ export class JobMonitor {
   /** Notes an attempt of this member that has ended. */
   onAttempt(stored: StoredRun): void {
     this.#counts.add(stored)
-    // Its error is reported, and says more than the record.
+    // Mark the record as seen: the original error is already reported, and is more detailed.
     if (stored.state === 'failed' || stored.isReported === true) this.#seen = stored
   }
 
@@ -124,7 +124,7 @@ export class JobMonitor {
     this.#job.onError(error)
   }
 
-  /** Notes that nothing is to be run at `nowMs`. Reports if that is so although a scheduled time has not run. */
+  /** Called when the loop has nothing to run. Reports a due time that was passed over, or a last run in the future. */
   onWaiting(nowMs: number): void {
     const { times } = this.#job.plan
     const lastMs = this.#seen?.plannedMs ?? -Infinity
@@ -138,7 +138,7 @@ export class JobMonitor {
     } else if (this.#overdue === undefined) this.#reported = undefined
   }
 
-  /** Reports a run that was interrupted for good, unless its member has. */
+  /** Reports an interrupted run with no retry left, unless its own member has reported it. */
   #onLost(stored: StoredRun): void {
     this.#counts.see(stored)
     if (stored.state !== 'interrupted' || !isLost(stored) || stored.isReported === true) return
@@ -149,7 +149,7 @@ export class JobMonitor {
     const { path } = this.#job
     const { plannedMs = 0 } = skipped
     const isOpen = plannedMs > (this.#seen?.plannedMs ?? -Infinity)
-    // A member that starts does not report what later runs have made good.
+    // At startup, ignore skips that a later run has followed.
     const isNews = this.#skippedMs === undefined ? isOpen : plannedMs > this.#skippedMs
     this.#skippedMs = Math.max(this.#skippedMs ?? -Infinity, plannedMs)
     this.#counts.see(skipped)
@@ -158,7 +158,7 @@ export class JobMonitor {
     if (isOpen) this.#overdue = { type: 'overdue', error }
   }
 
-  /** Reports once that a member has just written a next time that the plan of this one does not have. */
+  /** Reports, once, that another member uses a different schedule: its `nextMs` is not one of this member's times. */
   #checkPlan({ nextMs }: StoredRun): void {
     const { path, plan, onError } = this.#job
     if (nextMs === undefined || plan.times.after(nextMs - 1) === nextMs || this.#knowsOtherPlan)

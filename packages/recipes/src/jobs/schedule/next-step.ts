@@ -1,6 +1,6 @@
 /**
- * Decides what a member does between two runs. Another attempt comes first, then a request of `runNow()`, then the
- * scheduled times, about which next-run.ts decides. In a paused job only a request begins something.
+ * Decides what a job does next, as pure functions. A pending retry comes first, then a `runNow()` request, then the
+ * scheduled times (next-run.ts). A paused job runs only on request. A *plan* here is the job's schedule.
  */
 import type { MissedTimes } from '../runs/history.ts'
 import { openRequestMs, type Requests } from '../runs/requests.ts'
@@ -23,7 +23,7 @@ export type NextAttempt =
   | { readonly type: 'backoff'; readonly untilMs: number }
   | { readonly type: 'wait'; readonly untilMs: number; readonly missed: MissedTimes | undefined }
 
-/** The same for a job. `outdated` is the record with the right next time, if it has a wrong one. */
+/** `NextAttempt` for a job. If the stored `nextMs` is wrong, `outdated` has the corrected record. */
 export type NextStep = NextAttempt & {
   readonly outdated?: { readonly cause: 'plan' | 'pause'; readonly stored: StoredRun }
 }
@@ -32,21 +32,26 @@ export type NextStep = NextAttempt & {
 export interface Progress {
   readonly stored: StoredRun
   readonly details: Requests
-  /** The time after which those of the plan are still to run. */
+  /** Scheduled times up to this one are dealt with; only later times can run. */
   readonly coveredMs: number
   /** The last time that is recorded as skipped. */
   readonly skippedMs: number | undefined
 }
 
-/** Returns up to when times are no loss because of a pause. They are if no other follows, as with a single date. */
+/**
+ * Returns the time up to which a pause excuses skipped times from being reported. Nothing is excused if no later time
+ * exists, as with a single date.
+ */
 export function excusedMs(times: ScheduledTimes, { resumedMs }: Requests): number {
   return resumedMs === undefined || times.after(resumedMs) === undefined ? -Infinity : resumedMs
 }
 
-/** The end of a run and the start of the next are two writes. Times between them are displaced too. */
+/** Allows for the gap between the write that ends one run and the write that starts the next. */
 const changeOverMs = 1_000
 
-/** Returns up to when the last run has displaced times, by outlasting them. */
+/**
+ * Returns the time up to which scheduled times were *displaced*: they came while the last run was still in progress.
+ */
 function displacedMs(times: ScheduledTimes, { plannedMs, startedMs, endedMs }: StoredRun): number {
   if (endedMs === undefined) return -Infinity
   const firstMs = times.after(plannedMs ?? startedMs ?? endedMs) ?? Infinity
@@ -69,7 +74,7 @@ export function nextAttempt(
     fields: Planned,
     previous?: StoredRun,
   ): NextAttempt & { type: 'run' } => {
-    // Further attempts and requests use up no scheduled time.
+    // Retries and manual runs do not consume a scheduled time.
     const kept = { ...(plannedMs !== undefined && { plannedMs }), nextMs: times.after(nowMs) }
     return {
       type: 'run',
@@ -84,7 +89,7 @@ export function nextAttempt(
   }
   if (requestedMs !== undefined) return run(Math.min(requestedMs, nowMs), { requestedMs })
   const next = nextRun(plan, coveredMs, nowMs)
-  // A displaced time is no loss if a later one runs now.
+  // Do not report displaced times as missed if a later time runs now.
   const overtakenMs = next.type === 'run' ? displacedMs(times, stored) : -Infinity
   const afterMs = Math.max(coveredMs, skippedMs, excusedMs(times, details), overtakenMs)
   const firstMs = times.after(afterMs) ?? Infinity
@@ -98,7 +103,7 @@ export function nextAttempt(
   return { ...run(next.plannedMs, { plannedMs: next.plannedMs }), missed }
 }
 
-/** Decides the next step of a job. `startedMs` is when this member began to follow its plan. */
+/** Decides the next step of a job. `startedMs` is when this member started the job. */
 export function nextStep(
   { plan, rules }: { readonly plan: Plan; readonly rules: RunRules },
   { stored, createdMs }: RunReading,
@@ -118,12 +123,12 @@ export function nextStep(
   if (isChanged) {
     return { ...next, outdated: { cause: 'plan', stored: { ...stored, nextMs, sinceMs } } }
   }
-  // Otherwise tools would show the job as overdue for a time of its pause.
+  // Update a `nextMs` that fell into a pause. Otherwise tools would show the job as overdue.
   if ((stored.nextMs ?? Infinity) > Math.min(details.resumedMs ?? -Infinity, nowMs)) return next
   return { ...next, outdated: { cause: 'pause', stored: { ...stored, nextMs, sinceMs: nowMs } } }
 }
 
-/** Since when a job has the plan of this member. Earlier times of that plan were not missed. */
+/** When this member's schedule took effect. Earlier scheduled times do not count as missed. */
 export interface PlanStart {
   readonly sinceMs: number
   /** True if the record was written under another plan. */
@@ -131,9 +136,9 @@ export interface PlanStart {
 }
 
 /**
- * Returns since when a job has this plan: since its creation, or since the plan was changed. The record does not hold the
- * plan, but its `nextMs` shows another one. `startedMs` is the start of this member: later times always count, whatever
- * a wrong clock has written.
+ * Returns when the schedule took effect: at the job's creation, or at the last change. The record does not store the
+ * schedule, so a change is inferred from a `nextMs` that does not fit. The result is capped at `startedMs`, this
+ * member's start, in case a wrong clock wrote the record.
  */
 export function planStart(
   times: ScheduledTimes,

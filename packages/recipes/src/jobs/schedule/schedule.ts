@@ -97,7 +97,7 @@ export class Schedule {
     }
   }
 
-  /** Reads the last attempt, which may still last. Returns `undefined` if there was none. */
+  /** Reads the last attempt, which may still be running. Returns `undefined` if there was none. */
   lastRun(options?: ReadOptions): Promise<JobRecord | undefined> {
     return controlOf(this.#session, this.#job).lastRun(options)
   }

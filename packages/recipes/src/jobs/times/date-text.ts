@@ -1,6 +1,6 @@
 /**
- * Checks the dates and time zones that people write. The parser takes whatever `Date.parse` does, so `01.02.2030` would
- * be the second of January. Only new plans are checked: one that is stored must stay readable.
+ * Validates the date strings and time zones of schedules. The cron parser accepts whatever `Date.parse` does, so
+ * `01.02.2030` would silently mean 2 January. Only new schedules are validated: stored ones must stay readable.
  */
 import { emitWarning } from 'node:process'
 import { CoordinationError } from '@conclave/core'
@@ -8,7 +8,7 @@ import { show } from '@conclave/core/internal'
 
 const iso = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d([.,]\d+)?)? ?(Z|[+-]\d\d(:?\d\d)?)?$/i
 const dayAndMonth = /(?<![\d./-])(\d{1,2})[./ -]+(\d{1,2})[./ -]+\d{4}/
-/** With what follows, up to a year at the end. */
+/** Matches the time of day and everything after it, except a trailing year. */
 const timeOfDay = /T?\d{1,2}:\d\d.*?(?= \d{4}$|$)/i
 const zoneName = /\b(GMT|UTC?|[ECMP][SD]T)\b/i
 const advice = "write it as ISO 8601 text, such as '2030-02-01T09:00:00'"
@@ -16,7 +16,7 @@ const advice = "write it as ISO 8601 text, such as '2030-02-01T09:00:00'"
 /** Each kind of warning is given once: a service can set thousands of plans. */
 const warned = new Set<string>()
 
-/** Returns true if the text of a plan is one date, and no cron expression. */
+/** Returns true if the text is a single date rather than a cron expression. */
 export function isDateText(when: string): boolean {
   return when.includes(':')
 }
@@ -71,7 +71,7 @@ function faultOf(date: string): string | undefined {
   if (first !== second && Math.max(first ?? 0, second ?? 0) <= 12) {
     return 'either of its first two numbers can be the month'
   }
-  // 30 February would be a day in March.
+  // Detect overflow: `Date` turns 30 February into a day in March.
   const day = new Date(`${date} 12:00`).getDate()
   const numbers = date.match(/\d+/g)?.map(Number) ?? []
   const isRolledOver = day <= 3 && numbers.some((one) => one >= 29 && one <= 31)

@@ -8,7 +8,7 @@ import type { ScheduledTimes } from './scheduled-times.ts'
  */
 export type Missed = 'skip' | 'once' | 'all'
 
-/** How a plan is followed. */
+/** A job's schedule, with its policy for missed times. */
 export interface Plan {
   readonly times: ScheduledTimes
   readonly missed: Missed

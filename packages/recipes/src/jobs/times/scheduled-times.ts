@@ -1,6 +1,6 @@
 /**
- * The times at which a job is scheduled. They depend only on the plan, never on the member or on
- * the moment at which it was started. So all members know the same times.
+ * Computes the times of a schedule (*plan*): a cron expression, an interval or a date. The times do not depend on the
+ * process or its start time, so all members agree on them.
  */
 import { CoordinationError } from '@conclave/core'
 import { messageOf, show } from '@conclave/core/internal'
@@ -76,7 +76,7 @@ function sharedTimes(expression: string, timeZone: string, nowMs: number): Sched
   return times
 }
 
-/** Remembers recent results. The times of cron are whole seconds, so one result holds for a second. */
+/** Memoizes `find` per second, the resolution of cron. */
 function bySecond(find: ScheduledTimes['after']): ScheduledTimes['after'] {
   const results = new Map<number, number | undefined>()
   return (ms) => {
@@ -112,7 +112,7 @@ function cronTimes(expression: string, timezone: string, nowMs: number): Schedul
     if (dateMs !== undefined) return oneTime(dateMs)
     if (times.after(nowMs) !== undefined) return withSkippedEvenings(times, short, timezone)
   } catch (error) {
-    // The parser wraps the error about a zone twice, and its message names none that would do.
+    // Replace the parser's error for an unknown zone, which is wrapped twice and gives no valid example.
     const isKnown = isTimeZone(timezone)
     const reason = isKnown
       ? messageOf(error)
@@ -149,8 +149,8 @@ function parsedTimes(expression: string, timezone: string): ScheduledTimes {
 }
 
 /**
- * A time of day that the clocks skip runs at their change. The parser drops it if the change is on the next day, as in
- * Greenland, where 23:00 becomes 0:00. This adds those times.
+ * Works around a DST gap in the parser. A time that DST skips should run at the transition, but the parser drops it if
+ * the gap ends at midnight, as in Greenland, where 23:00 becomes 0:00.
  */
 function withSkippedEvenings(
   times: ScheduledTimes,

@@ -1,6 +1,7 @@
 /**
- * Tells whether a function calls or awaits the running code. The async stack trace lists who awaits whom, up to a promise
- * that has a second reaction or is settled by a callback. So "yes" is certain, and "no" is not.
+ * Inspects the async stack trace to detect whether a given function is calling or awaiting the current code. The trace
+ * ends at any promise that has two handlers or is settled by a callback, so there are false negatives, but no false
+ * positives.
  */
 
 let frameCount = 0
@@ -18,8 +19,8 @@ export function isOnStack(frameName: string): boolean {
 }
 
 /**
- * Returns false if a stack trace cannot show who awaits the caller: the caller is an async function that was compiled to a
- * generator and has been resumed after an `await`, or the engine does not tell, as on Bun.
+ * Returns false if the stack trace cannot show who awaits the caller. That happens in an async function that was
+ * transpiled to a generator and has resumed after an `await`, and on engines that hide such frames, such as Bun.
  */
 export function isTraceable(): boolean {
   if (showsGenerators().next().value !== true) return false
@@ -32,7 +33,10 @@ function* showsGenerators(): Generator<boolean, undefined> {
   yield callSites().some(resumesGenerator)
 }
 
-/** The methods of a generator are built in, and so have no file. For ES5, compilers replace generators with plain objects. */
+/**
+ * Detects the frame of a generator's `next` or `throw`: a built-in without a file name, or a method of the plain object
+ * that an ES5 transpiler substitutes.
+ */
 function resumesGenerator(site: NodeJS.CallSite): boolean {
   const name = site.getMethodName() ?? site.getFunctionName()
   return (
@@ -44,7 +48,7 @@ function resumesGenerator(site: NodeJS.CallSite): boolean {
 function callSites(): readonly NodeJS.CallSite[] {
   const { stackTraceLimit } = Error
   const prepare: unknown = Reflect.get(Error, 'prepareStackTrace')
-  // To format the frames would take longer than to find them.
+  // Return the raw call sites: formatting them costs more than capturing them.
   Reflect.set(Error, 'prepareStackTrace', (_: unknown, sites: unknown) => sites)
   Reflect.set(Error, 'stackTraceLimit', Infinity)
   try {

@@ -1,6 +1,7 @@
 /**
- * Ends calls that get no answer from the ensemble. One timer serves all calls of an app, so a call costs little more than its
- * promise. A long queue is no reason to give up: each answer of a quorum restarts the timeout of all calls.
+ * Times out calls that get no reply from the ensemble. All calls with the default timeout share one timer, so a call
+ * costs little more than its promise. That timeout measures lack of progress, not time in the queue: every reply from a
+ * quorum restarts it for all pending calls.
  */
 import { CoordinationError, type Call, type CoordinationErrorDetails } from '@conclave/core'
 import { messageOf, TransientSet } from '@conclave/core/internal'
@@ -9,10 +10,10 @@ import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
 import { noQuorum } from './wait-timeout.ts'
 
-/** The limit of a call without `timeoutMs`, as for `tryLock`. */
+/** The timeout of a call without `timeoutMs`, the same as for `tryLock`. */
 const defaultLimitMs = 4_000
 const tickMs = 250
-/** The limit of such a call during a known outage. It is not 0, so that a loop that retries lets the event loop turn. */
+/** Replaces the default timeout during a known outage. Not 0, so that a retry loop yields to the event loop. */
 const failFastMs = 50
 
 type WaitingCall = Pick<PendingCall<unknown>, 'sinceTick' | 'giveUp'>
@@ -22,9 +23,9 @@ export class PendingCall<T> {
   readonly promise: Promise<T>
   /** What the call does, such as `set of map codes`. */
   readonly what: string
-  /** The tick at which it began, if the default limit applies. */
+  /** The tick at which the call began. Only set if the default timeout applies. */
   sinceTick = 0
-  /** True while a write that has this call in it may take effect. */
+  /** True while the call is part of a write whose outcome is unknown. */
   isSent = false
   isSettled = false
   readonly #path: string | undefined
@@ -43,7 +44,7 @@ export class PendingCall<T> {
     })
   }
 
-  /** Is released when the call resolves, and aborts when it rejects. */
+  /** A signal that is released when the call resolves, and aborted when it rejects. */
   get over(): LinkedSignal {
     return (this.#over ??= link())
   }
@@ -60,7 +61,7 @@ export class PendingCall<T> {
     this.#reject(error)
   }
 
-  /** Rejects because of an error that is not about this call alone. */
+  /** Rejects with a wrapper around an error that several calls share, such as a failed batch. */
   fail(cause: unknown): void {
     if (this.isSettled) return
     const message = `${this.what} failed: ${messageOf(cause)}`
@@ -93,15 +94,18 @@ export class PendingCall<T> {
   }
 }
 
-/** The options of a call. With `neverFailsFast`, it gets the whole limit also during a known outage. */
+/** The options of a call. With `neverFailsFast`, the full timeout applies even during a known outage. */
 export interface TimedCall extends Call {
   readonly neverFailsFast?: boolean
 }
 
 export interface CallTimeoutOptions {
-  /** The limit of a call without `timeoutMs`; `Infinity` for none. */
+  /** The timeout of a call without `timeoutMs`; `Infinity` for none. */
   readonly limitMs?: number
-  /** With this, calls fail fast after one has timed out, for as long as the session is not certain to live. */
+  /**
+   * Returns whether the session's lease is valid. If given, calls fail fast from the first timeout until it returns
+   * true.
+   */
   readonly isCertain?: () => boolean
 }
 
@@ -110,15 +114,15 @@ export class CallTimeouts {
   readonly #closing: Abortable
   readonly #limitMs: number
   readonly #calls = new TransientSet<WaitingCall>()
-  /** Counts timers, not time: a blocked event loop is not the fault of the ensemble. */
+  /** Timeouts count timer ticks instead of elapsed time, so that a blocked event loop does not cause them. */
   #tick = 0
   #answeredTick = 0
   readonly #isCertain: (() => boolean) | undefined
-  /** True from a timeout until the session is seen to be certain. */
+  /** True from a timeout until the next reply, or until the lease is seen to be valid. */
   #hasTimedOut = false
   #timer: LinkedSignal | undefined
 
-  /** After `closing` has aborted, no timer outlasts the last call. */
+  /** Once `closing` has aborted, the timer stops as soon as no call is pending. */
   constructor(
     clock: Clock,
     closing: Abortable,
@@ -131,7 +135,10 @@ export class CallTimeouts {
     listen(closing, () => this.#maybeStop())
   }
 
-  /** Begins a call, whose options are checked. If its signal has aborted, it is settled already. */
+  /**
+   * Starts tracking a call. `options` must be validated. If the signal has aborted, the returned call is already
+   * rejected.
+   */
   begin<T>(
     what: string,
     options: TimedCall | undefined,
@@ -202,5 +209,5 @@ export class CallTimeouts {
 const noOptions: Call = {}
 
 function ignore(): void {
-  // The constructor replaces it.
+  // A placeholder until the constructor of `PendingCall` has the promise's resolvers.
 }

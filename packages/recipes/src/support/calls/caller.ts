@@ -1,6 +1,7 @@
 /**
- * Tells which function of the application has started the running code, also through timers and callbacks. This takes
- * `AsyncLocalStorage`, which slows every promise of the process before Node 24. So it is only on while somebody needs it.
+ * Async context that identifies which application callback started the current code, even across timers.
+ * `AsyncLocalStorage` slows down every promise in the process before Node 24, so it is reference-counted, and disabled
+ * while unused.
  */
 import { AsyncLocalStorage } from 'node:async_hooks'
 
@@ -14,7 +15,7 @@ export class CallerValue<T> {
     return storage.getStore()?.get(this) as T | undefined
   }
 
-  /** Calls `fn` with this value. It stays readable at least until `end()`, which must follow once. */
+  /** Calls `fn` with the value set. Pair each call with one `end()`; the value stays readable at least until then. */
   begin<Result>(value: T, fn: () => Result): Result {
     userCount += 1
     return storage.run(new Map(storage.getStore()).set(this, value), fn)

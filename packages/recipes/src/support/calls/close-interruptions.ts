@@ -9,7 +9,7 @@ import { CallerValue } from './caller.ts'
 
 /** What the shutdown has done to one callback. */
 export interface InterruptionWatch {
-  /** The number of subscriptions and tasks that were started before the callback. */
+  /** The number of subscriptions and tasks that had been started when the callback began. */
   readonly startedCount: number
   /** True if the callback has read the end of a subscription that the shutdown has ended. */
   hasReadEnd: boolean
@@ -41,7 +41,10 @@ export class CloseInterruptions {
     if (this.#closing.aborted) this.#signals.push(signal)
   }
 
-  /** Notes the start of background work that a shutdown ends without an error. It runs until `over` aborts or is released. */
+  /**
+   * Records the start of a task or subscription, which shutdown ends without an error. It runs until `over` aborts or
+   * is released.
+   */
   onBackgroundStarted(over: LinkedSignal): void {
     const number = (this.#startedCount += 1)
     over.onRelease(() => {
@@ -49,7 +52,10 @@ export class CloseInterruptions {
     })
   }
 
-  /** The same for a subscription, which a callback that starts later can read. */
+  /**
+   * Records the start of a subscription. Open subscriptions are counted, because callbacks that start later can read
+   * them too.
+   */
   onSubscribed(over: LinkedSignal): void {
     this.onBackgroundStarted(over)
     this.#subscriptionCount += 1

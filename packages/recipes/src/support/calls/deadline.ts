@@ -1,4 +1,4 @@
-/** The `signal` and the `timeoutMs` of one call of a recipe. */
+/** Enforces the `signal` and `timeoutMs` options of one recipe call. */
 import { CoordinationError, type Call } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
 import {
@@ -12,7 +12,10 @@ import {
 import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
 
-/** Limits all waits of a call together. The time between them does not count, such as that of the application's function. */
+/**
+ * A time budget that all waits of one call share. Time between the waits, such as in the application's callback, is not
+ * charged.
+ */
 export class Deadline {
   readonly timeoutMs: number | undefined
   readonly #signals: readonly (Abortable | undefined)[]
@@ -20,7 +23,7 @@ export class Deadline {
   readonly #what: string
   #leftMs: number
 
-  /** `what` begins the messages of errors, such as `lock /a`. `cancelling` has the same effect as the caller's signal. */
+  /** `what` prefixes error messages, such as `lock /a`. `cancelling` is a second signal that acts like the caller's. */
   constructor(call: Call | undefined, clock: Clock, what: string, cancelling?: Abortable) {
     this.timeoutMs = call?.timeoutMs
     this.#signals = [call?.signal, cancelling]
@@ -53,7 +56,9 @@ export class Deadline {
     }
   }
 
-  /** Settles like the promise, or resolves with `undefined` at the deadline. What the promise stands for continues. */
+  /**
+   * Settles like the promise, or resolves with `undefined` at the deadline. The underlying operation is not cancelled.
+   */
   awaitAtMost<T>(promise: Promise<T>): Promise<T | undefined> {
     return this.during((signal) =>
       orAborted(promise, signal).catch((error: unknown) => {
@@ -74,7 +79,10 @@ export class Deadline {
   }
 }
 
-/** A session only sees a signal, so it rejects with `ABORTED`. If that signal has aborted because the time is over, the caller gets `TIMEOUT`. */
+/**
+ * Converts `ABORTED` to `TIMEOUT` if the deadline caused the abort. A session sees only the signal, and cannot tell the
+ * two apart.
+ */
 function asTimeout(error: unknown, reason: unknown): unknown {
   if (codeOf(reason) !== 'TIMEOUT' || codeOf(error) !== 'ABORTED') return error
   const { cause, outcome, path } = error as CoordinationError

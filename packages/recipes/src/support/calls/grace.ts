@@ -1,10 +1,9 @@
-/** The time before an app closes, in which its calls and runs may finish, and no other run of a job begins. */
+/** The grace period of a shutdown (`graceMs`): calls and job runs in progress may finish, and no new job run starts. */
 import type { Clock } from '../clock.ts'
 import { Wakeup } from '../wakeup.ts'
 
 /**
- * Time between two checks of the grace. Calls that only wait for a lock keep it open this long, because one may be about to get
- * its lock.
+ * The polling interval. Blocked calls keep the grace period open this long, because one may be about to get its lock.
  */
 const pollMs = 250
 
@@ -12,7 +11,7 @@ export class Grace {
   readonly #clock: Clock
   readonly #wakeup: Wakeup
   #runningCount = 0
-  /** How many of those only wait for another owner. */
+  /** How many of the running calls are blocked on another owner. */
   #waitingCount = 0
   /** The number of times that a call or a run has ended, or has begun to wait. */
   #changeCount = 0
@@ -23,12 +22,12 @@ export class Grace {
     this.#wakeup = new Wakeup(clock)
   }
 
-  /** True if no run may begin any more. */
+  /** True once the grace period has started. No job run may start after that. */
   get hasBegun(): boolean {
     return this.#over !== undefined
   }
 
-  /** Performs a call or a run, from its first write to its last. */
+  /** Runs a call or a job run, and counts it as in progress. `run` must span its first write to its last. */
   async during<T>(run: () => Promise<T>): Promise<T> {
     this.#runningCount += 1
     try {
@@ -51,7 +50,10 @@ export class Grace {
     return () => (this.#waitingCount -= 1)
   }
 
-  /** Resolves when no call is running or all are blocked, when `cannotFinish` returns true, or at the `untilMs` of the first call. */
+  /**
+   * Starts the grace period, unless it has started. Resolves when no call is running or all are blocked, when
+   * `cannotFinish` returns true, or at `untilMs`.
+   */
   give(untilMs: number, cannotFinish: () => boolean): Promise<void> {
     this.#over ??= this.#wait(untilMs, cannotFinish)
     return this.#over

@@ -1,6 +1,7 @@
 /**
- * Reports a holder that keeps the calls of this app waiting. One timer looks at all of them from time to time, so a call
- * pays for one entry in a map. Calls that time out count too: a hung holder must not hide behind their `timeoutMs`.
+ * Detects stuck holders: reports an owner of a lock or `once` that has blocked this app's calls for a minute. One timer
+ * polls all awaited names, so a call costs only a map entry. Calls that have timed out count too, or a short
+ * `timeoutMs` would hide a hung holder.
  */
 import { CoordinationError } from '@conclave/core'
 import { TransientMap } from '@conclave/core/internal'
@@ -9,19 +10,25 @@ import type { Clock } from '../clock.ts'
 import { stuckMs, type Problem } from '../problem.ts'
 
 const pollMs = 5_000
-/** The number of names that one poll reads, the oldest first, and that are kept while no call waits for them. */
+/**
+ * The maximum number of names that one poll reads, oldest first. Beyond it, a name is dropped when its last waiter
+ * leaves.
+ */
 const maxNames = 500
-/** Refused tries add names only below this number, so that they never displace those of waiting calls. */
+/** A failed `tryLock` adds its name only while fewer names are tracked, so that it never displaces a waiting call. */
 const maxTriedNames = 100
 
-/** Who is in the way. */
+/** The owner that blocks a call. */
 export interface Holder {
   /** Changes with each new owner. */
   readonly key: string
   readonly id: string
 }
 
-/** Begins a wait for `name`. The returned function ends it; `hasPassed` says that nobody was in the way any more. */
+/**
+ * Registers a wait for `name`. Call the returned function when the wait ends, with `hasPassed` false if the call gave
+ * up.
+ */
 export type BeginWait = (
   name: string,
   find: () => Promise<Holder | undefined>,
@@ -30,9 +37,9 @@ export type BeginWait = (
 interface Waited {
   readonly find: () => Promise<Holder | undefined>
   count: number
-  /** When a call gave up last. */
+  /** When a waiting call last gave up. */
   leftMs: number
-  /** When a try was refused last. */
+  /** When a non-blocking call, such as `tryLock`, last found the name taken. */
   refusedMs: number
   seen: { readonly key: string; readonly sinceMs: number; isReported?: true } | undefined
   problem: Problem | undefined
@@ -71,7 +78,10 @@ export class LongWaits {
     }
   }
 
-  /** Notes a try that has found the name taken. Callers expect that, so a stuck holder shows in `health()`, but not in `onError`. */
+  /**
+   * Records that a non-blocking call found the name taken. Such callers expect failure, so a stuck holder appears in
+   * `health()`, but not in `onError`.
+   */
   onRefused(name: string, find: Waited['find']): void {
     if (this.#waited.size < maxTriedNames || this.#waited.has(name))
       this.#track(name, find).refusedMs = this.#clock.now()
@@ -92,14 +102,14 @@ export class LongWaits {
     try {
       while (this.#waited.size > 0) {
         await this.#clock.sleep(pollMs, this.#closing.signal)
-        // A read fails if its session ends. The next poll has another one.
+        // Ignore reads that fail because the session has ended: the next poll uses the new session.
         await Promise.allSettled(
           [...this.#waited].slice(0, maxNames).map((one) => this.#poll(...one)),
         )
       }
       this.#isLooking = false
     } catch {
-      // The app closes, or the clock of a test has ended with its ensemble.
+      // The app or the test clock has shut down.
     }
   }
 

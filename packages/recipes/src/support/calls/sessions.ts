@@ -1,6 +1,6 @@
 /**
- * Where a recipe that continues gets its sessions from: one session, with which it ends, or those that `join` keeps, each
- * after the other.
+ * Provides sessions to long-lived recipes. A standalone recipe has one fixed session, and ends with it. A recipe of an
+ * `App` gets a new session after each expiry.
  */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -14,10 +14,10 @@ import type { Entropy } from '../entropy.ts'
 import { codeOf, isOutcomeUnknown } from '../error-codes.ts'
 import { asWaitTimeout } from './wait-timeout.ts'
 
-/** The backoff after a failure in a session that lives, for example because the peer is too busy. */
+/** The backoff after a failure that leaves the session alive, such as `BUSY`. */
 const afterFailure = { fromMs: 100, upToMs: 10_000 }
 
-/** Sessions that follow each other. `join` has one of these for each app. */
+/** A provider of successive sessions. Each app has one. */
 export interface Sessions {
   /** Set for an app. */
   readonly interruptions?: CloseInterruptions
@@ -25,9 +25,9 @@ export interface Sessions {
   readonly entropy: Entropy
   /** Aborts when the app begins to close. */
   readonly closing: LinkedSignal
-  /** Aborts after that, when all its work has ended. */
+  /** Aborts after `closing`, once all work has ended. */
   readonly drained: LinkedSignal
-  /** Returns a session that lives. Rejects if there will be none, and if the signal aborts. */
+  /** Waits for a live session. Rejects if there will be no more sessions, or if the signal aborts. */
   readonly session: (signal: Abortable) => Promise<Session>
   /**
    * Runs the task with a signal that aborts when the caller cancels. Rejects with `BAD_OPTION` if
@@ -38,7 +38,7 @@ export interface Sessions {
     call: Call | undefined,
     task: (signal: AbortSignal) => Promise<T>,
   ): Promise<T>
-  /** Like `during`, for a write: if it has begun before the app closes, it gets the time of the flush. */
+  /** Like `during`, for a write. A write that began before shutdown may continue until the flush deadline. */
   writing: Sessions['during']
   /** Runs `work` in each session until it is stopped. */
   eachSession(
@@ -47,12 +47,12 @@ export interface Sessions {
   ): { stop(): Promise<void> }
 }
 
-/** Returns the sessions that a constructor was given. */
+/** Wraps a single session as a provider. Returns a provider unchanged. */
 export function sessionsOf(given: Session | Sessions, clock: Clock, entropy: Entropy): Sessions {
   return 'eachSession' in given ? given : new OneSession(given, clock, entropy)
 }
 
-/** Runs the task, and again in the next session if one ends meanwhile. */
+/** Runs the task, and retries it in the next session whenever it fails because its session has ended. */
 export async function inSession<T>(
   sessions: Pick<Sessions, 'session'>,
   signal: Abortable,
@@ -62,7 +62,7 @@ export async function inSession<T>(
   for (;;) {
     const session = await sessions.session(signal).catch((error: unknown) => {
       if (lost === undefined) throw error
-      // The error of the task says more: it has the outcome.
+      // Prefer the task's error, which says whether its write was applied.
       if (!signal.aborted) throw lost.error
       const outcome = isOutcomeUnknown(lost.error) ? 'unknown' : 'not-applied'
       const details = { outcome, cause: lost.error } as const
@@ -85,7 +85,7 @@ export async function untilOver(sessions: Sessions, signal: AbortSignal): Promis
   }
 }
 
-/** One session. Everything ends with it. */
+/** A provider with one fixed session. All work ends with that session. */
 class OneSession implements Sessions {
   readonly clock: Clock
   readonly entropy: Entropy
@@ -101,7 +101,7 @@ class OneSession implements Sessions {
 
   readonly session = (signal: Abortable): Promise<Session> => {
     const ended = [this.#session.alive, signal].find((one) => one.aborted)
-    // The reason belongs to whoever aborted: it is passed on as it is.
+    // Pass on the abort reason unchanged, even if it is not an Error.
     // oxlint-disable-next-line typescript/prefer-promise-reject-errors
     return ended === undefined ? Promise.resolve(this.#session) : Promise.reject(ended.reason)
   }

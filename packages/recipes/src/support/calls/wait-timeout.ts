@@ -1,11 +1,11 @@
-/** The error of a wait that has timed out: who was in the way, or that the ensemble has not answered. */
+/** Builds the `TIMEOUT` errors of waits. They say whether another holder or an unresponsive ensemble was the cause. */
 import { CoordinationError } from '@conclave/core'
 import { withNote, type Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
 
 /** The `TIMEOUT` of a wait for a lock, a leadership or `once`. */
 export interface WaitTimeout extends CoordinationError {
-  /** `holder`: another owner was in the way. `quorum`: the ensemble has not answered in time. */
+  /** `holder`: another owner blocked the call. `quorum`: the ensemble has not answered in time. */
   readonly waitedFor: 'holder' | 'quorum'
   /** The `id` of that owner; `undefined` with `quorum`. */
   readonly holder: string | undefined
@@ -46,7 +46,7 @@ export function silenceError(
   return Object.assign(error, { waitedFor: 'quorum', holder: undefined } as const)
 }
 
-/** A handler for `catch`, which makes the `TIMEOUT` of a write a `WaitTimeout`. */
+/** Rethrows the error, and turns a plain `TIMEOUT` into a `WaitTimeout`. Pass it to `catch` of a write. */
 export function asWaitTimeout(error: unknown): never {
   if (codeOf(error) !== 'TIMEOUT' || isWaitTimeout(error)) throw error
   throw Object.assign(error as CoordinationError, { waitedFor: 'quorum', holder: undefined })

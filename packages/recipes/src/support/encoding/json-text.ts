@@ -1,9 +1,12 @@
-/** Small values of the application as JSON, with a limit on their size. */
+/** Serializes small application values as JSON, with a size limit. */
 import { Buffer } from 'node:buffer'
 import { CoordinationError } from '@conclave/core'
 import { messageOf, show } from '@conclave/core/internal'
 
-/** Returns the value as JSON. Throws `BAD_ARGUMENT` if it has none, or too much. `what` names it in the error. */
+/**
+ * Returns the value as JSON. Throws `BAD_ARGUMENT` if it is not serializable, or exceeds `maxBytes`. `what` names it in
+ * the error.
+ */
 export function jsonText(value: unknown, what: string, maxBytes: number): string {
   let text: string | undefined
   try {

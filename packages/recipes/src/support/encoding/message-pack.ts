@@ -1,6 +1,6 @@
 /**
- * The values of maps and topics, as MessagePack. msgpackr changes some values in silence, such as a function or a `Set`,
- * so each value is checked first: what is read equals what was written, or the write is refused.
+ * Encodes the values of maps and topics as MessagePack. msgpackr silently alters some values, such as a function or a
+ * `Set`, so each value is validated first: it either round-trips or is rejected.
  */
 import { CoordinationError } from '@conclave/core'
 import { isBytes, messageOf } from '@conclave/core/internal'
@@ -10,14 +10,14 @@ const packr = new Packr({ useRecords: false, mapsAsObjects: true, copyBuffers: t
 const maxDepth = 100
 
 /**
- * Returns the bytes of a value: what JSON has, and bytes, dates, `undefined` and integers of 64 bits. Throws
- * `BAD_ARGUMENT` for anything else. `what` names the value in the error.
+ * Encodes a value. Supports the JSON types, bytes, dates, `undefined` and 64-bit integers. Throws `BAD_ARGUMENT` for
+ * anything else. `what` names the value in the error.
  */
 export function packValue(value: unknown, what: string): Uint8Array {
   return new Uint8Array(packView(value, what))
 }
 
-/** The same without a copy, for bytes that are kept only briefly: they are a part of a larger buffer. */
+/** Like `packValue`, but returns a view into a larger buffer instead of a copy. Keep it only briefly. */
 export function packView(value: unknown, what: string): Uint8Array {
   try {
     return packr.pack(plain(value, 0))
@@ -32,7 +32,10 @@ export function unpackValue(bytes: Uint8Array, range?: { start: number; end: num
   return packr.unpack(bytes, range)
 }
 
-/** Returns the value with objects of this realm only, which msgpackr recognizes. */
+/**
+ * Validates the value, and rebuilds it from objects of this realm, since msgpackr does not recognize those of other
+ * realms.
+ */
 function plain(value: unknown, depth: number): unknown {
   if (typeof value === 'string') return plainText(value)
   if (typeof value === 'function' || typeof value === 'symbol') {
@@ -58,7 +61,7 @@ function plain(value: unknown, depth: number): unknown {
 }
 
 function plainText(text: string): string {
-  // msgpackr would drop it from a long text.
+  // msgpackr would drop a leading byte order mark from a long string.
   if (text.charCodeAt(0) === 0xfeff) throw new Error('a string begins with a byte order mark')
   return text
 }

@@ -1,21 +1,19 @@
 /**
- * Names of locks, jobs and members as elements of a path. All recipes use this encoding, so that `invoice/7` is
- * one znode, and people who list the tree can still read it.
+ * Percent-encodes the names of locks, jobs and members as path segments, so that `invoice/7` is a single znode and
+ * stays readable.
  */
 import { CoordinationError } from '@conclave/core'
 
 /**
- * What must not be in an element of a path, as in ZooKeeper: control characters, surrogates, private use. Also `%`,
- * which begins an encoded character.
+ * The characters to escape: `%`, `/`, and those that ZooKeeper forbids (control characters, surrogates, private use).
  */
 
 const encoded =
   /[%/\u0000-\u001f\u007f-\u009f\ue000-\uf8ff\ufff0-\uffff]|[\ud800-\udbff][\udc00-\udfff]/g
 
 /**
- * Returns the element of a path for a name: `invoice/7` becomes `invoice%2F7`. Different names have different
- * elements. Throws `BAD_ARGUMENT` unless the name is a string with at least one character, and valid Unicode.
- * `what` says in the error what has this name.
+ * Returns the path segment for a name: `invoice/7` becomes `invoice%2F7`. Distinct names give distinct segments. Throws
+ * `BAD_ARGUMENT` unless the name is a non-empty, well-formed string. `what` describes the named thing in that error.
  */
 export function encodeName(name: string, what: string): string {
   if (typeof name !== 'string' || name.length === 0 || !isWellFormed(name)) {
@@ -23,12 +21,12 @@ export function encodeName(name: string, what: string): string {
     const message = `the name of ${what} is ${given}: expected a string with at least one character, in valid Unicode`
     throw new CoordinationError('BAD_ARGUMENT', message)
   }
-  // Elements of dots only are relative paths elsewhere, and ZooKeeper refuses them.
+  // ZooKeeper rejects `.` and `..` as relative paths.
   if (name === '.' || name === '..') return name.replaceAll('.', '%2E')
   return name.replace(encoded, encodeURIComponent)
 }
 
-/** Returns the name for an element that `encodeName` has made. Returns other elements as they are. */
+/** Reverses `encodeName`. Returns a malformed segment unchanged. */
 export function decodeName(element: string): string {
   try {
     return decodeURIComponent(element)

@@ -1,6 +1,7 @@
 /**
- * One call of an application's function, in any recipe: its time limits, how it has ended, and who is told. This is the
- * contract of docs/recipes/endings.md, "How work ends". The recipe takes the ownership before, and gives it up afterwards.
+ * Runs one invocation of an application callback, for any recipe: enforces its time limits, classifies how it ended,
+ * and reports errors. This implements docs/recipes/endings.md, "How work ends". The recipe acquires ownership
+ * beforehand, and releases it afterwards.
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -17,13 +18,13 @@ import type { InterruptionWatch } from '../calls/close-interruptions.ts'
 import { codeOf, isCausedBy, isEnding } from '../error-codes.ts'
 import type { Supervisor } from './supervisor.ts'
 
-/** Limits for a function that does not end. */
+/** Time limits for a callback that hangs. */
 export interface TimeLimits {
   /** After this time in ms, the signal of the function aborts with `TIMEOUT`, and that is reported. Default: no limit. */
   readonly maxRunMs?: number | undefined
   /**
-   * Lets the others continue if a function still runs this long after its signal aborted, in ms. The next owner has a higher
-   * token, and overlaps with that function. Default: they wait for it.
+   * Lets other processes take over if a function still runs this long after its signal aborted, in ms. The next owner
+   * has a higher token, and overlaps with that function. Default: they wait for it.
    */
   readonly abandonAfterMs?: number | undefined
 }
@@ -41,38 +42,40 @@ export function checkTimeLimits({ maxRunMs, abandonAfterMs }: TimeLimits): TimeL
   }
 }
 
-/** A function, as its recipe describes it. */
+/** Describes one invocation of a callback. */
 export interface Invocation {
   /** For reports, such as `lock invoice/7`. */
   readonly name: string
   /**
-   * `call`: a caller waits for the result. `handle`: the same for a lock that was acquired, whose "function" lasts until
-   * its release. `run`: of a job, for which nobody waits. `lasting`: meant to continue until its signal aborts.
+   * - `call`: a caller awaits the result.
+   * - `handle`: a lock from `acquire`, modelled as a callback that runs until `release()`.
+   * - `run`: a run of a job, which no caller awaits.
+   * - `lasting`: a callback that should run until its signal aborts, such as a leader's.
    */
   readonly kind: 'call' | 'handle' | 'run' | 'lasting'
-  /** The session in which the function owns something. A peer that closes leaves it open while the function runs. */
+  /** The session that holds the ownership. A closing peer keeps it open while the callback runs. */
   readonly session?: Session | undefined
-  /** The signal of the function. */
+  /** The signal that the callback receives. */
   readonly signal: LinkedSignal
-  /** Aborts that signal, because the work is stopped, the app closes, or the owner that has called it ends. */
+  /** Aborts `signal` when the task is stopped, the app shuts down, or the enclosing ownership ends. */
   readonly stopping?: Abortable | undefined
-  /** Makes the reason of the signal from that of `stopping`. Default: it is the same. */
+  /** Maps the reason of `stopping` to the reason of `signal`. Default: unchanged. */
   readonly reasonOf?: (cause: unknown) => unknown
   readonly limits?: TimeLimits
-  /** How to run the function again, for one whose result is kept although its signal has aborted. */
+  /** Advice on how to rerun the callback, for error messages. Set if its result is stored even after an abort. */
   readonly rerun?: string
   /** Receives the reports. Never throws. Default: `onError` of the supervisor. */
   readonly onError?: (error: unknown) => void
 }
 
-/** How a function has ended. */
+/** The outcome of a callback. */
 export type Ending<T> = { readonly abort: Abort | undefined } & (
   | { readonly state: 'done'; readonly value: T }
   | { readonly state: 'failed'; readonly error: unknown }
   | { readonly state: 'interrupted'; readonly error: unknown; readonly hasReturned: boolean }
 )
 
-/** What a function gets from the ensemble when it uses an ownership that is lost. */
+/** The error codes that a callback can get when it uses a lost ownership. */
 const errorsOfLoss: readonly unknown[] = [
   'SESSION_SUSPENDED',
   'NO_NODE',
@@ -107,7 +110,7 @@ export function resultOf<T>(ending: Ending<T>): T {
   throw ending.error
 }
 
-/** A function that runs. */
+/** A running callback. */
 export class Attempt {
   readonly invocation: Invocation
   /** Aborts when the attempt has ended. */
@@ -143,7 +146,7 @@ export class Attempt {
     return supervisor.interruptions.call(watch, this.over, () => supervisor.begin(this, fn))
   }
 
-  /** Notes that the function itself is about to abort its signal. */
+  /** Records that the callback itself is about to abort its signal, for example with `stop()`. */
   onAsked(): void {
     if (!this.invocation.signal.aborted) this.#abort = 'asked'
   }
@@ -158,7 +161,7 @@ export class Attempt {
         new CoordinationError(codeOf(cause) ?? 'ABORTED', message, { cause, outcome: 'unknown' }),
       )
     }
-    // Nobody knows how much of its work a function has done that returns after it was told to stop.
+    // A callback that returns after it could have noticed the stop may have left its work unfinished.
     const wasTold = abort === 'stopped' && (signal.isExposed || this.#isReachedByClose())
     if (wasTold && kind === 'call' && rerun !== undefined) {
       const message = `${name} has returned after its signal aborted, so it counts as finished; if it has stopped early, ${rerun}, and let it throw when its signal aborts`
@@ -174,7 +177,8 @@ export class Attempt {
     const abort = signal.aborted ? this.#abort : undefined
     const isExpected =
       abort !== undefined && error !== this.#abandonment && this.#isCausedByAbort(error)
-    // The failure of lasting work is for its recipe, which begins it again.
+    // Report errors that nobody else receives. If a `lasting` callback fails without an abort, its recipe reports that
+    // and restarts it.
     const isUnheard = kind === 'run' || (kind === 'lasting' && abort !== undefined)
     if ((isUnheard && !isExpected) || (error !== undefined && error === this.#abandonment))
       this.#report(error)
@@ -184,7 +188,7 @@ export class Attempt {
     return { state: 'interrupted', abort, error, hasReturned: false }
   }
 
-  /** The end of a report about an abort after which a result is kept. */
+  /** A suffix for error messages, which warns that the result is stored despite the abort. */
   get #keptNote(): string {
     const { rerun } = this.invocation
     if (rerun === undefined) return ''
@@ -229,7 +233,7 @@ export class Attempt {
   #onAborted(): void {
     const { name, signal, limits } = this.invocation
     this.#abort ??= signal.why
-    // After its own `release()`, a function keeps nobody waiting.
+    // A callback that has called `release()` blocks nobody, so it cannot be stuck.
     if (
       this.#abort === 'asked' &&
       this.invocation.kind !== 'run' &&

@@ -1,14 +1,14 @@
 /**
- * The copies of znodes that a session keeps for the application: values and caches. A new owner waits for them, so that
- * they show every write that was acknowledged before its predecessor's release.
+ * Tracks a session's local copies of znodes (values and caches). A new owner waits until they have caught up, so that
+ * it sees every write that was acknowledged before the previous owner's release.
  *
- * A session receives a change before any answer that shows it (W4). So the answer that grants an ownership comes after
- * all those changes, and a copy only has to take in what its watch has queued. Usually that is nothing.
+ * A session receives a watch event before any reply that reflects the change (W4). So when ownership is granted, all
+ * those events have arrived, and a copy only has to drain the queue of its watch, which is usually empty.
  */
 import type { Session } from '@conclave/core'
 import { link, whenAborted, type Abortable } from '../abort-signals.ts'
 
-/** Follows znodes with a watch. */
+/** A local copy of znodes that a watch keeps current. */
 export interface Copy {
   /** Resolves when the copy has every change that its session has received so far; `undefined` if it has them already. */
   caughtUp(): Promise<void> | undefined

@@ -1,4 +1,4 @@
-/** What an owner of something gets: a signal that ends its work, and the proof that it is the owner. */
+/** The `Owner` interface: the abort signal, fencing token and ownership proof that a callback receives. */
 
 /**
  * A znode with a version that only this owner has. Once another member is the owner, the znode has another version or is
@@ -30,7 +30,7 @@ export interface Owner {
   readonly proof: OwnershipProof
 }
 
-/** Returns the signal of a call's options if they are an owner, a copy of one, or what the function of several locks gets. */
+/** Returns `options.signal` if the options of a call are an `Owner`, a copy of one, or `HeldLocks`. */
 export function ownerSignalOf(options: object | undefined): AbortSignal | undefined {
   if (options === undefined || !('signal' in options)) return undefined
   const isOwner =

@@ -1,6 +1,6 @@
 /**
- * The `Owner` that recipes hand out. Its signal follows `session.certain()`, so it aborts before the ensemble can give
- * the ownership to another member.
+ * Implements `Owner`. The signal is linked to the session's lease (`session.certain()`), so it aborts before the
+ * ensemble can grant the ownership to another member.
  */
 import { CoordinationError, type Session, type Stat, type Watch } from '@conclave/core'
 import { link, orAborted, type Abortable, type LinkedSignal } from '../abort-signals.ts'
@@ -19,8 +19,8 @@ export class Ownership implements Owner {
   readonly #czxid: Stat['czxid']
 
   /**
-   * Begins the ownership that the znode at `path` proves. Read `certain` from `session.certain()` before the last look
-   * at that znode, so that no loss of the session between the two goes unnoticed.
+   * Begins the ownership that the znode at `path` proves. Read `certain` from `session.certain()` before the last read
+   * of that znode, so that no loss of the session between the two goes unnoticed.
    */
   constructor(certain: AbortSignal, path: string, stat: Stat) {
     this.#linked = link(certain)
@@ -33,7 +33,7 @@ export class Ownership implements Owner {
     return this.#linked.signal
   }
 
-  /** The same, for `attempt`. */
+  /** `signal` as a `LinkedSignal`, for `attempt`. */
   get ending(): LinkedSignal {
     return this.#linked
   }
@@ -43,7 +43,7 @@ export class Ownership implements Owner {
     return this.#linked.aborted
   }
 
-  /** Returns what a function of the application gets: a plain object. */
+  /** Returns the plain object that is passed to the application's callback. */
   owner(): Owner {
     const linked = this.#linked
     return {
@@ -56,9 +56,9 @@ export class Ownership implements Owner {
   }
 
   /**
-   * Ends the ownership if somebody deletes its znode: another member can become the owner then. `of` names what is owned,
-   * for the error. `watch` is a watch of the znode from before the last look at it, so that no deletion slips between the
-   * two; by default one that begins at its creation. It ends with the ownership.
+   * Ends the ownership if its znode is deleted, since another member can then take over. `of` names the resource in the
+   * error. `watch` must predate the last read of the znode, so that no deletion is missed; the default replays from the
+   * znode's creation. The watch is closed when the ownership ends.
    */
   async endWhenDeleted(
     session: Session,
@@ -81,12 +81,12 @@ export class Ownership implements Owner {
     }
   }
 
-  /** Ends the ownership for the application. The znode must still exist, so that no other member has it yet. */
+  /** Aborts the owner's signal. Call this before deleting the znode, so that no other member has taken over yet. */
   end(reason: unknown): void {
     this.#linked.abort(reason)
   }
 
-  /** Ends it in the usual way: with `ABORTED` and this message. */
+  /** Ends the ownership normally, with an `ABORTED` error that has this message. */
   finish(message: string): void {
     this.#linked.abortLazily(() => new CoordinationError('ABORTED', message), 'asked')
   }
@@ -98,8 +98,8 @@ export function endWatch(watch: Watch): void {
 }
 
 /**
- * Waits until the session is certain to live, and returns the signal that says so. Rejects with the reason of
- * `session.alive` if the session ends, and with that of `signal` if it aborts.
+ * Waits until the session has a valid lease, and returns a signal that aborts when the lease lapses. Rejects with the
+ * reason of `session.alive` if the session ends, and with that of `signal` if it aborts.
  */
 export async function certainty(session: Session, signal: Abortable): Promise<AbortSignal> {
   for (;;) {

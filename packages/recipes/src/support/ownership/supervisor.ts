@@ -1,6 +1,6 @@
 /**
- * The functions that run for one work, or for the calls of an app. It knows which of them are stuck, and whether one of
- * them is the caller of `stop()`. attempt.ts has the life of each.
+ * Tracks the running callbacks of one task, or of an app's locks and `once` calls. Reports callbacks that ignore an
+ * abort, and detects a callback that calls `stop()` on its own task. attempt.ts runs each callback.
  */
 import { CoordinationError } from '@conclave/core'
 import { TransientSet } from '@conclave/core/internal'
@@ -20,11 +20,11 @@ export class Supervisor {
   readonly clock: Clock
   /** Never throws. */
   readonly onError: (error: unknown, work: string) => void
-  /** What the close of its app has cut short; `undefined` without an app. */
+  /** Records what the app's shutdown has interrupted; `undefined` without an app. */
   readonly interruptions: CloseInterruptions | undefined
   readonly #running = new TransientSet<Attempt>()
   readonly #stuck = new Map<Attempt, Problem>()
-  /** Calls and awaits each function while tracing is on, so that a stack trace shows it. */
+  /** Wraps each callback while tracing is on, as a marker in async stack traces. */
   readonly #frame = async (fn: () => unknown): Promise<unknown> => await fn()
   /** Set while tracing is on. */
   #frameName: string | undefined
@@ -39,12 +39,12 @@ export class Supervisor {
     this.onError = onError
   }
 
-  /** The functions that run, and are not abandoned. */
+  /** The running callbacks, except abandoned ones. */
   get invocations(): readonly Invocation[] {
     return Array.from(this.#running, ({ invocation }) => invocation)
   }
 
-  /** Those of them that are stuck. */
+  /** The callbacks that still run long after their signals aborted. */
   get stuck(): readonly { readonly name: string; readonly problem: Problem }[] {
     return Array.from(this.#stuck, ([{ invocation }, problem]) => ({
       name: invocation.name,
@@ -52,19 +52,22 @@ export class Supervisor {
     }))
   }
 
-  /** Turns on or off what `callingAttempt` and `isOnStack` need. */
+  /** Turns tracing on or off. `callingAttempt` and `isOnStack` need it. */
   trace(isOn: boolean): void {
     this.#frameName = isOn ? nameFrame(this.#frame) : undefined
     if (!isOn) for (const one of this.#running) untrace(one)
   }
 
-  /** Returns the attempt whose function, or something that it has started, calls this. */
+  /** Returns the running attempt in whose async context this method is called, if any. */
   callingAttempt(): Attempt | undefined {
     const one = caller.get()
     return one !== undefined && this.#running.has(one) ? one : undefined
   }
 
-  /** Returns true if the function of this name runs, and may have started the caller. Without tracing, nothing rules that out. */
+  /**
+   * Returns true if the current code may have been started by the named callback. Without tracing, any running callback
+   * qualifies.
+   */
   mayBeCalledBy(name: string): boolean {
     if (this.#frameName !== undefined) return this.callingAttempt()?.invocation.name === name
     return this.invocations.some((invocation) => invocation.name === name)
@@ -75,7 +78,7 @@ export class Supervisor {
     return this.#frameName !== undefined && this.#running.size > 0 && isOnStack(this.#frameName)
   }
 
-  /** Calls the function of an attempt. It runs until `end`. */
+  /** Invokes the callback of an attempt, and counts it as running until `end`. */
   begin<T>(one: Attempt, fn: () => T | PromiseLike<T>): T | PromiseLike<T> {
     this.#running.add(one)
     if (this.#frameName === undefined) return fn()
@@ -89,7 +92,7 @@ export class Supervisor {
     untrace(one)
   }
 
-  /** Reports the function as stuck unless it ends soon. */
+  /** Reports the callback as stuck unless it ends within `stuckMs`. */
   onAborted(one: Attempt): void {
     const { name, kind, signal } = one.invocation
     after(this.clock, stuckMs, one.over, () => {

@@ -1,6 +1,6 @@
 /**
- * A copy of a part of the tree that follows every change: a znode, its children, or its subtree. `Cache` hands it
- * to applications. Group, value and partitions decide by such a view. It can lag, so each of their writes checks the versions that it depends on.
+ * A local copy of a znode, its children or its subtree, kept current by a watch. Caches, groups, values and partitions
+ * build on it. The copy can be stale, so writes that are based on it must check versions.
  */
 import {
   CoordinationError,
@@ -17,7 +17,9 @@ import { confirmEnding } from '../writes/retry.ts'
 
 interface CopyOptions {
   readonly prepare?: (() => Promise<void>) | undefined
-  /** True if the application cannot use the copy before its first reading. No owner waits for that reading then. */
+  /**
+   * True if the application cannot use the copy before its initial load. New owners then need not wait for that load.
+   */
   readonly isNew?: boolean
 }
 
@@ -28,11 +30,11 @@ export class ZnodeView implements Copy {
   readonly #depth: Depth
   #hasRead = false
   #znodes = new Map<string, ReadResult>()
-  /** The zxid of the last complete reading. Earlier changes are part of it. */
+  /** The zxid of the last full read, which includes all earlier changes. */
   #readAt = 0
   /** The znodes that came from `note`. */
   readonly #noted = new WeakSet<ReadResult>()
-  /** The watch whose changes it takes in; `undefined` while it reads everything instead. */
+  /** The watch whose events are being applied; `undefined` during a full read. */
   #following: Watch | undefined
   /** Wakes the callers of `caughtUp`. */
   readonly #waiters: (() => void)[] = []
@@ -43,7 +45,7 @@ export class ZnodeView implements Copy {
     this.#depth = depth
   }
 
-  /** True after the first reading. */
+  /** True after the initial load. */
   get hasRead(): boolean {
     return this.#hasRead
   }
@@ -54,11 +56,11 @@ export class ZnodeView implements Copy {
   }
 
   /**
-   * Reads the znodes and follows their changes until the signal aborts. Calls `onChange` after the first reading, and
-   * after each change: with its path, or without one if all was read again. Rejects if the session ends or a read fails.
+   * Loads the znodes, and applies their changes until the signal aborts. Calls `onChange` with the path after each
+   * change, and without a path after each full read. Rejects if the session ends or a read fails.
    */
   async follow(signal: AbortSignal, onChange: (path?: string) => void): Promise<void> {
-    // The watch comes first, so that no change is between the reading and the watch.
+    // Watch before reading, so that no change is missed.
     const changes = this.#session.watch(this.#path, { depth: this.#depth, signal })
     try {
       await this.#readAll(changes, signal, onChange)
@@ -104,7 +106,7 @@ export class ZnodeView implements Copy {
     return this.#lags() ? new Promise((resolve) => this.#waiters.push(resolve)) : undefined
   }
 
-  /** Notes a write of this session, which the watch may report later. */
+  /** Applies one of this session's own writes, ahead of its watch event. */
   note(path: string, znode: ReadResult): void {
     const known = this.#znodes.get(path)
     if (known !== undefined && known.stat.mzxid >= znode.stat.mzxid) return
@@ -127,7 +129,7 @@ export class ZnodeView implements Copy {
     }
     if (readAt !== undefined) {
       this.#readAt = readAt
-      // Noted while this was reading.
+      // Keep newer writes that `note` has added during the read.
       for (const [path, known] of this.#znodes) {
         if (known.stat.mzxid > readAt) znodes.set(path, known)
       }
@@ -141,8 +143,8 @@ export class ZnodeView implements Copy {
   }
 
   async #readAll(changes: Watch, signal: AbortSignal, onChange: () => void): Promise<void> {
-    // This reading includes every change that the present waiters need, so it releases them. Otherwise a series of gaps could
-    // keep them waiting for ever.
+    // This read includes every change that the current waiters need, so wake them afterwards. Otherwise repeated watch
+    // gaps could starve them.
     const earlierCount = this.#waiters.length
     this.#following = undefined
     await this.read({ signal })

@@ -10,25 +10,22 @@ const afterFailure = { fromMs: 20, upToMs: 2_000 }
 const afterConflict = { fromMs: 5, upToMs: 1_000 }
 const conflicts: readonly unknown[] = ['BAD_VERSION', 'NODE_EXISTS', 'NO_NODE', 'NOT_EMPTY']
 
-/** What recipes over one session use. */
+/** The dependencies of a recipe that works in a single session. */
 export interface Dependencies {
   readonly session: Session
   readonly clock: Clock
   readonly entropy: Entropy
 }
 
-/** How `retry` ends. */
+/** Options of `retry`. */
 export interface RetryOptions {
-  /** `retry` is for an attempt that first reads what it is going to change. Default: `reject`. */
+  /** Pass `retry` if each attempt rereads the znodes that it changes. Default: `reject`. */
   readonly onConflict?: 'retry' | 'reject'
-  /** Ends the attempts before the session does. */
+  /** Cancels the retries. They always stop when the session ends. */
   readonly signal?: AbortSignal
 }
 
-/**
- * Runs an attempt that does no harm twice, and again after a backoff for as long as its error is transient. Rejects when
- * the session ends.
- */
+/** Runs an idempotent operation, and retries transient errors with backoff. Rejects when the session ends. */
 export async function retry<T>(
   { session, clock, entropy }: Dependencies,
   attempt: () => Promise<T>,
@@ -55,14 +52,14 @@ export async function ensureZnode(dependencies: Dependencies, path: string): Pro
 }
 
 /**
- * If the error says that the session is over, waits until one of these signals says so, too. A session that is closing
- * refuses calls before its `alive` aborts, and callers look at `alive` to decide whether they continue in another one.
+ * If the error means that the session has ended, waits until one of the signals aborts. A closing session rejects calls
+ * before its `alive` aborts, and callers check `alive` to decide whether to continue in a new session.
  */
 export async function confirmEnding(error: unknown, ...signals: AbortSignal[]): Promise<void> {
   if (isEnding(error)) await whenAborted(...signals)
 }
 
-/** Returns true if the write may have taken effect, or can succeed in a moment. */
+/** Returns true for errors that are worth a retry: an unknown outcome, or `BUSY`. */
 export function isTransient(error: unknown): boolean {
   return isOutcomeUnknown(error) || codeOf(error) === 'BUSY'
 }

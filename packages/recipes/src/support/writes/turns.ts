@@ -1,10 +1,10 @@
 /**
- * Lets the writers of one znode take turns once they collide. Otherwise the writer next to the leader wins every race, and
- * one that writes without pause shuts the others out.
+ * A ticket queue that makes optimistic writes to one znode fair under contention. Without it, the writer closest to the
+ * leader wins every race, and a busy writer starves the others.
  *
- * A writer that has lost a race leaves an ephemeral ticket, and all wait for the older tickets. That is only a courtesy:
- * versions still decide which write counts. So a ticket that is not used in time is deleted by the next in line, and a
- * dead process delays the others only that long. Older versions ignore tickets.
+ * A writer that loses a race creates an ephemeral ticket znode, and every writer waits for older tickets. The queue is
+ * advisory: version checks still decide which write succeeds. So a waiter can safely delete a ticket that has timed
+ * out, which bounds the delay from a dead process. Older releases ignore tickets.
  */
 import { TextDecoder } from 'node:util'
 import type { Session, Transaction } from '@conclave/core'
@@ -14,7 +14,7 @@ import type { Clock } from '../clock.ts'
 import { codeOf } from '../error-codes.ts'
 import { Wakeup } from '../wakeup.ts'
 
-/** How long the others wait for the use of a ticket: a few times the last attempt of its writer, within these bounds. */
+/** A ticket times out after `attempts` times the duration of its writer's last attempt, clamped to these bounds. */
 const ticketTimeout = { minMs: 250, maxMs: 600_000, attempts: 3 }
 
 interface Ticket {
@@ -23,7 +23,7 @@ interface Ticket {
   readonly timeoutMs: number
 }
 
-/** The place of one write in the line. */
+/** The position of one write in the ticket queue. */
 export class Turn {
   readonly #session: Session
   readonly #folder: string
@@ -47,12 +47,15 @@ export class Turn {
     return this.#ticket === 'held'
   }
 
-  /** Returns true if the next attempt must wait: others have tickets, or it has lost a race. */
+  /** Returns true if the next attempt must queue, because tickets exist or this write has lost a race. */
   isDue(ticketCount: number): boolean {
     return !this.#isRefused && (ticketCount > 0 || this.#lostAfterMs !== undefined)
   }
 
-  /** Lines up, and resolves when it is the turn of this write. If an ACL or a quota forbids that, the write races. */
+  /**
+   * Takes a ticket, and waits for its turn. If an ACL or a quota forbids the ticket, the write proceeds without
+   * queueing.
+   */
   async wait(signal: AbortSignal): Promise<void> {
     try {
       if (!this.isTaken) await this.#take(signal)
@@ -64,8 +67,8 @@ export class Turn {
   }
 
   /**
-   * Waits for the tickets that were taken up to this zxid, without taking one. For writers that seldom collide: if each of
-   * them lined up behind a ticket, the line would never end.
+   * Waits for the tickets created up to this zxid, without taking one. For writers that seldom conflict: if each of
+   * them took a ticket on seeing one, the queue would never empty.
    */
   async letPass(upTo: number, signal: AbortSignal): Promise<void> {
     await this.#untilFirst(signal, upTo).catch((error: unknown) => {
@@ -73,24 +76,24 @@ export class Turn {
     })
   }
 
-  /** Notes that another writer was faster. Returns true if lining up is the remedy, and false if backoff is. */
+  /** Records a lost race. Returns true if the caller should queue next, and false if it should back off. */
   onLost(attemptMs: number): boolean {
     const isFirst = this.#lostAfterMs === undefined
     this.#lostAfterMs = attemptMs
     return isFirst && !this.isTaken
   }
 
-  /** Lets the write itself end the turn, so that the next writer need not wait for another commit. */
+  /** Adds the ticket's deletion to the write's transaction, which saves the next writer a commit. */
   endWith(txn: Transaction): void {
     if (this.isTaken) txn.delete(this.#path)
   }
 
-  /** Notes what became of that write: it has used the ticket, or the ticket may be gone. */
+  /** Records the ticket's state after that transaction: `none` if it committed, `unknown` if the ticket may be gone. */
   onWrite(ticket: 'none' | 'unknown'): void {
     if (this.isTaken) this.#ticket = ticket
   }
 
-  /** Gives back a ticket that no write has used. If that fails, the next in line deletes it. */
+  /** Deletes an unused ticket, best effort. On failure, the next waiter deletes it. */
   leave(): void {
     if (this.#ticket !== 'none') this.#session.delete(this.#path).catch(() => undefined)
   }
@@ -135,7 +138,10 @@ export class Turn {
     }
   }
 
-  /** Returns the oldest ticket, unless that is the own one, or that is gone. With `upTo`, no own one is needed. */
+  /**
+   * Returns the oldest ticket, or `undefined` if this write may proceed: its own ticket is the oldest, or is gone. With
+   * `upTo`, considers only tickets up to that zxid, and needs no ticket of its own.
+   */
   async #firstAhead(signal: AbortSignal, upTo?: number): Promise<Ticket | undefined> {
     const names = await this.#session.children(this.#folder, { signal })
     const paths = names.map((name) => childPath(this.#folder, name))

@@ -1,9 +1,9 @@
 /**
- * The calls of one kind of recipe that wait to be written, such as all publishes of an app. Calls for the same path form a
- * lane. A lane has one batch on its way at a time, and the next batch takes what has come meanwhile, so calls keep their order.
+ * Batches the writes of one kind of recipe, such as all publishes of an app. Calls for the same path form a *lane*. A
+ * lane has one batch in flight at a time, and calls that arrive meanwhile form the next batch, so order is preserved.
  *
- * A recipe says how to write a batch, and how to learn what became of one whose answer was lost. The queue does the rest:
- * admission, time limits, the next session, the `outcome` of errors, and the flush when the app closes.
+ * The recipe supplies how to write a batch, and how to find its outcome after a lost reply. The queue handles
+ * backpressure, timeouts, session changes, the `outcome` of errors, and the flush at shutdown.
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { orAborted, whenAborted } from '../abort-signals.ts'
@@ -18,41 +18,44 @@ import { retry } from './retry.ts'
 import { inSession, type Sessions } from '../calls/sessions.ts'
 
 /**
- * The microtasks that woken callers get to make their next calls. A slower caller only joins a later batch.
- * `process.nextTick` would wait for all of them, but fake timers replace it.
+ * How many microtasks to yield after a batch, so that its callers can submit their next calls. Slower callers join a
+ * later batch. `process.nextTick` would wait for all microtasks, but fake timers replace it.
  */
 const gatheringCount = 64
 
-/** One call. If it is settled before it is sent, it never will be sent. */
+/** A queued call. A call that settles while queued, for example by a timeout, is never sent. */
 export interface QueuedWrite<Item, Result> {
   readonly item: Item
   readonly call: PendingCall<Result>
 }
 
-/** Settles the calls of a batch if it has taken effect. If it returns without that, the batch never will take effect. */
+/**
+ * Resolves the outcome of a batch after a lost reply: either settles its calls because it was applied, or guarantees
+ * that it never will be.
+ */
 export type FindOutcome = (session: Session) => Promise<void>
 
-/** How a recipe writes. It gets the lane at the start of each batch. */
+/** The recipe's part of the queue: writes one batch of a lane. */
 export interface BatchWriter<Item, Result> {
   /**
-   * Writes the first calls of `lane.waiting`, and settles them. Those that it leaves are in the next batch. If it rejects with
-   * an error that is not transient, all calls of the lane fail, so that none overtakes a failed one.
+   * Writes a prefix of `lane.waiting`, and settles those calls. The rest stay for the next batch. A non-transient error
+   * fails all calls of the lane, so that none overtakes a failed call.
    */
   write(lane: Lane<Item, Result>, session: Session, signal: AbortSignal): Promise<void>
 }
 
-/** What distinguishes the queues of the recipes. */
+/** Options of a `WriteQueue`. */
 export interface WriteQueueOptions<Writer> extends CallTimeoutOptions {
-  /** What waits, for errors: `messages`. */
+  /** The plural name of the items, for errors, such as `messages`. */
   readonly name: string
   /** Makes the writer of a lane. */
   readonly writerOf: (path: string) => Writer
-  /** More calls are refused with `BUSY`. */
+  /** Beyond these limits, calls are rejected with `BUSY`. */
   readonly maxCount?: number
   readonly maxBytes?: number
 }
 
-/** An idle lane only saves its writer some reads. When so many have been added, the idle ones are dropped. */
+/** Idle lanes are only a cache that saves reads. They are dropped each time this many lanes have been added. */
 const maxIdleLanes = 4_096
 
 export class WriteQueue<
@@ -72,7 +75,7 @@ export class WriteQueue<
     this.#sessions = sessions
     this.#options = options
     this.timeouts = new CallTimeouts(sessions.clock, sessions.closing, options)
-    // The flush is only refused if the app is closed already, and then each call is refused too.
+    // Register the flush. That fails only if the app is already closed, and then every call is rejected too.
     sessions.writing(options.name, undefined, (over) => this.#flush(over)).catch(() => undefined)
   }
 
@@ -81,7 +84,10 @@ export class WriteQueue<
     return this.#lanes.get(path) ?? this.#addLane(path)
   }
 
-  /** Adds a call to the lane of `path`. `what` begins its errors, and `bytes` is the memory that it needs. Throws `BUSY`. */
+  /**
+   * Adds a call to the lane of `path`. `what` prefixes its error messages, and `bytes` is the memory that it needs.
+   * Throws `BUSY`.
+   */
   submit(
     path: string,
     what: string,
@@ -107,7 +113,7 @@ export class WriteQueue<
     return call.promise
   }
 
-  /** Keeps the close of the app waiting for the calls that were made before it, until `over` aborts. */
+  /** At shutdown, waits for the calls that are already queued. Fails the remaining calls when `over` aborts. */
   async #flush(over: AbortSignal): Promise<void> {
     await whenAborted(this.#sessions.closing)
     const calls = [...this.#lanes.values()].flatMap(({ waiting }) =>
@@ -148,9 +154,9 @@ export class Lane<
   #writes: QueuedWrite<Item, Result>[] = []
   /** How many of `#writes` are settled. */
   #settledCount = 0
-  /** How many calls the present batch has settled. */
+  /** How many calls the current batch has settled. */
   #wokenCount = 0
-  /** The batch that may take effect. */
+  /** The batch that is in flight, or whose outcome is unknown. */
   #sent: { readonly calls: readonly PendingCall<Result>[]; readonly find: FindOutcome } | undefined
 
   constructor(path: string, writer: Writer, sessions: Sessions, timeouts: CallTimeouts) {
@@ -166,13 +172,16 @@ export class Lane<
     return this.#writes
   }
 
-  /** A writer calls this right before it commits. If the answer is lost, `find` runs before the next batch, in any session. */
+  /**
+   * Marks calls as in flight. A writer calls this right before it commits. If the reply is lost, `find` runs before the
+   * next batch, possibly in a new session.
+   */
   onSending(calls: readonly PendingCall<Result>[], find: FindOutcome): void {
     for (const call of calls) call.isSent = true
     this.#sent = { calls, find }
   }
 
-  /** Notes that the last batch can no longer take effect. A writer only calls this if it tries again by itself. */
+  /** Marks the last batch as no longer in flight. A writer needs to call this only if it retries on its own. */
   onAnswered(): void {
     for (const call of this.#sent?.calls ?? []) call.isSent = false
     this.#sent = undefined
@@ -183,7 +192,9 @@ export class Lane<
     if (!this.isBusy) void this.#writeAll()
   }
 
-  /** Without a quorum, nothing else frees the memory of calls that have timed out. */
+  /**
+   * Counts a settled call, and compacts the queue now and then. During an outage, nothing else frees timed-out calls.
+   */
   onSettled(): void {
     this.#settledCount += 1
     this.#wokenCount += 1
@@ -205,7 +216,7 @@ export class Lane<
         this.#sent = undefined
         sessions.interruptions?.onFailure()
       }
-      // The callers that a batch has woken together make their next calls meanwhile, and share a batch again.
+      // Yield, so that the callers of this batch can submit their next calls, and share a batch again.
       if (this.#wokenCount > 1)
         for (let count = 0; count < gatheringCount; count += 1) await Promise.resolve()
     } while (this.waiting.length > 0 || this.#sent !== undefined)

@@ -1,8 +1,9 @@
 /**
- * The znodes below a large value. An upload is `chunks-ID` with the children `0`, `1`…, which never change. While its
- * writer may still switch the manifest to it, it has the ephemeral sibling `writing-ID`. sweep.ts deletes the others.
+ * Uploads, downloads and deletes the chunks of a large value. An upload is a znode `chunks-ID` with the immutable
+ * children `0`, `1`… The *manifest*, the data of the value's znode, names the current upload. An ephemeral marker
+ * `writing-ID` protects an upload in progress. sweep.ts deletes all other uploads.
  *
- * One chunk is on its way at a time, so that heartbeats and other calls of the session never wait for long.
+ * An upload has one chunk in flight at a time, so that heartbeats and other calls of the session never wait long.
  */
 import { Buffer } from 'node:buffer'
 import { createHash } from 'node:crypto'
@@ -13,14 +14,14 @@ import { retry, type Dependencies } from '../../support/writes/retry.ts'
 import { compress, decompress } from './compression.ts'
 import { maxCompressedBytes, parseManifest, type Manifest } from './manifest.ts'
 
-/** How far a reader asks ahead. The heartbeats of its session wait behind these replies. */
+/** The read-ahead limit of a download. The session's heartbeats queue behind these replies. */
 const maxBytesAhead = 3 * 2 ** 20
 const maxChunksAhead = 64
 
 export const uploadPrefix = 'chunks-'
 export const markerPrefix = 'writing-'
 
-/** Deletes in one transaction. With the longest paths, it is still below ZooKeeper's 1 MiB. */
+/** The maximum number of deletes per transaction, which stays below ZooKeeper's 1 MiB even with the longest paths. */
 const maxDeletes = 200
 
 /** The znode of a value in one session, during one call. */
@@ -29,7 +30,7 @@ export interface ValueZnode extends Dependencies {
   readonly signal: AbortSignal
 }
 
-/** The text of a manifest, or why there is none. */
+/** The downloaded text, or why it is unreadable. */
 export type Download = { readonly text: string } | { readonly error: unknown }
 
 /** Compresses the text and writes its chunks. The marker stays until `unmark`, or the end of the session. */
@@ -61,7 +62,10 @@ export async function upload(
   return { id, chunkCount, textBytes: Buffer.byteLength(text), sha256: hash.digest('hex') }
 }
 
-/** Reads the text of a manifest. Rejects only if a read fails. */
+/**
+ * Downloads the text that the manifest `stored` names. Returns an error for missing or corrupt data; rejects only if a
+ * read fails.
+ */
 export async function download(value: ValueZnode, stored: string): Promise<Download> {
   const { session, path, signal, clock } = value
   let manifest: Manifest
@@ -76,7 +80,8 @@ export async function download(value: ValueZnode, stored: string): Promise<Downl
   const chunkPath = (index: number): string => childPath(uploadPath, String(index))
   const reads: ReturnType<Session['find']>[] = []
   for (let bytes = 0; chunks.length < manifest.chunkCount;) {
-    // The first chunk tells their size. The next writer deletes them, which a slow link would not outrun one by one.
+    // Pipeline the reads once the first chunk has shown the chunk size. On a slow link, serial reads would lose the
+    // race against the next writer, which deletes the chunks.
     const aheadCount = Math.ceil(maxBytesAhead / Math.max(chunks[0]?.length ?? maxBytesAhead, 1))
     const upTo = Math.min(manifest.chunkCount, chunks.length + Math.min(aheadCount, maxChunksAhead))
     while (chunks.length + reads.length < upTo) {
@@ -103,7 +108,7 @@ export async function download(value: ValueZnode, stored: string): Promise<Downl
   )
 }
 
-/** Leaves an upload to the sweep, which keeps it only if the manifest names it. Goes on after the signal aborts. */
+/** Deletes an upload's marker, so that the sweep keeps the upload only if the manifest names it. Ignores the signal. */
 export function unmark(value: ValueZnode, id: string): Promise<void> {
   const marker = childPath(value.path, markerPrefix + id)
   return retry(value, () => value.session.delete(marker).catch(ignoring('NO_NODE')))

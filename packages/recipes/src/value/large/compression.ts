@@ -1,6 +1,6 @@
 /**
- * Compresses texts with gzip, in Node's thread pool. With another clock than the machine's it works on this thread: a
- * test's virtual time would go on meanwhile, and its seed would not repeat the run.
+ * Compresses text with gzip, in Node's thread pool. Under a test clock it runs synchronously: otherwise virtual time
+ * would advance meanwhile, and a seeded run would not be reproducible.
  */
 import { promisify, TextDecoder } from 'node:util'
 import { constants, gunzip, gunzipSync, gzip, gzipSync } from 'node:zlib'

@@ -1,4 +1,7 @@
-/** Reads and follows the text of a large value. It also sweeps after writers that have died. */
+/**
+ * Watches a large (chunked) value, and downloads each new version. Also deletes the uploads that crashed writers have
+ * left.
+ */
 import { TextDecoder } from 'node:util'
 import { CoordinationError, type ReadResult, type Stat } from '@conclave/core'
 import { link, orAborted } from '../../support/abort-signals.ts'
@@ -9,7 +12,10 @@ import { download, type Download, type ValueZnode } from './chunks.ts'
 import { isManifest, unset } from './manifest.ts'
 import { sweep, unusedUploads } from './sweep.ts'
 
-/** A reader sweeps after one to two times this. By then, a living writer or another reader has usually done it. */
+/**
+ * A reader waits one to two times this long before it sweeps. By then, the writer or another reader has usually done
+ * so.
+ */
 const sweepAfterMs = 1_000
 /** A reader reports that it is behind after this number of downloads in a row whose value was replaced meanwhile. */
 const overtakenLimit = 3
@@ -25,7 +31,10 @@ export interface Reading {
   readonly content: Content
 }
 
-/** Returns what the text of a znode stands for. Returns `undefined` if it was replaced meanwhile. */
+/**
+ * Resolves a znode's text to the value's content, downloading chunks if needed. Returns `undefined` if the value was
+ * replaced meanwhile.
+ */
 export async function contentOf(value: ValueZnode, stored: string): Promise<Content | undefined> {
   if (stored === unset) return { text: undefined }
   if (!isManifest(stored)) return { text: stored }
@@ -40,12 +49,15 @@ export class LargeReader {
   readonly #onReading: (reading: Reading | undefined) => void
   readonly #onBehind: (error: CoordinationError) => void
   #overtakenCount = 0
-  /** True from the sync of a new session until its first reading: the ensemble may have lost writes. */
+  /**
+   * True from the sync of a new session until its first read, which may be older than `#last` if the ensemble has lost
+   * writes.
+   */
   #mayGoBack = false
   #last: Pick<Reading, 'stat' | 'stored'> | undefined
-  /** Readings take turns, so that no text is downloaded twice. */
+  /** Serializes reads, so that no text is downloaded twice. */
   #turn: Promise<unknown> = Promise.resolve()
-  /** What this process is about to write. It need not download that. */
+  /** The value that this process is writing, which it need not download. */
   own: { readonly stored: string; readonly text: string } | undefined
 
   /** `onReading` gets each new state, and `undefined` when the znode was deleted. */
@@ -65,7 +77,7 @@ export class LargeReader {
     await reading
   }
 
-  /** Takes over a state, unless a later one is known. */
+  /** Adopts a state, unless a newer one is known. */
   take(reading: Reading): void {
     const { stat, stored } = reading
     if (this.#isKnown(stat, stored)) return
@@ -105,7 +117,7 @@ export class LargeReader {
       else if (clock.now() < sweepAtMs) {
         sweepAtMs = Math.min(sweepAtMs, clock.now() + sweepAfterMs * (1 + entropy.fraction()))
       } else {
-        // A process that may only read leaves it to the others.
+        // A process without write access leaves the sweep to other processes.
         if (!value.session.readOnly) await sweep(value).catch(ignoring('NO_AUTH'))
         sweepAtMs = Infinity
       }

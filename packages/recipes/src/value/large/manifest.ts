@@ -1,6 +1,6 @@
 /**
- * The text that the znode of a large value has in place of the value: it names the chunks. It is no JSON, so that a
- * reader that knows nothing of chunks finds it invalid, and keeps its last value.
+ * The *manifest* of a large value: the text in the value's znode that points to its chunks. It is deliberately not
+ * JSON, so that a reader without chunk support rejects it, and keeps its last value.
  */
 
 /** The largest text of a value, before compression. */
@@ -20,7 +20,7 @@ const form =
 /** Stands for a value that nobody has set. Chunks need a parent before the first manifest is written. */
 export const unset = `${prefix}unset`
 
-/** Where one text is, and how to recognize it. */
+/** The location, size and checksum of a value's chunks. */
 export interface Manifest {
   /** The id of the upload that has the chunks. */
   readonly id: string
@@ -54,7 +54,7 @@ export function parseManifest(stored: string): Manifest {
   return { id, chunkCount, textBytes, sha256 }
 }
 
-/** Returns true if the text of a znode may need the chunks of this upload, also in the form of a later version. */
+/** Returns true if the manifest may refer to this upload. Matches loosely, to cover the formats of later versions. */
 export function refersTo(stored: string, id: string): boolean {
   return isManifest(stored) && stored.includes(id)
 }

@@ -1,5 +1,6 @@
 /**
- * Deletes the uploads of a large value that were replaced or abandoned. Any process can do so at any time.
+ * Garbage-collects the *uploads* (sets of chunks) of a large value that were replaced or abandoned. Safe in any process
+ * at any time.
  *
  * A writer reads the value's znode, uploads, and sets the manifest with the version that it has read. So an upload can
  * never become the value once that znode was set after the upload was created. Only such uploads are deleted.
@@ -34,7 +35,7 @@ async function sweepOnce(value: ValueZnode): Promise<void> {
   for (const id of unusedUploads(names, data)) {
     const created = await session.exists(childPath(path, uploadPrefix + id), { signal })
     if (created === undefined) continue
-    // Its writer may live, and repeat its last write in a new session. Another version makes that write fail.
+    // The uploader may still be alive, and retry its commit in a new session. Bump the version to fence that write.
     if (created.czxid > stat.mzxid) {
       stat = await session.set(path, data, { version: stat.version, signal })
     }
