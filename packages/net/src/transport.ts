@@ -88,7 +88,10 @@ export interface Transport {
    * Delivers sent messages, then breaks the link. `onLinkDown` follows, and the peer is dialled again.
    */
   disconnect(peer: PeerId, reason: string): void
-  /** Changes the identity for later handshakes. Breaks links to peers of another ensemble, and all links if the id changes. */
+  /**
+   * Changes the identity for later handshakes. Breaks links to peers of another ensemble, and all links if the id
+   * changes.
+   */
   setIdentity(identity: Identity): void
   /**
    * Changes the addresses of the other peers. A peer that is listed with several addresses is dialled at

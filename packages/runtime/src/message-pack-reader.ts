@@ -13,7 +13,9 @@ import { shortAscii } from './short-ascii.ts'
 
 /** What differs between stored bytes and messages. */
 export interface Dialect {
-  /** Stored bytes have neither booleans nor fractions, and their texts are read as they were written, even if invalid. */
+  /**
+   * Stored bytes have neither booleans nor fractions, and their texts are read as they were written, even if invalid.
+   */
   readonly isStored: boolean
   /** Returns the bytes of a field: a copy, or a view. */
   readonly takeData: typeof copyOfData

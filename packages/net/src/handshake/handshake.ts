@@ -53,7 +53,7 @@ export interface HandshakeSelf {
 }
 
 /** The hello of the other side, and the version that both use. */
-export interface Acquaintance {
+export interface RemoteHello {
   readonly hello: Hello
   readonly version: number
 }
@@ -62,7 +62,7 @@ export type HandshakeStep =
   /** Send the frame and wait for the next one. */
   | { readonly type: 'continue'; readonly frame: Frame }
   /** The other side has proved itself. The acceptor must still send `frame`, its welcome. */
-  | { readonly type: 'done'; readonly frame: Frame | null; readonly remote: Acquaintance }
+  | { readonly type: 'done'; readonly frame: Frame | null; readonly remote: RemoteHello }
   /**
    * The handshake has failed. `frame` tells the other side; `null` if that side refused us, or is no
    * peer.
@@ -90,7 +90,7 @@ export class DiallerHandshake {
   readonly #hello: Hello
   readonly #helloBytes: Uint8Array
   /** Set by the challenge. Then only a welcome is accepted. */
-  #challenge: { readonly remote: Acquaintance; readonly expected: Uint8Array } | null = null
+  #challenge: { readonly remote: RemoteHello; readonly expected: Uint8Array } | null = null
 
   constructor(self: HandshakeSelf, peer: PeerId, purpose: Purpose, counter: number) {
     this.#self = self
@@ -153,7 +153,7 @@ export class AcceptorHandshake {
   readonly #isListed: (peer: PeerId) => boolean
   /** Set by the hello. Then only a proof is accepted. */
   #greeting: {
-    readonly remote: Acquaintance
+    readonly remote: RemoteHello
     /** The proofs with each accepted secret. */
     readonly accepted: readonly Proofs[]
   } | null = null

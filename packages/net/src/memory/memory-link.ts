@@ -5,14 +5,14 @@
 import { laneOf, isBytes, type Message, type PeerId } from '@conclave/core/internal'
 import type { Codec } from '../codec/codec.ts'
 import { FrameSplitter } from '../frame.ts'
-import type { Acquaintance } from '../handshake/handshake.ts'
+import type { RemoteHello } from '../handshake/handshake.ts'
 import type { TransportLimits } from '../limits.ts'
 import { ProtocolError } from '../protocol-error.ts'
 
 export type Lane = 'liveness' | 'data'
 
 export interface MemoryLinkEndOptions {
-  readonly remote: Acquaintance
+  readonly remote: RemoteHello
   readonly codec: Codec
   readonly limits: TransportLimits
   readonly ownId: PeerId
@@ -33,7 +33,7 @@ function sizeOf(arrival: Arrival): number {
 
 /** One end of a link, with its queues of incoming data. */
 export class MemoryLinkEnd {
-  readonly remote: Acquaintance
+  readonly remote: RemoteHello
   announced = false
   readonly #options: MemoryLinkEndOptions
   readonly #arrivals: Readonly<Record<Lane, Arrival[]>> = { liveness: [], data: [] }

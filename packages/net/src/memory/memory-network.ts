@@ -24,7 +24,9 @@ export class MemoryNetwork implements NetworkOfTransports {
   readonly #silent = new Set<string>()
   #nextPort = 1
 
-  /** `schedule` may run tasks in any order, each once, but never inside the call. It may delay each route differently. */
+  /**
+   * `schedule` may run tasks in any order, each once, but never inside the call. It may delay each route differently.
+   */
   constructor(schedule: NetworkOfTransports['schedule'] = (task) => setImmediate(task)) {
     this.#schedule = schedule
   }

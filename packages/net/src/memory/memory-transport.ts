@@ -23,7 +23,7 @@ import {
   DiallerHandshake,
   protocolVersions,
   sameEnsemble,
-  type Acquaintance,
+  type RemoteHello,
   type HandshakeSelf,
   type HandshakeStep,
 } from '../handshake/handshake.ts'
@@ -262,14 +262,14 @@ export class MemoryTransport implements Transport {
     }
   }
 
-  #link(other: MemoryTransport, theirHello: Acquaintance, ourHello: Acquaintance): void {
+  #link(other: MemoryTransport, theirHello: RemoteHello, ourHello: RemoteHello): void {
     const here = this.#openEnd(theirHello, other.place)
     const there = other.#openEnd(ourHello, this.place)
     here.join(there)
     there.join(here)
   }
 
-  #openEnd(remote: Acquaintance, place: number): MemoryLinkEnd {
+  #openEnd(remote: RemoteHello, place: number): MemoryLinkEnd {
     const peer = remote.hello.from
     for (const [other, there] of this.#peersAt) if (there === peer) this.#peersAt.delete(other)
     this.#peersAt.set(place, peer)

@@ -7,7 +7,7 @@ import { connect, type Socket } from 'node:net'
 import type { CancelTimer, Clock } from '@conclave/runtime'
 import type { Connection } from './connection.ts'
 import { Greeting, type GreetingEnd } from './greeting.ts'
-import type { Acquaintance, DiallerHandshake } from '../handshake/handshake.ts'
+import type { RemoteHello, DiallerHandshake } from '../handshake/handshake.ts'
 import type { Purpose } from '../handshake/hello.ts'
 import type { TransportLimits } from '../limits.ts'
 import type { HostLookups } from './host-lookups.ts'
@@ -20,7 +20,7 @@ export const keepAlive = { noDelay: true, keepAlive: true, keepAliveInitialDelay
 /** An authenticated connection. It stays paused until its next owner releases it. */
 export interface ProvedConnection {
   readonly connection: Connection
-  readonly remote: Acquaintance
+  readonly remote: RemoteHello
 }
 
 export interface AttemptOptions {
@@ -171,14 +171,14 @@ export class Attempt {
       this.#fail()
     }
     connection.assign({ onReadable: () => undefined, onFault: onLost, onEnded: onLost }, {})
-    if (this.#proved.size < this.#purposes.length || !this.#ofOneLife()) return
+    if (this.#proved.size < this.#purposes.length || !this.#checkSameBoot()) return
     this.#over = true
     this.#cancelConnect()
     this.#owner.onProved(this.#proved)
   }
 
   /** Returns true if the same process (boot id) has answered on all connections. Otherwise fails the attempt. */
-  #ofOneLife(): boolean {
+  #checkSameBoot(): boolean {
     const boots = [...this.#proved.values()].map(({ remote }) => remote.hello.incarnation.boot)
     if (boots.every((boot) => boot === boots[0])) return true
     this.#fail()

@@ -60,7 +60,10 @@ export class DataWatch {
     return this.#claimed <= ours.received && this.#reported >= ours.sent
   }
 
-  /** Must be called `ticksPerDeadline` times within the deadline, until all has arrived. Returns true if bytes were lost. */
+  /**
+   * Must be called `ticksPerDeadline` times within the deadline, until all has arrived. Returns true if bytes were
+   * lost.
+   */
   tick(ours: DataCount): boolean {
     const missing = this.#claimed > ours.received && ours.received === this.#received
     this.#missingTicks = missing ? this.#missingTicks + 1 : 0

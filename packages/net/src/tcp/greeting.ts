@@ -8,7 +8,7 @@ import { Connection, type ConnectionOwner } from './connection.ts'
 import { encodeFrame, type FrameLimits } from '../frame.ts'
 import type {
   AcceptorHandshake,
-  Acquaintance,
+  RemoteHello,
   DiallerHandshake,
   HandshakeStep,
 } from '../handshake/handshake.ts'
@@ -23,7 +23,7 @@ export type GreetingEnd =
    * The other side has proved its identity. The connection is held, and the acceptor must still call
    * `welcome`.
    */
-  | { readonly type: 'proved'; readonly remote: Acquaintance }
+  | { readonly type: 'proved'; readonly remote: RemoteHello }
   /** One side has refused the other. The connection is being closed. */
   | { readonly type: 'refused'; readonly facts: RefusalFacts }
   /** The network has closed the connection. Neither side made a mistake. */

@@ -46,7 +46,7 @@ function describeFault(error: ProtocolError, where: string): string {
 }
 
 /** Makes text from the other side safe to show: one line, no control characters, not long. */
-function tame(text: string): string {
+function sanitize(text: string): string {
   return text.slice(0, 300).replace(/\p{C}/gu, '?')
 }
 
@@ -143,7 +143,7 @@ export class Link {
   conclude(reason: string): void {
     if (!this.#end(reason)) return
     const { liveness, data, clock, limits } = this.#options
-    const farewell = Buffer.from(tame(reason), 'utf8').subarray(0, maxFarewellBytes)
+    const farewell = Buffer.from(sanitize(reason), 'utf8').subarray(0, maxFarewellBytes)
     if (farewell.length > 0) data.write([encodeFrame('farewell', farewell)])
     data.end(clock, limits.farewellMs)
     liveness.ignore()
@@ -195,7 +195,7 @@ export class Link {
     let farewell: string | null = null
     for (let frame = connection.next(); frame !== null; frame = connection.next()) {
       if (frame.name === 'farewell') {
-        farewell = tame(Buffer.from(frame.body).toString('utf8'))
+        farewell = sanitize(Buffer.from(frame.body).toString('utf8'))
         break
       }
       if (lane === 'data') {

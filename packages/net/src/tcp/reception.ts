@@ -9,7 +9,7 @@ import type { CancelTimer, Clock } from '@conclave/runtime'
 import { remoteAddressOf, type Connection } from './connection.ts'
 import type { ProvedConnection } from './attempt.ts'
 import { Greeting, type GreetingEnd } from './greeting.ts'
-import type { AcceptorHandshake, Acquaintance } from '../handshake/handshake.ts'
+import type { AcceptorHandshake, RemoteHello } from '../handshake/handshake.ts'
 import type { Purpose } from '../handshake/hello.ts'
 import type { TransportLimits } from '../limits.ts'
 import type { PeerTls } from './peer-tls.ts'
@@ -24,12 +24,12 @@ export interface ReceptionOptions {
   readonly handshake: (socket: Socket) => AcceptorHandshake
   readonly factsOf: (code: RefusalCode, peer: PeerId) => RefusalFacts
   /** True if the peer has a link that makes this connection obsolete. */
-  readonly isObsolete: (remote: Acquaintance) => boolean
+  readonly isObsolete: (remote: RemoteHello) => boolean
   /** Called for every new connection, so that the transport can close them all. */
   readonly onConnection: (connection: Connection) => void
   /** Both connections of a link are authenticated. */
   readonly onPair: (pair: ReadonlyMap<Purpose, ProvedConnection>) => void
-  readonly onKnock: (remote: Acquaintance) => void
+  readonly onKnock: (remote: RemoteHello) => void
   /** The connection of a probe is authenticated. */
   readonly onProbe: (connection: Connection) => void
   readonly onRefused: (facts: RefusalFacts, address: string) => void
@@ -48,7 +48,7 @@ export class Reception {
    * Connections that have not proved their identity, oldest first, including those that are being
    * refused.
    */
-  readonly #strangers = new Map<Greeting, AcceptorHandshake>()
+  readonly #unauthenticated = new Map<Greeting, AcceptorHandshake>()
   /** At most one per peer. */
   readonly #halves = new Map<PeerId, Half>()
   #closed = false
@@ -82,7 +82,7 @@ export class Reception {
   close(): void {
     this.#closed = true
     this.#entrance?.close()
-    for (const greeting of this.#strangers.keys()) greeting.abandon()
+    for (const greeting of this.#unauthenticated.keys()) greeting.abandon()
     for (const peer of [...this.#halves.keys()]) this.#dropHalf(peer)
   }
 
@@ -101,8 +101,8 @@ export class Reception {
         this.#onGreeted(ended, end, handshake)
       },
     })
-    this.#strangers.set(greeting, handshake)
-    void greeting.connection.gone.then(() => this.#strangers.delete(greeting))
+    this.#unauthenticated.set(greeting, handshake)
+    void greeting.connection.gone.then(() => this.#unauthenticated.delete(greeting))
     onConnection(greeting.connection)
     this.#makeRoom()
   }
@@ -112,11 +112,11 @@ export class Reception {
    * would keep every peer out, while an honest handshake takes only milliseconds.
    */
   #makeRoom(): void {
-    if (this.#strangers.size <= this.#options.limits.maxUnauthenticated) return
-    const [oldest] = this.#strangers
+    if (this.#unauthenticated.size <= this.#options.limits.maxUnauthenticated) return
+    const [oldest] = this.#unauthenticated
     if (oldest === undefined) return
     const [greeting, handshake] = oldest
-    this.#strangers.delete(greeting)
+    this.#unauthenticated.delete(greeting)
     greeting.abandon()
     const facts = this.#options.factsOf('CROWDED', handshake.claimed)
     this.#options.onRefused(facts, greeting.connection.address)
@@ -136,7 +136,7 @@ export class Reception {
       }
       return
     }
-    this.#strangers.delete(greeting)
+    this.#unauthenticated.delete(greeting)
     greeting.welcome()
     if (isProbe) {
       this.#options.onProbe(greeting.connection)
@@ -149,7 +149,7 @@ export class Reception {
   }
 
   /** Returns false if the waiting half is from the same process and newer, or is the same half. */
-  #supersedesHalf({ hello }: Acquaintance): boolean {
+  #supersedesHalf({ hello }: RemoteHello): boolean {
     const half = this.#halves.get(hello.from)?.remote.hello
     if (half === undefined || half.incarnation.boot !== hello.incarnation.boot) return true
     return half.incarnation.counter === hello.incarnation.counter
@@ -191,7 +191,7 @@ export class Reception {
   }
 }
 
-function isOtherHalf(a: Acquaintance, b: Acquaintance): boolean {
+function isOtherHalf(a: RemoteHello, b: RemoteHello): boolean {
   const { boot, counter } = a.hello.incarnation
   return boot === b.hello.incarnation.boot && counter === b.hello.incarnation.counter
 }

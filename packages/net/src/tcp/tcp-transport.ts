@@ -26,7 +26,7 @@ import {
   DiallerHandshake,
   protocolVersions,
   sameEnsemble,
-  type Acquaintance,
+  type RemoteHello,
   type HandshakeSelf,
 } from '../handshake/handshake.ts'
 import { bootBytes, type Purpose } from '../handshake/hello.ts'
@@ -334,7 +334,7 @@ class TcpTransport implements ListeningTransport {
   }
 
   /** True when the peer has a link that a connection of this incarnation cannot replace. */
-  #isObsolete({ hello }: Acquaintance): boolean {
+  #isObsolete({ hello }: RemoteHello): boolean {
     const link = this.#neighbours.get(hello.from)?.link
     if (link === undefined || link === null) return false
     const { boot, counter } = hello.incarnation
@@ -359,7 +359,7 @@ class TcpTransport implements ListeningTransport {
     })
   }
 
-  #onKnock({ hello }: Acquaintance): void {
+  #onKnock({ hello }: RemoteHello): void {
     const neighbour = this.#neighbours.get(hello.from)
     if (neighbour === undefined) return
     const { link, dialler } = neighbour

@@ -56,7 +56,7 @@ export interface Ran<T> {
 }
 
 /** One lock that a call wants. */
-export interface Wanted {
+export interface LockTarget {
   /** For errors and reports: `lock invoice/7`. */
   readonly what: string
   readonly path: string
@@ -87,7 +87,7 @@ export class AppLocks {
   }
 
   /** Returns the lock with this name, for one owner or for readers. Throws `BAD_ARGUMENT` for an invalid name. */
-  named(name: string, isShared = false): Wanted {
+  named(name: string, isShared = false): LockTarget {
     const path = this.#pathOf('locks', name)
     const what = `${isShared ? 'read ' : ''}lock ${name}`
     const requestOf = isShared ? readRequest : lockRequest
@@ -97,7 +97,7 @@ export class AppLocks {
   }
 
   /** Returns a permit of the semaphore with this name. */
-  permit(name: string, size: number): Wanted {
+  permit(name: string, size: number): LockTarget {
     const path = this.#pathOf('semaphores', name)
     const what = `semaphore ${name}`
     checkSize(size)
@@ -131,18 +131,18 @@ export class AppLocks {
 
   /** Runs `fn` with one lock. In mode `try`, returns `undefined` if the lock is taken. `call` must be validated. */
   run<T>(
-    wanted: Wanted,
+    target: LockTarget,
     fn: LockFunction<T>,
     call: CheckedHoldCall,
     mode: Mode,
   ): Promise<Ran<T> | undefined> {
-    const { what } = wanted
+    const { what } = target
     checkFunction(fn, what)
     return this.#reconnecting.owning(what, async () => {
-      const held = await this.#take(wanted, this.#deadline(what, call, mode), mode)
+      const held = await this.#take(target, this.#deadline(what, call, mode), mode)
       if (held === undefined) return undefined
       const ending = await this.#attempt(what, 'call', held.ending, call, () =>
-        this.#ownWaits.hold(wanted, fn, held),
+        this.#ownWaits.hold(target, fn, held),
       )
       await held.release()
       // The callback can end while the event of the deletion is still in flight.
@@ -158,11 +158,15 @@ export class AppLocks {
   }
 
   /** Returns a lock that the caller releases. In mode `try`, returns `undefined` if the lock is taken. */
-  acquire(wanted: Wanted, given: HoldCall | undefined, mode: Mode): Promise<HeldLock | undefined> {
-    const { what } = wanted
+  acquire(
+    target: LockTarget,
+    given: HoldCall | undefined,
+    mode: Mode,
+  ): Promise<HeldLock | undefined> {
+    const { what } = target
     const call = checkHoldCall(given)
     return this.#reconnecting.owning(what, async () => {
-      const held = await this.#take(wanted, this.#deadline(what, call, mode), mode)
+      const held = await this.#take(target, this.#deadline(what, call, mode), mode)
       if (held !== undefined) this.#reconnecting.keepOwning(what, this.#keep(what, held, call))
       return held
     })
@@ -238,13 +242,13 @@ export class AppLocks {
 
   /** Takes one lock. If the session ends, the wait continues in the next one, at the end of the queue. */
   async #take(
-    wanted: Wanted,
+    target: LockTarget,
     deadline: Deadline,
     mode: Mode,
     lost?: Abortable,
   ): Promise<Holding | undefined> {
     const reconnecting = this.#reconnecting
-    const { what, path, requestIn } = wanted
+    const { what, path, requestIn } = target
     let endQueued: (() => void) | undefined
     const onQueued = (): void =>
       void (endQueued ??= reconnecting.grace.beginWait(deadline.timeoutMs))
@@ -254,10 +258,10 @@ export class AppLocks {
       else if (lost !== undefined) signal.onRelease(listen(lost, () => signal.abort(lost.reason)))
       return inSession(reconnecting, signal, (session) => contend(requestIn(session), signal, turn))
     })
-    const findHolder = (): Promise<Holder | undefined> => this.#holderOf(wanted)
+    const findHolder = (): Promise<Holder | undefined> => this.#holderOf(target)
     const endWait = turn.waits ? reconnecting.longWaits.begin(what, findHolder) : undefined
     try {
-      const held = await (turn.waits ? this.#ownWaits.watch(wanted, taking) : taking)
+      const held = await (turn.waits ? this.#ownWaits.watch(target, taking) : taking)
       endWait?.(true)
       if (held === undefined) reconnecting.longWaits.onRefused(what, findHolder)
       return held
@@ -319,8 +323,8 @@ export class AppLocks {
     await held.release()
   }
 
-  async #holderOf({ requestIn }: Wanted): Promise<Holder | undefined> {
-    const session = this.#reconnecting.present
+  async #holderOf({ requestIn }: LockTarget): Promise<Holder | undefined> {
+    const session = this.#reconnecting.currentSession
     if (session?.state !== 'connected') return undefined
     const { queue, size } = requestIn(session)
     const names = await queue.holders(size ?? 1)
@@ -337,11 +341,11 @@ export class AppLocks {
     limits: CheckedHoldCall,
     fn: () => T | PromiseLike<T>,
   ): Promise<Ending<T>> {
-    const { calls, closing, present } = this.#reconnecting
+    const { calls, closing, currentSession } = this.#reconnecting
     const { ownerSignal } = limits
     const either = ownerSignal && link(closing, ownerSignal)
     // A handle does not keep the session open, because it may never be released.
-    const session = kind === 'handle' ? undefined : present
+    const session = kind === 'handle' ? undefined : currentSession
     const invocation = { name, kind, session, signal, stopping: either ?? closing, limits }
     const ended = attempt(calls, invocation, fn)
     return either === undefined ? ended : ended.finally(() => either.release())

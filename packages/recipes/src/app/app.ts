@@ -73,7 +73,7 @@ import type {
 } from './work.ts'
 
 /** The name of the internal task that registers this process as a member. */
-const announcing = 'member'
+const membershipTask = 'member'
 
 /** The result of `App.health()`. */
 export interface AppHealth {
@@ -138,7 +138,7 @@ export class App<Peer = any> implements AsyncDisposable {
     this.#localLimiters = new LocalLimiters(reconnecting, (name, options) =>
       this.topic(name, options),
     )
-    reconnecting.eachSession(announcing, async (session, signal) => {
+    reconnecting.eachSession(membershipTask, async (session, signal) => {
       const membership = await new Group(session, this.#membersPath, this.#context).join({
         name: id,
         ...details,
@@ -151,7 +151,9 @@ export class App<Peer = any> implements AsyncDisposable {
     })
   }
 
-  /** The peer that `join` has opened or was given, for probes, metrics and the dashboard; `undefined` if there is none. */
+  /**
+   * The peer that `join` has opened or was given, for probes, metrics and the dashboard; `undefined` if there is none.
+   */
   get peer(): Peer {
     return this.#host.peer
   }
@@ -176,7 +178,10 @@ export class App<Peer = any> implements AsyncDisposable {
     return this.#eachSession(name, work, options).handle()
   }
 
-  /** @internal Starts work for an adapter. Such work never stops itself, so it needs no `AsyncLocalStorage`, which slows all promises. */
+  /**
+   * @internal Starts work for an adapter. Such work never stops itself, so it needs no `AsyncLocalStorage`, which slows
+   * all promises.
+   */
   eachSessionOfAdapter(name: string, work: SessionWork): Pick<Work, 'stop'> {
     return this.#eachSession(name, work)
   }
@@ -238,8 +243,8 @@ export class App<Peer = any> implements AsyncDisposable {
   /**
    * Runs `fn` with the lock `name` if it is free. Returns `undefined` otherwise, and does not run `fn`.
    *
-   * Rejects with `TIMEOUT` and the reason if the ensemble does not answer within `timeoutMs`, for example because it has
-   * no quorum. Default: 4,000.
+   * Rejects with `TIMEOUT` and the reason if the ensemble does not answer within `timeoutMs`, for example because it
+   * has no quorum. Default: 4,000.
    */
   async tryLock<T>(
     name: string,
@@ -442,12 +447,18 @@ export class App<Peer = any> implements AsyncDisposable {
     return new Topic(this.#topics, this.#pathOf('topics', name), options)
   }
 
-  /** Returns keys with values that all members share, and that can expire: `await app.map('codes').set(user, code, { ttlMs })`. */
+  /**
+   * Returns keys with values that all members share, and that can expire:
+   * `await app.map('codes').set(user, code, { ttlMs })`.
+   */
   map<T = unknown>(name: string, options?: MapOptions): SharedMap<T> {
     return new SharedMap(this.#tables, name, this.#pathOf('maps', name), options)
   }
 
-  /** Returns a rate limit for each key, over all members: `await app.limiter('search', { limit: 100, perMs: 60_000 }).take(ip)`. */
+  /**
+   * Returns a rate limit for each key, over all members:
+   * `await app.limiter('search', { limit: 100, perMs: 60_000 }).take(ip)`.
+   */
   limiter(name: string, options: LimiterOptions): Limiter {
     return new Limiter(
       this.#tables,
@@ -561,15 +572,15 @@ export class App<Peer = any> implements AsyncDisposable {
 
   /** Returns the state of the session and of all work. */
   health(): AppHealth {
-    const { present, openingError: error, isClosing } = this.#reconnecting
+    const { currentSession, openingError: error, isClosing } = this.#reconnecting
     // The membership task is internal, so list it only if it has failed.
     const works = this.#reconnecting.works.filter(
-      (one) => one.name !== announcing || one.state === 'failed',
+      (one) => one.name !== membershipTask || one.state === 'failed',
     )
     for (const full of this.#tables.full)
       works.push({ ...full, state: 'running', problem: 'failing' })
-    const opened = present?.state === 'connected' || present?.state === 'suspended'
-    const state = isClosing ? 'closed' : opened ? present.state : 'opening'
+    const opened = currentSession?.state === 'connected' || currentSession?.state === 'suspended'
+    const state = isClosing ? 'closed' : opened ? currentSession.state : 'opening'
     const ok = state === 'connected' && works.every((work) => work.state !== 'failed')
     return { ok, state, error, works }
   }

@@ -9,16 +9,17 @@ import type { Problem } from '../support/problem.ts'
 import type { Supervisor } from '../support/ownership/supervisor.ts'
 
 /**
- * A leader's callback should keep running. It is reported if it returns within `hastyMs`, `hastyCount` times in a row.
+ * A leader's callback should keep running. It is reported if it returns within `earlyReturnMs`, `earlyReturnCount`
+ * times in a row.
  */
-const hastyMs = 1_000
-const hastyCount = 3
+const earlyReturnMs = 1_000
+const earlyReturnCount = 3
 
 export class Leading {
   readonly #name: string
   readonly #fn: (leadership: Leadership) => unknown
   readonly #clock: Clock
-  #hastyCount = 0
+  #earlyReturnCount = 0
   #problem: Problem | undefined
   /** When the function began; `undefined` while it does not run. */
   #beganMs: number | undefined
@@ -31,7 +32,7 @@ export class Leading {
   }
 
   get problem(): Problem | undefined {
-    return this.#lastedMs() < hastyMs ? this.#problem : undefined
+    return this.#lastedMs() < earlyReturnMs ? this.#problem : undefined
   }
 
   /** Runs the function as soon as this process leads, and resigns after it has settled. Rejects if it fails. */
@@ -62,11 +63,12 @@ export class Leading {
   }
 
   #onEnded({ state, abort }: Ending<unknown>, supervisor: Supervisor): void {
-    const isHasty = state === 'done' && abort === undefined && this.#lastedMs() < hastyMs
+    const isEarlyReturn =
+      state === 'done' && abort === undefined && this.#lastedMs() < earlyReturnMs
     this.#beganMs = undefined
-    this.#hastyCount = isHasty ? this.#hastyCount + 1 : 0
-    if (!isHasty) this.#problem = undefined
-    if (this.#hastyCount !== hastyCount) return
+    this.#earlyReturnCount = isEarlyReturn ? this.#earlyReturnCount + 1 : 0
+    if (!isEarlyReturn) this.#problem = undefined
+    if (this.#earlyReturnCount !== earlyReturnCount) return
     const message = `the function of ${this.#name} keeps returning at once. A leadership ends with its function, so whatever that has started continues in every process; let it last until its signal aborts`
     this.#problem = { type: 'failing', error: new CoordinationError('BAD_ARGUMENT', message) }
     supervisor.onError(this.#problem.error, this.#name)

@@ -10,7 +10,7 @@ import { TransientMap } from '@conclave/core/internal'
 import type { HeldLock } from '../lock/held-lock.ts'
 import { isOnStack, nameFrame } from '../support/calls/call-stack.ts'
 import type { Clock } from '../support/clock.ts'
-import type { Wanted } from './app-locks.ts'
+import type { LockTarget } from './app-locks.ts'
 
 /** The time between two inspections, and the number of calls in each: a stack trace takes some microseconds. */
 const inspectionMs = 250
@@ -48,7 +48,7 @@ export class OwnWaits {
   }
 
   /** Calls the function of an owner of the lock. */
-  hold<T>({ path, isShared }: Wanted, fn: LockFunction<T>, owner: HeldLock): Promise<T> {
+  hold<T>({ path, isShared }: LockTarget, fn: LockFunction<T>, owner: HeldLock): Promise<T> {
     const held = this.#held.get(path) ?? this.#begin(path, isShared, owner)
     held.latest = owner
     return held.frame(fn, owner)
@@ -56,19 +56,19 @@ export class OwnWaits {
 
   /** Calls the function of an owner of several locks. */
   async holdAll<T>(
-    locks: readonly (readonly [Wanted, HeldLock])[],
+    locks: readonly (readonly [LockTarget, HeldLock])[],
     fn: () => T | PromiseLike<T>,
     from = 0,
   ): Promise<T> {
-    const [wanted, owner] = locks[from] ?? []
-    if (wanted === undefined || owner === undefined) return fn()
+    const [target, owner] = locks[from] ?? []
+    if (target === undefined || owner === undefined) return fn()
     // Many locks would exhaust the stack.
     if (from % 100 === 99) await Promise.resolve()
-    return this.hold(wanted, () => this.holdAll(locks, fn, from + 1), owner)
+    return this.hold(target, () => this.holdAll(locks, fn, from + 1), owner)
   }
 
   /** Settles like `call`, a lock acquisition that has just started, and inspects it if it is a suspect. */
-  watch<T>({ what: name, path, isShared }: Wanted, call: Promise<T>): Promise<T> {
+  watch<T>({ what: name, path, isShared }: LockTarget, call: Promise<T>): Promise<T> {
     const held = this.#held.get(path)
     return held === undefined || (held.isShared && isShared) ? call : this.#watch(name, held, call)
   }

@@ -47,7 +47,7 @@ const openingBackoff = { fromMs: 100, upToMs: 10_000 }
 const leakCount = 100
 
 /** What a `ReconnectingSession` needs. */
-export interface KeepingOptions {
+export interface ReconnectingOptions {
   readonly open: (options: OpeningOptions) => Promise<Session>
   readonly sessionTimeoutMs: number | undefined
   readonly clock: Clock
@@ -68,12 +68,12 @@ export class ReconnectingSession {
   readonly interruptions = new CloseInterruptions(this.closing)
   /** How long `close` waits for handles. Set before `closing` aborts. */
   handleMs = 0
-  readonly #options: KeepingOptions
+  readonly #options: ReconnectingOptions
   /** Aborts at the flush deadline, which cancels the writes that began before `closing`. */
   readonly #flushed = link()
   /** The current session, or the next one. Rejects only when the app closes. */
   #session: Promise<Session>
-  #present: Session | undefined
+  #currentSession: Session | undefined
   #openingError: unknown
   /** Everything that `close` waits for, with its name. */
   readonly #running = new TransientMap<Promise<unknown>, string>()
@@ -83,7 +83,7 @@ export class ReconnectingSession {
   #isLeftUnanswered = false
 
   /** Keeps `first`, and replaces it when it ends. Opens the first session itself if there is none yet. */
-  constructor(first: Session | undefined, options: KeepingOptions) {
+  constructor(first: Session | undefined, options: ReconnectingOptions) {
     this.#options = options
     this.grace = new Grace(options.clock)
     this.onError = safely('onError', options.onError)
@@ -107,8 +107,8 @@ export class ReconnectingSession {
   }
 
   /** The current session; `undefined` while a new one is being opened. */
-  get present(): Session | undefined {
-    return this.#present
+  get currentSession(): Session | undefined {
+    return this.#currentSession
   }
 
   /** Why the last attempt to open a session failed; `undefined` if it did not. */
@@ -157,9 +157,9 @@ export class ReconnectingSession {
 
   /** Waits for a live session. Rejects if the signal aborts first, or if the app closes and has none. */
   readonly session = async (signal: Abortable): Promise<Session> => {
-    if (!this.drained.aborted && this.#present?.alive.aborted === false) {
+    if (!this.drained.aborted && this.#currentSession?.alive.aborted === false) {
       signal.throwIfAborted()
-      return this.#present
+      return this.#currentSession
     }
     const either = link(this.closing, signal)
     try {
@@ -264,7 +264,7 @@ export class ReconnectingSession {
     if (this.#isLeftUnanswered) return
     this.#isLeftUnanswered = true
     this.drained.abort(closedError())
-    this.#present?.close().catch(() => undefined)
+    this.#currentSession?.close().catch(() => undefined)
     const message = `the app has closed without an answer for ${awaited}: ${why}; others take over when its session expires`
     this.onError(new CoordinationError('TIMEOUT', message, { outcome: 'unknown' }), 'close()')
   }
@@ -275,7 +275,7 @@ export class ReconnectingSession {
     this.drained.onRelease(endFlush)
     while (this.#running.size > 0) await Promise.allSettled(this.#running.keys())
     this.drained.abort(closedError())
-    await this.#present?.close().catch((error: unknown) => {
+    await this.#currentSession?.close().catch((error: unknown) => {
       // A remote session gives up after its session timeout, which can be shorter than the app's close timeout.
       if (codeOf(error) === 'TIMEOUT') this.leaveUnanswered('the end of its session')
       // Otherwise the peer may have ended meanwhile, and the session with it.
@@ -286,7 +286,7 @@ export class ReconnectingSession {
   #whySilent(): string {
     const error = this.#openingError
     if (error !== undefined) return `no session can be opened (${messageOf(error)})`
-    return `${this.#present === undefined ? 'there is no session' : 'the session is suspended'}, because ${noQuorum}`
+    return `${this.#currentSession === undefined ? 'there is no session' : 'the session is suspended'}, because ${noQuorum}`
   }
 
   #supervisors(): Supervisor[] {
@@ -362,12 +362,12 @@ export class ReconnectingSession {
 
   #keep(session: Session): void {
     const replace = (): void => {
-      this.#present = undefined
+      this.#currentSession = undefined
       if (this.isClosing) return
       this.#session = this.#reopen()
       this.#session.catch(() => undefined)
     }
-    this.#present = session
+    this.#currentSession = session
     // A custom session source can return a session that has already ended.
     if (session.alive.aborted) replace()
     else onAbort(session.alive, replace)

@@ -40,8 +40,8 @@ export interface SchedulesOptions extends Omit<JobOptions, 'timeZone' | 'history
   /** The number of earlier attempts that each schedule keeps, from 0 to 100, within 8 KiB. Default: 3. */
   readonly historySize?: number | undefined
   /**
-   * The maximum number of runs at a time in this process, from 1 to 1,000. Schedules that are due wait, the oldest first. That
-   * time does not count for `maxLateMs`. Default: 10.
+   * The maximum number of runs at a time in this process, from 1 to 1,000. Schedules that are due wait, the oldest
+   * first. That time does not count for `maxLateMs`. Default: 10.
    */
   readonly concurrency?: number | undefined
 }
@@ -54,7 +54,10 @@ export interface PlanOptions<Data = unknown> extends Call {
   readonly data?: Data | undefined
 }
 
-/** The stored schedules of one function. `stop()` ends only the runs in this process: the plans stay, and can be changed. */
+/**
+ * The stored schedules of one function. `stop()` ends only the runs in this process: the plans stay, and can be
+ * changed.
+ */
 export interface Schedules<Data = unknown> extends Work {
   /**
    * Stores the plan `key`, or replaces it. New timing applies from now on; unchanged timing keeps the times that are
@@ -63,7 +66,10 @@ export interface Schedules<Data = unknown> extends Work {
    * is invalid.
    */
   set(key: string, when: When | Date, options?: PlanOptions<Data>): Promise<void>
-  /** Deletes the plan with its last run, if it exists. No run begins after that, and the signal of a run in progress aborts. */
+  /**
+   * Deletes the plan with its last run, if it exists. No run begins after that, and the signal of a run in progress
+   * aborts.
+   */
   delete(key: string, call?: Call): Promise<void>
   /** Reads the plan with its last run. Returns `undefined` if there is none. */
   get(key: string, options?: ReadOptions): Promise<StoredPlan<Data> | undefined>

@@ -10,9 +10,10 @@ import type { ReconnectingSession } from './reconnecting-session.ts'
 /** Options of `close`. */
 export interface CloseOptions extends Call {
   /**
-   * The time that locks, `once` and runs of jobs get to finish before their signals abort, in ms. No run of a job begins
-   * here meanwhile, and everything else continues. It ends early if calls only wait for other processes, without a `timeoutMs` of their own. `timeoutMs` counts
-   * from its end, unless the app owns its peer: then `timeoutMs` limits the whole close. Default: 0.
+   * The time that locks, `once` and runs of jobs get to finish before their signals abort, in ms. No run of a job
+   * begins here meanwhile, and everything else continues. It ends early if calls only wait for other processes, without
+   * a `timeoutMs` of their own. `timeoutMs` counts from its end, unless the app owns its peer: then `timeoutMs` limits
+   * the whole close. Default: 0.
    */
   readonly graceMs?: number | undefined
 }
@@ -39,7 +40,8 @@ export async function shutDown(
   // 1. Grace period: calls and runs may finish. Skip it if there is no quorum and none of their callbacks is running.
   if (graceMs > 0 && !app.isClosing) {
     const cannotFinish = (): boolean =>
-      app.present?.state !== 'connected' && app.invocations.every(({ kind }) => kind === 'lasting')
+      app.currentSession?.state !== 'connected' &&
+      app.invocations.every(({ kind }) => kind === 'lasting')
     const over = app.grace.give(planShutdown(options, facts).grace, cannotFinish)
     await (signal === undefined ? over : orAborted(over, signal)).catch(() => undefined)
   }
@@ -51,15 +53,17 @@ export async function shutDown(
   const ended = awaitWork(app, closed, until(callbacks))
   if (peer === undefined) return ended
   await ended.catch(() => undefined)
-  const isOutlasted = app.callbacks.length > 0
+  const hasRunningCallbacks = app.callbacks.length > 0
 
-  // 3. The peer gives its vote away, even if a callback still runs: a replica that is killed as a voter can cost the quorum.
-  facts = { ...facts, leaveMs: clock.now(), sessionTimeoutMs: app.present?.timeoutMs }
+  // 3. The peer gives its vote away, even if a callback still runs: a replica that is killed as a voter can cost the
+  // quorum.
+  facts = { ...facts, leaveMs: clock.now(), sessionTimeoutMs: app.currentSession?.timeoutMs }
   const last = planShutdown(options, facts)
   await peer.close(until(last.peer))
 
   // 4. Let a running callback finish while the session's lease still protects its locks.
-  if (!isOutlasted || !(await resolves(app, app.callbacksEnded(), until(last.lease)))) return ended
+  if (!hasRunningCallbacks || !(await resolves(app, app.callbacksEnded(), until(last.lease))))
+    return ended
   if (await resolves(app, closed, until(Math.min(clock.now() + briefStepMs, last.peer)))) return
   app.leaveUnanswered(listOf(app.pending), 'a function has ended only after the peer had to close')
 }
@@ -86,7 +90,7 @@ async function awaitWork(
     if (codeOf(cause) !== 'TIMEOUT') throw cause
     if (hasHandles && (await resolves(app, closed, { timeoutMs: briefStepMs }))) return
     // The ensemble frees the rest when the session expires.
-    if (app.present?.state !== 'connected') {
+    if (app.currentSession?.state !== 'connected') {
       app.leaveUnanswered(listOf(app.pending))
       return
     }

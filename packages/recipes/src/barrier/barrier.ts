@@ -18,7 +18,9 @@ const withdrawalMs = 1_000
 
 /** Options of a barrier. */
 export interface BarrierOptions {
-  /** The name of this process. With it, a call replaces those that the process has made before a crash. Default: none. */
+  /**
+   * The name of this process. With it, a call replaces those that the process has made before a crash. Default: none.
+   */
   readonly id?: string | undefined
   /** The clock, for tests in virtual time. Default: the machine's. */
   readonly clock?: Clock | undefined
@@ -58,8 +60,8 @@ export class Barrier {
   /**
    * Resolves when `size` calls wait, this one included. Rejects with `BAD_ARGUMENT` if others wait with another size.
    *
-   * Rejects with `TIMEOUT` or `ABORTED` if the caller cancels. Then no group has counted this call, unless the outcome is
-   * `unknown`.
+   * Rejects with `TIMEOUT` or `ABORTED` if the caller cancels. Then no group has counted this call, unless the outcome
+   * is `unknown`.
    */
   async wait(call?: Call): Promise<void> {
     const name = `barrier ${this.#path}`

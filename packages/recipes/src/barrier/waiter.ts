@@ -70,7 +70,7 @@ export class Waiter {
     while (!(await this.#leave(session, signal))) {
       try {
         if (this.#enteredIn === undefined && this.#prefix !== '')
-          await this.#removeFormerSelf(session, signal)
+          await this.#removeStaleWaiters(session, signal)
         await this.#stay(session, await this.#enter(session, signal), signal)
         if (await this.#takeReceipt(session, signal)) return
       } catch (error) {
@@ -87,7 +87,7 @@ export class Waiter {
     return session !== undefined && this.#leave(session, session.alive)
   }
 
-  async #removeFormerSelf(session: Session, signal: AbortSignal): Promise<void> {
+  async #removeStaleWaiters(session: Session, signal: AbortSignal): Promise<void> {
     await session.sync({ signal })
     const names = (await this.#children(session, signal)).filter((one) =>
       one.startsWith(`waiting-${this.#prefix}`),

@@ -43,7 +43,7 @@ export class Discovery implements Disposable {
   readonly #closing = link()
   #reachable: readonly ReachableMember[] = []
   /** When each failed member's cooldown ends, by member id. */
-  readonly #restingUntil = new Map<string, number>()
+  readonly #cooldownUntil = new Map<string, number>()
   /** How long each member has waited for its turn, in units of weight. */
   readonly #credits = new Map<string, number>()
 
@@ -79,15 +79,15 @@ export class Discovery implements Disposable {
    * anyway.
    */
   pick(): ReachableMember | undefined {
-    const awake = this.#reachable.filter(({ id }) => !this.#isResting(id))
-    const able = awake.length > 0 ? awake : this.#reachable
-    return this.#order === 'random' ? this.#pickAtRandom(able) : this.#pickInTurn(able)
+    const healthy = this.#reachable.filter(({ id }) => !this.#isCoolingDown(id))
+    const candidates = healthy.length > 0 ? healthy : this.#reachable
+    return this.#order === 'random' ? this.#pickAtRandom(candidates) : this.#pickInTurn(candidates)
   }
 
   /** Leaves out a member for `restMs`, because a request to it has failed. */
   failed(member: Pick<Member, 'id'>): void {
     if (!this.#reachable.some(({ id }) => id === member.id)) return
-    this.#restingUntil.set(member.id, this.#clock.now() + this.#restMs)
+    this.#cooldownUntil.set(member.id, this.#clock.now() + this.#restMs)
   }
 
   /** Stops following the group. Calling it again has no effect. */
@@ -100,8 +100,8 @@ export class Discovery implements Disposable {
     this.close()
   }
 
-  #isResting(id: string): boolean {
-    const leftMs = (this.#restingUntil.get(id) ?? 0) - this.#clock.now()
+  #isCoolingDown(id: string): boolean {
+    const leftMs = (this.#cooldownUntil.get(id) ?? 0) - this.#clock.now()
     // The upper bound ends the cooldown if the clock was set back.
     return leftMs > 0 && leftMs <= this.#restMs
   }
@@ -109,30 +109,30 @@ export class Discovery implements Disposable {
   #update(): void {
     this.#reachable = this.#members().filter(isReachable)
     const present = new Set(this.#reachable.map(({ id }) => id))
-    for (const known of [this.#restingUntil, this.#credits]) {
+    for (const known of [this.#cooldownUntil, this.#credits]) {
       for (const id of known.keys()) if (!present.has(id)) known.delete(id)
     }
   }
 
-  #pickAtRandom(able: readonly ReachableMember[]): ReachableMember | undefined {
-    let left = this.#entropy.fraction() * totalWeight(able)
-    return able.find(({ weight }) => (left -= weight) < 0) ?? able.at(-1)
+  #pickAtRandom(candidates: readonly ReachableMember[]): ReachableMember | undefined {
+    let left = this.#entropy.fraction() * totalWeight(candidates)
+    return candidates.find(({ weight }) => (left -= weight) < 0) ?? candidates.at(-1)
   }
 
   /**
    * Smooth weighted round-robin: each member gains its weight in credit; the richest is picked, and pays the total
    * weight.
    */
-  #pickInTurn(able: readonly ReachableMember[]): ReachableMember | undefined {
+  #pickInTurn(candidates: readonly ReachableMember[]): ReachableMember | undefined {
     const credits = this.#credits
     let picked: ReachableMember | undefined
-    for (const member of able) {
+    for (const member of candidates) {
       const credit = (credits.get(member.id) ?? 0) + member.weight
       credits.set(member.id, credit)
       if (picked === undefined || credit > (credits.get(picked.id) ?? 0)) picked = member
     }
     if (picked !== undefined) {
-      credits.set(picked.id, (credits.get(picked.id) ?? 0) - totalWeight(able))
+      credits.set(picked.id, (credits.get(picked.id) ?? 0) - totalWeight(candidates))
     }
     return picked
   }

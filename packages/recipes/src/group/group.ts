@@ -84,13 +84,13 @@ export class Group {
   ): AsyncIterableIterator<MemberChange> {
     checkCallOptions(options, ['signal'])
     const members = this.#followed()
-    const told = new Map<string, Member>()
-    let untold: MemberChange[] = []
+    const delivered = new Map<string, Member>()
+    let undelivered: MemberChange[] = []
     const take = (): { readonly item: MemberChange } | undefined => {
-      if (untold.length === 0) untold = difference(told, members.present)
-      const change = untold.shift()
-      if (change?.type === 'left') told.delete(change.member.id)
-      else if (change !== undefined) told.set(change.member.id, change.member)
+      if (undelivered.length === 0) undelivered = difference(delivered, members.present)
+      const change = undelivered.shift()
+      if (change?.type === 'left') delivered.delete(change.member.id)
+      else if (change !== undefined) delivered.set(change.member.id, change.member)
       return change && { item: change }
     }
     return new Feed({ take, follow: members.follow }, options.signal)
@@ -146,15 +146,18 @@ export class Group {
   }
 }
 
-/** Returns what has changed since `told`: first who has left, then the others, the oldest first. */
-function difference(told: ReadonlyMap<string, Member>, members: readonly Member[]): MemberChange[] {
+/** Returns what has changed since `delivered`: first who has left, then the others, the oldest first. */
+function difference(
+  delivered: ReadonlyMap<string, Member>,
+  members: readonly Member[],
+): MemberChange[] {
   const present = new Set(members.map(({ id }) => id))
   const changes: MemberChange[] = []
-  for (const member of told.values()) {
+  for (const member of delivered.values()) {
     if (!present.has(member.id)) changes.push({ type: 'left', member })
   }
   for (const member of members) {
-    const known = told.get(member.id)
+    const known = delivered.get(member.id)
     if (known === undefined) changes.push({ type: 'joined', member })
     else if (JSON.stringify(known) !== JSON.stringify(member)) {
       changes.push({ type: 'changed', member })

@@ -1,6 +1,7 @@
 /**
- * Keeps the counts of a limiter with `exact: false` beyond the retention of its topic. After each 2 MiB of messages, one process
- * stores all counts in a map. A new process loads them, and skips the messages that they include. ADR 0054 has the reasons.
+ * Keeps the counts of a limiter with `exact: false` beyond the retention of its topic. After each 2 MiB of messages,
+ * one process stores all counts in a map. A new process loads them, and skips the messages that they include. ADR 0054
+ * has the reasons.
  *
  *     claim   the number of the last checkpoint that a process has begun
  *     head    the last complete checkpoint
@@ -33,7 +34,9 @@ interface Head {
 
 export class Checkpoints {
   readonly #map: SharedMap
-  /** The number of each sender's last message that the counts of this process include. The least recent sender is first. */
+  /**
+   * The number of each sender's last message that the counts of this process include. The least recent sender is first.
+   */
   #included = new Map<string, number>()
   /** The claim as this process has last seen it. */
   #claim = 0
@@ -75,8 +78,8 @@ export class Checkpoints {
   }
 
   /**
-   * Stores a checkpoint, unless another process has begun one during this interval. `capture` returns the counts, the most
-   * important first, and the last message of this process: the counts include it even if it is still in flight.
+   * Stores a checkpoint, unless another process has begun one during this interval. `capture` returns the counts, the
+   * most important first, and the last message of this process: the counts include it even if it is still in flight.
    */
   async maybeSave(
     capture: () => Checkpoint & { readonly own: Head['included'][number] },

@@ -16,7 +16,7 @@ export class Contenders {
     this.#sorted = [ownId]
   }
 
-  onHeard(id: string, untilMs: number, nowMs: number): void {
+  onAnnounced(id: string, untilMs: number, nowMs: number): void {
     if (id === this.#ownId || untilMs <= nowMs) return
     const isNew = !this.#untilMs.has(id)
     this.#untilMs.set(id, untilMs)

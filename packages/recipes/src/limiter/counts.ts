@@ -32,7 +32,7 @@ export interface Rate {
 }
 
 /** One call of a limiter, with checked arguments. */
-export interface Ask {
+export interface LimiterRequest {
   readonly key: string
   /** For `giveBack`, `Infinity` resets the key. */
   readonly cost: number
@@ -79,12 +79,12 @@ export interface Counts {
    * The tail of each key's queue of `wait` calls. Resolves with the expected remaining quota when the next call may
    * proceed.
    */
-  readonly lines: Map<string, Promise<number>>
+  readonly waitQueues: Map<string, Promise<number>>
   /** For each key, the number of calls of `admit` that wait for their turn. */
   readonly held: Map<string, number>
-  take(ask: Ask): Admission | Promise<Admission>
-  count(ask: Ask, hit: Hit): WindowCount | Promise<WindowCount>
-  peek(ask: Ask): Usage | Promise<Usage>
-  giveBack(ask: Ask): void | Promise<void>
+  take(request: LimiterRequest): Admission | Promise<Admission>
+  count(request: LimiterRequest, hit: Hit): WindowCount | Promise<WindowCount>
+  peek(request: LimiterRequest): Usage | Promise<Usage>
+  giveBack(request: LimiterRequest): void | Promise<void>
   ready(call: Call | undefined): void | Promise<void>
 }

@@ -9,7 +9,7 @@ import type { Table, Tables } from '../table/table.ts'
 import {
   extensionOf,
   type Admission,
-  type Ask,
+  type LimiterRequest,
   type Counts,
   type Hit,
   type Usage,
@@ -22,7 +22,7 @@ import { Taker, usageOf } from './taker.ts'
 /** What all `Limiter` objects of one name and app share. */
 interface Shared {
   readonly taker: Taker
-  readonly lines: Counts['lines']
+  readonly waitQueues: Counts['waitQueues']
   readonly held: Counts['held']
 }
 
@@ -50,26 +50,26 @@ export class ExactCounts implements Counts {
     this.#capacity = capacity
   }
 
-  get lines(): Counts['lines'] {
-    return this.#shared.lines
+  get waitQueues(): Counts['waitQueues'] {
+    return this.#shared.waitQueues
   }
 
   get held(): Counts['held'] {
     return this.#shared.held
   }
 
-  take(ask: Ask): Promise<Admission> {
-    const { key, cost, rate } = ask
+  take(request: LimiterRequest): Promise<Admission> {
+    const { key, cost, rate } = request
     const { taker } = this.#shared
-    return this.#change('take', ask, {
+    return this.#change('take', request, {
       apply: (entry, time) => taker.take(key, cost, rate, entry, time),
       adds: this.#adds(key),
       isStrict: false,
     })
   }
 
-  count(ask: Ask, hit: Hit): Promise<WindowCount> {
-    const { key, rate } = ask
+  count(request: LimiterRequest, hit: Hit): Promise<WindowCount> {
+    const { key, rate } = request
     const apply: Mutation<WindowCount>['apply'] = (entry, time) => {
       const nowMs = Math.max(time.earliestMs, time.provenMs)
       const open = unexpired(entry, time)
@@ -81,20 +81,20 @@ export class ExactCounts implements Counts {
       const resetMs = ttlMs ?? Math.max(1, Math.floor(expiresMs - nowMs))
       return { entry: hit.step === 0 ? entry : next, result: { hits, resetMs } }
     }
-    return this.#change('take', ask, { apply, adds: this.#adds(key), isStrict: true })
+    return this.#change('take', request, { apply, adds: this.#adds(key), isStrict: true })
   }
 
-  peek(ask: Ask): Promise<Usage> {
-    return this.#change('peek', ask, {
-      apply: (entry, time) => ({ entry, result: usageOf(entry, ask.cost, ask.rate, time) }),
+  peek(request: LimiterRequest): Promise<Usage> {
+    return this.#change('peek', request, {
+      apply: (entry, time) => ({ entry, result: usageOf(entry, request.cost, request.rate, time) }),
       isStrict: true,
     })
   }
 
-  giveBack(ask: Ask): Promise<void> {
-    const { key, cost, rate } = ask
+  giveBack(request: LimiterRequest): Promise<void> {
+    const { key, cost, rate } = request
     const isReset = cost === Infinity
-    return this.#change(isReset ? 'reset' : 'giveBack', ask, {
+    return this.#change(isReset ? 'reset' : 'giveBack', request, {
       apply: (entry) => {
         const payload = isReset ? undefined : withoutLatest(readGrants(entry), cost)
         const next = payload && { payload, ttlMs: rate.perMs + 1, expiresMs: Infinity }
@@ -113,7 +113,7 @@ export class ExactCounts implements Counts {
     const table = this.#tables.use(this.#name, this.#path)
     const own = shared.get(table) ?? {
       taker: new Taker(table.reader.context.entropy),
-      lines: new Map(),
+      waitQueues: new Map(),
       held: new Map(),
     }
     shared.set(table, own)
@@ -125,7 +125,7 @@ export class ExactCounts implements Counts {
     return { key: '', capacity: this.#capacity, bytes: key.length, isSmall: true }
   }
 
-  #change<T>(method: string, { key, call }: Ask, change: Mutation<T>): Promise<T> {
+  #change<T>(method: string, { key, call }: LimiterRequest, change: Mutation<T>): Promise<T> {
     const table = this.#tables.use(this.#name, this.#path)
     const what = `${method} of ${this.#name}`
     const { layout } = table.reader

@@ -52,7 +52,7 @@ export interface ExchangeListener {
 }
 
 /** The name and storage locations of a limiter. */
-export interface Place {
+export interface LimiterLocation {
   /** Such as `limiter search`. */
   readonly name: string
   readonly clockPath: string
@@ -73,7 +73,7 @@ export class Exchange {
   /** When this process began waiting to read back its own message; `Infinity` if none is outstanding. */
   waitingSinceMs = -Infinity
   readonly #sessions: TableSessions
-  readonly #place: Place
+  readonly #location: LimiterLocation
   readonly #listener: ExchangeListener
   readonly #leaderClock: LeaderClock
   readonly #wakeup: Wakeup
@@ -92,22 +92,22 @@ export class Exchange {
   #reportedCode: string | undefined
 
   /** Starts the exchange, which runs until the app closes. */
-  constructor(sessions: TableSessions, place: Place, listener: ExchangeListener) {
+  constructor(sessions: TableSessions, location: LimiterLocation, listener: ExchangeListener) {
     this.id = sessions.entropy.id().slice(0, 16)
     this.contenders = new Contenders(this.id)
     this.#sessions = sessions
-    this.#place = place
+    this.#location = location
     this.#listener = listener
-    this.#leaderClock = new LeaderClock(place.clockPath, {
+    this.#leaderClock = new LeaderClock(location.clockPath, {
       clock: sessions.clock,
       entropy: sessions.entropy,
     })
     this.#wakeup = new Wakeup(sessions.clock)
-    this.#checkpoints = new Checkpoints(place.checkpoint)
+    this.#checkpoints = new Checkpoints(location.checkpoint)
     this.#checkpointDue = new Wakeup(sessions.clock)
     this.#caughtUp = new Promise((resolve) => (this.#onCaughtUp = resolve))
     // Rejects only at shutdown.
-    sessions.during(place.name, undefined, () => this.#run()).catch(() => undefined)
+    sessions.during(location.name, undefined, () => this.#run()).catch(() => undefined)
   }
 
   /** The local time, for durations only. */
@@ -132,12 +132,12 @@ export class Exchange {
   /** Resolves when this process has replayed all messages from before its start. */
   async ready({ signal, timeoutMs = limits.readyMs }: Call = {}): Promise<void> {
     const { clock } = this.#sessions
-    const what = `ready of ${this.#place.name}`
+    const what = `ready of ${this.#location.name}`
     await this.#sessions
       .during(what, { signal, timeoutMs }, (ending) => orAborted(this.#caughtUp, ending))
       .catch((cause: unknown) => {
         if (codeOf(cause) !== 'TIMEOUT') throw cause
-        const path = this.#place.topic().path
+        const path = this.#location.topic().path
         throw silenceError({ what, timeoutMs, path, clock }, { outcome: 'not-applied', cause })
       })
   }
@@ -152,9 +152,9 @@ export class Exchange {
       this.#repeat(() => this.#send(signal), signal),
     ])
     this.#listener.onClosing()
-    const { present } = this.#sessions
-    if (present?.state !== 'connected' || !this.#listener.hasDeltas()) return
-    if (this.#leaderClock.isKnown(present)) await this.#publish(limits.flushMs).published
+    const { currentSession } = this.#sessions
+    if (currentSession?.state !== 'connected' || !this.#listener.hasDeltas()) return
+    if (this.#leaderClock.isKnown(currentSession)) await this.#publish(limits.flushMs).published
   }
 
   /** Runs the step in a loop, with backoff after errors. Rejects when the app closes. */
@@ -198,14 +198,14 @@ export class Exchange {
     // Before it has caught up, this process does not know the longest window.
     const isKnown = this.confirmedUpTo > 0 || this.#maxAgeMs > retention.minAgeMs
     const options = { maxAgeMs: isKnown ? this.#maxAgeMs : undefined, maxBytes: retention.maxBytes }
-    const published = this.#place.topic(options).publish(message, { timeoutMs })
+    const published = this.#location.topic(options).publish(message, { timeoutMs })
     return { published, keyCount: deltas.length }
   }
 
   /** Loads the checkpoint, once. No message is sent before, so the checkpoint has no takes of this process. */
   #restore(signal: AbortSignal): Promise<void> {
     const restore = async (): Promise<void> => {
-      const path = this.#place.checkpointPath
+      const path = this.#location.checkpointPath
       const find = (session: Session) => orAborted(session.exists(path), signal)
       if ((await inSession(this.#sessions, signal, find)) === undefined) return
       const checkpoint = await this.#checkpoints.load({ signal, timeoutMs: Infinity })
@@ -239,7 +239,7 @@ export class Exchange {
     await this.#learnTime(signal)
     await this.#restore(signal)
     const options = { since: this.#offset, signal, timeoutMs: Infinity }
-    for await (const event of await this.#place.topic().subscribe(options)) {
+    for await (const event of await this.#location.topic().subscribe(options)) {
       if (event.type === 'gap') this.send()
       else if (isMessage(event.message)) {
         await this.#learnTime(signal)
@@ -253,7 +253,7 @@ export class Exchange {
   #onMessage([sender, number, leaderMs, competingMs, deltas]: Message): void {
     const { nowMs } = this
     const sentMs = nowMs - Math.max(0, this.#leaderClock.earliestMs - leaderMs)
-    if (competingMs > 0) this.contenders.onHeard(sender, sentMs + competingMs, nowMs)
+    if (competingMs > 0) this.contenders.onAnnounced(sender, sentMs + competingMs, nowMs)
     this.#noteWindows(deltas)
     this.#listener.onMessage(sender, sentMs, deltas)
     if (sender !== this.id) return
@@ -279,7 +279,7 @@ export class Exchange {
     const code = codeOf(cause) ?? 'ABORTED'
     if (isTransient(cause) || isEnding(cause) || code === this.#reportedCode) return
     this.#reportedCode = code
-    const { name } = this.#place
+    const { name } = this.#location
     const message = `${name} cannot exchange its counts, so this process limits for itself: ${messageOf(cause)}`
     this.#sessions.onError(new CoordinationError(code, message, { cause }), name)
   }

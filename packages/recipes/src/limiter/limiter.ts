@@ -21,7 +21,7 @@ import { capacityOf, type SizeLimits, type Tables } from '../table/table.ts'
 import {
   maxWindowMs,
   type Admission,
-  type Ask,
+  type LimiterRequest,
   type Counts,
   type Hit,
   type Rate,
@@ -44,16 +44,22 @@ export interface LimiterOptions extends SizeLimits {
   /** The length of the window, in ms, by the clock of the ensemble's leader. Required. */
   readonly perMs: number
   /**
-   * With `false`, each process decides by itself and tells the others afterwards. A call then waits for nothing and needs no quorum,
-   * but all processes together can exceed the limit. Beyond `maxKeys` it forgets the keys that have taken least, and `maxBytes` does
-   * not apply. Default: true.
+   * With `false`, each process decides by itself and tells the others afterwards. A call then waits for nothing and
+   * needs no quorum, but all processes together can exceed the limit. Beyond `maxKeys` it forgets the keys that have
+   * taken least, and `maxBytes` does not apply. Default: true.
    */
   readonly exact?: boolean | undefined
-  /** Stores the SHA-256 digest of each key instead of the key, once no member of the app is of version 0.4.0 or older. Default: false. */
+  /**
+   * Stores the SHA-256 digest of each key instead of the key, once no member of the app is of version 0.4.0 or older.
+   * Default: false.
+   */
   readonly hashKeys?: boolean | undefined
 }
 
-/** Options of `take`, `wait`, `peek` and `giveBack`. Without `timeoutMs`, an exact limiter gives up after 4 s without an answer of the ensemble. */
+/**
+ * Options of `take`, `wait`, `peek` and `giveBack`. Without `timeoutMs`, an exact limiter gives up after 4 s without an
+ * answer of the ensemble.
+ */
 export interface TakeOptions extends Call {
   /** How much to take, from 1 to `limit`. Default: 1. */
   readonly cost?: number | undefined
@@ -106,11 +112,11 @@ export class Limiter {
   }
 
   /**
-   * Takes `cost` for the key if the limit allows it. A refusal takes nothing. An exact limiter that is full rejects a new key with
-   * `LIMIT_EXCEEDED`.
+   * Takes `cost` for the key if the limit allows it. A refusal takes nothing. An exact limiter that is full rejects a
+   * new key with `LIMIT_EXCEEDED`.
    */
   async take(key: string, options?: TakeOptions): Promise<Take> {
-    return takeOf(await this.#counts.take(this.#ask(key, options)))
+    return takeOf(await this.#counts.take(this.#requestOf(key, options)))
   }
 
   /**
@@ -119,9 +125,9 @@ export class Limiter {
    * if that wait timed out.
    */
   async admit(key: string, call?: Call): Promise<Admission> {
-    const ask = this.#ask(key, call)
+    const request = this.#requestOf(key, call)
     for (let waitedMs = 0; ; waitedMs += hold.retryMs) {
-      const taken = await this.#counts.take(ask)
+      const taken = await this.#counts.take(request)
       if (!taken.sharedRoom || waitedMs >= hold.maxMs) return taken
       const { held } = this.#counts
       const heldCount = held.get(key) ?? 0
@@ -136,22 +142,22 @@ export class Limiter {
 
   /** @internal Counts in a fixed window, without refusing, for a framework that compares the count with its limit. */
   async count(key: string, hit: Hit, call?: Call): Promise<WindowCount> {
-    return this.#counts.count(this.#ask(key, call), hit)
+    return this.#counts.count(this.#requestOf(key, call), hit)
   }
 
   /** Reads how much the key may take, and whether `cost` would be allowed. Takes nothing. */
   async peek(key: string, options?: TakeOptions): Promise<Usage> {
-    return this.#counts.peek(this.#ask(key, options))
+    return this.#counts.peek(this.#requestOf(key, options))
   }
 
   /** Gives `cost` back, from the latest takes of the key. Call it only for a take that was allowed. */
   async giveBack(key: string, options?: TakeOptions): Promise<void> {
-    await this.#counts.giveBack(this.#ask(key, options))
+    await this.#counts.giveBack(this.#requestOf(key, options))
   }
 
   /**
-   * With `exact: false`, waits until this process has read what the others took before it began. Rejects with `TIMEOUT` after 4 s,
-   * or after `timeoutMs`. An exact limiter is always ready.
+   * With `exact: false`, waits until this process has read what the others took before it began. Rejects with `TIMEOUT`
+   * after 4 s, or after `timeoutMs`. An exact limiter is always ready.
    */
   async ready(call?: Call): Promise<void> {
     checkCallOptions(call)
@@ -160,27 +166,27 @@ export class Limiter {
 
   /** Waits until the limit allows `cost` for the key, and takes it. The calls of one process are served in order. */
   async wait(key: string, options?: TakeOptions): Promise<Take> {
-    const { cost } = this.#ask(key, options)
-    const { lines } = this.#counts
-    const ahead = lines.get(key) ?? Promise.resolve(0)
-    let letNextGo: (remaining: number | Promise<number>) => void = () => undefined
-    const own = new Promise<number>((resolve) => (letNextGo = resolve))
-    lines.set(key, own)
-    void own.then(() => lines.get(key) === own && lines.delete(key))
+    const { cost } = this.#requestOf(key, options)
+    const { waitQueues } = this.#counts
+    const ahead = waitQueues.get(key) ?? Promise.resolve(0)
+    let releaseNext: (remaining: number | Promise<number>) => void = () => undefined
+    const own = new Promise<number>((resolve) => (releaseNext = resolve))
+    waitQueues.set(key, own)
+    void own.then(() => waitQueues.get(key) === own && waitQueues.delete(key))
     const what = `wait of ${this.#name}`
     try {
       return await this.#sessions.during(what, callOf(options), async (signal) => {
         const remaining = await orAborted(ahead, signal)
         // If enough quota remains, release the next waiter now, so that both takes share a write.
-        if (remaining >= cost) letNextGo(remaining - cost)
+        if (remaining >= cost) releaseNext(remaining - cost)
         const taken = await this.#takeWhenFree(key, cost, signal, options?.timeoutMs)
-        letNextGo(taken.remaining)
+        releaseNext(taken.remaining)
         return taken
       })
     } catch (error) {
       // During an outage, release all waiters at once. Otherwise their timeouts would add up.
-      const isSilent = codeOf(error) === 'TIMEOUT' && options?.timeoutMs === undefined
-      letNextGo(isSilent ? Infinity : ahead)
+      const isOutage = codeOf(error) === 'TIMEOUT' && options?.timeoutMs === undefined
+      releaseNext(isOutage ? Infinity : ahead)
       throw error
     }
   }
@@ -192,7 +198,7 @@ export class Limiter {
     await this.#counts.giveBack({ key, cost: Infinity, rate: this.#rate, call })
   }
 
-  #ask(key: string, call: TakeOptions | undefined): Ask {
+  #requestOf(key: string, call: TakeOptions | undefined): LimiterRequest {
     checkKey(key, this.#name)
     const { cost = 1 } = checkCallOptions(call, takeKeys)
     return { key, cost: integerOption(cost, 'cost', this.#costBounds), rate: this.#rate, call }

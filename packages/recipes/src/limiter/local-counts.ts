@@ -16,7 +16,7 @@ import type { DigestGate } from '../table/digest-gate.ts'
 import {
   extensionOf,
   type Admission,
-  type Ask,
+  type LimiterRequest,
   type Counts,
   type Hit,
   type Rate,
@@ -25,7 +25,7 @@ import {
 } from './counts.ts'
 import { isDigest } from './digests.ts'
 import type { Delta } from './messages.ts'
-import { Exchange, pause, type Place } from './exchange.ts'
+import { Exchange, pause, type LimiterLocation } from './exchange.ts'
 import { Tallies } from './tallies.ts'
 import type { Contention, Tally } from './tally.ts'
 
@@ -50,18 +50,18 @@ const times = {
 const maxMessageItems = 2_000
 
 export class LocalCounts implements Counts {
-  readonly lines: Counts['lines'] = new Map()
+  readonly waitQueues: Counts['waitQueues'] = new Map()
   readonly held: Counts['held'] = new Map()
   /** Set if a caller has given `hashKeys`. */
   digests: DigestGate | undefined
   readonly #tallies: Tallies
   readonly #exchange: Exchange
 
-  constructor(sessions: TableSessions, place: Place, maxKeys: number) {
+  constructor(sessions: TableSessions, location: LimiterLocation, maxKeys: number) {
     this.#tallies = new Tallies(maxKeys)
-    this.#exchange = new Exchange(sessions, place, {
+    this.#exchange = new Exchange(sessions, location, {
       hasDeltas: () => this.#tallies.hasDue,
-      prepare: (call) => this.digests?.known(place.name, call),
+      prepare: (call) => this.digests?.known(location.name, call),
       capture: () => this.#capture(),
       onClosing: () => this.#tallies.markAllDue(),
       takeDeltas: (number) => this.#takeDeltas(number),
@@ -69,7 +69,7 @@ export class LocalCounts implements Counts {
     })
   }
 
-  take({ key, cost, rate, call }: Ask): Admission {
+  take({ key, cost, rate, call }: LimiterRequest): Admission {
     refuseAborted(call)
     const { nowMs } = this.#exchange
     const tally = this.#tallies.use(nameOf(key), rate, nowMs)
@@ -85,7 +85,7 @@ export class LocalCounts implements Counts {
     return usageOf(tally, 0, rate, nowMs)
   }
 
-  count({ key, rate }: Ask, hit: Hit): WindowCount {
+  count({ key, rate }: LimiterRequest, hit: Hit): WindowCount {
     const { nowMs } = this.#exchange
     const tally = this.#tallies.use(nameOf(key), rate, nowMs)
     tally.rate = rate
@@ -101,13 +101,13 @@ export class LocalCounts implements Counts {
     return { hits: tally.used, resetMs: Math.round((tally.lastEndMs ?? nowMs) - nowMs) }
   }
 
-  peek({ key, cost, rate, call }: Ask): Usage {
+  peek({ key, cost, rate, call }: LimiterRequest): Usage {
     refuseAborted(call)
     const { nowMs } = this.#exchange
     return usageOf(this.#tallies.find(nameOf(key), nowMs), cost, rate, nowMs)
   }
 
-  giveBack({ key, cost, rate, call }: Ask): void {
+  giveBack({ key, cost, rate, call }: LimiterRequest): void {
     refuseAborted(call)
     const tally = this.#tallies.use(nameOf(key), rate, this.#exchange.nowMs)
     const published = tally.remove(cost)

@@ -6,7 +6,7 @@ import type { Tables } from '../table/table.ts'
 import type { TableSessions } from '../table/table-context.ts'
 import { Layout } from '../table/layout.ts'
 import type { Topic, TopicOptions } from '../topic/topic.ts'
-import type { Place } from './exchange.ts'
+import type { LimiterLocation } from './exchange.ts'
 import { LocalCounts } from './local-counts.ts'
 
 const maxLimiters = 1_000
@@ -40,19 +40,19 @@ export class LocalLimiters {
       const message = `limiter ${name} cannot be used: this process has ${maxLimiters} limiters with exact: false already; put what varies into the key, not into the name`
       throw new CoordinationError('LIMIT_EXCEEDED', message, { path })
     }
-    const topic: Place['topic'] = (options) => this.#topic(`limiter:${name}`, options)
+    const topic: LimiterLocation['topic'] = (options) => this.#topic(`limiter:${name}`, options)
     // Throws for a name that is too long.
     topic()
     const checkpointPath = `${path}/checkpoint`
     const checkpoint = new SharedMap(tables, `checkpoint of limiter ${name}`, checkpointPath)
-    const place = {
+    const location = {
       name: `limiter ${name}`,
       clockPath: new Layout(path).clock,
       topic,
       checkpoint,
       checkpointPath,
     }
-    const counts = new LocalCounts(this.#sessions, place, maxKeys)
+    const counts = new LocalCounts(this.#sessions, location, maxKeys)
     this.#all.set(name, counts)
     return counts
   }

@@ -16,7 +16,7 @@ import type { Admission, Rate, Usage } from './counts.ts'
 import { blockingMs, costAfter, readGrants, withGrant, type Grants } from './grants.ts'
 
 /** The longest fairness delay: a fraction of the window, capped at `maxMs`. */
-const courtesy = { part: 1 / 20, maxMs: 100 }
+const fairnessDelay = { part: 1 / 20, maxMs: 100 }
 const maxRefusedKeys = 10_000
 
 export class Taker {
@@ -49,7 +49,7 @@ export class Taker {
     const resetMs = resetMsOf(grants, nowMs, perMs)
     const blockedMs = blockingMs(grants, limit - cost)
     const freeMs = (blockedMs === Infinity ? nowMs : blockedMs) + windowMs
-    const maxHoldMs = Math.min(perMs * courtesy.part, courtesy.maxMs)
+    const maxHoldMs = Math.min(perMs * fairnessDelay.part, fairnessDelay.maxMs)
     const turnMs = freeMs + maxHoldMs * this.#placeAmong(grants, blockedMs)
     const isRacing = nowMs - (this.#refused.get(key) ?? -Infinity) <= maxHoldMs
     if (nowMs >= (isRacing ? turnMs : freeMs) && time.hasPassed(freeMs)) {

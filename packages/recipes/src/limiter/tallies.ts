@@ -10,7 +10,7 @@ import { digestOf } from './digests.ts'
 import { Tally } from './tally.ts'
 
 /** The fraction of keys that a full limiter evicts at once, to amortize the search. */
-const forgottenPart = 1 / 4
+const evictedFraction = 1 / 4
 const minSweepCount = 1_024
 
 export class Tallies {
@@ -96,13 +96,13 @@ export class Tallies {
       tally.expire(nowMs)
       if (weightOf(tally) === 0) this.#forget(tally)
     }
-    const excess = this.#all.size - Math.floor(this.#maxKeys * (1 - forgottenPart))
-    if (excess > 0 && this.#sweepCount === this.#maxKeys) this.#forgetLightest(excess)
+    const excess = this.#all.size - Math.floor(this.#maxKeys * (1 - evictedFraction))
+    if (excess > 0 && this.#sweepCount === this.#maxKeys) this.#evictLightest(excess)
     this.#sweepCount = Math.min(Math.max(2 * this.#all.size, minSweepCount), this.#maxKeys)
   }
 
   /** Evicts the `count` keys with the lowest weight. Among equal weights, the oldest go first. */
-  #forgetLightest(count: number): void {
+  #evictLightest(count: number): void {
     const weights = new Float64Array(this.#all.size)
     let at = 0
     for (const tally of this.#all.values()) weights[at++] = weightOf(tally)

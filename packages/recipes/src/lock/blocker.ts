@@ -31,22 +31,22 @@ export class BlockerWatch {
   }
 
   /**
-   * Waits until the blocker may have cleared, then calls `look` to recheck the queue, and returns its result. A new
-   * blocker may have cleared before its watch began. If only its deletion matters, a cheap `exists` covers that race;
-   * otherwise the queue is rechecked at once.
+   * Waits until the blocker may have cleared, then calls `checkQueue` to recheck the queue, and returns its result. A
+   * new blocker may have cleared before its watch began. If only its deletion matters, a cheap `exists` covers that
+   * race; otherwise the queue is rechecked at once.
    */
-  async wait<Look>(blocker: Blocker, look: () => Look): Promise<Look> {
+  async wait<QueueCheck>(blocker: Blocker, checkQueue: () => QueueCheck): Promise<QueueCheck> {
     const { path, until } = blocker
     if (path !== this.#blocker?.path || until !== this.#blocker.until) {
       this.end()
       this.#blocker = blocker
       const depth = until === 'child-deleted' ? 'children' : 'node'
       this.#watch = this.#session.watch(path, { depth })
-      if (until !== 'deleted') return look()
+      if (until !== 'deleted') return checkQueue()
       const stat = await orAborted(this.#session.exists(path), this.#signal)
       if (stat === undefined) {
         this.#onGone(path)
-        return look()
+        return checkQueue()
       }
     }
     for (;;) {
@@ -54,7 +54,7 @@ export class BlockerWatch {
       if (change?.done === false && change.value.type === 'deleted') this.#onGone(change.value.path)
       // Recheck synchronously. The previous owner may share this session, and re-enter the queue as soon as its release
       // resolves. A later read would have to wait for that write.
-      if (change?.done !== false || wakes(change.value, until)) return look()
+      if (change?.done !== false || wakes(change.value, until)) return checkQueue()
     }
   }
 

@@ -61,8 +61,8 @@ export async function enter(
 }
 
 /**
- * Deletes the znode of a contender. Resolves when it is deleted, or when the session has ended. Returns `gone` for a first
- * contender whose znode somebody else has deleted.
+ * Deletes the znode of a contender. Resolves when it is deleted, or when the session has ended. Returns `gone` for a
+ * first contender whose znode somebody else has deleted.
  */
 export async function leave(
   queue: ContenderQueue,

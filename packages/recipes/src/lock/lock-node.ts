@@ -21,7 +21,9 @@ import type { Listing } from './listing.ts'
 import { LocalQueue } from './local-queue.ts'
 import type { Contender, ContenderQueue, QueuedName } from './queue.ts'
 
-/** How long a caller that has cancelled waits for the deletion of its znode. After that it continues without waiting. */
+/**
+ * How long a caller that has cancelled waits for the deletion of its znode. After that it continues without waiting.
+ */
 const leavingMs = 1_000
 /** Replaces `leavingMs` if the create is still unanswered, or if the cause of the timeout is already known. */
 const briefLeavingMs = 100
@@ -42,7 +44,7 @@ export interface Acquisition {
 }
 
 /** One check of the queue. */
-interface Look {
+interface QueueCheck {
   readonly certain: AbortSignal
   /** The contenders before this one, and its own znode. */
   readonly reads: Promise<readonly [readonly QueuedName[] | undefined, Stat | undefined]>
@@ -124,15 +126,15 @@ export class LockNode {
     // Watch before reading, so that no deletion of the own znode is missed.
     const ownWatch = session.watch(path)
     const blocked = new BlockerWatch(session, signal, (gone) => this.#listing?.remove(gone))
-    const look = (): Look => this.#look(path, findBlocker, pass)
-    let latest = look()
+    const checkQueue = (): QueueCheck => this.#checkQueue(path, findBlocker, pass)
+    let latest = checkQueue()
     let ownership: Ownership | undefined
     try {
       for (;;) {
         const { certain, reads } = latest
         if (certain.aborted) {
           await certainty(session, signal)
-          latest = look()
+          latest = checkQueue()
           continue
         }
         const [ahead, stat] = await orAborted(reads, signal)
@@ -145,11 +147,11 @@ export class LockNode {
         const blocker = findBlocker(ahead)
         if (blocker !== undefined) {
           if (!waits) return 'busy'
-          latest = await blocked.wait(blocker, look)
+          latest = await blocked.wait(blocker, checkQueue)
         } else if (isMarked && stat.version === 0) {
           pass()
           await this.#mark(path)
-          latest = look()
+          latest = checkQueue()
         } else {
           await this.#catchUp(certain, signal)
           if (latest.certain.aborted) continue
@@ -170,7 +172,7 @@ export class LockNode {
   }
 
   /** Starts the reads that decide whether the contender at `path` may own the lock. */
-  #look(path: string, findBlocker: FindBlocker, pass: () => void): Look {
+  #checkQueue(path: string, findBlocker: FindBlocker, pass: () => void): QueueCheck {
     const { session } = this.queue
     // Get the lease signal before reading, so that a suspension during the reads is noticed.
     const certain = session.certain()

@@ -1,6 +1,7 @@
 /**
  * Publishes how long members wait for locks, as `conclave:lock` on `node:diagnostics_channel`, and waits that time out
- * as `conclave:lock-timeout`. `conclave/http` and `conclave/metrics` make metrics of them. Without subscribers it costs nothing.
+ * as `conclave:lock-timeout`. `conclave/http` and `conclave/metrics` make metrics of them. Without subscribers it costs
+ * nothing.
  */
 import { channel } from 'node:diagnostics_channel'
 

@@ -83,8 +83,8 @@ export class Lock {
   }
 
   /**
-   * Takes the lock from its holder, or from all readers, and returns who they were. For operators: the signal of a holder
-   * aborts, but the next owner does not wait for its function.
+   * Takes the lock from its holder, or from all readers, and returns who they were. For operators: the signal of a
+   * holder aborts, but the next owner does not wait for its function.
    */
   async forceRelease(call?: Call): Promise<readonly Contender[]> {
     const { clock, path } = this.#queue

@@ -32,8 +32,8 @@ function upTo(size: number, path: string): FindBlocker {
 /**
  * A number of permits at a path. Members get them in the order in which they asked.
  *
- * The number is stored in the znode, and all members must give the same. To change it, stop all members that use the old
- * number.
+ * The number is stored in the znode, and all members must give the same. To change it, stop all members that use the
+ * old number.
  */
 export class Semaphore {
   /** The number of permits. */

@@ -34,7 +34,10 @@ export interface MapOptions extends SizeLimits {
   readonly evict?: boolean | undefined
 }
 
-/** Options of `set`, `add` and `update`. Without `timeoutMs`, a call gives up after 4 s without an answer of the ensemble. */
+/**
+ * Options of `set`, `add` and `update`. Without `timeoutMs`, a call gives up after 4 s without an answer of the
+ * ensemble.
+ */
 export interface MapWriteOptions extends Call {
   /**
    * Time from the write until the key expires, in ms, by the clock of the ensemble's leader. Default: that of the map;
@@ -49,7 +52,10 @@ export interface Expiring<T> {
   readonly expiresMs: number
 }
 
-/** @internal What `revise` does with a key. Without `next` nothing is written, and a `ttlMs` of 0 or less removes the key. */
+/**
+ * @internal What `revise` does with a key. Without `next` nothing is written, and a `ttlMs` of 0 or less removes the
+ * key.
+ */
 export interface Revision<T, Result> {
   readonly next?: { readonly value: T; readonly ttlMs: number }
   readonly result: Result
@@ -100,7 +106,9 @@ export class SharedMap<T = unknown> {
     await this.#write('set', key, apply, entry.payload.length, options)
   }
 
-  /** Stores a value if the key is absent or has expired, and returns true. Of several callers, exactly one gets true. */
+  /**
+   * Stores a value if the key is absent or has expired, and returns true. Of several callers, exactly one gets true.
+   */
   async add(key: string, value: T, options?: MapWriteOptions): Promise<boolean> {
     const own = this.#entryOf(value, writeTtlOf(options))
     const apply: Mutation<boolean>['apply'] = (entry, time) =>
@@ -212,8 +220,8 @@ export class SharedMap<T = unknown> {
   }
 
   /**
-   * @internal An `update` that can leave the key as it is. `decide` also gets a value that has expired and is not swept yet, and the
-   * leader's time. A result without a write can come from a stale value, unless `read` is `linearizable`.
+   * @internal An `update` that can leave the key as it is. `decide` also gets a value that has expired and is not swept
+   * yet, and the leader's time. A result without a write can come from a stale value, unless `read` is `linearizable`.
    */
   async revise<Result>(
     key: string,

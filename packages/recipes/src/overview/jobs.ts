@@ -80,16 +80,16 @@ export function recordAt(path: string, data: Uint8Array): StoredRun | undefined 
   return isNamed || (stored.state === 'idle' && isKept) ? stored : undefined
 }
 
-/** Returns the job with this record. `lasts` tells whether the znode of its run exists. */
+/** Returns the job with this record. `isRunning` tells whether the znode of its run exists. */
 export function jobAt(
   path: string,
   stored: StoredRun,
-  lasts: boolean,
+  isRunning: boolean,
   asked: JobRequests = {},
 ): JobState {
   const { by = '', startedMs, endedMs, error, nextMs, attempt = 1, attempts = 1 } = stored
   const plannedMs = stored.requestedMs ?? stored.plannedMs
-  const state = stored.state === 'running' && !lasts ? 'interrupted' : stored.state
+  const state = stored.state === 'running' && !isRunning ? 'interrupted' : stored.state
   const skippedMs = asked.skipped?.plannedMs ?? -Infinity
   const isPlanned = plannedMs !== undefined || nextMs !== undefined
   return {

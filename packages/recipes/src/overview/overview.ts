@@ -42,7 +42,10 @@ export interface GroupState {
 
 /** The state of all recipes. All lists are sorted by path. */
 export interface Overview {
-  /** The zxid that it shows; 0 if there was nothing to read, or if the tree was read in parts: it exceeded a scan, or has large `stores`. */
+  /**
+   * The zxid that it shows; 0 if there was nothing to read, or if the tree was read in parts: it exceeded a scan, or
+   * has large `stores`.
+   */
   readonly zxid: Zxid
   /** The number of znodes that were read. */
   readonly znodeCount: number

@@ -38,7 +38,10 @@ export interface SchedulesState extends Place {
   readonly skipped: readonly string[]
   /** The number of plans that are paused. */
   readonly pausedCount: number
-  /** When the first plan is due, in ms since 1970. It is in the past while no process runs that; `undefined` if none is due. */
+  /**
+   * When the first plan is due, in ms since 1970. It is in the past while no process runs that; `undefined` if none is
+   * due.
+   */
   readonly nextMs: number | undefined
 }
 

@@ -23,7 +23,10 @@ export interface OwnState {
 export interface NextSteps {
   /** Partitions whose function must end, because another member gets them. */
   readonly stop: readonly string[]
-  /** Partitions whose function must end, because somebody else has deleted or replaced the znode that proves the ownership. */
+  /**
+   * Partitions whose function must end, because somebody else has deleted or replaced the znode that proves the
+   * ownership.
+   */
   readonly lost: readonly string[]
   /** Partitions that the member still owns, and should release. */
   readonly free: readonly string[]

@@ -3,8 +3,8 @@
  *
  * - `members/<id>`: each member with its weight; ephemeral.
  * - `assignment`: who should have what, as JSON: `{ "<member>": ["<partition>", …] }`.
- * - `owners/<partition>`: the id of the member that has it; empty if nobody has. It is persistent, and its version rises
- *   with each owner, so the version proves an ownership. A member that no longer exists owns nothing.
+ * - `owners/<partition>`: the id of the member that has it; empty if nobody has. It is persistent, and its version
+ *   rises with each owner, so the version proves an ownership. A member that no longer exists owns nothing.
  * - `<root>%checkpoints/<partition>`: the last checkpoint, as JSON. It is beside the root, because all members watch
  *   everything below that. No encoded name ends like this.
  *

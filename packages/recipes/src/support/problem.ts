@@ -4,8 +4,9 @@
 export const stuckMs = 60_000
 
 /**
- * `failing`: its function throws, its last run was interrupted, or a map or limiter is full. `overdue`: a scheduled time has
- * not run. `stuck`: its function still runs a minute after its signal aborted, or calls have waited that long for one holder.
+ * `failing`: its function throws, its last run was interrupted, or a map or limiter is full. `overdue`: a scheduled
+ * time has not run. `stuck`: its function still runs a minute after its signal aborted, or calls have waited that long
+ * for one holder.
  */
 export type WorkProblem = 'failing' | 'overdue' | 'stuck'
 

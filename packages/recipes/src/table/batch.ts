@@ -18,10 +18,10 @@ import {
   removeExpired,
   type PendingMutation,
   type KeyPlan,
-  type Lack,
+  type Shortfall,
   type Capacity,
 } from './write-set.ts'
-import { sign, wasApplied } from './receipt.ts'
+import { addReceipt, wasApplied } from './receipt.ts'
 import { noSize } from './size.ts'
 import type { BatchReading, TableReader } from './table-reader.ts'
 
@@ -95,21 +95,22 @@ export class Batch {
         capacityOf(this.pending),
       )
       const { provenMs, earliestMs, latestMs } = clock
-      const doubted: number[] = []
+      const uncertainTimes: number[] = []
       const hasPassed = (ms: number): boolean => {
-        if (ms > provenMs && ms <= latestMs) doubted.push(ms)
+        if (ms > provenMs && ms <= latestMs) uncertainTimes.push(ms)
         return ms <= provenMs
       }
       const time = { provenMs, earliestMs, hasPassed }
       let writeSet = new WriteSet(name, pending, reading, time)
-      if (writeSet.lack !== undefined && (await this.#maybeEvict(session, writeSet.lack))) continue
+      if (writeSet.shortfall !== undefined && (await this.#maybeEvict(session, writeSet.shortfall)))
+        continue
       // Nothing is left to evict, and this is the only key. So the table is empty, whatever size was read.
-      if (writeSet.lack?.spared.length === 1) {
+      if (writeSet.shortfall?.spared.length === 1) {
         writeSet = new WriteSet(name, pending, { ...reading, size: noSize }, time)
       }
       if (writeSet.full !== undefined && (await this.#maybeMakeRoom(session))) continue
       this.#reader.fullness.onPlan(writeSet, reading.size)
-      if (doubted.length > 0 && !isProven) {
+      if (uncertainTimes.length > 0 && !isProven) {
         await clock.probe(session)
         isProven = true
       } else if (writeSet.needsSync && !this.#isSynced) await session.sync()
@@ -126,9 +127,10 @@ export class Batch {
   }
 
   /** Selects more entries to evict. Returns false if there are none, or no more fit into one write. */
-  async #maybeEvict(session: Session, lack: Lack): Promise<boolean> {
+  async #maybeEvict(session: Session, shortfall: Shortfall): Promise<boolean> {
     const maxCount = maxVictims - this.#victims.size
-    const chosen = maxCount > 0 ? await this.#reader.evictor.choose(session, lack, maxCount) : []
+    const chosen =
+      maxCount > 0 ? await this.#reader.evictor.choose(session, shortfall, maxCount) : []
     for (const { path, change } of chosen) {
       this.#victims.set(path, new Set([{ change, call: undefined }]))
     }
@@ -161,7 +163,7 @@ export class Batch {
     if (keys.some(({ answers }) => answers.some(({ call }) => call?.isSettled))) return false
     const { clock } = this.#reader
     const txn = session.txn()
-    sign(txn, receipt, writeSet, clock.provenMs)
+    addReceipt(txn, receipt, writeSet, clock.provenMs)
     writeSet.addTo(txn)
     turn.endWith(txn)
     const calls = keys.flatMap(({ answers }) => answers.flatMap(({ call }) => call ?? []))
@@ -170,8 +172,8 @@ export class Batch {
     })
     const sentMs = clock.localMs
     try {
-      const [signed] = (await txn.commit({ signal })).results
-      if (signed?.type === 'set') clock.onWritten(session, signed.stat.mtime, sentMs)
+      const [receiptResult] = (await txn.commit({ signal })).results
+      if (receiptResult?.type === 'set') clock.onWritten(session, receiptResult.stat.mtime, sentMs)
       turn.onWrite('none')
       this.#onAnswer()
       this.#answer(keys)

@@ -7,7 +7,7 @@ import type { Session } from '@conclave/core'
 import type { Entropy } from '../support/entropy.ts'
 import { Cursor, type Found } from './cursor.ts'
 import type { Layout } from './layout.ts'
-import { sizeOf, type Mutation, type Lack } from './write-set.ts'
+import { sizeOf, type Mutation, type Shortfall } from './write-set.ts'
 
 const sampleSize = 256
 /**
@@ -40,8 +40,8 @@ export class Evictor {
    * Returns up to `maxCount` entries whose eviction covers the shortfall. Returns too few if only spared entries
    * remain.
    */
-  async choose(session: Session, lack: Lack, maxCount: number): Promise<Victim[]> {
-    const spared = new Set(lack.spared)
+  async choose(session: Session, shortfall: Shortfall, maxCount: number): Promise<Victim[]> {
+    const spared = new Set(shortfall.spared)
     const chosen: Victim[] = []
     let bytes = 0
     do {
@@ -50,10 +50,10 @@ export class Evictor {
         spared.add(victim.path)
         chosen.push(victim)
         bytes += victim.bytes
-        const isEnough = chosen.length >= lack.keyCount && bytes >= lack.bytes
+        const isEnough = chosen.length >= shortfall.keyCount && bytes >= shortfall.bytes
         if (isEnough || chosen.length >= maxCount) return chosen
       }
-      this.#candidates = candidatesOf(await this.#sample(session, spared), lack.keyCount)
+      this.#candidates = candidatesOf(await this.#sample(session, spared), shortfall.keyCount)
     } while (this.#candidates.size > 0)
     return chosen
   }
@@ -91,16 +91,16 @@ export class Evictor {
 }
 
 /**
- * Ranks a sample, and keeps the best victims. A short sample is the whole table, so it must supply `lackCount` keys.
+ * Ranks a sample, and keeps the best victims. A short sample is the whole table, so it must supply `neededCount` keys.
  */
-function candidatesOf(sample: Found[], lackCount: number): Map<string, Victim> {
+function candidatesOf(sample: Found[], neededCount: number): Map<string, Victim> {
   const share = Math.ceil(sample.length * droppedShare)
   const first = sample
     // Two entries without expiry give `Infinity - Infinity`, which is NaN, and falls through to the zxids.
     .sort(
       (a, b) => a.entry.expiresMs - b.entry.expiresMs || a.znode.stat.mzxid - b.znode.stat.mzxid,
     )
-    .slice(0, sample.length < sampleSize ? Math.max(share, lackCount) : share)
+    .slice(0, sample.length < sampleSize ? Math.max(share, neededCount) : share)
   return new Map(first.map((found) => [found.path, victimOf(found)]))
 }
 

@@ -3,7 +3,8 @@
  * that it updates with every batch. They tell the sweeper, without reading any entry, how soon anything written after a
  * given zxid can expire. See ADR 0053.
  *
- * Invariant: for each write of an expiring entry, some bound has a zxid no lower than the write's, and a time no later than its expiry.
+ * Invariant: for each write of an expiring entry, some bound has a zxid no lower than the write's, and a time no later
+ * than its expiry.
  */
 import { TextDecoder } from 'node:util'
 import type { ReadResult } from '@conclave/core'

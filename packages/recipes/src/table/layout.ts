@@ -1,6 +1,6 @@
 /**
- * The znodes of a table, which holds the keys of one map or limiter. docs/decisions/0039-maps-and-limiters-are-tables.md
- * has the reasons.
+ * The znodes of a table, which holds the keys of one map or limiter.
+ * docs/decisions/0039-maps-and-limiters-are-tables.md has the reasons.
  *
  *     keys/0 … keys/255   buckets. The version of one grows with each deletion in it
  *     keys/7/NAME         an entry

@@ -23,14 +23,19 @@ export async function createReceipt(dependencies: Dependencies, writers: string)
 }
 
 /** Adds the update of the receipt to a batch's transaction. `nowMs` is the leader's time. */
-export function sign(txn: Transaction, receipt: Receipt, batch: WriteSet, nowMs: number): void {
+export function addReceipt(
+  txn: Transaction,
+  receipt: Receipt,
+  batch: WriteSet,
+  nowMs: number,
+): void {
   const before = parseSize(receipt.data)
   const size = formatSize(sumOf([before, batch.growth]), before.batch + 1)
   const bounds = [...parseBounds(receipt), { zxid: Infinity, expiresMs: batch.earliestExpiryMs }]
   txn.set(receipt.path, `${size} ${formatBounds(bounds, nowMs)}`, receipt.stat.version)
 }
 
-/** Returns true if the batch that signed this receipt has taken effect, and false if it never will. */
+/** Returns true if the batch that updates this receipt has taken effect, and false if it never will. */
 export async function wasApplied(
   dependencies: Dependencies,
   { path, data, stat }: Receipt,

@@ -19,7 +19,7 @@ const maxCommits = 4
 
 /** What tables need of their app. */
 export interface TableSessions extends Sessions {
-  readonly present: Session | undefined
+  readonly currentSession: Session | undefined
   readonly onError: (error: unknown, work: string) => void
 }
 
@@ -39,7 +39,7 @@ export class TableContext {
     this.queue = new WriteQueue(sessions, {
       name: 'changes of maps and limiters',
       writerOf: () => new Writer(),
-      isCertain: () => sessions.present?.state === 'connected',
+      isCertain: () => sessions.currentSession?.state === 'connected',
       maxCount: 100_000,
       maxBytes: 64 * 1024 * 1024,
     })

@@ -132,8 +132,8 @@ export class TableReader {
   async #readSize(session: Session, { maxKeys, maxBytes }: Capacity): Promise<Size> {
     const { localMs } = this.clock
     const { keyCount, bytes } = this.#size
-    const isRoomy = keyCount + reuse.keyCount < maxKeys && bytes + reuse.bytes < maxBytes
-    if (!isRoomy || Math.abs(localMs - this.#sizeReadMs) > reuse.ms) {
+    const hasHeadroom = keyCount + reuse.keyCount < maxKeys && bytes + reuse.bytes < maxBytes
+    if (!hasHeadroom || Math.abs(localMs - this.#sizeReadMs) > reuse.ms) {
       this.#size = (await readLedger(session, this.layout)).size
       this.#sizeReadMs = localMs
     }

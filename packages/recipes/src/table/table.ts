@@ -25,7 +25,9 @@ const keptPaths = { maxCount: 10_000, maxKeyLength: 256 }
 
 /** The size limits of a map or a limiter. Every peer holds all its data in memory. */
 export interface SizeLimits {
-  /** Maximum number of keys, from 1 to 1,000,000. A new key beyond it rejects with `LIMIT_EXCEEDED`. Default: 100,000. */
+  /**
+   * Maximum number of keys, from 1 to 1,000,000. A new key beyond it rejects with `LIMIT_EXCEEDED`. Default: 100,000.
+   */
   readonly maxKeys?: number | undefined
   /** Maximum size of all keys and values together, in bytes, up to 1 GiB. Default: 67,108,864. */
   readonly maxBytes?: number | undefined
@@ -62,14 +64,16 @@ export class Table {
     const read = options?.read
     const inAnySession = (): void =>
       this.#read(call, (session, signal) => this.#find(session, path, { read, signal }))
-    const { present } = context.sessions
-    if (present?.state === 'connected' && !call.isSettled) {
+    const { currentSession } = context.sessions
+    if (currentSession?.state === 'connected' && !call.isSettled) {
       // Creating a signal costs more than a local read does. So only a read that waits for a quorum gets a signal.
       const waiting = read === 'linearizable' ? { read, signal: call.over.signal } : undefined
-      this.#find(present, path, waiting).then(
+      this.#find(currentSession, path, waiting).then(
         (entry) => call.resolve(entry),
         (error: unknown) =>
-          waiting || present.alive.aborted ? inAnySession() : call.fail(layout.redact(error)),
+          waiting || currentSession.alive.aborted
+            ? inAnySession()
+            : call.fail(layout.redact(error)),
       )
     } else inAnySession()
     return call.promise
@@ -124,8 +128,8 @@ export class Table {
   async isLive(what: string, entry: Entry, options: Call | undefined): Promise<boolean> {
     if (entry.expiresMs === Infinity) return true
     const { clock, context } = this.reader
-    const { present } = context.sessions
-    if (present === undefined || !clock.isKnown(present)) {
+    const { currentSession } = context.sessions
+    if (currentSession === undefined || !clock.isKnown(currentSession)) {
       await this.#step(what, options, (session) => clock.learn(session))
     }
     return entry.expiresMs > clock.latestMs

@@ -40,7 +40,7 @@ export interface Capacity {
 }
 
 /** How much must be evicted for a batch to fit. */
-export interface Lack {
+export interface Shortfall {
   readonly keyCount: number
   readonly bytes: number
   /** The paths that must not be evicted: the keys already planned, and the first key that does not fit. */
@@ -129,7 +129,7 @@ export class WriteSet {
    * Set if eviction is needed. The first key that does not fit, and all later keys, are in neither `written` nor
    * `unwritten`.
    */
-  lack: Lack | undefined
+  shortfall: Shortfall | undefined
   /** `growth`, plus the keys that are waiting for eviction. */
   #fullGrowth = noSize
   readonly #name: string
@@ -137,7 +137,9 @@ export class WriteSet {
   readonly #time: Time
   readonly #createdCounts = new Map<string, number>()
 
-  /** Plans the keys in their order, and leaves out those that do not fit into one write. `name` is that of the table. */
+  /**
+   * Plans the keys in their order, and leaves out those that do not fit into one write. `name` is that of the table.
+   */
   constructor(
     name: string,
     pending: Iterable<[string, Iterable<PendingMutation>]>,
@@ -200,7 +202,7 @@ export class WriteSet {
     }
     const isWritten = data !== before?.data
     const bytes = isWritten ? 2 * path.length + (data?.length ?? 0) : 0
-    if (this.lack !== undefined) return bytes
+    if (this.shortfall !== undefined) return bytes
     ;(isWritten ? this.written : this.unwritten).push({ path, before, data, answers })
     this.growth = this.#fullGrowth
     if (isWritten && entry !== undefined) {
@@ -235,7 +237,7 @@ export class WriteSet {
       if (step.keyCount > 0 && keyCount > maxBucketKeys) {
         throw this.#refusal(`${maxBucketKeys} keys with the same hash`)
       }
-      if (excessKeys > 0 || excessBytes > 0) this.#onLack(path, excessKeys, excessBytes)
+      if (excessKeys > 0 || excessBytes > 0) this.#onShortfall(path, excessKeys, excessBytes)
     }
     this.#fullGrowth = growth
     this.#createdCounts.set(bucket, createdCount)
@@ -248,12 +250,12 @@ export class WriteSet {
     throw new CoordinationError('LIMIT_EXCEEDED', message)
   }
 
-  #onLack(path: string, keyCount: number, bytes: number): void {
-    const { lack, written, unwritten } = this
-    this.lack = {
-      keyCount: Math.max(keyCount, lack?.keyCount ?? 0),
-      bytes: Math.max(bytes, lack?.bytes ?? 0),
-      spared: lack?.spared ?? [...written, ...unwritten, { path }].map((key) => key.path),
+  #onShortfall(path: string, keyCount: number, bytes: number): void {
+    const { shortfall, written, unwritten } = this
+    this.shortfall = {
+      keyCount: Math.max(keyCount, shortfall?.keyCount ?? 0),
+      bytes: Math.max(bytes, shortfall?.bytes ?? 0),
+      spared: shortfall?.spared ?? [...written, ...unwritten, { path }].map((key) => key.path),
     }
   }
 

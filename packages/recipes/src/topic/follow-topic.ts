@@ -12,8 +12,8 @@ import { subscribeKeys, Topic, type SubscribeOptions } from './topic.ts'
 import { Topics } from './topics.ts'
 
 /**
- * Subscribes to the topic at `path`, such as `/shop/topics/orders`. The subscription ends with the session. Rejects with
- * `BAD_ARGUMENT` if there is no such topic. A service calls `app.topic(name).subscribe()` instead.
+ * Subscribes to the topic at `path`, such as `/shop/topics/orders`. The subscription ends with the session. Rejects
+ * with `BAD_ARGUMENT` if there is no such topic. A service calls `app.topic(name).subscribe()` instead.
  */
 export async function followTopic<T = unknown>(
   session: Session,

@@ -16,15 +16,18 @@ export interface TopicOptions {
   /** Older messages are deleted, in ms. From 1,000. Default: what the topic has, at first 600,000. */
   readonly maxAgeMs?: number | undefined
   /**
-   * The oldest messages are deleted when the topic is larger, in bytes. From 16,384 to 268,435,456. Default: what the topic
-   * has, at first 33,554,432.
+   * The oldest messages are deleted when the topic is larger, in bytes. From 16,384 to 268,435,456. Default: what the
+   * topic has, at first 33,554,432.
    */
   readonly maxBytes?: number | undefined
 }
 
 /** Options of `subscribe`. */
 export interface SubscribeOptions {
-  /** Begins after this offset, or with the `oldest` message that the topic has. Default: after all that is committed now. */
+  /**
+   * Begins after this offset, or with the `oldest` message that the topic has. Default: after all that is committed
+   * now.
+   */
   readonly since?: string | undefined
   /** Ends the subscription when it aborts. A loop over it then ends without an error. Default: none. */
   readonly signal?: AbortSignal | undefined
@@ -64,8 +67,8 @@ export class Topic<T = unknown> {
    * Publishes a message, and returns its offset once it is committed. The messages of one process keep the order of the
    * calls, even if nobody awaits them. Values are MessagePack, so binary data and dates are preserved.
    *
-   * Rejects with `TIMEOUT` if the ensemble does not answer within `timeoutMs`. Default: 10,000. Rejects with `BUSY` if too
-   * many messages wait, and with `LIMIT_EXCEEDED` for one of more than 1,000,000 bytes.
+   * Rejects with `TIMEOUT` if the ensemble does not answer within `timeoutMs`. Default: 10,000. Rejects with `BUSY` if
+   * too many messages wait, and with `LIMIT_EXCEEDED` for one of more than 1,000,000 bytes.
    */
   publish(message: T, call?: Call): Promise<string> {
     // Not `async`: that would cost each message another promise.

@@ -30,7 +30,7 @@ export interface TextChange {
   /** Returns the new text for the current one; `undefined` means that the znode does not exist. */
   readonly apply: (text: string | undefined) => string | Promise<string>
   /** The last write, if it is unknown whether it took effect. */
-  open?: OpenWrite | undefined
+  inDoubt?: InDoubtWrite | undefined
 }
 
 /** A change that took effect. */
@@ -41,7 +41,7 @@ export interface Written {
   readonly znode: ReadResult | undefined
 }
 
-interface OpenWrite {
+interface InDoubtWrite {
   readonly text: string
   /** The znodes that it replaces. */
   readonly before: Stored
@@ -87,8 +87,8 @@ export class ExactWriter {
   }
 
   /**
-   * Runs `task` after all earlier tasks of this writer, or rejects if the signal aborts before. All calls of `write` for
-   * one change belong in one task: the writer only knows the number of its last change.
+   * Runs `task` after all earlier tasks of this writer, or rejects if the signal aborts before. All calls of `write`
+   * for one change belong in one task: the writer only knows the number of its last change.
    */
   async inTurn<T>(signal: AbortSignal, task: () => Promise<T>): Promise<T> {
     const earlier = this.#last
@@ -116,9 +116,10 @@ export class ExactWriter {
       for (;;) {
         signal.throwIfAborted()
         // After a conflict, the local peer already has the winning write. Only a lost reply needs a linearizable read.
-        const read = change.open === undefined ? 'local' : 'linearizable'
+        const read = change.inDoubt === undefined ? 'local' : 'linearizable'
         let stored = await this.#read(session, { read, signal })
-        const ticketCount = change.open === undefined ? stored.writers?.stat.numChildren : undefined
+        const ticketCount =
+          change.inDoubt === undefined ? stored.writers?.stat.numChildren : undefined
         if (ticketCount !== undefined && turn.isDue(ticketCount)) {
           await turn.wait(signal)
           stored = await this.#read(session, { signal })
@@ -131,7 +132,7 @@ export class ExactWriter {
     } catch (error) {
       if (signal.aborted) throw this.#failed('was cancelled', signal.reason, change)
       // A read has failed, but the write before it may have taken effect.
-      const hidesWrite = change.open !== undefined && (session.alive.aborted || isEnding(error))
+      const hidesWrite = change.inDoubt !== undefined && (session.alive.aborted || isEnding(error))
       throw hidesWrite && !isOutcomeUnknown(error) ? this.#failed('failed', error, change) : error
     } finally {
       turn.leave()
@@ -148,16 +149,16 @@ export class ExactWriter {
   ): Promise<Written | undefined> {
     const settled = this.#settle(change, stored)
     if (settled !== undefined) return { text: settled, znode: stored.value }
-    const text = change.open?.text ?? (await change.apply(textOf(stored.value)))
+    const text = change.inDoubt?.text ?? (await change.apply(textOf(stored.value)))
     signal.throwIfAborted()
     try {
       const stat = await this.#commit(session, text, stored, turn, signal)
       turn.onWrite('none')
-      change.open = undefined
+      change.inDoubt = undefined
       return { text, znode: stat && { data: new TextEncoder().encode(text), stat } }
     } catch (error) {
       if (!isRetryableRefusal(error)) turn.onWrite('unknown')
-      if (isOutcomeUnknown(error)) change.open = { text, before: stored }
+      if (isOutcomeUnknown(error)) change.inDoubt = { text, before: stored }
       else if (codeOf(error) === 'NO_NODE') await this.#createParent(session)
       else if (!isRetryableRefusal(error)) throw error
       if (session.alive.aborted) throw error
@@ -170,9 +171,9 @@ export class ExactWriter {
    * will be.
    */
   #settle(change: TextChange, { value, writers }: Stored): string | undefined {
-    const { open } = change
-    if (open === undefined) return undefined
-    const { text, before } = open
+    const { inDoubt } = change
+    if (inDoubt === undefined) return undefined
+    const { text, before } = inDoubt
     const known = readWriters(writers?.data)
     if (known.get(this.#name.id) === this.#change) return text
     const isUnchanged =
@@ -185,13 +186,13 @@ export class ExactWriter {
       const message = `the result of a write to ${this.#path} is lost, and too many others have written since to find out; read the value before you repeat the change`
       throw new CoordinationError('RESULT_LOST', message, { outcome: 'unknown', path: this.#path })
     }
-    change.open = undefined
+    change.inDoubt = undefined
     return undefined
   }
 
   /** Returns the error of a change that ends for this reason, with its outcome. */
   #failed(how: string, reason: unknown, change: TextChange): CoordinationError {
-    const outcome = change.open === undefined ? 'not-applied' : 'unknown'
+    const outcome = change.inDoubt === undefined ? 'not-applied' : 'unknown'
     const message = `the change of ${this.#path} ${how}: ${messageOf(reason)}`
     return new CoordinationError(codeOf(reason) ?? 'ABORTED', message, {
       outcome,

@@ -50,13 +50,13 @@ class Follower {
     let isFirst = true
     this.#work = sessions.eachSession(`value ${path}`, (session, signal) => {
       const view = new ZnodeView(session, path, 'node')
-      const tell: Listener = (state) => {
+      const notify: Listener = (state) => {
         for (const listener of this.#alive()) listener(state)
       }
-      const sync = (): Promise<void> => session.sync({ signal }).then(() => tell('synced'))
+      const sync = (): Promise<void> => session.sync({ signal }).then(() => notify('synced'))
       const prepare = isFirst ? undefined : sync
       isFirst = false
-      return view.followAsCopy(signal, () => tell(view.znodes.get(path)), { prepare })
+      return view.followAsCopy(signal, () => notify(view.znodes.get(path)), { prepare })
     })
   }
 

@@ -26,7 +26,7 @@ export interface LargeParts {
 export class LargeChange {
   readonly #parts: LargeParts
   readonly #compute: (content: Content) => Promise<string>
-  #open: TextChange['open']
+  #inDoubt: TextChange['inDoubt']
   /** The new text, and the text of the znode that it is based on. */
   #computed: { readonly base: string; readonly text: string } | undefined
   /** The upload of the last attempt. */
@@ -57,12 +57,15 @@ export class LargeChange {
   }
 
   async #switch(value: ValueZnode): ReturnType<ExactWriter['write']> {
-    const change: TextChange = { apply: (stored) => this.#apply(value, stored), open: this.#open }
+    const change: TextChange = {
+      apply: (stored) => this.#apply(value, stored),
+      inDoubt: this.#inDoubt,
+    }
     for (;;) {
       try {
         return await this.#parts.writer.write(value.session, change, value.signal)
       } catch (error) {
-        this.#open = change.open
+        this.#inDoubt = change.inDoubt
         if (error !== outOfDate) throw error
       }
     }

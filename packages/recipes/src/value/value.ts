@@ -34,8 +34,8 @@ export interface ValueOptions<T> extends ValueFormat<T> {
    */
   readonly onInvalid?: ((error: CoordinationError) => void) | undefined
   /**
-   * Allows a text of up to 64 MiB. It is compressed and split over znodes if it exceeds `chunkBytes`; then only processes
-   * with this option can read or update it. Default: false.
+   * Allows a text of up to 64 MiB. It is compressed and split over znodes if it exceeds `chunkBytes`; then only
+   * processes with this option can read or update it. Default: false.
    */
   readonly large?: boolean | undefined
   /** With `large`: the most data in one znode, in bytes, from 1,024 to 1,000,000. Default: 262,144. */
@@ -150,10 +150,10 @@ export class Value<T> implements AsyncDisposable {
    */
   changes(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncIterableIterator<T> {
     checkCallOptions(options, ['signal'])
-    let toldCount = -1
+    let deliveredCount = -1
     const take = (): { readonly item: T } | undefined => {
-      if (toldCount === this.#changeCount) return undefined
-      toldCount = this.#changeCount
+      if (deliveredCount === this.#changeCount) return undefined
+      deliveredCount = this.#changeCount
       return { item: this.#current }
     }
     const followChanges = async (ended: AbortSignal, onChange: () => void): Promise<void> => {

@@ -93,7 +93,7 @@ export const tableMutants: readonly Mutant[] = [
   mutant(
     'X391',
     'an evicting map acknowledges a write that lacks room, and keeps the old value',
-    ['table/write-set.ts', 'this.#onLack(path, excessKeys, excessBytes)', 'return old'],
+    ['table/write-set.ts', 'this.#onShortfall(path, excessKeys, excessBytes)', 'return old'],
     inEvictingMaps,
   ),
   mutant(
@@ -137,7 +137,7 @@ export const tableMutants: readonly Mutant[] = [
   mutant(
     'X345',
     'a wait that was allowed never lets the next one go',
-    ['limiter/limiter.ts', '        letNextGo(taken.remaining)\n', ''],
+    ['limiter/limiter.ts', '        releaseNext(taken.remaining)\n', ''],
     inLimiters,
   ),
 ]

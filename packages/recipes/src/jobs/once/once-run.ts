@@ -154,9 +154,9 @@ export class OnceRun<T> {
   async #begin(
     session: Session,
     znode: RunZnode,
-    giving: Abortable,
+    deadline: Abortable,
   ): Promise<Run | Outcome<T> | undefined> {
-    const either = link(giving, session.alive)
+    const either = link(deadline, session.alive)
     try {
       const found = await this.#wait(session, znode, either)
       if (found !== undefined && !('version' in found)) return found

@@ -54,8 +54,8 @@ export class Once {
   }
 
   /**
-   * Runs `fn`, unless it has finished before in any member. Returns its result, as JSON, in every member; `undefined` if
-   * it was skipped. Two members never run it at the same time.
+   * Runs `fn`, unless it has finished before in any member. Returns its result, as JSON, in every member; `undefined`
+   * if it was skipped. Two members never run it at the same time.
    *
    * Rejects with the error of `fn`. If the session ends before the result is stored, `fn` can run again: let writes to
    * other systems check `token`.
@@ -82,8 +82,8 @@ export class Once {
   }
 
   /**
-   * Deletes the record, so that the next call runs the function again. If the function runs, its signal aborts, and it runs
-   * again from the start.
+   * Deletes the record, so that the next call runs the function again. If the function runs, its signal aborts, and it
+   * runs again from the start.
    */
   async forget(call?: Call): Promise<void> {
     try {

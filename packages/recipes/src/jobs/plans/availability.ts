@@ -2,8 +2,8 @@
  * Tracks since when some process has been available to run a set of stored schedules (*plans*). A plan that became due
  * after that time is merely queued, so it is not skipped as late, however long it waits for a concurrency slot.
  *
- * A process counts as available since its session last became connected. While it has a backlog, it stores that time in a
- * znode, so that a process that takes the backlog over, as in a deploy, does not skip it.
+ * A process counts as available since its session last became connected. While it has a backlog, it stores that time in
+ * a znode, so that a process that takes the backlog over, as in a deploy, does not skip it.
  */
 import { TextDecoder } from 'node:util'
 import type { Session } from '@conclave/core'

@@ -4,7 +4,10 @@
  * and use up its attempts.
  */
 
-/** The breaker trips when this many different plans fail in a row. One plan with bad data says nothing about the process. */
+/**
+ * The breaker trips when this many different plans fail in a row. One plan with bad data says nothing about the
+ * process.
+ */
 const tripCount = 3
 /** How long a tripped breaker stays open after a failure, or after the start of a trial run. */
 const openMs = 30_000

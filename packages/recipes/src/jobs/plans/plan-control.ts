@@ -26,7 +26,10 @@ export class PlanControl {
   readonly #key: string
   readonly #dependencies: Dependencies
 
-  /** `path` is that of all plans of the function, such as `/shop/schedules/report`. Throws `BAD_ARGUMENT` or `BAD_OPTION`. */
+  /**
+   * `path` is that of all plans of the function, such as `/shop/schedules/report`. Throws `BAD_ARGUMENT` or
+   * `BAD_OPTION`.
+   */
   constructor(session: Session, path: string, key: string, options: JobControlOptions = {}) {
     validatePath(path)
     checkOptions(options, ['clock', 'entropy'], 'PlanControl')

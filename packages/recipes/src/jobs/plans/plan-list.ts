@@ -35,13 +35,16 @@ export interface StoredPlan<Data = unknown> {
   /** What its function gets. */
   readonly data: Data
   /**
-   * When the next attempt, requested run or scheduled time is due. It is in the past while no process has run or skipped it;
-   * `undefined` if there is none, or the plan is paused.
+   * When the next attempt, requested run or scheduled time is due. It is in the past while no process has run or
+   * skipped it; `undefined` if there is none, or the plan is paused.
    */
   readonly nextAt: Date | undefined
   /** The last run, which may be in progress; `undefined` if there was none. */
   readonly lastRun: JobRecord | undefined
-  /** The last scheduled time that was skipped because it was too late or before the last run; `undefined` if there was a run since. */
+  /**
+   * The last scheduled time that was skipped because it was too late or before the last run; `undefined` if there was a
+   * run since.
+   */
   readonly skippedAt: Date | undefined
   /** Whether `pause` keeps it from running. */
   readonly isPaused: boolean

@@ -3,8 +3,8 @@
  * buckets, which a partitioner spreads over the members. The loop starts the due plans of its own buckets, and plans
  * that other members offer. Only the claim in plan-runs.ts decides who actually runs a plan.
  *
- * Invariant: each plan of its buckets is stale, queued, in progress here, watched while it runs elsewhere, or has no more times.
- * A change of a plan and the end of its run make it stale, and a stale plan is read again.
+ * Invariant: each plan of its buckets is stale, queued, in progress here, watched while it runs elsewhere, or has no
+ * more times. A change of a plan and the end of its run make it stale, and a stale plan is read again.
  */
 import { CoordinationError, type Session } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'

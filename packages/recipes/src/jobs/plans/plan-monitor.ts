@@ -1,6 +1,6 @@
 /**
- * Reports stored schedules that fail or do not run. One cause can affect thousands of plans, so each kind of report is made at
- * most once a minute, with the number of cases. Only the errors of the function are reported one by one.
+ * Reports stored schedules that fail or do not run. One cause can affect thousands of plans, so each kind of report is
+ * made at most once a minute, with the number of cases. Only the errors of the function are reported one by one.
  */
 import { CoordinationError } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -9,7 +9,7 @@ import { codeOf } from '../../support/error-codes.ts'
 import type { Problem } from '../../support/problem.ts'
 import { iso } from '../runs/history.ts'
 import { lossError } from '../runs/perform-run.ts'
-import { overdueMs, RareReports, RunCounts, type JobFigures } from '../runs/reports.ts'
+import { overdueMs, ThrottledReports, RunCounts, type JobFigures } from '../runs/reports.ts'
 import { describeFailure, isLost, type StoredRun } from '../runs/run-record.ts'
 import type { DuePlan } from './due-heap.ts'
 import { keyAt } from './plan-znodes.ts'
@@ -20,7 +20,7 @@ type Kind = (typeof overdueKinds)[number] | 'interrupted'
 export class PlanMonitor {
   readonly #clock: Clock
   readonly #onError: (error: unknown, key?: string) => void
-  readonly #rare: RareReports<Kind>
+  readonly #throttled: ThrottledReports<Kind>
   readonly #counts = new RunCounts()
   #lastDoneMs: number | undefined
   /** The plans of this member whose last attempt has failed, or was lost. */
@@ -33,11 +33,11 @@ export class PlanMonitor {
   constructor(clock: Clock, onError: (error: unknown, key?: string) => void) {
     this.#clock = clock
     this.#onError = onError
-    this.#rare = new RareReports(clock, onError)
+    this.#throttled = new ThrottledReports(clock, onError)
   }
 
   get problem(): Problem | undefined {
-    const error = overdueKinds.map((kind) => this.#rare.recent(kind)).find(Boolean)
+    const error = overdueKinds.map((kind) => this.#throttled.recent(kind)).find(Boolean)
     if (error !== undefined) return { type: 'overdue', error }
     return this.#failing.size > 0 ? { type: 'failing', error: this.#failure } : undefined
   }
@@ -65,7 +65,7 @@ export class PlanMonitor {
     this.#counts.see(stored)
     this.#failing.add(path)
     this.#failure = error
-    this.#rare.note('interrupted', error)
+    this.#throttled.note('interrupted', error)
   }
 
   /** Notes how an attempt of this member's plan has ended in another process, which has reported any error. */
@@ -90,14 +90,14 @@ export class PlanMonitor {
 
   onSkipped(path: string, skipped: StoredRun): void {
     this.#counts.add(skipped)
-    this.#rare.noteSkipped(`the plan at ${path}`, path, skipped)
+    this.#throttled.noteSkipped(`the plan at ${path}`, path, skipped)
   }
 
   /** Reports a plan that cannot be read, or whose record cannot be written. */
   onRefused(path: string, cause: unknown): void {
     const message = `the plan at ${path} cannot run here: ${messageOf(cause)}`
     const code = codeOf(cause) ?? 'BAD_ARGUMENT'
-    this.#rare.note('refused', new CoordinationError(code, message, { path, cause }))
+    this.#throttled.note('refused', new CoordinationError(code, message, { path, cause }))
   }
 
   /**
@@ -106,11 +106,11 @@ export class PlanMonitor {
    */
   check(waiting: DuePlan | undefined, isFull: boolean): void {
     const beforeMs = this.#clock.now() - overdueMs
-    this.#rare.flush()
+    this.#throttled.flush()
     const overdue = (kind: Kind, path: string, dueMs: number, reason: string): void => {
-      if (dueMs > beforeMs || this.#rare.recent(kind) !== undefined) return
+      if (dueMs > beforeMs || this.#throttled.recent(kind) !== undefined) return
       const message = `the plan at ${path} is overdue by more than ${String(overdueMs)} ms for ${iso(dueMs)}: ${reason}`
-      this.#rare.note(kind, new CoordinationError('TIMEOUT', message, { path }))
+      this.#throttled.note(kind, new CoordinationError('TIMEOUT', message, { path }))
     }
     if (waiting !== undefined) {
       const reason = isFull
@@ -125,6 +125,6 @@ export class PlanMonitor {
 
   /** Flushes all throttled reports, when the task stops. */
   flush(): void {
-    this.#rare.flush(true)
+    this.#throttled.flush(true)
   }
 }

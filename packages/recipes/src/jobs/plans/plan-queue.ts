@@ -78,7 +78,9 @@ export class PlanQueue {
       .slice(0, count)
   }
 
-  /** Returns the due plans that start next and have not been read. Offers are never prefetched: others claim them too. */
+  /**
+   * Returns the due plans that start next and have not been read. Offers are never prefetched: others claim them too.
+   */
   toPrefetch(nowMs: number): string[] {
     const unread = (lane: Lane, count: number): string[] =>
       this.#lanes[lane]

@@ -55,7 +55,9 @@ export class PlanSharing {
     return worker.shouldYield(state, others) ? 'yielded' : 'retry'
   }
 
-  /** Returns the lanes from which this member starts runs. With an open breaker it retries only if nobody else would. */
+  /**
+   * Returns the lanes from which this member starts runs. With an open breaker it retries only if nobody else would.
+   */
   servedLanes(nowMs: number): readonly Lane[] {
     const { worker, board } = this.#parts
     if (worker.breaker.openUntilMs <= nowMs) return allLanes

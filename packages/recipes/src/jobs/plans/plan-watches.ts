@@ -78,7 +78,10 @@ export class PlanWatches {
     }
   }
 
-  /** Watches the record of an owned plan, unless it is watched. Returns a number that changes with the plan and its record. */
+  /**
+   * Watches the record of an owned plan, unless it is watched. Returns a number that changes with the plan and its
+   * record.
+   */
   watchRecord(path: string): number {
     let watch = this.#records.get(path)
     if (watch === undefined) {

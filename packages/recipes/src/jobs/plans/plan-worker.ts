@@ -33,7 +33,10 @@ export class PlanWorker {
     if (this.slots.delete(path)) this.listener?.onSlotFree()
   }
 
-  /** Returns a unique id for a run, which names this worker. Without the prefix, `overview` would take the record for a job. */
+  /**
+   * Returns a unique id for a run, which names this worker. Without the prefix, `overview` would take the record for a
+   * job.
+   */
   nextRunId(): string {
     return `plan-${this.id}-${(this.#runCount += 1).toString(36)}`
   }

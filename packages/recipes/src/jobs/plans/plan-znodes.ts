@@ -2,8 +2,8 @@
  * The znode layout of stored schedules (*plans*), below the path of one `schedules` name:
  *
  * - `plans/<bucket>/<key>`: the plan, as JSON, with what operators have asked for.
- * - `plans/<bucket>/<key>/<id>`: the record of its last run, see run-znode.ts. The id is random and stays until the plan is
- *   deleted. So a member that has read a deleted plan cannot begin a run of a new one with the same key.
+ * - `plans/<bucket>/<key>/<id>`: the record of its last run, see run-znode.ts. The id is random and stays until the
+ *   plan is deleted. So a member that has read a deleted plan cannot begin a run of a new one with the same key.
  * - `backlog`: since when processes have been available, while plans wait: see availability.ts.
  * - `offers/<member>`: the due plans that a member leaves to the others; ephemeral. See offer-board.ts.
  * - `members`, `assignment`, `owners` below `buckets`: the partitioner that spreads the buckets over the members.

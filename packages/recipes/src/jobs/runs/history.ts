@@ -13,8 +13,8 @@ export interface JobRecord extends RunRecord {
   /** True if `runNow()` has asked for the run. */
   readonly isManual: boolean
   /**
-   * Set if the scheduled times from `firstAt` to `plannedAt` have not run. `count` stops at 100. The state is `failed` then,
-   * and `error` has the name `Skipped` and the reason.
+   * Set if the scheduled times from `firstAt` to `plannedAt` have not run. `count` stops at 100. The state is `failed`
+   * then, and `error` has the name `Skipped` and the reason.
    */
   readonly skipped?:
     | {

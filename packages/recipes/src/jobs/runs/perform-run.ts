@@ -11,8 +11,8 @@ import type { Run, RunZnode } from './run-znode.ts'
 /** What the function of a job gets: the proof that it owns this run, and the time that it runs for. */
 export interface JobRun extends Owner {
   /**
-   * The scheduled time, or that of the call of `runNow()`. It is the same in all attempts. The function begins after it,
-   * and its member's clock can differ.
+   * The scheduled time, or that of the call of `runNow()`. It is the same in all attempts. The function begins after
+   * it, and its member's clock can differ.
    */
   readonly plannedAt: Date
   /** The number of this attempt, from 1. */
@@ -30,7 +30,10 @@ export type JobFunction = (run: JobRun) => unknown
  */
 const maxClockErrorMs = 30 * 60_000
 
-/** Returns an error if this machine's clock is too far ahead, or behind if `aheadMs` is negative. `subject` is `the job at /a`. */
+/**
+ * Returns an error if this machine's clock is too far ahead, or behind if `aheadMs` is negative. `subject` is
+ * `the job at /a`.
+ */
 export function clockErrorOf(
   subject: string,
   path: string,

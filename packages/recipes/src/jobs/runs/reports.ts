@@ -76,7 +76,7 @@ interface Report {
 type Skip = 'skipped' | 'overtaken'
 
 /** Throttles each kind of report to one a minute, with the count of suppressed cases. */
-export class RareReports<Kind> {
+export class ThrottledReports<Kind> {
   readonly #clock: Clock
   readonly #onError: (error: unknown) => void
   readonly #reports = new Map<Kind | Skip, Report>()

@@ -5,7 +5,10 @@ import type { StoredRun } from './run-record.ts'
 
 /** How a run is repeated after its function has thrown, or was interrupted. */
 export interface RetryOptions {
-  /** The number of attempts in all, from 1 to 1,000. With more than one, those that `close()` or `stop()` interrupts do not count. */
+  /**
+   * The number of attempts in all, from 1 to 1,000. With more than one, those that `close()` or `stop()` interrupts do
+   * not count.
+   */
   readonly attempts: number
   /** The time between the first attempt and the second, in ms. It doubles after each attempt. Default: 1,000. */
   readonly backoffMs?: number | undefined
@@ -76,7 +79,9 @@ export function attemptFields(
   }
 }
 
-/** Returns the record of an attempt that does not count against `retry.attempts`. Without `retry`, nothing is repeated. */
+/**
+ * Returns the record of an attempt that does not count against `retry.attempts`. Without `retry`, nothing is repeated.
+ */
 export function uncounted(stored: StoredRun): StoredRun {
   if (stored.attempts === undefined) return stored
   return { ...stored, attempts: stored.attempts + 1, uncounted: (stored.uncounted ?? 0) + 1 }

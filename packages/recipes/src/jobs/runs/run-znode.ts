@@ -105,7 +105,9 @@ export class RunZnode {
     return !this.#isDeleted && (await this.session.exists(this.path)) !== undefined
   }
 
-  /** Reads the znode. Returns `undefined` if it does not exist. `running` means that the run's ephemeral child exists. */
+  /**
+   * Reads the znode. Returns `undefined` if it does not exist. `running` means that the run's ephemeral child exists.
+   */
   async read(options?: ReadOptions): Promise<RunReading | undefined> {
     for (;;) {
       const znode = await this.session.find(this.path, options)
@@ -123,8 +125,8 @@ export class RunZnode {
   }
 
   /**
-   * Begins a run, unless the znode has changed since `version`, or a new one cannot be created: then returns `undefined`.
-   * `certain` is the signal of the session, from before the call. `also` adds writes to the transaction.
+   * Begins a run, unless the znode has changed since `version`, or a new one cannot be created: then returns
+   * `undefined`. `certain` is the signal of the session, from before the call. `also` adds writes to the transaction.
    */
   async begin(
     planned: Planned,

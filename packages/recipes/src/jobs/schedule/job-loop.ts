@@ -81,8 +81,8 @@ export class JobLoop {
   }
 
   /**
-   * Runs `fn` at the scheduled times that this member gets, until the signal aborts or the session ends; then rejects with
-   * that reason, after `fn` has settled.
+   * Runs `fn` at the scheduled times that this member gets, until the signal aborts or the session ends; then rejects
+   * with that reason, after `fn` has settled.
    */
   async runIn(
     session: Session,

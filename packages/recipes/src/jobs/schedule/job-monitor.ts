@@ -7,7 +7,7 @@ import type { Clock } from '../../support/clock.ts'
 import type { Problem } from '../../support/problem.ts'
 import { iso } from '../runs/history.ts'
 import { lossError } from '../runs/perform-run.ts'
-import { overdueMs, RareReports, RunCounts, type JobFigures } from '../runs/reports.ts'
+import { overdueMs, ThrottledReports, RunCounts, type JobFigures } from '../runs/reports.ts'
 import { describeFailure, isLost, retryMsOf, type StoredRun } from '../runs/run-record.ts'
 import type { Plan } from '../times/next-run.ts'
 import { lastDoneMs, type JobDetails } from './job-details.ts'
@@ -31,7 +31,7 @@ export class JobMonitor {
   /** The latest known skipped time; `undefined` before the first read. */
   #skippedMs: number | undefined
   readonly #counts = new RunCounts()
-  readonly #rare: RareReports<'interrupted'>
+  readonly #throttled: ThrottledReports<'interrupted'>
   #knowsOtherPlan = false
   #overdue: Problem | undefined
   #failing: Problem | undefined
@@ -40,7 +40,7 @@ export class JobMonitor {
 
   constructor(job: MonitoredJob) {
     this.#job = job
-    this.#rare = new RareReports(job.clock, job.onError)
+    this.#throttled = new ThrottledReports(job.clock, job.onError)
     this.#expectNext()
   }
 
@@ -65,13 +65,13 @@ export class JobMonitor {
         const dueMs = this.#dueMs ?? Infinity
         const leftMs = dueMs + overdueMs - clock.now()
         if (leftMs <= 0) this.#report(dueMs, this.#overdueError(dueMs))
-        this.#rare.flush()
+        this.#throttled.flush()
         await clock.sleep(leftMs > 0 ? Math.min(leftMs, overdueMs) : overdueMs, signal)
       }
     } catch {
       // The signal has aborted, or a test clock has shut down.
     }
-    this.#rare.flush(true)
+    this.#throttled.flush(true)
   }
 
   /** Notes the record of the job, whichever member wrote it. */
@@ -142,7 +142,7 @@ export class JobMonitor {
   #onLost(stored: StoredRun): void {
     this.#counts.see(stored)
     if (stored.state !== 'interrupted' || !isLost(stored) || stored.isReported === true) return
-    this.#rare.note('interrupted', lossError(`the job at ${this.#job.path}`, stored))
+    this.#throttled.note('interrupted', lossError(`the job at ${this.#job.path}`, stored))
   }
 
   #noteSkipped(skipped: StoredRun): void {
@@ -150,11 +150,11 @@ export class JobMonitor {
     const { plannedMs = 0 } = skipped
     const isOpen = plannedMs > (this.#seen?.plannedMs ?? -Infinity)
     // At startup, ignore skips that a later run has followed.
-    const isNews = this.#skippedMs === undefined ? isOpen : plannedMs > this.#skippedMs
+    const isNew = this.#skippedMs === undefined ? isOpen : plannedMs > this.#skippedMs
     this.#skippedMs = Math.max(this.#skippedMs ?? -Infinity, plannedMs)
     this.#counts.see(skipped)
-    if (!isNews) return
-    const error = this.#rare.noteSkipped(`the job at ${path}`, path, skipped)
+    if (!isNew) return
+    const error = this.#throttled.noteSkipped(`the job at ${path}`, path, skipped)
     if (isOpen) this.#overdue = { type: 'overdue', error }
   }
 

@@ -41,9 +41,9 @@ export interface ScheduleOptions extends JobOptions {
   /** The randomness of ids and backoff. Default: that of the machine. */
   readonly entropy?: Entropy | undefined
   /**
-   * Receives the errors of the function, which `lastRun()` has in any case. Also an error if a scheduled time is overdue
-   * or skipped, and if this machine's clock differs from that of the ensemble's leader by more than 30 minutes: then
-   * nothing runs here. Default: none.
+   * Receives the errors of the function, which `lastRun()` has in any case. Also an error if a scheduled time is
+   * overdue or skipped, and if this machine's clock differs from that of the ensemble's leader by more than 30 minutes:
+   * then nothing runs here. Default: none.
    */
   readonly onError?: ((error: unknown) => void) | undefined
 }

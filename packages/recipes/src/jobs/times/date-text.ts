@@ -38,7 +38,10 @@ export function timeOf(date: Date): number {
   throw new CoordinationError('BAD_ARGUMENT', 'the plan is an Invalid Date: pass a valid one')
 }
 
-/** Throws `BAD_ARGUMENT` for a date that would be misread. Warns of other dates that are not ISO 8601, and of an empty zone. */
+/**
+ * Throws `BAD_ARGUMENT` for a date that would be misread. Warns of other dates that are not ISO 8601, and of an empty
+ * zone.
+ */
 export function checkTexts(when: unknown, timeZone: unknown): void {
   if (typeof when !== 'string') return
   if (timeZone === '') {

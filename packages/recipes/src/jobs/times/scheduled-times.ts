@@ -10,8 +10,8 @@ import { isDateText, zonedDateMs } from './date-text.ts'
 
 /**
  * When a job runs: a cron expression with five fields (minute, hour, day of month, month, day of week), or six with
- * seconds first; one date as ISO 8601 text, such as `2030-01-01T09:00:00`; or an interval in ms, from 1,000 to 2,147,483,647. Intervals are counted from 1970 in UTC: a job of
- * every 3,600,000 ms runs at each full hour.
+ * seconds first; one date as ISO 8601 text, such as `2030-01-01T09:00:00`; or an interval in ms, from 1,000 to
+ * 2,147,483,647. Intervals are counted from 1970 in UTC: a job of every 3,600,000 ms runs at each full hour.
  */
 export type When =
   | string

@@ -13,7 +13,10 @@ export function nameFrame(frame: (...args: never[]) => unknown): string {
   return value
 }
 
-/** Returns true if a function of this name calls or awaits the caller, directly or through others. Takes some microseconds. */
+/**
+ * Returns true if a function of this name calls or awaits the caller, directly or through others. Takes some
+ * microseconds.
+ */
 export function isOnStack(frameName: string): boolean {
   return callSites().some((site) => site.getFunctionName() === frameName)
 }

@@ -1,8 +1,10 @@
 /**
- * Records what the shutdown of an app has cut short. A callback that never reads its signal can still notice the shutdown:
- * a call rejects, or a subscription or a task ends. If none of this has happened, a callback that returns has finished its work.
+ * Records what the shutdown of an app has cut short. A callback that never reads its signal can still notice the
+ * shutdown: a call rejects, or a subscription or a task ends. If none of this has happened, a callback that returns has
+ * finished its work.
  *
- * Calls are not attributed to callbacks, so a rejected call counts for all of them: a repeated run is better than a lost one.
+ * Calls are not attributed to callbacks, so a rejected call counts for all of them: a repeated run is better than a
+ * lost one.
  */
 import type { Abortable, LinkedSignal } from '../abort-signals.ts'
 import { CallerValue } from './caller.ts'
@@ -62,7 +64,9 @@ export class CloseInterruptions {
     over.onRelease(() => (this.#subscriptionCount -= 1))
   }
 
-  /** Notes that `next()` of a subscription reports the end to its caller. `reason` is what has ended the subscription. */
+  /**
+   * Notes that `next()` of a subscription reports the end to its caller. `reason` is what has ended the subscription.
+   */
   onEndRead(reason: unknown): void {
     if (!this.#closing.aborted || reason !== this.#closing.reason) return
     for (const watch of this.#callers.get() ?? []) watch.hasReadEnd = true

@@ -32,7 +32,9 @@ export class Deadline {
     this.#leftMs = this.timeoutMs ?? Infinity
   }
 
-  /** Waits with a signal that aborts with `ABORTED` when the caller cancels, and with `TIMEOUT` when no time is left. */
+  /**
+   * Waits with a signal that aborts with `ABORTED` when the caller cancels, and with `TIMEOUT` when no time is left.
+   */
   async during<T>(wait: (signal: LinkedSignal) => Promise<T>): Promise<T> {
     const limits = link()
     for (const signal of this.#signals) if (signal !== undefined) this.#cancelWith(signal, limits)

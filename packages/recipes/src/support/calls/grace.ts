@@ -40,8 +40,8 @@ export class Grace {
   }
 
   /**
-   * Notes that a call of `during` is blocked on another owner, until the returned function is called. A call with its own
-   * `timeoutMs` has said how long it wants to wait, so it counts as running.
+   * Notes that a call of `during` is blocked on another owner, until the returned function is called. A call with its
+   * own `timeoutMs` has said how long it wants to wait, so it counts as running.
    */
   beginWait(timeoutMs = Infinity): () => void {
     if (timeoutMs !== Infinity) return () => undefined

@@ -34,7 +34,7 @@ export type BeginWait = (
   find: () => Promise<Holder | undefined>,
 ) => (hasPassed: boolean) => void
 
-interface Waited {
+interface TrackedWait {
   readonly find: () => Promise<Holder | undefined>
   count: number
   /** When a waiting call last gave up. */
@@ -49,8 +49,8 @@ export class LongWaits {
   readonly #clock: Clock
   readonly #onError: (error: unknown, work: string) => void
   readonly #closing: LinkedSignal
-  readonly #waited = new TransientMap<string, Waited>()
-  #isLooking = false
+  readonly #waited = new TransientMap<string, TrackedWait>()
+  #isPolling = false
 
   constructor(
     clock: Clock,
@@ -82,23 +82,23 @@ export class LongWaits {
    * Records that a non-blocking call found the name taken. Such callers expect failure, so a stuck holder appears in
    * `health()`, but not in `onError`.
    */
-  onRefused(name: string, find: Waited['find']): void {
+  onRefused(name: string, find: TrackedWait['find']): void {
     if (this.#waited.size < maxTriedNames || this.#waited.has(name))
       this.#track(name, find).refusedMs = this.#clock.now()
   }
 
-  #track(name: string, find: Waited['find']): Waited {
+  #track(name: string, find: TrackedWait['find']): TrackedWait {
     let waited = this.#waited.get(name)
     if (waited === undefined) {
       waited = { find, count: 0, leftMs: 0, refusedMs: 0, seen: undefined, problem: undefined }
       this.#waited.set(name, waited)
     }
-    if (!this.#isLooking) void this.#keepLooking()
+    if (!this.#isPolling) void this.#pollLoop()
     return waited
   }
 
-  async #keepLooking(): Promise<void> {
-    this.#isLooking = true
+  async #pollLoop(): Promise<void> {
+    this.#isPolling = true
     try {
       while (this.#waited.size > 0) {
         await this.#clock.sleep(pollMs, this.#closing.signal)
@@ -107,13 +107,13 @@ export class LongWaits {
           [...this.#waited].slice(0, maxNames).map((one) => this.#poll(...one)),
         )
       }
-      this.#isLooking = false
+      this.#isPolling = false
     } catch {
       // The app or the test clock has shut down.
     }
   }
 
-  async #poll(name: string, waited: Waited): Promise<void> {
+  async #poll(name: string, waited: TrackedWait): Promise<void> {
     const waitedMs = waited.count > 0 ? this.#clock.now() : waited.leftMs
     const wantedMs = Math.max(waitedMs, waited.refusedMs)
     if (this.#clock.now() - wantedMs > stuckMs) return void this.#waited.delete(name)

@@ -20,7 +20,9 @@ import type { Supervisor } from './supervisor.ts'
 
 /** Time limits for a callback that hangs. */
 export interface TimeLimits {
-  /** After this time in ms, the signal of the function aborts with `TIMEOUT`, and that is reported. Default: no limit. */
+  /**
+   * After this time in ms, the signal of the function aborts with `TIMEOUT`, and that is reported. Default: no limit.
+   */
   readonly maxRunMs?: number | undefined
   /**
    * Lets other processes take over if a function still runs this long after its signal aborted, in ms. The next owner
@@ -90,7 +92,7 @@ export async function attempt<T>(
   fn: () => T | PromiseLike<T>,
 ): Promise<Ending<T>> {
   const current = new Attempt(supervisor, invocation)
-  const letGo = invocation.session?.keepOpen?.()
+  const releaseSession = invocation.session?.keepOpen?.()
   try {
     const running = current.call(fn)
     const { abandoned } = current
@@ -100,7 +102,7 @@ export async function attempt<T>(
   } finally {
     supervisor.end(current)
     current.over.abort(undefined)
-    letGo?.()
+    releaseSession?.()
   }
 }
 
@@ -162,12 +164,12 @@ export class Attempt {
       )
     }
     // A callback that returns after it could have noticed the stop may have left its work unfinished.
-    const wasTold = abort === 'stopped' && (signal.isExposed || this.#isReachedByClose())
-    if (wasTold && kind === 'call' && rerun !== undefined) {
+    const mayHaveSeenStop = abort === 'stopped' && (signal.isExposed || this.#isReachedByClose())
+    if (mayHaveSeenStop && kind === 'call' && rerun !== undefined) {
       const message = `${name} has returned after its signal aborted, so it counts as finished; if it has stopped early, ${rerun}, and let it throw when its signal aborts`
       this.#report(new CoordinationError('ABORTED', message, { cause: signal.reason }))
     }
-    const isCutShort = kind === 'run' && (abort === 'lost' || wasTold)
+    const isCutShort = kind === 'run' && (abort === 'lost' || mayHaveSeenStop)
     if (isCutShort) return { state: 'interrupted', abort, error: signal.reason, hasReturned: true }
     return { state: 'done', abort, value }
   }
@@ -179,8 +181,8 @@ export class Attempt {
       abort !== undefined && error !== this.#abandonment && this.#isCausedByAbort(error)
     // Report errors that nobody else receives. If a `lasting` callback fails without an abort, its recipe reports that
     // and restarts it.
-    const isUnheard = kind === 'run' || (kind === 'lasting' && abort !== undefined)
-    if ((isUnheard && !isExpected) || (error !== undefined && error === this.#abandonment))
+    const hasNoReceiver = kind === 'run' || (kind === 'lasting' && abort !== undefined)
+    if ((hasNoReceiver && !isExpected) || (error !== undefined && error === this.#abandonment))
       this.#report(error)
     if (abort === undefined) return { state: 'failed', abort, error }
     if (abort === 'timeout')

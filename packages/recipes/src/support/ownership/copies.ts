@@ -10,7 +10,9 @@ import { link, whenAborted, type Abortable } from '../abort-signals.ts'
 
 /** A local copy of znodes that a watch keeps current. */
 export interface Copy {
-  /** Resolves when the copy has every change that its session has received so far; `undefined` if it has them already. */
+  /**
+   * Resolves when the copy has every change that its session has received so far; `undefined` if it has them already.
+   */
   caughtUp(): Promise<void> | undefined
 }
 

@@ -1,8 +1,8 @@
 /** The `Owner` interface: the abort signal, fencing token and ownership proof that a callback receives. */
 
 /**
- * A znode with a version that only this owner has. Once another member is the owner, the znode has another version or is
- * gone.
+ * A znode with a version that only this owner has. Once another member is the owner, the znode has another version or
+ * is gone.
  */
 export interface OwnershipProof {
   /** The path of the znode. */

@@ -85,7 +85,10 @@ export class ZnodeView implements Copy {
     throw new CoordinationError('SESSION_CLOSED', message, { path: this.#path })
   }
 
-  /** Runs `prepare` and then `follow`, for a copy that the application reads. New owners in the session wait until it is current. */
+  /**
+   * Runs `prepare` and then `follow`, for a copy that the application reads. New owners in the session wait until it is
+   * current.
+   */
   async followAsCopy(
     signal: AbortSignal,
     onChange: (path?: string) => void,

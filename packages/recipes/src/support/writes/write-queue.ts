@@ -21,7 +21,7 @@ import { inSession, type Sessions } from '../calls/sessions.ts'
  * How many microtasks to yield after a batch, so that its callers can submit their next calls. Slower callers join a
  * later batch. `process.nextTick` would wait for all microtasks, but fake timers replace it.
  */
-const gatheringCount = 64
+const yieldCount = 64
 
 /** A queued call. A call that settles while queued, for example by a timeout, is never sent. */
 export interface QueuedWrite<Item, Result> {
@@ -218,7 +218,7 @@ export class Lane<
       }
       // Yield, so that the callers of this batch can submit their next calls, and share a batch again.
       if (this.#wokenCount > 1)
-        for (let count = 0; count < gatheringCount; count += 1) await Promise.resolve()
+        for (let count = 0; count < yieldCount; count += 1) await Promise.resolve()
     } while (this.waiting.length > 0 || this.#sent !== undefined)
     this.isBusy = false
   }

@@ -40,7 +40,9 @@ export function formatManifest({ id, chunkCount, textBytes, sha256 }: Manifest):
   return `${prefix}id=${id} chunks=${String(chunkCount)} bytes=${String(textBytes)} sha256=${sha256}`
 }
 
-/** Returns the manifest of a text. Throws if it has another form, or exceeds a limit. Later versions can append fields. */
+/**
+ * Returns the manifest of a text. Throws if it has another form, or exceeds a limit. Later versions can append fields.
+ */
 export function parseManifest(stored: string): Manifest {
   const [, id, chunks, bytes, sha256 = ''] = form.exec(stored) ?? []
   if (id === undefined) throw new Error('its manifest has an unknown form')
