@@ -102,7 +102,7 @@ export const jobMutants: readonly Mutant[] = [
       {
         file: `${sources}/jobs/schedule/job-loop.ts`,
         from: "if (step.type === 'paused') return context.changes.next()",
-        to: "if (step.type === 'paused') return clock.sleep(3_600_000, turn.signal)",
+        to: "if (step.type === 'paused') return clock.sleep(3_600_000, context.signal)",
       },
     ],
     found: failing(runs, 'runs in no member, even after a restart'),
