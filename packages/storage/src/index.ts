@@ -1,4 +1,4 @@
-/** Exports for the packages that use this one. */
+/** The exports of the storage package: write-ahead log, snapshots, data directories and backups. */
 export { packBackup, type BackupHeader } from './backup/backup-file.ts'
 export { BackupReader } from './backup/backup-reader.ts'
 export { backupOfZnodes } from './backup/made-backup.ts'

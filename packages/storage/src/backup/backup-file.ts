@@ -6,8 +6,8 @@
  *   blocks   u32 length   a chunk of a snapshot, with its number and CRC (snapshot-transfer.ts)
  *   end      u32 0        SHA-256 of everything before it
  *
- * The header is JSON, so that `head` shows what a file is. Each part has its own check value, so that an error
- * names the place of the corruption. The last one covers the whole, so a file that was cut short is
+ * The header is JSON, so that `head` shows what a file is. Each part has its own checksum, so that an error
+ * can locate the corruption. The SHA-256 covers the whole file, so a truncated file is
  * never accepted.
  *
  * Not here: reading a backup (backup-reader.ts), and making a directory of it (restored-store.ts).
@@ -25,7 +25,7 @@ export const backupMagic: Buffer = Buffer.from('conclave backup\n')
 
 /** Number of bytes of a length and of a CRC. */
 export const numberBytes = 4
-/** Number of bytes of the check value at the end. */
+/** Size of the SHA-256 at the end of the file. */
 export const sha256Bytes = 32
 
 /** Describes a backup. The header of the file holds it as JSON. */
@@ -35,7 +35,7 @@ export interface BackupHeader {
   readonly ensembleId: EnsembleId
   /** The peer that made the backup. */
   readonly peerId: PeerId
-  /** When it was begun, in ms since 1970. */
+  /** When the backup was started, in ms since 1970. */
   readonly takenMs: number
   /** The last zxid that it contains. */
   readonly zxid: Zxid
@@ -47,7 +47,7 @@ export interface BackupHeader {
   readonly members: readonly Member[]
 }
 
-/** What a snapshot does not know about its backup. */
+/** The header fields that do not come from the snapshot. */
 export interface BackupOrigin {
   readonly ensembleId: EnsembleId
   readonly peerId: PeerId

@@ -1,7 +1,7 @@
 /**
- * Reads a backup, and refuses everything that is not exactly what was written, with the place of
- * the corruption. Nothing is trusted before its check value was compared. The caller must read to
- * the end before it uses the data: only the last check value covers the whole.
+ * Reads and verifies a backup file (for the format, see backup-file.ts). Each part is checked against its checksum
+ * before it is used, and errors give the offset of the corruption. The caller must read to the end before it relies on
+ * the data: only the final SHA-256 covers the whole file.
  */
 import { crc32 } from 'node:zlib'
 import { CoordinationError, isZxid, messageOf } from '@conclave/core/internal'
@@ -17,9 +17,9 @@ import {
 } from './backup-file.ts'
 import { ByteSource } from './byte-source.ts'
 
-/** More than a header with the longest list of members. */
+/** An upper bound for the header, even with the longest member list. */
 const maxHeaderBytes = 1024 * 1024
-/** A chunk with its own header and CRC. */
+/** An upper bound for a snapshot chunk, including its header and CRC. */
 const maxBlockBytes = chunkBytes + 64
 
 export class BackupReader {
@@ -27,13 +27,13 @@ export class BackupReader {
   readonly #source: ByteSource
   #sha256: Buffer | null = null
 
-  /** For `open`. */
+  /** Internal: use `open`. */
   constructor(source: ByteSource, header: BackupHeader) {
     this.#source = source
     this.header = header
   }
 
-  /** Reads the header. Rejects with `BAD_BACKUP` if this is no backup, or one of another version. */
+  /** Reads the header. Rejects with `BAD_BACKUP` if the stream is not a backup, or has another format version. */
   static async open(stream: AsyncIterable<Uint8Array>): Promise<BackupReader> {
     const source = new ByteSource(stream)
     try {
@@ -91,7 +91,7 @@ export class BackupReader {
     while ((await entries.next()).done !== true);
   }
 
-  /** Frees the source, if `entries` was not begun. */
+  /** Closes the stream. Only needed if `entries` was never iterated. */
   close(): Promise<void> {
     return this.#source.close()
   }

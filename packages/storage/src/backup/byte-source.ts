@@ -1,38 +1,38 @@
-/** Reads exact numbers of bytes from a stream whose pieces have any size. Hashes everything it returns. */
+/** Reads exact byte counts from a stream of arbitrarily sized chunks, and keeps a running SHA-256 of the bytes read. */
 import { createHash } from 'node:crypto'
 
 export class ByteSource {
-  readonly #pieces: AsyncIterator<Uint8Array>
+  readonly #chunks: AsyncIterator<Uint8Array>
   readonly #hash = createHash('sha256')
-  #waiting: Uint8Array[] = []
-  #waitingBytes = 0
+  #buffered: Uint8Array[] = []
+  #bufferedBytes = 0
   #offset = 0
   #isEnd = false
 
   constructor(source: AsyncIterable<Uint8Array>) {
-    this.#pieces = source[Symbol.asyncIterator]()
+    this.#chunks = source[Symbol.asyncIterator]()
   }
 
-  /** Number of bytes that were taken so far: the place of the next one. */
+  /** Number of bytes consumed so far. */
   get offset(): number {
     return this.#offset
   }
 
   /** Returns the next `count` bytes, or fewer at the end of the stream. */
   async take(count: number): Promise<Buffer> {
-    while (this.#waitingBytes < count && !this.#isEnd) {
-      const next = await this.#pieces.next()
+    while (this.#bufferedBytes < count && !this.#isEnd) {
+      const next = await this.#chunks.next()
       if (next.done === true) {
         this.#isEnd = true
         break
       }
-      this.#waiting.push(next.value)
-      this.#waitingBytes += next.value.length
+      this.#buffered.push(next.value)
+      this.#bufferedBytes += next.value.length
     }
-    const all = this.#waiting.length === 1 ? this.#waiting[0] : Buffer.concat(this.#waiting)
+    const all = this.#buffered.length === 1 ? this.#buffered[0] : Buffer.concat(this.#buffered)
     const bytes = all?.subarray(0, count) ?? new Uint8Array()
-    this.#waiting = all === undefined ? [] : [all.subarray(bytes.length)]
-    this.#waitingBytes -= bytes.length
+    this.#buffered = all === undefined ? [] : [all.subarray(bytes.length)]
+    this.#bufferedBytes -= bytes.length
     this.#offset += bytes.length
     this.#hash.update(bytes)
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
@@ -43,9 +43,9 @@ export class ByteSource {
     return this.#hash.copy().digest()
   }
 
-  /** Tells the stream that no more is needed, for example so that it closes its file. */
+  /** Ends the stream early, so that it can release resources such as its file. */
   async close(): Promise<void> {
-    if (!this.#isEnd) await this.#pieces.return?.()
+    if (!this.#isEnd) await this.#chunks.return?.()
     this.#isEnd = true
   }
 }

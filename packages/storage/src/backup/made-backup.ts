@@ -1,4 +1,4 @@
-/** Makes a backup of znodes that come from no peer, such as those of Apache ZooKeeper. */
+/** Builds a backup file from a list of znodes, for example to import the data of Apache ZooKeeper. */
 import { digestOf, type ZnodeRecord, type Zxid } from '@conclave/core/internal'
 import { recordChange, summaryChange, type KeyspaceChange } from '../snapshot/keyspace.ts'
 import { ChunkPacker } from '../snapshot/snapshot-transfer.ts'

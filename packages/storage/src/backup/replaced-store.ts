@@ -1,6 +1,9 @@
 /**
- * Replaces the store in a locked directory by another one, and keeps the former one in `recovered-<time>/`. Until
- * `conclave.json` asks for the switch, the directory has its former store. From then on, a crash leaves the rest to the next start.
+ * Replaces the store (log and snapshot) in a locked data directory, for the recovery of an ensemble. The old store is
+ * kept in `recovered-<time>/`.
+ *
+ * The switch is crash-safe. It commits when `switchingFrom` is written to `conclave.json`: after an earlier crash the
+ * old store stays in use, and after a later one the next start completes the switch.
  */
 import { join } from 'node:path'
 import {
@@ -31,8 +34,9 @@ import { createLevelSnapshot } from '../snapshot/level-snapshot.ts'
 import type { LockedDirectory } from '../store/store.ts'
 
 /**
- * Lets `build` create a store in another folder, gives that the marks, and moves it into the place of the present one. Rejects
- * with `STORAGE_FAILED`.
+ * Calls `build` to create a store in a temporary folder, adds the fields from `marksFor` to its `conclave.json`, and
+ * swaps it with the current store. Returns the result of `build`, and the old store's folder as `keptIn`. Rejects with
+ * `STORAGE_FAILED`.
  */
 export async function replaceStore<R>(
   directory: LockedDirectory,
@@ -45,7 +49,7 @@ export async function replaceStore<R>(
   try {
     await removeDirectory(dir)
     const built = await build(dir).catch(async (error: unknown) => {
-      // The disk may be full, and the former store is used again.
+      // Remove the partial store: the disk may be full, and the old store stays in use.
       await removeDirectory(dir).catch(() => undefined)
       throw error
     })
@@ -56,11 +60,14 @@ export async function replaceStore<R>(
     await switchTo(directory, name, null)
     return { ...built, keptIn: join(path, name) }
   } catch (error) {
-    throw notReplaced(path, error)
+    throw replacementError(path, error)
   }
 }
 
-/** Continues with an empty store that has seen data, and can take the present one back. Returns the folder of that. */
+/**
+ * Replaces the store with an empty one that is marked `hasSeenData`, so that its peer never bootstraps an ensemble.
+ * Returns the folder of the old store, which `takeStoreBack` can restore.
+ */
 export async function setStoreAside(
   directory: LockedDirectory,
   next: { readonly directoryId: DirectoryId; readonly restart: RestartNote },
@@ -77,7 +84,7 @@ export async function setStoreAside(
   return keptIn
 }
 
-/** Undoes `setStoreAside`, and deletes the present store. Does nothing if the files that were set aside are gone. */
+/** Undoes `setStoreAside`, and deletes the current store. Does nothing if the old store is gone. */
 export async function takeStoreBack(directory: LockedDirectory, clock: Clock): Promise<void> {
   const { path, identity } = directory
   try {
@@ -86,7 +93,7 @@ export async function takeStoreBack(directory: LockedDirectory, clock: Clock): P
     await switchTo(directory, name, identity.setAside)
     await removeDirectory(join(path, name))
   } catch (error) {
-    throw notReplaced(path, error)
+    throw replacementError(path, error)
   }
 }
 
@@ -113,7 +120,7 @@ async function switchTo(
   await switchStores(path, keptIn, next)
 }
 
-function notReplaced(path: string, error: unknown): unknown {
+function replacementError(path: string, error: unknown): unknown {
   if (error instanceof CoordinationError || error instanceof InvariantError) return error
   const message = `the store in ${path} cannot be replaced: ${messageOf(error)}. Check permissions, free space and the disk`
   return new CoordinationError('STORAGE_FAILED', message, { path, cause: error })

@@ -1,18 +1,18 @@
 /**
- * Makes the directory of a new peer from a backup. Every peer of the new ensemble restores the same file: then all of
- * them have the same history. They elect their first leader when all voters are there.
+ * Restores a backup into the data directory of a new peer. Every peer of the new ensemble restores the same file, so
+ * all have the same history. They elect their first leader once all voters are up.
  *
- * The new directory is that of a peer which has received a snapshot from its leader. After the snapshot comes a page
- * that ends the sessions of the old ensemble and deletes their ephemerals. Otherwise an application of the old
- * ensemble could continue its session, and rely on a lock that was released, or given to others, after the backup.
+ * The result looks like the directory of a peer that has received a snapshot from its leader. The snapshot is followed
+ * by txns that expire all sessions and delete their ephemerals. Otherwise a client of the old ensemble could resume its
+ * session, and rely on a lock that it lost after the backup.
  *
- * Everything follows from the file and the options, so that all peers get equal pages and the same ensemble id. The id
- * also follows from the members: peers that were restored with different lists have different quorums, and must not meet.
- * The next epoch is far above that of the backup, because the old ensemble may have continued, and each attempt begins
- * far above those before: no zxid, and so no fencing token or session id, is ever used twice.
+ * The restore is deterministic, so all peers get identical pages and the same ensemble id. The id also depends on the
+ * members: peers that were restored with different member lists have different quorums, and must not connect. The first
+ * epoch is far above the backup's, because the old ensemble may have kept running, and far above those of earlier
+ * restore attempts. So no zxid, fencing token or session id is ever reused.
  *
- * The store is built in the subdirectory `restoring/`, and `conclave.json` is moved last. Until then, no peer opens the
- * directory, and the next restore begins again.
+ * The store is built in the subdirectory `restoring/`, and `conclave.json` is moved into place last. Until then no peer
+ * opens the directory, and another restore starts from scratch.
  */
 import { createHash } from 'node:crypto'
 import { readdir, rmdir } from 'node:fs/promises'
@@ -57,18 +57,20 @@ import { ChunkPacker, TransferError } from '../snapshot/snapshot-transfer.ts'
 import { openStore } from '../store/store.ts'
 import type { BackupReader } from './backup-reader.ts'
 
-/** The old ensemble, or the attempt before, would need this many elections to reach a zxid of the new one. */
+/**
+ * The old ensemble, or an earlier restore attempt, would need this many elections to reach the new ensemble's zxids.
+ */
 export const epochsSkipped = 10_000
 
-/** Limits what earlier attempts count for, so that the highest attempt still has epochs. Reached at attempt 15. */
+/** Caps the epochs reserved for earlier attempts, so that the last attempt still fits. Reached at attempt 15. */
 const maxEarlierEpoch = 1_000_000
 
 /** The highest attempt. It uses up most epochs. */
 export const maxRestoreAttempt = 100
 
-/** A page ends the sessions until it has this many txns, or this many letters in the paths of their ephemerals. */
+/** Limits of one page of session expiries: the number of txns, and the total length of the ephemerals' paths. */
 const maxPageTxns = 1_000
-const maxPageLetters = 512 * 1024
+const maxPagePathLength = 512 * 1024
 
 export interface RestoredStoreOptions {
   readonly dir: string
@@ -78,9 +80,11 @@ export interface RestoredStoreOptions {
   readonly attempt: number
   /** The lowest epoch that the new ensemble may begin with. Default: 0. */
   readonly minEpoch?: number
-  /** For the seed of an ensemble with discovery, whose only member is bound to a directory. */
+  /** With discovery: why, and from which ensembles, the new ensemble was recovered. Its only member is this peer. */
   readonly lineage?: Required<Pick<Configuration, 'cause' | 'supersedes'>>
-  /** The id and the first epoch, if a peer has chosen them. Default: they follow from the backup and the other options. */
+  /**
+   * The ensemble id and first epoch, if a peer has chosen them. Default: derived from the backup and the other options.
+   */
   readonly chosen?: { readonly ensembleId: EnsembleId; readonly epoch: number } | undefined
   readonly clock: Clock
 }
@@ -93,8 +97,8 @@ export interface RestoredStore {
 }
 
 /**
- * Creates the directory. Rejects with `BAD_BACKUP`, with `DIR_FOREIGN` if the directory has data, or with
- * `STORAGE_FAILED`. Then nothing is left in it. Closes the backup.
+ * Restores the backup into `options.dir`, and closes the backup. Rejects with `BAD_BACKUP`, with `DIR_FOREIGN` if the
+ * directory has data, or with `STORAGE_FAILED`. A failed restore removes what it has written.
  */
 export async function restoreStore(
   backup: BackupReader,
@@ -104,15 +108,16 @@ export async function restoreStore(
   try {
     await makeDirectory(path)
     await assertNoData(path)
-    // Before the lock: from now on, no peer takes this for a new directory, whenever the restore is killed.
+    // Create `restoring/` before locking, so that no peer mistakes the directory for a new one if the restore is
+    // killed.
     await makeDirectory(join(path, restoringName))
     const lock = await takeLock(path).catch(async (error: unknown) => {
-      // Fails if it belongs to another restore.
+      // `rmdir` fails if a concurrent restore has files in the folder.
       await rmdir(join(path, restoringName)).catch(() => undefined)
       throw error
     })
     try {
-      // Again, because another process may have had the lock until now.
+      // Check again: another process may have held the lock until now.
       await assertNoData(path)
       return await restoreLocked(backup, { ...options, dir: path })
     } finally {
@@ -178,8 +183,8 @@ async function assertNoData(path: string): Promise<void> {
 }
 
 /**
- * Removes the remains of an interrupted restore. `conclave.json` goes first, since a peer would open the directory with
- * it. `restoring/` stays, empty: without it, a peer would take the directory for a new one.
+ * Removes the leftovers of an interrupted restore. `conclave.json` is removed first, because it lets a peer open the
+ * directory. An empty `restoring/` stays, so that no peer mistakes the directory for a new one.
  */
 async function removeRemains(path: string): Promise<void> {
   const building = join(path, restoringName)
@@ -197,7 +202,7 @@ export async function buildStore(
     onAppended = (error) =>
       error === undefined ? resolve() : reject(isError(error) ? error : new Error(messageOf(error)))
   })
-  // It can fail before it is awaited: the restore then ends with the error that came first.
+  // Avoid an unhandled rejection if the log fails before this is awaited. The restore reports the first error.
   appended.catch(() => undefined)
   const newDirectoryId = members[0]?.directoryId
   const store = await openStore<Replica>({
@@ -220,8 +225,8 @@ export async function buildStore(
     const replica = await install(backup, store.snapshot)
     const { last } = replica.end
     const epoch = chosen?.epoch ?? Math.max(nextEpoch(last, attempt), minEpoch)
-    // Peers that begin in different epochs have different histories, and must not meet. In the plain case the id is the
-    // one that older versions compute, so that their restored peers fit.
+    // Peers that start in different epochs have different histories, so the epoch is part of the ensemble id. The
+    // default epoch is left out, so that the id matches that of peers restored by older versions.
     const isPlain = epoch === epochOf(last) + epochsSkipped * attempt
     const origin = isPlain ? `${attempt}` : `${attempt}@${epoch}`
     const ensembleId =
@@ -248,7 +253,7 @@ async function install(backup: BackupReader, snapshot: Snapshot<Replica>): Promi
   try {
     const packer = new ChunkPacker()
     for await (const entries of backup.entries()) {
-      for (const entry of entries) packer.add(ofNoEnsemble(entry))
+      for (const entry of entries) packer.add(withoutConfiguration(entry))
       while (packer.isFull) await installer.write(packer.take(false).bytes)
     }
     for (let isLast = false; !isLast;) {
@@ -266,10 +271,11 @@ async function install(backup: BackupReader, snapshot: Snapshot<Replica>): Promi
 }
 
 /**
- * Removes the old configuration from the summary: the new ensemble begins with its own. As long as no page has one, a
- * peer knows that it may have been restored again, and does not count (Z19: core/src/zab/lost-stores.ts).
+ * Removes the old configuration from the snapshot's summary, since the new ensemble has its own. Until a page contains
+ * a configuration, a peer must assume that it was restored twice, and does not count in quorums (Z19:
+ * core/src/zab/lost-stores.ts).
  */
-function ofNoEnsemble(entry: DatabaseEntry): DatabaseEntry {
+function withoutConfiguration(entry: DatabaseEntry): DatabaseEntry {
   const [key, value] = entry
   if (isRecordKey(key)) return entry
   const found = readEntry(key, value)
@@ -279,9 +285,10 @@ function ofNoEnsemble(entry: DatabaseEntry): DatabaseEntry {
 }
 
 /**
- * Returns the first epoch of a restored ensemble. Attempt n skips n steps. The file may be older than those of the
- * earlier attempts, and each of them may have restored a backup of the one before: so it counts from at least
- * 1 + 2 + … + (n - 1) steps.
+ * Returns the first epoch of a restored ensemble. Attempt n adds n × `epochsSkipped` to the backup's epoch. Each
+ * earlier attempt may have restored a backup of its predecessor, and this file may be older than theirs, so the base is
+ * at least (1 + 2 + … + (n - 1)) × `epochsSkipped`. For a backup from epoch 7, attempts 1, 2 and 3 start at 10,007,
+ * 30,000 and 60,000.
  */
 function nextEpoch(last: Zxid, attempt: number): number {
   const earlier = Math.min((epochsSkipped * attempt * (attempt - 1)) / 2, maxEarlierEpoch)
@@ -307,7 +314,7 @@ export function endSessions(replica: Replica, epoch: number, timeMs: number): re
   const header = { timeMs, session: noSession, requestId: 0 }
   // Changes nothing, but begins the new epoch, so that the zxid rises even without sessions.
   let txns: Txn[] = [{ ...header, type: 'check', path: '/' }]
-  let letters = 0
+  let pathLength = 0
   let counter = 1
   const endPage = (): void => {
     if (txns.length === 0) return
@@ -316,7 +323,7 @@ export function endSessions(replica: Replica, epoch: number, timeMs: number): re
     pages.push(pageCodec.encode({ first, previous, reconfigures: false, txns }))
     counter += txns.length
     txns = []
-    letters = 0
+    pathLength = 0
   }
   const sessions = [...replica.sessions.sessions()].sort((a, b) => a.id - b.id)
   for (const { id: closed } of sessions) {
@@ -328,8 +335,8 @@ export function endSessions(replica: Replica, epoch: number, timeMs: number): re
       reason: 'expired',
       paths,
     })
-    letters += paths.reduce((sum, path) => sum + path.length, 0)
-    if (txns.length >= maxPageTxns || letters >= maxPageLetters) endPage()
+    pathLength += paths.reduce((sum, path) => sum + path.length, 0)
+    if (txns.length >= maxPageTxns || pathLength >= maxPagePathLength) endPage()
   }
   endPage()
   return pages

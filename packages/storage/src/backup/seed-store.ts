@@ -1,6 +1,7 @@
 /**
- * Turns the directory of a stopped peer into that of the only voter of a new ensemble: a backup and a restore in place.
- * The former store stays in `recovered-<time>/`, as a directory that the commands for stopped peers can read.
+ * Recovers a lost ensemble from one surviving peer, the seed. It turns the stopped peer's data into the store of a new
+ * single-voter ensemble, by a backup and a restore in place. The old store is kept in `recovered-<time>/`, where the
+ * commands for stopped peers can read it.
  */
 import {
   maxSuperseded,
@@ -19,14 +20,17 @@ import type { StoppedState, StoppedStore } from './stopped-store.ts'
 export interface SeedOptions extends Pick<RestoredStoreOptions, 'chosen'> {
   /** The configuration of the former ensemble. */
   readonly former: Configuration
-  /** A new one: whatever counted for the former directory does not count for this one. */
+  /** A fresh directory id, so that the new store inherits no membership or votes from the old one. */
   readonly directoryId: DirectoryId
   readonly minEpoch: number
   readonly restart?: RestartNote | undefined
   readonly clock: Clock
 }
 
-/** Rejects with `STORAGE_FAILED`. The directory then has its former store, or the next start completes the new one. */
+/**
+ * Replaces the store with the seed of a new ensemble. Rejects with `STORAGE_FAILED`; then either the old store is still
+ * in place, or the next start completes the switch.
+ */
 export async function seedStore(
   store: StoppedStore,
   state: StoppedState,

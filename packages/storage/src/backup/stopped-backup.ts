@@ -1,8 +1,8 @@
-/** Makes a backup of a stopped peer's directory, for example of the last one that is left of an ensemble. */
+/** Backs up the data directory of a stopped peer, for example the last survivor of an ensemble. */
 import { packBackup } from './backup-file.ts'
 import { StoppedStore, type StoppedState } from './stopped-store.ts'
 
-/** Yields the bytes of the backup, with every page of the log. `takenMs` is the present time. */
+/** Yields the bytes of a backup that includes every txn in the log. `takenMs` is the current time. */
 export async function* backupStopped(
   dir: string,
   takenMs: number,
@@ -15,13 +15,13 @@ export async function* backupStopped(
   }
 }
 
-/** Does the same with a store that is loaded. */
+/** Like `backupStopped`, for a store that is already open and loaded. */
 export async function* backupOf(
   store: StoppedStore,
   { replica, configuration, snapshot }: StoppedState,
   takenMs: number,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  // Into the copy: the directory keeps its own snapshot and its log.
+  // Checkpoint the replayed log. `snapshot` is a temporary copy, so the peer's directory is not modified.
   await snapshot.write(replica.freeze())
   const reader = await snapshot.openReader()
   const ensembleId = configuration?.ensembleId ?? store.identity.ensembleId

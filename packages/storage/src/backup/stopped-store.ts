@@ -1,9 +1,9 @@
 /**
- * Reads the directory of a stopped peer, and leaves its data as it is. The lock keeps peers out meanwhile; only the
- * files of the lock itself change.
+ * Read-only access to the data directory of a stopped peer. It holds the directory lock meanwhile, and modifies only
+ * the lock's own files.
  *
- * LevelDB cannot open a database without writing to it. So it gets a folder of its own below the system's temporary
- * directory, with links to the tables, which never change, and copies of the other files, which are small.
+ * LevelDB cannot open a database without writing to it. The snapshot is therefore opened in a temporary directory, with
+ * symlinks to the tables, which are immutable, and copies of the other files, which are small.
  */
 import { copyFile, mkdir, mkdtemp, rm, symlink } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -36,14 +36,14 @@ import { readPages } from '../wal/page-reader.ts'
 import { recoveredOf } from '../wal/recovered-log.ts'
 import { recoverSegments, type RecoveredSegments } from '../wal/recovery.ts'
 
-/** Nobody watches the tree of a stopped peer. */
+/** A no-op observer: a stopped peer has no sessions to notify. */
 const noObserver: ApplyObserver = {
   onApplying: () => false,
   onChanged: () => undefined,
   onApplied: () => undefined,
 }
 
-/** A configuration in a page of the log, which it ends. */
+/** A configuration found in the log, and the end of the page that contains it. */
 interface LoggedConfiguration {
   readonly configuration: Configuration
   readonly at: PageEnd
@@ -74,13 +74,16 @@ export class StoppedStore {
     this.#release = release
   }
 
-  /** Locks the directory. Rejects with `DIR_LOCKED` while a peer uses it, and with `DIR_FOREIGN` if it is none of ours. */
+  /**
+   * Locks the directory. Rejects with `DIR_LOCKED` while a peer uses it, and with `DIR_FOREIGN` if it is not a data
+   * directory.
+   */
   static async open(dir: string): Promise<StoppedStore> {
     const path = resolve(dir)
     if ((await readIdentity(path)) === null) throw noPeerIn(path)
     const lock = await takeLock(path)
     try {
-      // Again, because its peer may have changed it until now.
+      // Read again: the peer may have changed the file before we got the lock.
       const identity = await readIdentity(path)
       if (identity === null) throw noPeerIn(path)
       return new StoppedStore(path, identity, () => releaseLock(lock))
@@ -90,7 +93,7 @@ export class StoppedStore {
     }
   }
 
-  /** Returns the peer's number: that of its directory in this configuration, or the one from its list. */
+  /** Returns the peer's server id: with discovery from `configuration`, otherwise from `conclave.json`. */
   peerIdIn(configuration: Configuration | null): PeerId {
     const { directoryId, peerId } = this.identity
     if (directoryId === null || !isBound(configuration)) return peerId
@@ -98,9 +101,9 @@ export class StoppedStore {
   }
 
   /**
-   * Reads and checks the whole log. Throws `CorruptionError`, also if the log is missing, or
-   * replaces a corrupt one: then the directory lacks data that its peer had, and an old or empty
-   * tree would look like all of it.
+   * Reads and verifies the whole log. Throws `CorruptionError` if the log is corrupt or missing, or if it replaces a
+   * corrupt log and no leader has refilled it yet. Otherwise a stale or empty tree would pass for the peer's complete
+   * data.
    */
   async readLog(): Promise<RecoveredSegments> {
     const { settingAside, switchingFrom, ensembleId } = this.identity
@@ -116,7 +119,7 @@ export class StoppedStore {
     const found = await recoverSegments({
       directory: join(this.path, 'log'),
       peerId: this.identity.peerId,
-      codec: { ...pageCodec, parse: (bytes) => this.#noted(pageCodec.parse(bytes)) },
+      codec: { ...pageCodec, parse: (bytes) => this.#recordConfiguration(pageCodec.parse(bytes)) },
       files: pooledFiles,
     })
     if (found.segments.length === 0 && ensembleId !== 0) {
@@ -130,8 +133,8 @@ export class StoppedStore {
   }
 
   /**
-   * Returns the configuration in force, from the log alone, so that it does not take longer with more znodes. `null` before
-   * founding.
+   * Returns the current configuration, or `null` before founding. Reads only the log, so the tree's size does not
+   * matter.
    */
   configurationIn(found: RecoveredSegments): Configuration | null {
     const settled = found.state.configurations.at(-1)?.configuration ?? null
@@ -140,8 +143,8 @@ export class StoppedStore {
   }
 
   /**
-   * Returns the zxid of the txn that put this configuration in force; zero before founding. Reads at most one znode of the
-   * snapshot, which has the configuration if the log no longer does.
+   * Returns the zxid of the txn that set the current configuration; zero before founding. If the log no longer has that
+   * txn, reads the znode `/zookeeper/config` from the snapshot.
    */
   async configurationZxidIn(found: RecoveredSegments): Promise<Zxid> {
     const configuration = this.configurationIn(found)
@@ -154,11 +157,11 @@ export class StoppedStore {
 
   #lastLogged({ index }: RecoveredSegments): LoggedConfiguration | undefined {
     const ends = index.ends()
-    // Others were cut off.
+    // Skip the configurations of pages that were truncated.
     return this.#logged.findLast(({ at }) => ends.some((end) => samePageEnd(end, at)))
   }
 
-  #noted(page: Page): Page {
+  #recordConfiguration(page: Page): Page {
     const txn = page.reconfigures ? pageCodec.decode(page).at(-1) : undefined
     if (txn?.type === 'configure') {
       const { configuration } = txn
@@ -213,11 +216,11 @@ export class StoppedStore {
   }
 }
 
-/** Gives LevelDB the same database in another folder. Its tables are not copied where links are possible. */
+/** Clones a LevelDB database into another folder. Tables are symlinked where possible. */
 async function copyDatabase(from: string, to: string): Promise<void> {
   await mkdir(to, { recursive: true })
   for (const name of await pooledFiles.list(from)) {
-    // LevelDB creates its lock, and its diary, itself.
+    // LevelDB creates its lock file and its info log itself.
     if (name === 'LOCK' || name.startsWith('LOG')) continue
     const [source, target] = [join(from, name), join(to, name)]
     const isTable = name.endsWith('.ldb')

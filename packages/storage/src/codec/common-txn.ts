@@ -1,30 +1,29 @@
 /**
- * Packs the txns that change znodes, which are nearly all txns of a log, without an array for each
- * txn. With those arrays, and msgpackr's check of each field, packing takes three times as long.
+ * A fast path that encodes the txns that change znodes, which are nearly all txns of a log. It writes MessagePack
+ * directly. Building an array per txn and passing it to msgpackr takes three times as long.
  *
- * The bytes equal those that msgpackr makes from the tuple in txn-tuple.ts. That slower way packs
- * everything else: other txns, znodes with an ACL, paths that are not ASCII, and invalid stamps. There is
- * no fast reader: two thirds of reading a txn is copying its data and path, so it would gain little and
- * double the checks.
+ * The output is identical to that of the general encoder in txn-tuple.ts, which handles everything else: other txn
+ * types, znodes with an ACL, non-ASCII paths, and invalid headers. There is no fast decoder: two thirds of decoding is
+ * copying data and path, so it would gain little and duplicate the validation.
  */
 import type { TreeTxn, Txn } from '@conclave/core/internal'
 import { TuplePacker } from './tuple-packer.ts'
 import { txnCodes } from './txn-tuple.ts'
 
-/** Upper limit for the tokens of a txn that changes one znode, without its path and data. */
+/** An upper bound for the encoded size of a single-znode txn, without its path and data. */
 const maxTokenBytes = 96
 
-/** The number of stamps between the type and the other fields: time, session, request id. */
-const stampCount = 3
+/** The number of header fields after the type: time, session, request id. */
+const headerFieldCount = 3
 
-/** What every txn has. The changes in a transaction have no stamp of their own. */
-type Stamp = Pick<Txn, 'timeMs' | 'session' | 'requestId'>
+/** The header of a txn. The changes inside a transaction have none. */
+type TxnHeader = Pick<Txn, 'timeMs' | 'session' | 'requestId'>
 
 /** Packs txns one after another. Reuses its memory. */
 export class TxnPacker {
   readonly #packer = new TuplePacker()
 
-  /** Starts an array of `count` txns, after `before` bytes of room. */
+  /** Starts an array of `count` txns, after `before` reserved bytes. */
   begin(before: number, count: number): void {
     this.#packer.at = before
     this.#array(count)
@@ -33,7 +32,7 @@ export class TxnPacker {
   /** Adds a common txn. Returns false, and adds nothing, if it is another kind. */
   add(txn: Txn): boolean {
     const began = this.#packer.at
-    if (isStamped(txn) && this.#add(txn)) return true
+    if (hasValidHeader(txn) && this.#add(txn)) return true
     this.#packer.at = began
     return false
   }
@@ -43,7 +42,7 @@ export class TxnPacker {
     this.#packer.raw(packed)
   }
 
-  /** Returns a copy of all packed bytes, followed by `after` bytes of room. The room is not cleared. */
+  /** Returns a copy of all packed bytes, followed by `after` uninitialized bytes. */
   take(after: number): Uint8Array {
     return this.#packer.take(after)
   }
@@ -67,24 +66,24 @@ export class TxnPacker {
   }
 
   /**
-   * Writes the change of one znode, alone or in a transaction. Returns false, after a part of it, if it is not a
-   * common one.
+   * Writes the change of one znode, alone or in a transaction. Returns false if the fast path does not support it; the
+   * caller must then discard the partial output.
    */
-  #change(txn: TreeTxn, stamp: Stamp | null): boolean {
+  #change(txn: TreeTxn, header: TxnHeader | null): boolean {
     const packer = this.#packer
     const { path } = txn
     const data = 'data' in txn ? txn.data : null
     packer.ensureCapacity(maxTokenBytes + path.length + (data === null ? 0 : data.length))
     switch (txn.type) {
       case 'set':
-        this.#begin(4, txnCodes.set, stamp)
+        this.#begin(4, txnCodes.set, header)
         if (!packer.ascii(path)) return false
         packer.data(data)
         packer.number(txn.version)
         return true
       case 'create':
         if (txn.acl !== null) return false
-        this.#begin(7, txnCodes.create, stamp)
+        this.#begin(7, txnCodes.create, header)
         if (!packer.ascii(path)) return false
         packer.data(data)
         packer.number(txn.ephemeralOwner)
@@ -94,26 +93,26 @@ export class TxnPacker {
         return true
       case 'delete':
       case 'check':
-        this.#begin(2, txnCodes[txn.type], stamp)
+        this.#begin(2, txnCodes[txn.type], header)
         return packer.ascii(path)
       case 'set-acl':
         return false
     }
   }
 
-  /** Begins a tuple of `length` fields: writes its type, and the stamp if it has one. */
-  #begin(length: number, code: number, stamp: Stamp | null): void {
+  /** Begins a tuple of `length` fields: writes its type, and the header if it has one. */
+  #begin(length: number, code: number, header: TxnHeader | null): void {
     const packer = this.#packer
-    if (stamp === null) {
+    if (header === null) {
       packer.byte(0x90 | length)
       packer.byte(code)
       return
     }
-    packer.byte(0x90 | (length + stampCount))
+    packer.byte(0x90 | (length + headerFieldCount))
     packer.byte(code)
-    packer.number(stamp.timeMs)
-    packer.number(stamp.session)
-    packer.number(stamp.requestId)
+    packer.number(header.timeMs)
+    packer.number(header.session)
+    packer.number(header.requestId)
   }
 
   #array(length: number): void {
@@ -131,7 +130,7 @@ export class TxnPacker {
   }
 }
 
-function isStamped({ timeMs, session, requestId }: Stamp): boolean {
+function hasValidHeader({ timeMs, session, requestId }: TxnHeader): boolean {
   return (
     Number.isSafeInteger(timeMs) && Number.isSafeInteger(session) && Number.isSafeInteger(requestId)
   )

@@ -1,7 +1,6 @@
 /**
- * Writes the tokens of tuples one after another, in the bytes that msgpackr makes from arrays. It needs neither
- * the arrays nor a check of each field, and reuses its memory. Only frequent records are worth it: see
- * common-txn.ts and snapshot/common-znode.ts.
+ * A low-level MessagePack writer with a reusable buffer. It produces the same bytes as msgpackr, without intermediate
+ * arrays or type checks. Used only for the most frequent records: see common-txn.ts and snapshot/common-znode.ts.
  */
 
 /** A scratch buffer that has grown beyond this size is replaced. */
@@ -13,7 +12,7 @@ export class TuplePacker {
   #view = new DataView(this.#bytes.buffer)
   #at = 0
 
-  /** The offset of the next byte. Set it to begin again, or to drop what follows. */
+  /** The write offset. Set it to rewind. */
   get at(): number {
     return this.#at
   }
@@ -27,14 +26,14 @@ export class TuplePacker {
     return this.#bytes
   }
 
-  /** Adds bytes as they are. Makes room itself. */
+  /** Appends raw bytes, and grows the buffer if needed. */
   raw(bytes: Uint8Array): void {
     this.ensureCapacity(bytes.length)
     this.#bytes.set(bytes, this.#at)
     this.#at += bytes.length
   }
 
-  /** Returns a copy of all bytes so far, followed by `after` bytes of room. The room is not cleared. */
+  /** Returns a copy of all bytes so far, followed by `after` uninitialized bytes. */
   take(after: number): Uint8Array {
     const { buffer } = Buffer.allocUnsafeSlow(this.#at + after)
     const taken = new Uint8Array(buffer)
@@ -48,7 +47,7 @@ export class TuplePacker {
     if (this.#bytes.length > maxScratchBytes) this.#resize(maxScratchBytes)
   }
 
-  /** Writes a text. Returns false, after a part of it, if it is not ASCII or too long. Needs room. */
+  /** Writes a string. Returns false, possibly leaving partial output, if it is not ASCII or too long. */
   ascii(text: string): boolean {
     const { length } = text
     if (length < 0x20) {
@@ -65,7 +64,7 @@ export class TuplePacker {
     return this.asciiUnits(text)
   }
 
-  /** Writes only the characters of a text. Returns false, and writes nothing, if it is not ASCII. */
+  /** Writes a string without a length prefix. Returns false, and does not advance, if it is not ASCII. */
   asciiUnits(text: string): boolean {
     const { length } = text
     const bytes = this.#bytes
@@ -79,7 +78,7 @@ export class TuplePacker {
     return true
   }
 
-  /** Writes bytes, or `null`. Needs room. */
+  /** Writes a binary value, or nil for `null`. */
   data(data: Uint8Array | null): void {
     if (data === null) {
       this.byte(0xc0)

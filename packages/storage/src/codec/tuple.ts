@@ -17,7 +17,7 @@ import {
 import { MessagePackReader, Tuple, writeConfiguration, type TupleFormat } from '@conclave/runtime'
 import { Packr } from 'msgpackr/index-no-eval'
 
-/** The bytes are no tuple, or a field has the wrong type or range. */
+/** The bytes are not a tuple, or a field has the wrong type or range. */
 export class TupleError extends Error {
   override readonly name = 'TupleError'
 }
@@ -35,10 +35,7 @@ const packr = new Packr({ useRecords: false, structuredClone: false })
 /** msgpackr's RESET_BUFFER_MODE: reuses its scratch memory. We copy the result. */
 const reuseScratch = 1024
 
-/**
- * Packs a tuple into new memory, with `before` and `after` bytes of room around it. The room is not
- * cleared.
- */
+/** Packs a tuple into a new buffer, with `before` and `after` uninitialized bytes around it. */
 export function packTuple(tuple: readonly unknown[], before = 0, after = 0): Uint8Array {
   const packed = packr.pack(tuple, reuseScratch)
   const room = Buffer.allocUnsafeSlow(before + packed.length + after)
@@ -69,12 +66,12 @@ export function unpackTuple(what: string, bytes: Uint8Array, start = 0, end = by
   return storedTuple(reader.whole(bytes, start, end), what)
 }
 
-/** Unpacks a list, whose elements are unchecked. Long bytes are lent: they are views of `bytes`. */
+/** Unpacks a list without validating its elements. Long binary values are views of `bytes`, not copies. */
 export function unpackLent(bytes: Uint8Array, start: number, end: number): readonly unknown[] {
   return storedTuple([lendingReader.whole(bytes, start, end)], 'a page').list('txns')
 }
 
-/** Checks when a znode is removed automatically: never, as an empty container, or after a TTL. */
+/** Validates a znode's `reap` field: 0 (never deleted automatically), -1 (container), or a TTL in ms. */
 export function reapOf(value: number): Reap {
   if (value === reapedWhenEmptied || (value >= 0 && value <= maxTtlMs)) return value
   throw stored.errorOf(`a znode has the TTL ${value}`)

@@ -35,7 +35,7 @@ export const txnCodes = {
 } as const satisfies Record<Txn['type'], number>
 
 /**
- * Returns the tuple that `readTxn` reads. Throws an `InvariantError` for stamps that `readTxn` rejects.
+ * Returns the tuple that `readTxn` reads. Throws an `InvariantError` unless time, session and request id are integers.
  */
 export function txnTuple(txn: Txn): readonly unknown[] {
   const { timeMs, session, requestId } = txn
@@ -133,7 +133,9 @@ export function readTxn(value: unknown): Txn {
   return tuple.endWith(readFields(tuple, code, timeMs, session, tuple.count('requestId')))
 }
 
-/** Nearly all txns have one of these types. Each is one literal, because spreading the header is slow. */
+/**
+ * Reads the type-specific fields. The frequent types use plain object literals, because spreading the header is slow.
+ */
 function readFields(
   tuple: Tuple,
   code: number,

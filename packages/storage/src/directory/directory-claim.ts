@@ -1,26 +1,26 @@
 /**
- * Keeps a data directory to one peer of this process, and detects when another peer takes it.
+ * An in-process lock on a data directory, called a claim. It also detects when another peer takes over the directory.
  *
- * LevelDB's lock keeps out other processes, but not a second peer of the same process: the system drops a
- * process's lock on a file as soon as any thread closes any descriptor of that file, and LevelDB opens
- * and closes it even when it refuses. So only the thread that has the claim may ask LevelDB (ADR 0016).
+ * LevelDB's file lock excludes other processes, but not a second peer in this process. POSIX releases a process's lock
+ * on a file when any thread closes any descriptor of that file, and even a failed LevelDB open does that. So only the
+ * thread that holds the claim may open LevelDB (ADR 0016).
  *
- * The claim is an open descriptor of the folder `lock/`. All threads of a process see its descriptors,
- * and the system closes them when their thread or the process ends, so a claim never outlives its owner.
+ * The claim is an open descriptor of the folder `lock/`. All threads can list the process's descriptors, and a
+ * descriptor is closed when its thread or the process ends, so a claim never outlives its owner.
  *
- * Every successful open of the database in `lock/` replaces its file `CURRENT`; a refused open does not.
- * While the path leads to the `CURRENT` of our own open, the directory is in place and no other peer has
- * opened it: by any path, in any container, with any version.
+ * Every successful open of the database in `lock/` replaces its file `CURRENT`; a failed open does not. While that path
+ * still resolves to our inode, the directory has not moved and no other peer has opened it, whatever its path,
+ * container or version.
  *
- * Windows needs none of this: its lock belongs to one handle, and open files keep a folder in place.
+ * Windows needs none of this: its locks belong to a handle, and a folder with open files cannot be moved.
  */
 import { closeSync, fstatSync, openSync, readdirSync, statSync, type BigIntStats } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 
-/** How often a claim checks for another one made at the same moment, and the pause between two checks. */
-const maxLooks = 25
-const lookAfterMs = 10
+/** How many times `take` checks for a concurrent claim, and the delay between checks. */
+const maxChecks = 25
+const checkIntervalMs = 10
 
 /** If a process's descriptors cannot be listed, all numbers below this are tried. */
 const triedDescriptors = 16_384
@@ -34,27 +34,26 @@ export class DirectoryClaim {
   #current: { readonly descriptor: number; readonly stats: BigIntStats | null } | null = null
   #isReleased = false
 
-  /** For `take`. */
+  /** Internal: use `take`. */
   constructor(folder: string, descriptor: number | null) {
     this.#folder = folder
     this.#currentPath = join(folder, 'CURRENT')
     this.#descriptor = descriptor
   }
 
-  /** Claims the directory with this `lock/`; `null` if another peer of this process has it. */
+  /** Claims a directory, given its `lock/` folder. Returns `null` if another peer of this process holds the claim. */
   static async take(folder: string): Promise<DirectoryClaim | null> {
     if (process.platform === 'win32') return new DirectoryClaim(folder, null)
-    // By number, not as a `FileHandle`: a worker that is terminated closes its databases before it
-    // closes this.
+    // Use a raw descriptor, not a `FileHandle`: a terminated worker closes raw descriptors only after its databases.
     const descriptor = openSync(folder, 'r')
     try {
-      // First open, then look: of two threads, at least the later one sees the other. If both see each
-      // other, the one with the higher number gives up at once, and the other waits for that. An owner
-      // never gives up.
+      // Open first, then check, so that of two racing threads at least the later one sees the other. If both see each
+      // other, the thread with the higher descriptor backs off at once, and the other waits for that. An established
+      // owner never backs off.
       let others = othersOf(descriptor)
-      for (let look = 1; look < maxLooks && others.length > 0; look += 1) {
+      for (let check = 1; check < maxChecks && others.length > 0; check += 1) {
         if (others.some((other) => other < descriptor)) break
-        await setTimeout(lookAfterMs)
+        await setTimeout(checkIntervalMs)
         others = sameAs(descriptor, others)
       }
       if (others.length === 0) return new DirectoryClaim(folder, descriptor)
@@ -67,8 +66,8 @@ export class DirectoryClaim {
   }
 
   /**
-   * Remembers the database that was just opened in `lock/`. Returns false if the path of that folder
-   * has led to another one since `take`.
+   * Records the inode of `CURRENT` after the database in `lock/` was opened. Returns false if the folder was moved or
+   * replaced since `take`.
    */
   noteOpened(): boolean {
     if (this.#descriptor === null) return true
@@ -77,12 +76,12 @@ export class DirectoryClaim {
     return isSame(statOf(this.#descriptor), statOf(this.#folder))
   }
 
-  /** For `lock/holder`. */
+  /** The claim's descriptor, which is recorded in the file `lock/holder`. */
   get descriptor(): number | null {
     return this.#descriptor
   }
 
-  /** True while the directory's path leads to it and no other peer has opened it. */
+  /** Returns true if the directory has not been moved, replaced, or opened by another peer. */
   isInPlace(): boolean {
     if (this.#isReleased) return false
     if (this.#descriptor === null) return true
@@ -115,12 +114,12 @@ export function isHeldBy({ pid, claim }: Holder, folder: string): boolean {
   if (process.platform !== 'linux') return false
   const descriptors = `/proc/${pid}/fd`
   if (claim !== null) {
-    // In our own process we have the claim by now, perhaps under the same number.
+    // If the holder is this process, the claim is ours by now, and may have reused the descriptor number.
     if (pid === process.pid) return false
     return isSame(statOf(folder), statOf(join(descriptors, String(claim))))
   }
-  // Children inherit `LOCK`, which LevelDB opens without close-on-exec. So an open `LOCK` proves nothing
-  // about a process that is not the holder, or about a holder that has a claim.
+  // Fall back to looking for an open `LOCK`. This is only valid for a holder without a claim: LevelDB opens `LOCK`
+  // without close-on-exec, so child processes inherit it.
   const lock = statOf(join(folder, 'LOCK'))
   return namesIn(descriptors).some((name) => isSame(lock, statOf(join(descriptors, name))))
 }

@@ -1,8 +1,9 @@
 /**
- * The lock of a data directory, and `lock/holder`, which names its holder. The lock is that of an empty LevelDB in
- * `lock/`, together with a claim within this process (directory-claim.ts).
+ * Locks a data directory. The file lock of an empty LevelDB in `lock/` excludes other processes, and a claim
+ * (directory-claim.ts) excludes other peers of this process. The file `lock/holder` describes the process that holds
+ * the lock.
  *
- * Older versions name the holder in `holder.json`. That file is still read, but never written: nodemon and similar tools
+ * Older versions write `holder.json` instead. That file is still read, but never written: nodemon and similar tools
  * restart a service whenever it writes a JSON file (ADR 0035).
  */
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
@@ -32,7 +33,7 @@ export async function takeLock(path: string): Promise<DirectoryLock> {
   if (claim === null) throw await heldHereError(path)
   let database: Database | undefined
   try {
-    // Before the database is opened: opening it would stop a peer that has lost its lock.
+    // Check before opening the database: opening it would stop a running peer that has lost its file lock.
     const holders = (await readHolders(path)).map(holderIn)
     if (holders.some((one) => one !== null && isHeldBy(one, folder))) throw await lockedError(path)
     database = await openLock(path, folder)
@@ -65,16 +66,17 @@ async function openLock(path: string, folder: string): Promise<Database> {
 
 /** Unlocks a directory, and removes the files that name holders. */
 export async function unlock(path: string, lock: DirectoryLock): Promise<void> {
-  // Only while it is ours. A file that stays is harmless: it is read only while the lock is held.
+  // Remove the files only if the directory is still ours. Stale ones are harmless: they are read only while the lock is
+  // held.
   if (lock.claim.isInPlace()) {
     for (const name of [olderHolderName, holderName]) await removeHolder(path, name)
   }
   await releaseLock(lock)
 }
 
-/** Unlocks a directory, and leaves those files as they are. */
+/** Unlocks a directory without removing the holder files. */
 export async function releaseLock({ claim, database }: DirectoryLock): Promise<void> {
-  // In this order, because a peer with the claim may open the database. If closing fails, no peer may.
+  // Close before releasing the claim, which lets another peer open the database. If closing fails, the claim is kept.
   await database.close()
   claim.release()
 }
@@ -108,8 +110,8 @@ async function heldHereError(path: string): Promise<CoordinationError> {
 }
 
 /**
- * Returns the holders that have not unlocked the directory, the latest first. There are two if an older version has opened
- * it after this one, since it leaves our file as it is.
+ * Reads the holder files, newest first. There are two if an older version opened the directory after this version,
+ * since it does not remove `lock/holder`.
  */
 export async function readHolders(path: string): Promise<readonly Record<string, unknown>[]> {
   const found = [olderHolderName, holderName].map((name) =>
@@ -145,7 +147,7 @@ export async function writeHolder(
   }
   // Not durable: after a crash the lock is free, even if the file names a holder.
   await writeFile(join(path, holderName), `${JSON.stringify(holder)}\n`)
-  // Or an older version would take that process for the last holder, and end the sessions of this one.
+  // Otherwise an older version would treat the process in `holder.json` as the last holder, and end our sessions.
   await removeHolder(path, olderHolderName)
 }
 

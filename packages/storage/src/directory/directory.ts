@@ -39,31 +39,32 @@ import { identityName, keptPattern, restoringName, switchStores } from './store-
 import { isSystemFile } from './system-files.ts'
 
 /**
- * The formats of the whole directory; newer ones are refused. In the second one, configurations may bind members to
- * directories, which older versions would take for corruption. Only a peer with discovery writes or opens it.
+ * The format versions of a data directory; newer ones are refused. `listed` is for static member lists. In `bound`,
+ * configurations may bind server ids to directories, which older versions would mistake for corruption. Only a peer
+ * with discovery writes or opens that format.
  */
 export const directoryFormats = { listed: 1, bound: 2 } as const
 
 /** The content of `conclave.json`. */
 export interface DirectoryIdentity {
   readonly formatVersion: number
-  /** The id from a list, also after a move to discovery; 0 if the directory never had one. */
+  /** The server id from a static member list, kept after a migration to discovery; 0 if there never was one. */
   readonly peerId: PeerId
   /** 0 until the peer knows it. */
   readonly ensembleId: EnsembleId
   /** `null` until the directory is first used with discovery. */
   readonly directoryId: DirectoryId | null
-  /** True if its peer has seen one with data, and so never bootstraps. */
+  /** True if this peer has seen a peer with data. It then never bootstraps a new ensemble. */
   readonly hasSeenData: boolean
-  /** True if its peer has met an ensemble that was recovered from its own, and so never runs again. */
+  /** True if this peer has met an ensemble that was recovered from its own. The store is then never served again. */
   readonly isSuperseded: boolean
-  /** The folder that receives the store, while a recovered one takes its place. The next start finishes that. */
+  /** During a store switch: the folder that receives the old store. The next start completes an interrupted switch. */
   readonly switchingFrom: string | null
-  /** The folder with the store that takes its place; `null` for a store that was built for that. */
+  /** During a store switch: the folder of the new store, or `null` for `restoring/`. */
   readonly switchingTo: string | null
-  /** The folder with the superseded store that this one replaces. The peer takes that back if it gets no other data. */
+  /** The folder of the superseded store that this one replaces. The peer restores it if it receives no other data. */
   readonly setAside: string | null
-  /** Why this store has taken the place of another one while its peer ran. */
+  /** Set if an automatic recovery has created this store. */
   readonly restart: RestartNote | null
   /** True if this store replaces one that was quarantined, and no leader has healed it yet. */
   readonly unhealed: boolean
@@ -71,7 +72,7 @@ export interface DirectoryIdentity {
   readonly settingAside: SettingAside | null
 }
 
-/** For the operator: when the replica has started again without a quorum of its ensemble, and what may be lost. */
+/** A notice for the operator: when an automatic recovery happened, and which data may be lost. */
 export interface RestartNote {
   readonly atMs: number
   readonly message: string
@@ -80,8 +81,8 @@ export interface RestartNote {
 export interface SettingAside {
   readonly reason: string
   /**
-   * The name of the directory that receives the corrupt content. `null` deletes that content,
-   * because the store that it was to replace is still kept and holds more.
+   * The folder that receives the corrupt store. `null` deletes the store instead, because an earlier quarantined store
+   * still exists and has more data.
    */
   readonly to: string | null
 }
@@ -106,7 +107,7 @@ export class Directory implements StoreDirectory {
   #replacing: Promise<void> = Promise.resolve()
   #closed: Promise<void> | null = null
 
-  /** For `openDirectory`. */
+  /** Internal: use `openDirectory`. */
   constructor(
     path: string,
     lock: DirectoryLock,
@@ -192,7 +193,7 @@ export async function openDirectory(options: DirectoryOptions): Promise<Director
   }
 }
 
-/** LevelDB's error for such a file system would look like corruption, and the store would be quarantined. */
+/** Rejects if the file system cannot sync directories. LevelDB's error for that would be mistaken for corruption. */
 async function assertSyncable(path: string): Promise<void> {
   try {
     await syncDirectory(path)
@@ -221,7 +222,10 @@ export function newIdentity(peerId: PeerId): DirectoryIdentity {
   return { formatVersion, peerId, ensembleId: 0, directoryId: null, ...marks }
 }
 
-/** With discovery, a directory gets an id. That of a listed ensemble keeps its format, so that it can roll back. */
+/**
+ * Adds a directory id if discovery is used. A directory with an ensemble keeps its format, so that a migration to
+ * discovery can be rolled back.
+ */
 function identityFor(
   { newDirectoryId }: DirectoryOptions,
   identity: DirectoryIdentity,
@@ -237,8 +241,8 @@ export function writeIdentity(path: string, identity: DirectoryIdentity): Promis
 }
 
 /**
- * Returns true if another process of this machine seems to have the directory. Costs little, and proves nothing: only
- * `openDirectory` does.
+ * Returns true if another process on this machine appears to use the directory. This is only a cheap hint:
+ * `openDirectory` is authoritative.
  */
 export async function isInUse(path: string): Promise<boolean> {
   return (await readHolders(path)).some(isElsewhere)
@@ -268,8 +272,8 @@ async function assertOursOrEmpty(path: string): Promise<void> {
   const names = await readdir(path)
   if (names.includes(identityName)) return
   const own = [lockName, olderHolderName, `${identityName}.new`]
-  const stranger = names.find((name) => !own.includes(name) && !isSystemFile(name))
-  if (stranger === undefined) return
+  const foreignFile = names.find((name) => !own.includes(name) && !isSystemFile(name))
+  if (foreignFile === undefined) return
   if (names.includes(restoringName)) {
     throw new CoordinationError(
       'DIR_FOREIGN',
@@ -279,7 +283,7 @@ async function assertOursOrEmpty(path: string): Promise<void> {
   }
   throw new CoordinationError(
     'DIR_FOREIGN',
-    `${path} is not a directory of Conclave: it contains ${stranger}, but no ${identityName}. Use an empty or a new directory`,
+    `${path} is not a directory of Conclave: it contains ${foreignFile}, but no ${identityName}. Use an empty or a new directory`,
     { path },
   )
 }
@@ -327,7 +331,7 @@ export async function readIdentity(path: string): Promise<DirectoryIdentity | nu
       { path },
     )
   }
-  const isSound =
+  const isValid =
     Number.isSafeInteger(formatVersion) &&
     Number.isSafeInteger(peerId) &&
     Number.isSafeInteger(ensembleId) &&
@@ -339,7 +343,7 @@ export async function readIdentity(path: string): Promise<DirectoryIdentity | nu
     isNullOrLike(switchingTo, keptPattern) &&
     isNullOrLike(setAside, keptPattern) &&
     (settingAside === null || isSettingAside(settingAside))
-  if (!isSound) {
+  if (!isValid) {
     throw new CoordinationError(
       'DIR_FORMAT',
       `${join(path, identityName)} cannot be read: restore it from a backup, or move ${path} away so that this peer starts with an empty directory`,
@@ -362,7 +366,7 @@ export async function readIdentity(path: string): Promise<DirectoryIdentity | nu
   }
 }
 
-/** A note that cannot be read is dropped: no decision depends on it. */
+/** Parses a `RestartNote`. An invalid note is ignored, since it is only informational. */
 function restartIn(value: unknown): RestartNote | null {
   const { atMs, message } = Object(value) as Record<string, unknown>
   return typeof atMs === 'number' && typeof message === 'string' ? { atMs, message } : null

@@ -1,19 +1,19 @@
 /**
- * Finds out whether the process that had a directory before has ended without closing it, for example by `kill -9`.
+ * Detects whether the previous owner of a data directory has died without closing it, for example by `kill -9`.
  *
- * A free lock does not prove that: a thread can end, and free the lock, while its process continues. So `lock/holder`
- * also says when its process was started, by the system's own count, and since when the system runs. A process id alone
- * can be used again, and in a container it usually is. A host name alone can be that of two machines with one network
- * share, for example when a pod is replaced whose machine cannot be reached.
+ * A free lock does not prove that: a worker thread can end and release the lock while its process continues. So the
+ * file `lock/holder` identifies the process by pid, host name, start time and kernel boot id. A pid alone can be
+ * reused, and in containers it usually is. A host name alone can belong to two machines that share a network volume,
+ * for example when a pod on an unreachable node is replaced.
  */
 import { readFileSync, readlinkSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { isError } from '@conclave/core/internal'
 
-/** After this time, no application trusts a session any more whose peer has lost the directory. */
+/** The longest time for which an application may still rely on a session after its peer has lost the directory. */
 const maxTrustMs = 10 * 60_000
 
-/** What `ownProcess` has returned in some process, as it is read from a file. */
+/** A result of `ownProcess`, as read from a file and not validated. */
 export type ProcessDescription = Readonly<Record<string, unknown>>
 
 /** Returns what identifies this process in `lock/holder`. */
@@ -27,8 +27,8 @@ export function ownProcess(): {
 }
 
 /**
- * Returns true if `lock/holder` is left from a process that has certainly ended, and so had the one before it. A process
- * on another host cannot be seen.
+ * Returns true if the process in `lock/holder` has certainly exited. Its predecessor must also have exited, or have
+ * lost the directory more than `maxTrustMs` ago. Returns false for a process on another host, which cannot be checked.
  */
 export function hasEnded(holder: Record<string, unknown> | null, wallMs: number): boolean {
   const { pid, host, process: start, boot, startedAt, formerHasEnded = true } = holder ?? {}
@@ -37,26 +37,26 @@ export function hasEnded(holder: Record<string, unknown> | null, wallMs: number)
   if (formerHasEnded !== true && !(heldMs > maxTrustMs)) return false
   if (process.platform !== 'linux') return pid !== process.pid && !isRunning(pid)
   if (start === null || boot === null || boot !== bootId()) return false
-  // The system can hide the processes of other users, but not that they run.
+  // /proc may hide the processes of other users, but signal 0 still shows whether they exist.
   return (startOf(pid) ?? (isRunning(pid) ? start : null)) !== start
 }
 
-/** Returns the same as `ownProcess`, for `isDead`. */
+/** Returns `ownProcess` plus the pid namespace, which `isDead` needs. */
 export function ownProcessInNamespace(): ProcessDescription {
   return { ...ownProcess(), namespace: pidNamespace() }
 }
 
 /**
- * Returns true if a process that has used a directory, with its lock or without, has certainly ended. The processes of
- * another container cannot be seen, so such a one counts only if it is among the `crashedOwners` of the directory.
+ * Returns true if a process that used a directory, with or without its lock, has certainly exited. A process in another
+ * container is invisible, so it only counts as dead if it is among the directory's `crashedOwners`.
  */
 export function isDead(
   described: ProcessDescription,
   crashedOwners: readonly ProcessDescription[],
 ): boolean {
-  const isIt = (owner: ProcessDescription): boolean =>
+  const isSameProcess = (owner: ProcessDescription): boolean =>
     ['pid', 'host', 'process', 'boot'].every((key) => owner[key] === described[key])
-  if (crashedOwners.some(isIt)) return true
+  if (crashedOwners.some(isSameProcess)) return true
   const { pid, host, boot, namespace } = described
   if (typeof pid !== 'number' || namespace !== pidNamespace()) return false
   const isZombie = host === hostname() && boot === bootId() && statOf(pid)?.[0] === 'Z'
@@ -67,12 +67,12 @@ export function isDead(
 export function isElsewhere(described: Record<string, unknown> | null): boolean {
   const { pid, host, process: start } = described ?? {}
   if (typeof pid !== 'number' || pid === process.pid || host !== hostname()) return false
-  // Killed, but its parent has not asked for the exit code yet. The shell of a start script may never do so.
+  // A zombie is dead, although its parent has not reaped it. The shell of a start script may never do so.
   if (statOf(pid)?.[0] === 'Z') return false
   return isRunning(pid) && (typeof start !== 'string' || (startOf(pid) ?? start) === start)
 }
 
-/** Returns the id that Linux draws at each start. All containers of a machine see the same. */
+/** Returns Linux's random boot id, which all containers on a machine share. */
 function bootId(): string | null {
   try {
     return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
@@ -94,7 +94,7 @@ function startOf(pid: number): string | null {
   return statOf(pid)?.[19] ?? null
 }
 
-/** Returns what Linux says of a process, from its state on, which is field 3 of all; `null` if it says nothing. */
+/** Returns the fields of `/proc/<pid>/stat` from field 3 (state) on, or `null` if the file cannot be read. */
 function statOf(pid: number): readonly string[] | null {
   try {
     // The name before the last bracket can contain spaces.

@@ -1,16 +1,17 @@
 /**
- * The file `led-at`: when the peer last had a leader (F16). It is not synced, and errors are ignored, because an earlier time
- * or none is always safe. It is no part of `conclave.json`, whose changes make nodemon restart the process.
+ * Reads and writes the file `led-at`, which records when the peer last had a leader. Automatic recovery uses this time
+ * (F16). The file is not synced, and errors are ignored, because an older or missing time is always safe. It is
+ * separate from `conclave.json`, because nodemon restarts a process that changes a JSON file.
  */
 import { constants, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Directory } from './directory.ts'
 
 const name = 'led-at'
-/** Without truncation, so that a process which is killed leaves the previous time. */
+/** Overwrites without truncating, so that a process that is killed in between leaves the previous time. */
 const overwriting = { flag: constants.O_WRONLY | constants.O_CREAT, mode: 0o600 }
 
-/** Returns the time in ms since 1970, unless it is that of a store which has been replaced since. */
+/** Returns the time in ms since 1970, or `undefined` if there is none or it belongs to a replaced store. */
 export async function readLedAt({ path, identity }: Directory): Promise<number | undefined> {
   if (identity.directoryId === null) return undefined
   const text = await readFile(join(path, name), 'utf8').catch(() => '')

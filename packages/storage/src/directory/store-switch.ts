@@ -1,9 +1,9 @@
-/** The names in a peer's directory, and how a store that was built in `restoring/` takes the place of the present one. */
+/** The file names in a data directory, and the crash-safe swap of its store (log and snapshot) for another one. */
 import { join } from 'node:path'
 import type { Clock } from '@conclave/runtime'
 import { pooledFiles, removeDirectory, rename, syncDirectory } from '../files/files.ts'
 
-/** The file that makes a directory one of Conclave. */
+/** The metadata file that identifies a Conclave data directory. */
 export const identityName = 'conclave.json'
 /** Exists while a store is built from a backup. */
 export const restoringName = 'restoring'
@@ -12,7 +12,7 @@ export const keptPattern = /^recovered-[\w.-]+$/
 /** The folders of a store. */
 export const storeParts = ['log', 'snapshot'] as const
 
-/** Returns `<prefix>-<time>`, with a number if `names` has that already. */
+/** Returns `<prefix>-<time>`, with a numeric suffix if that name is already in `names`. */
 export function folderName(
   prefix: string,
   names: readonly string[],
@@ -31,8 +31,8 @@ export async function hasStore(path: string, folder: string | null): Promise<boo
 }
 
 /**
- * Moves the store into the folder `keptIn`, and the one in `next` or `restoring/` into its place. `conclave.json` asks for this until
- * it is replaced, which comes last, so it can be repeated after a crash at any point.
+ * Moves the current store into the folder `keptIn`, and replaces it with the store in `next` (default: `restoring/`).
+ * Can be repeated after a crash at any point: `conclave.json` records the pending switch, and is replaced last.
  */
 export async function switchStores(
   path: string,

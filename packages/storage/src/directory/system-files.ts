@@ -3,9 +3,9 @@
  * in each new ext4 volume. A data directory may contain them: they are neither read nor changed.
  */
 
-/** In lower case: some systems do not distinguish it. */
+/** In lower case, because some file systems are case-insensitive. */
 const systemNames = [
-  // Linux: found by a check of the file system; the quotas of its users.
+  // Linux: files recovered by fsck, and disk quotas.
   'lost+found',
   'aquota.user',
   'aquota.group',

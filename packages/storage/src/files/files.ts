@@ -192,8 +192,8 @@ async function makeOne(directory: string): Promise<string | undefined> {
 export async function makeDirectory(directory: string): Promise<void> {
   const path = resolve(directory)
   const first = await makeMissing(path)
-  // Sync the parent of each directory that was missing, also if another peer created it meanwhile. If all
-  // existed, still sync the parent of the last one: its creator may have crashed before doing so.
+  // Sync the parent of each directory that was missing, even if another peer created it meanwhile. If the directory
+  // existed, still sync its parent: its creator may have crashed before doing so.
   let made = path
   do {
     const wasMissing = first !== undefined
@@ -215,10 +215,10 @@ function isUnsyncable(error: unknown): boolean {
 }
 
 /**
- * Windows neither replaces a file nor moves a directory while anybody has it open: another process that shares the peer,
- * a virus scanner, an indexer. So these calls are repeated there, for up to 10 s.
+ * Retry options for Windows, which cannot replace a file or move a directory while it is open elsewhere: in a process
+ * that shares the peer, a virus scanner or an indexer. The retries take up to 10 s.
  */
-const whileOpen = { maxRetries: process.platform === 'win32' ? 20 : 0, retryDelay: 50 }
+const busyRetry = { maxRetries: process.platform === 'win32' ? 20 : 0, retryDelay: 50 }
 
 /** Renames a file or a directory. Durable after `syncDirectory`. */
 export async function rename(from: string, to: string): Promise<void> {
@@ -228,15 +228,15 @@ export async function rename(from: string, to: string): Promise<void> {
       return
     } catch (error) {
       const isOpen = /^(EPERM|EACCES|EBUSY)$/.test((error as NodeJS.ErrnoException).code ?? '')
-      if (!isOpen || attempt > whileOpen.maxRetries) throw error
+      if (!isOpen || attempt > busyRetry.maxRetries) throw error
     }
-    await setTimeout(attempt * whileOpen.retryDelay)
+    await setTimeout(attempt * busyRetry.retryDelay)
   }
 }
 
 /** Removes a directory and everything in it, durably. It may be missing already. */
 export async function removeDirectory(directory: string): Promise<void> {
-  await fs.promises.rm(directory, { recursive: true, force: true, ...whileOpen })
+  await fs.promises.rm(directory, { recursive: true, force: true, ...busyRetry })
   await syncDirectory(dirname(directory))
 }
 
@@ -273,7 +273,7 @@ export function isMissing(error: unknown): boolean {
   return isError(error) && 'code' in error && error.code === 'ENOENT'
 }
 
-/** True if a file could not be opened, for example with EMFILE: nothing was done yet. */
-export function isOfOpening(error: unknown): boolean {
+/** Returns true if `open` itself failed, for example with EMFILE, so that nothing was modified. */
+export function isOpenError(error: unknown): boolean {
   return isError(error) && 'syscall' in error && error.syscall === 'open'
 }

@@ -1,7 +1,4 @@
-/**
- * The database's native part: loaded when a peer needs it first, so that an application which only
- * connects to others runs where there is none.
- */
+/** Loads LevelDB's native addon lazily, so that client-only applications also run on platforms without it. */
 import { createRequire } from 'node:module'
 import { constants } from 'node:os'
 import { isMainThread } from 'node:worker_threads'
@@ -9,19 +6,19 @@ import { TextDecoder, TextEncoder } from 'node:util'
 import { CoordinationError } from '@conclave/core/internal'
 import type * as level from 'level'
 
-/** `level` takes these from the global object while it is loaded. Jest's jsdom has none. */
+/** Globals that `level` needs while it loads. Jest's jsdom environment lacks them. */
 const neededGlobals = Object.entries({ TextDecoder, TextEncoder })
 
-/** Loads `level`. Rejects with `STORAGE_FAILED`, and the way out, where its native part is missing. */
+/** Loads `level`. Rejects with `STORAGE_FAILED`, and advice, if the native addon is missing. */
 export async function loadLevel(): Promise<typeof level> {
-  const lent = neededGlobals.filter(([name]) => !(name in globalThis))
-  for (const [name, value] of lent) Reflect.set(globalThis, name, value)
+  const missing = neededGlobals.filter(([name]) => !(name in globalThis))
+  for (const [name, value] of missing) Reflect.set(globalThis, name, value)
   try {
     const loaded = await import('level')
     if (!isMainThread) keepLoaded()
     return loaded
   } catch (cause) {
-    // What is thrown within a bundle, or on a platform without a prebuilt part, has several lines.
+    // Keep only the first line: the errors from bundles, and for a missing prebuilt binary, have several.
     const [reason = ''] = String((cause as Partial<Error>).message).split('\n')
     const advice = /^(No native build|Cannot find|Dynamic require|__dirname is not)/.test(reason)
       ? '; in a bundled application keep conclave outside the bundle (esbuild: --external:conclave), elsewhere install it again on this machine'
@@ -30,11 +27,11 @@ export async function loadLevel(): Promise<typeof level> {
       cause,
     })
   } finally {
-    for (const [name] of lent) Reflect.deleteProperty(globalThis, name)
+    for (const [name] of missing) Reflect.deleteProperty(globalThis, name)
   }
 }
 
-/** Returns the file that this process has loaded with `level`; empty in an executable that contains it. */
+/** Returns the path of the loaded addon, or an empty string if it is embedded in the executable. */
 function loadedFile(): string {
   // Any path works here: all modules share this cache.
   const { cache } = createRequire(process.execPath)
@@ -42,13 +39,13 @@ function loadedFile(): string {
   return files.find((file) => /classic[-_]level.*\.node$/.test(file)) ?? ''
 }
 
-/** `RTLD_NODELETE`, which Node does not name. Windows has no such flag. */
+/** The value of `RTLD_NODELETE`, which Node does not export. Windows has no such flag. */
 const neverUnload: Partial<Record<NodeJS.Platform, number>> = { linux: 0x1000, darwin: 0x80 }
 let isKept = false
 
 /**
- * Keeps the native part in memory until the process ends. Node unloads it with the last thread that has loaded it, but
- * LevelDB's own thread never ends, and would crash the process if it still ran code of the unloaded file.
+ * Pins the addon in memory until the process exits. Node unloads an addon when the last worker that loaded it exits.
+ * LevelDB's background thread never exits, and would crash the process by running unloaded code.
  */
 function keepLoaded(): void {
   const flag = neverUnload[process.platform]

@@ -1,11 +1,13 @@
 /**
- * Stops a running store when its directory's path no longer leads to it. The store uses open files and
- * paths. After a move, its open files are in the old directory, but its paths lead to the files of the
- * next peer: a restart would not find what this peer acknowledges, and a removal would hit the other
- * peer's files.
+ * Stops a running store if its directory is moved, replaced, or opened by another peer. Until then the directory is "in
+ * place".
  *
- * So a running store checks its place before everything that it does by path, and the log checks it
- * before and after each durable write. LevelDB's own thread cannot check: see ADR 0016.
+ * The store uses both open descriptors and paths. After a move, the descriptors refer to the old directory, while the
+ * paths may refer to another peer's files. A restart would then miss acknowledged writes, and a deletion would remove
+ * the other peer's files.
+ *
+ * So the store checks the directory before every operation by path, and the log checks it before and after each durable
+ * write. LevelDB's background thread cannot check: see ADR 0016.
  *
  * Invariant: Z12 `onSynced` is called only for records that a restart finds.
  */
@@ -16,7 +18,7 @@ import type { Files, LogFile } from './files.ts'
 /** The directory of a running store. */
 export interface StoreDirectory {
   readonly path: string
-  /** True while the path leads to the directory, and no other peer has opened it. */
+  /** Returns true if `path` still resolves to this directory, and no other peer has opened it. */
   isInPlace(): boolean
   /** Throws the error that the peer fails with, unless `isInPlace`. */
   assertInPlace(): void
@@ -31,9 +33,7 @@ export function movedError(path: string, cause?: unknown): CoordinationError {
   )
 }
 
-/**
- * Returns the same files for a log in this directory. They reject if the directory is no longer in place.
- */
+/** Wraps `files` so that every operation rejects once the directory is no longer in place. */
 export function filesInPlace(files: Files, place: StoreDirectory): Files {
   const inPlace = async <R>(work: () => Promise<R>): Promise<R> => {
     place.assertInPlace()
@@ -62,12 +62,11 @@ export function filesInPlace(files: Files, place: StoreDirectory): Files {
 }
 
 /**
- * Wraps a log file: writes only while it is in place, and succeeds only if a restart finds the file
- * there.
+ * Wraps a log file. Checks the directory before each write, and that `path` still resolves to the file after each sync.
  */
 function fileInPlace(file: LogFile, path: string, place: StoreDirectory): LogFile {
   const opened = statSync(path, { bigint: true })
-  // After `statSync`, which proves that it saw our own file.
+  // Check after `statSync`, to be sure that the inode is that of our own file.
   place.assertInPlace()
   const assertFound = (): void => {
     place.assertInPlace()

@@ -1,6 +1,6 @@
 /**
- * The log in memory. Keeps the same promises as the log on disk. Its medium outlives the log; a test can
- * make the medium slow, make it fail, or make it lose unsynced appends.
+ * An in-memory log with the same contract as the log on disk. `MemoryLog` is the storage medium, which survives
+ * restarts, and `OpenMemoryLog` is one open handle. Tests can delay syncs, inject failures, and drop unsynced appends.
  */
 import {
   assert,
@@ -41,7 +41,7 @@ interface Append {
   readonly after: Content
 }
 
-/** The medium: keeps a log while it is not open. */
+/** The simulated disk, which holds the log across opens. */
 export class MemoryLog {
   readonly #scheduleSync: (sync: () => void) => void
   #durable: Content
@@ -52,8 +52,8 @@ export class MemoryLog {
   #failure: Error | null = null
 
   /**
-   * Creates an empty log. `state` names its snapshot, and the corruption that it replaces. Each append
-   * schedules a sync, which makes all waiting appends durable: soon, but never inside the call.
+   * Creates an empty log. `state` gives the snapshot's name and, if the log replaces a corrupt one, the reason. Each
+   * append calls `scheduleSync`, which must run the sync asynchronously. A sync makes all pending appends durable.
    */
   constructor(
     state: Partial<Pick<LogState, 'snapshotDirectory' | 'damaged'>> = {},
@@ -76,7 +76,7 @@ export class MemoryLog {
     return opened
   }
 
-  /** Loses all unsynced appends, and cuts off the open log. */
+  /** Simulates a crash: drops all unsynced appends, and detaches the open log. */
   crash(): void {
     this.#open = null
     this.#waiting = []
@@ -90,9 +90,7 @@ export class MemoryLog {
     this.#isHeld = true
   }
 
-  /**
-   * Syncs the next `count` appends together. Without `count`, syncs all, and later appends at once again.
-   */
+  /** Syncs the next `count` appends together. Without `count`, syncs all and resumes automatic syncing. */
   releaseSyncs(count?: number): void {
     if (count === undefined) this.#isHeld = false
     this.#sync(count ?? this.#waiting.length)
@@ -132,7 +130,7 @@ export class MemoryLog {
     if (last === undefined) return null
     const start = { last: last.last, crc: last.crc }
     this.#durable = without(this.#durable, start)
-    // The waiting contents still have the removed pages.
+    // Also remove the pages from the pending appends.
     this.#waiting = this.#waiting.map(({ seq, after }) => ({ seq, after: without(after, start) }))
     return start
   }
@@ -165,7 +163,7 @@ export class OpenMemoryLog implements Log {
   #last: Content
   #isClosed = false
 
-  /** For `MemoryLog.open`. */
+  /** Internal: use `MemoryLog.open`. */
   constructor(content: Content, listener: LogListener, medium: Medium) {
     this.listener = listener
     this.#medium = medium

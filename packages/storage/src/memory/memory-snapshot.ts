@@ -1,10 +1,10 @@
 /**
- * The snapshot in memory. Keeps the same promises as the snapshot on disk, and uses the same transfer.
- * Its medium outlives the snapshot; a test can make the medium slow, make it fail, or make it lose
- * unsynced writes.
+ * An in-memory snapshot with the same contract and transfer format as the snapshot on disk. `MemorySnapshot` is the
+ * storage medium, which survives restarts, and `OpenMemorySnapshot` is one open handle. Tests can delay writes, inject
+ * failures, and drop unsynced writes.
  *
- * It keeps the bytes that the database would keep, not the records. So it shares no memory with the
- * writer, and can send itself to a snapshot on disk and receive one from there.
+ * It stores the same encoded bytes as LevelDB would. So it shares no memory with the writer, and can exchange transfers
+ * with a snapshot on disk.
  */
 import {
   assert,
@@ -28,7 +28,7 @@ import { ChunkPacker, ChunkUnpacker, TransferError } from '../snapshot/snapshot-
 /** Keys as text with one character per byte, so that they sort like the bytes. */
 type Entries = ReadonlyMap<string, Uint8Array>
 
-/** The medium: keeps the snapshots while none is open. */
+/** The simulated disk, which holds the snapshots across opens. */
 export class MemorySnapshot<T> {
   readonly #createSink: () => SnapshotSink<T>
   readonly #databases = new Map<string, Entries>([['1', new Map()]])
@@ -40,10 +40,7 @@ export class MemorySnapshot<T> {
     this.#createSink = createSink
   }
 
-  /**
-   * Opens the snapshot with this name and deletes all others. A snapshot that was open is cut off, as
-   * after a crash.
-   */
+  /** Opens the snapshot with this name and deletes all others. Detaches any open handle, as a crash would. */
   open(name = '1'): OpenMemorySnapshot<T> {
     this.crash()
     for (const other of this.#databases.keys()) if (other !== name) this.#databases.delete(other)
@@ -60,7 +57,7 @@ export class MemorySnapshot<T> {
     })
   }
 
-  /** Loses unsynced writes, and cuts off the open snapshot. */
+  /** Simulates a crash: drops unsynced writes, and detaches the open snapshot. */
   crash(): void {
     this.#generation += 1
     this.#gate = null
@@ -107,7 +104,7 @@ export class OpenMemorySnapshot<T> implements Snapshot<T> {
   #isReceiving = false
   #received: Received | null = null
 
-  /** For `MemorySnapshot.open`. */
+  /** Internal: use `MemorySnapshot.open`. */
   constructor(name: string, createSink: () => SnapshotSink<T>, medium: Medium) {
     this.#name = name
     this.#createSink = createSink

@@ -35,7 +35,7 @@ export class MemoryStore<T> {
     this.snapshot = new MemorySnapshot(options.sinkFactory)
   }
 
-  /** Opens the store. A store that was open is cut off, as after a crash. `newDirectoryId` is for discovery. */
+  /** Opens the store. Detaches any open handle, as a crash would. `newDirectoryId` is for discovery. */
   async open(listener: LogListener, newDirectoryId?: DirectoryId): Promise<Store<T>> {
     if (newDirectoryId !== undefined) {
       const marks = { hasSeenData: false, mayBind: true, isSuperseded: false }
@@ -74,7 +74,7 @@ export class MemoryStore<T> {
     }
   }
 
-  /** Loses unsynced data, and cuts off the open store. */
+  /** Simulates a crash: drops unsynced data, and detaches the open store. */
   crash(): void {
     this.#hasCrashed = true
     this.log.crash()

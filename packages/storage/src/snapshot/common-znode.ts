@@ -1,7 +1,7 @@
 /**
- * Packs znodes for a checkpoint without an array and without new memory for each, which takes a quarter of the
- * time. The bytes equal those of `recordChange` in keyspace.ts, which packs everything else: znodes with an ACL, and
- * paths that are not ASCII.
+ * A fast path that encodes znodes as LevelDB entries for the snapshot. It writes MessagePack directly into a reused
+ * buffer, which is four times as fast as `recordChange` in keyspace.ts and gives the same bytes. Znodes with an ACL or
+ * a non-ASCII path are left to `recordChange`.
  */
 import type { SnapshotRecord } from '@conclave/core/internal'
 import { TuplePacker } from '../codec/tuple-packer.ts'
@@ -13,7 +13,7 @@ import {
   type KeyspaceChange,
 } from './keyspace.ts'
 
-/** Upper limit for everything in a key and its value but path and data. */
+/** An upper bound for the size of key and value, without path and data. */
 const maxTokenBytes = 160
 const tupleOf12 = 0x9c
 const nil = 0xc0
@@ -22,8 +22,8 @@ export class ZnodeEntryPacker {
   readonly #packer = new TuplePacker()
 
   /**
-   * Returns the change that writes a common znode, or `null` for any other record. The bytes are overwritten by the
-   * next call.
+   * Returns the key and value of a znode, or `null` if the fast path does not support the record. The next call
+   * overwrites the returned bytes.
    */
   pack(record: SnapshotRecord): KeyspaceChange | null {
     if (record.type !== 'znode' || record.znode.acl !== null) return null

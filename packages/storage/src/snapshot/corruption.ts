@@ -1,9 +1,9 @@
-/** Names the database in the errors of what is read from it. */
+/** Turns errors from decoding a snapshot into `CorruptionError`s that include the database's directory. */
 import { messageOf } from '@conclave/core/internal'
 import { readEntry, type KeyspaceEntry } from './keyspace.ts'
 import { CorruptionError } from './snapshot.ts'
 
-/** A database with the directory that errors name. */
+/** The part of a database that error messages need. */
 export interface NamedDatabase {
   readonly directory: string
 }

@@ -1,13 +1,12 @@
 /**
- * Opens LevelDB with its real types and the care that it needs. Only native-addon.ts loads `level`.
+ * A typed wrapper of LevelDB that adds durability and error classification. Only native-addon.ts loads `level`.
  *
- * LevelDB does not report records that it dropped while opening, does not sync its directory, and does
- * not stop after a failed write (writers must stop: see level-snapshot.ts). It is never asked to repair
- * anything: level-manifest.ts first handles what a power failure leaves unfinished.
+ * LevelDB does not report records that it drops while opening, does not sync its directory, and accepts writes after a
+ * failed one (writers must stop: see level-snapshot.ts). Its repair function is never used: level-manifest.ts cleans up
+ * after a power failure before the database is opened.
  *
- * It drops a batch that a power failure cut short, and also records that a bad disk changed, and cannot
- * distinguish them. It need not: what remains is either a valid snapshot, by its digest and its place in
- * the log, or corruption (ADR 0011).
+ * LevelDB drops both batches torn by a power failure and records corrupted by the disk, and cannot tell them apart.
+ * That is safe: the remaining data is verified against its digest and its position in the log (ADR 0011).
  */
 import { dirname } from 'node:path'
 import { isError, messageOf } from '@conclave/core/internal'
@@ -27,7 +26,7 @@ export class DatabaseLockedError extends Error {
   override readonly name = 'DatabaseLockedError'
 }
 
-/** The system refuses to lock any file there, so nothing would keep out other processes. */
+/** The file system does not support file locks, so other processes cannot be excluded. */
 export class NoLocksError extends Error {
   override readonly name = 'NoLocksError'
 }
@@ -42,7 +41,7 @@ const readAheadBytes = 256 * 1024
 export interface DatabaseBatch {
   put(key: Uint8Array, value: Uint8Array): void
   delete(key: Uint8Array): void
-  /** If `isDurable`, the changes are durable when this resolves, with the names in the directory. */
+  /** Writes the batch. With `isDurable`, also syncs the data and the directory. */
   write(isDurable: boolean): Promise<void>
   discard(): Promise<void>
 }
@@ -50,8 +49,8 @@ export interface DatabaseBatch {
 /** The database at one moment. */
 export interface DatabaseView {
   get(key: Uint8Array): Promise<Uint8Array | undefined>
-  /** Yields the entries from a key on, in key order, up to `handful` at a time. */
-  entries(from: Uint8Array, handful: number): AsyncGenerator<readonly DatabaseEntry[], void>
+  /** Yields the entries from a key on, in key order, up to `batchSize` at a time. */
+  entries(from: Uint8Array, batchSize: number): AsyncGenerator<readonly DatabaseEntry[], void>
   close(): Promise<void>
 }
 
@@ -68,7 +67,7 @@ export class Database {
   readonly #tableSizes: TableSizes
   readonly #borrowers = new Set<Borrower>()
 
-  /** For `open`, `openLock` and `openLent`. */
+  /** Internal: use `open`, `openLock` or `openLent`. */
   constructor(directory: string, level: ByteLevel, folder: LevelFolder) {
     this.directory = directory
     this.#level = level
@@ -121,20 +120,23 @@ export class Database {
     return database
   }
 
-  /** Lets another thread open this database too, until `borrower` has closed it. */
+  /**
+   * Shares the database with another thread, and returns the argument for its `openLent`. `close` closes `borrower`
+   * first.
+   */
   lendTo(borrower: Borrower): LentFolder {
     this.#borrowers.add(borrower)
     return { directory: this.directory, path: this.#folder.path }
   }
 
   /** Called when a borrower has closed the database. */
-  takeBack(borrower: Borrower): void {
+  removeBorrower(borrower: Borrower): void {
     this.#borrowers.delete(borrower)
   }
 
   /**
-   * Rejects with a `CorruptionError` if a table was cut short since the last call. Call this before work that
-   * can make LevelDB read tables.
+   * Rejects with a `CorruptionError` if a table was truncated since the last call. Call this before work that can make
+   * LevelDB read tables.
    */
   assertTablesWhole(): Promise<void> {
     return this.#tableSizes.assertNoneShorter()
@@ -154,11 +156,11 @@ export class Database {
         // The declared options lack `sync`, which the database itself reads.
         const options: { sync: boolean } = { sync: isDurable }
         await batch.write(options).catch((error: unknown) => {
-          if (isError(error)) error.message = this.#folder.inWords(error.message)
+          if (isError(error)) error.message = this.#folder.withRealPath(error.message)
           throw error
         })
-        // LevelDB may have created a new log file meanwhile, and does not sync its name. On macOS only this call, which
-        // libuv makes with `F_FULLFSYNC`, also empties the cache of the disk.
+        // LevelDB may have created a new log file, and does not sync the directory. On macOS this call is also the only
+        // one that flushes the disk's cache, since libuv uses `F_FULLFSYNC`.
         if (isDurable) await syncDirectory(this.#folder.path)
       },
       discard: () => batch.close(),
@@ -175,14 +177,15 @@ export class Database {
         getFrom(level, key, snapshot).catch((error: unknown) => {
           throw readingError(folder, error)
         }),
-      entries: (from, handful) => entriesOf(level, folder, from, handful, snapshot),
+      entries: (from, batchSize) => entriesOf(level, folder, from, batchSize, snapshot),
       close: () => snapshot.close(),
     }
   }
 
   /** Closes the database and all its views, also in other threads. Idempotent. */
   async close(): Promise<void> {
-    // First: the system gives the folder's number to the next file, and LevelDB tells databases apart by their path.
+    // Close the other threads first: LevelDB identifies a database by its path, which contains a descriptor number that
+    // can be reused once the folder is closed.
     await Promise.all([...this.#borrowers].map((borrower) => borrower.close()))
     await this.#level.close()
     this.#folder.close()
@@ -201,8 +204,7 @@ async function openLevel(
   folder: LevelFolder,
   options: OpeningOptions = { createIfMissing: false, multithreading: true },
 ): Promise<ByteLevel> {
-  // Outside the `try` below: a missing native part says nothing about the database, and must not be
-  // taken for corruption.
+  // Load outside the `try` below, so that a missing native addon is not mistaken for corruption.
   const { Level } = await loadLevel().catch((error: unknown) => {
     folder.close()
     throw error
@@ -222,7 +224,7 @@ async function openLevel(
   }
 }
 
-/** Returns `undefined` for a missing key. `get` does so too, but is declared differently. */
+/** Calls `get` with the correct type: it returns `undefined` for a missing key, contrary to its declaration. */
 async function getFrom(
   level: ByteLevel,
   key: Uint8Array,
@@ -236,18 +238,18 @@ async function* entriesOf(
   level: ByteLevel,
   folder: LevelFolder,
   from: Uint8Array,
-  handful: number,
+  batchSize: number,
   snapshot: LevelSnapshotHandle,
 ): AsyncGenerator<readonly DatabaseEntry[], void> {
   const iterator = level.iterator({ gte: from, snapshot, highWaterMarkBytes: readAheadBytes })
   try {
-    let next = iterator.nextv(handful)
+    let next = iterator.nextv(batchSize)
     while (true) {
       const entries = await next
       if (entries.length === 0) return
       // LevelDB reads the next entries while the caller uses these. An error is thrown when they are
       // needed.
-      next = iterator.nextv(handful)
+      next = iterator.nextv(batchSize)
       next.catch(() => undefined)
       yield entries
     }
@@ -264,28 +266,29 @@ async function* entriesOf(
  */
 function readingError(folder: LevelFolder, error: unknown): unknown {
   if (!isError(error)) return error
-  error.message = folder.inWords(error.message)
-  const isLoss = 'code' in error && error.code === 'LEVEL_CORRUPTION'
-  return isLoss || isFault(error.message)
+  error.message = folder.withRealPath(error.message)
+  const isCorruption = 'code' in error && error.code === 'LEVEL_CORRUPTION'
+  return isCorruption || isMissingOrInvalid(error.message)
     ? new CorruptionError(`LevelDB: ${error.message}`, { cause: error })
     : error
 }
 
-/** True for the system's messages about missing files and impossible positions in them. */
-function isFault(message: string): boolean {
+/** Returns true for the messages of ENOENT and EINVAL: a missing file, or an invalid offset. */
+function isMissingOrInvalid(message: string): boolean {
   return message.includes('No such file or directory') || message.includes('Invalid argument')
 }
 
 /** Turns an error of `open` into the one that callers expect. */
 function openingError(directory: string, folder: LevelFolder, error: unknown): unknown {
   const cause: unknown = isError(error) ? (error.cause ?? error) : error
-  if (isError(cause)) cause.message = folder.inWords(cause.message)
+  if (isError(cause)) cause.message = folder.withRealPath(cause.message)
   const message = messageOf(cause)
   const code = isError(cause) && 'code' in cause ? cause.code : undefined
   if (code === 'LEVEL_LOCKED') return lockingError(message, error)
   // Missing or invalid files are corruption. A disk that refuses to read is not.
-  const isLoss = code === 'LEVEL_CORRUPTION' || isFault(message)
-  if (isLoss) return new CorruptionError(`LevelDB in ${directory}: ${message}`, { cause: error })
+  const isCorruption = code === 'LEVEL_CORRUPTION' || isMissingOrInvalid(message)
+  if (isCorruption)
+    return new CorruptionError(`LevelDB in ${directory}: ${message}`, { cause: error })
   return cause
 }
 

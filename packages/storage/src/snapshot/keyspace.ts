@@ -51,7 +51,7 @@ const prefix = { format: 0, summary: 1, session: 2, znode: 3 } as const
 export const znodePrefix = prefix.znode
 /** The key of the format. */
 export const formatKey: Uint8Array = Uint8Array.of(prefix.format)
-/** The first key of a transfer, the summary's. Only the format comes before it, which each store writes itself. */
+/** The summary's key, with which a transfer starts. The format key is not sent: each store writes its own. */
 export const firstTransferredKey: Uint8Array = Uint8Array.of(prefix.summary)
 
 /** True for the keys of sessions and znodes, false for those of format and summary. */
@@ -120,7 +120,7 @@ export function recordChange(record: SnapshotRecord): KeyspaceChange {
   }
 }
 
-/** Throws `TupleError` unless the value was written under this key. Does not read what it says. */
+/** Verifies the CRC of key and value, without decoding them. Throws `TupleError`. */
 export function checkEntry(key: Uint8Array, value: Uint8Array): void {
   const end = value.length - trailerBytes
   if (end < 2) throw new TupleError(`${value.length} bytes are too few for a value`)
@@ -129,7 +129,7 @@ export function checkEntry(key: Uint8Array, value: Uint8Array): void {
   }
 }
 
-/** Reads an entry. Throws `TupleError` unless the value was written under this key. */
+/** Verifies and decodes an entry. Throws `TupleError`. */
 export function readEntry(key: Uint8Array, value: Uint8Array): KeyspaceEntry {
   checkEntry(key, value)
   return readCheckedEntry(key, value)
@@ -165,7 +165,7 @@ function changeOf(key: Uint8Array, tuple: readonly unknown[]): KeyspaceChange {
   return { key, value }
 }
 
-/** Writes the CRC into the room at the end of a value. */
+/** Writes the CRC into the reserved last bytes of a value. */
 export function sealValue(key: Uint8Array, value: Uint8Array): void {
   const crc = crcOf(key, value)
   const end = value.length - trailerBytes
@@ -193,8 +193,7 @@ const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** Returns the key of a znode. */
 export function znodeKey(path: string): Uint8Array {
-  // Two such paths could have the same key. But no znode has such a path: text that is not UTF-8 was
-  // refused before.
+  // Paths with lone surrogates could collide in UTF-8. Path validation has already rejected them.
   assert(!loneSurrogate.test(path), 'a path is well-formed')
   const key = Buffer.allocUnsafe(1 + Buffer.byteLength(path))
   key[0] = prefix.znode
@@ -262,7 +261,7 @@ function assertVersion(version = 0): void {
   if (version !== valueVersion) throw new TupleError(`a value has the unknown version ${version}`)
 }
 
-/** A znode that is overwritten by the next one. */
+/** A mutable znode record, reused from one entry to the next to avoid allocations. */
 export type ReusedZnode = { -readonly [Field in keyof ZnodeRecord]: ZnodeRecord[Field] }
 
 /** Returns a record to read znodes into. */

@@ -1,7 +1,7 @@
-/** Reads what LevelDB's files have in common: numbers, checksums, and the format of its logs. */
+/** Low-level parsing of LevelDB's files: varints, masked CRCs, and the record format of its logs and MANIFEST. */
 import { crc32c } from '../codec/crc.ts'
 
-/** Reads LevelDB's numbers. Throws a `RangeError` at the end of the bytes. */
+/** A cursor over bytes. `varint` throws a `RangeError` at their end. */
 export class Reader {
   readonly #bytes: Buffer
   #at = 0
@@ -42,7 +42,7 @@ export function masked(crc: number): number {
 const logBlockBytes = 32 * 1024
 const logHeaderBytes = 7
 
-/** A record of a file in LevelDB's log format, and the bytes that it takes there. */
+/** A record in LevelDB's log format, with its start and end offsets in the file. */
 export interface LogRecord {
   readonly content: Buffer
   readonly at: number
@@ -67,7 +67,7 @@ export function* logRecords(bytes: Buffer): Generator<LogRecord> {
     if (parts.length === 0) begin = at
     parts.push(bytes.subarray(at + logHeaderBytes, end))
     at = end
-    // 1: all of it, 2: first, 3: middle, 4: last.
+    // Fragment types: 1 full, 2 first, 3 middle, 4 last.
     if (type !== 1 && type !== 4) continue
     yield { content: Buffer.concat(parts), at: begin, end }
     parts = []

@@ -1,10 +1,10 @@
 /**
- * Keeps LevelDB in its own folder. LevelDB has a thread that writes and deletes files at any time, and it
- * finds them by the path that it was opened with. If another folder has taken that path, for example when
- * a user puts a copy of the data directory back under a running peer, it would delete the files there.
+ * Pins LevelDB to the folder that it was opened in. LevelDB's background thread writes and deletes files by path at any
+ * time. If another folder takes over that path, for example when a user restores a copy of the data directory under a
+ * running peer, LevelDB would delete files in the wrong folder.
  *
- * So on Linux LevelDB is given a path that goes through an open descriptor of the folder. Other systems
- * have no such path (Windows needs none: open files keep a folder in place).
+ * So on Linux, LevelDB gets the path `/proc/self/fd/<n>` of an open descriptor of the folder. Other systems have no
+ * such path. Windows needs none, since a folder with open files cannot be moved.
  */
 import { closeSync, mkdirSync, openSync, statSync } from 'node:fs'
 
@@ -22,7 +22,7 @@ export class LevelFolder {
   readonly #directory: string
   #descriptor: number | null
 
-  /** For `open`, `byName` and `lent`. */
+  /** Internal: use `open`, `byName` or `lent`. */
   constructor(directory: string, descriptor: number | null, path = directory) {
     this.#directory = directory
     this.#descriptor = descriptor
@@ -41,14 +41,14 @@ export class LevelFolder {
 
   /** Follows the folder that has this path now, even if it is moved. */
   static open(directory: string, isNew: boolean): LevelFolder {
-    // Node's permission model judges the path as it is written.
+    // Node's permission model checks the literal path, so it must allow /proc.
     const { permission } = process as Partial<NodeJS.Process>
     const isAllowed = permission?.has('fs.write', '/proc/self/fd/0') ?? true
     if (process.platform !== 'linux' || !isAllowed) return LevelFolder.byName(directory)
     let folder: LevelFolder | undefined
     try {
       if (isNew) mkdirSync(directory, { recursive: true })
-      // A plain descriptor: when a worker is terminated, the system closes it after its databases.
+      // Use a raw descriptor: a terminated worker closes those only after its databases.
       folder = new LevelFolder(directory, openSync(directory, 'r'))
       // In a jail, /proc may be missing.
       statSync(folder.path)
@@ -61,14 +61,12 @@ export class LevelFolder {
   }
 
   /** Returns LevelDB's message with the folder's real path. */
-  inWords(message: string): string {
+  withRealPath(message: string): string {
     if (this.path === this.#directory) return message
     return message.replace(new RegExp(`${this.path}(?!\\d)`, 'g'), () => this.#directory)
   }
 
-  /**
-   * Call this only after LevelDB has closed, since the next opened file gets the same number. Idempotent.
-   */
+  /** Closes the descriptor. Close LevelDB first, since the descriptor's number can be reused. Idempotent. */
   close(): void {
     if (this.#descriptor !== null) closeSync(this.#descriptor)
     this.#descriptor = null

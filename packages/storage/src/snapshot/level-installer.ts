@@ -1,7 +1,8 @@
 /**
- * The SnapshotInstaller port: receives a snapshot into a database of its own. The log decides whether it
- * is ever used: once the record that names it is appended, the snapshot is sealed, and only a later start
- * of this peer may delete it.
+ * Implements `SnapshotInstaller`: writes a snapshot received from the leader into a new LevelDB database.
+ *
+ * The switch to that database is committed by a `snapshot-installed` record in the log. Once the record is appended,
+ * the snapshot is "sealed": the record may become durable, so only a later start of the peer may delete the database.
  */
 import { join } from 'node:path'
 import {
@@ -52,7 +53,7 @@ export class LevelInstaller<T> implements SnapshotInstaller<T> {
   #phase: Phase = 'receiving'
   #busy: Promise<unknown> = Promise.resolve()
 
-  /** For `begin`. */
+  /** Internal: use `begin`. */
   constructor(options: LevelInstallerOptions<T>, database: Database) {
     this.name = options.name
     this.#options = options
@@ -107,8 +108,8 @@ export class LevelInstaller<T> implements SnapshotInstaller<T> {
     this.#options.place?.assertInPlace()
     await batch.write(true)
 
-    // Close, sync and open again, so that the check below reads what the next start will find. The write
-    // above does not make files from before it durable.
+    // Close, sync and reopen, so that the check below reads what the next start will find. The synced write above does
+    // not make earlier files durable.
     await this.#database.close()
     await syncFiles(this.#path)
     this.#options.place?.assertInPlace()
@@ -126,7 +127,7 @@ export class LevelInstaller<T> implements SnapshotInstaller<T> {
     return loaded
   }
 
-  /** Deletes what was received, unless the log already names it. */
+  /** Deletes the received data, unless the snapshot is sealed. */
   async discard(): Promise<void> {
     await this.#busy.catch(() => undefined)
     if (this.#phase !== 'receiving' && this.#phase !== 'finished') return
@@ -139,7 +140,7 @@ export class LevelInstaller<T> implements SnapshotInstaller<T> {
     return this.#phase === 'discarded'
   }
 
-  /** Seals the snapshot when the record that names it is appended. Returns the fields for that record. */
+  /** Seals the snapshot, and returns the fields for its `snapshot-installed` record. */
   seal(at: PageEnd): { readonly directory: string; readonly configuration: Configuration | null } {
     const summary = this.#summary
     assert(this.#phase === 'finished' && summary !== null, 'only a finished snapshot is installed')
@@ -148,7 +149,7 @@ export class LevelInstaller<T> implements SnapshotInstaller<T> {
     return { directory: this.name, configuration: summary.configuration }
   }
 
-  /** Returns the database when that record is durable. It is the snapshot in use from now on. */
+  /** Hands over the database for use, once the `snapshot-installed` record is durable. */
   release(): Database {
     assert(this.#phase === 'sealed', 'a snapshot is used only after the log names it')
     this.#phase = 'released'

@@ -1,4 +1,4 @@
-/** Loads a whole snapshot from its database, and accepts only the whole (D2). Tools can also read one znode of it. */
+/** Loads a snapshot from LevelDB, and verifies that it is complete and intact (D2). Can also read a single znode. */
 import { setImmediate } from 'node:timers/promises'
 import { CoordinationError, type SnapshotRecord, type ZnodeRecord } from '@conclave/core/internal'
 import type { Database } from './database.ts'
@@ -43,7 +43,7 @@ async function loadAll<T>(
     const unpacker = new ChunkUnpacker()
     while (!unpacker.isComplete) {
       const { bytes } = await reader.read()
-      // A few milliseconds of work. Then other events get their turn.
+      // Each chunk takes a few milliseconds. Yield to the event loop in between.
       orCorruption(database, () => sink.add(recordsIn(unpacker.takePacked(bytes))))
       await setImmediate()
     }
@@ -54,8 +54,8 @@ async function loadAll<T>(
 }
 
 /**
- * Reads one znode, at the last checkpoint. Returns `undefined` if the snapshot does not have it. Throws `CorruptionError` if it
- * is not as it was written, but does not look at the others.
+ * Reads one znode as of the last checkpoint, or returns `undefined`. Throws `CorruptionError` if its record is corrupt.
+ * Other znodes are not verified.
  */
 export async function readZnodeIn(
   database: Database,
@@ -101,8 +101,8 @@ function assertFormat(database: Database, entry: KeyspaceEntry): void {
 }
 
 /**
- * Yields the records in entries that the reader has checked. The summary is none. All znodes have the same record, and
- * share the memory of the entries, because V8 would have to collect a million objects.
+ * Yields the znode and session records of entries whose CRCs are verified. To spare the garbage collector millions of
+ * objects, all znodes reuse one record, whose data is a view into the entries.
  */
 function* recordsIn(entries: PackedEntries): Generator<SnapshotRecord> {
   const record = { type: 'znode', znode: emptyZnode() } as const

@@ -1,11 +1,11 @@
 /**
- * Reads MANIFEST, where LevelDB lists the tables of its database: a sequence of edits, each synced before
- * the next one is written.
+ * Parses LevelDB's MANIFEST, and repairs it after a power failure. MANIFEST lists the database's tables as a sequence
+ * of edits, each synced before the next is written.
  *
- * LevelDB writes an edit, then syncs the directory, then syncs the edit. If power fails in between, the
- * edit can be on disk but not the name of a table that it adds, and LevelDB does not open. The files that
- * the edit replaces are removed only after its sync, so they are all still there: without the edit, the
- * database is as it was before, as if power had failed a moment earlier (ADR 0014).
+ * LevelDB writes an edit, then syncs the directory, then syncs the edit. After a power failure in between, the edit can
+ * be on disk without the directory entry of a table that it adds, and LevelDB fails to open. The files that the edit
+ * replaces are only removed after its sync, so they still exist. Dropping the edit therefore restores the previous
+ * state (ADR 0014).
  */
 import { open, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -27,7 +27,7 @@ interface Manifest {
   /** The version without the last edit, which begins at `lastAt`. */
   readonly before: Version
   readonly lastAt: number
-  /** False if other bytes follow the last edit. Then it was synced. */
+  /** False if more bytes follow the last complete edit, which proves that the edit was synced. */
   readonly endsWithLast: boolean
 }
 
@@ -47,7 +47,7 @@ async function unfinishedEdit(
   if (manifest === null || !manifest.endsWithLast) return null
   const names = new Set(await pooledFiles.list(directory))
   const { version, before } = manifest
-  return isThere(version, names) || !isThere(before, names) ? null : manifest
+  return hasAllFiles(version, names) || !hasAllFiles(before, names) ? null : manifest
 }
 
 /** Cuts off an unfinished edit, durably. All other cases are left to LevelDB. */
@@ -64,7 +64,7 @@ export async function dropUnfinishedEdit(directory: string): Promise<void> {
 }
 
 /** True if all tables of a version exist, and its log, which only a later version may delete. */
-function isThere({ tables, log }: Version, names: ReadonlySet<string>): boolean {
+function hasAllFiles({ tables, log }: Version, names: ReadonlySet<string>): boolean {
   return names.has(logName(log)) && [...tables].every((one) => names.has(tableName(one)))
 }
 

@@ -1,4 +1,4 @@
-/** The SnapshotReader port: sends a snapshot as it was at one moment, while checkpoints continue. */
+/** Implements `SnapshotReader`: reads a point-in-time view of the LevelDB snapshot in chunks, while writes continue. */
 import { assert, type SnapshotSummary } from '@conclave/core/internal'
 import type { Database, DatabaseEntry, DatabaseView } from './database.ts'
 import { checkEntry, firstTransferredKey } from './keyspace.ts'
@@ -6,8 +6,8 @@ import { checkedEntry, orCorruption } from './corruption.ts'
 import type { SnapshotReader } from './snapshot.ts'
 import { ChunkPacker } from './snapshot-transfer.ts'
 
-/** Number of records that are read before other events get their turn: about one chunk of small ones. */
-const handful = 1_000
+/** Number of records read per turn of the event loop: about one chunk of small records. */
+const batchSize = 1_000
 
 /** Reads one snapshot. Every record is checked, so that corruption is not sent to others. */
 export class LevelReader implements SnapshotReader {
@@ -19,16 +19,16 @@ export class LevelReader implements SnapshotReader {
   #isEnd = false
   #isReading = false
 
-  /** For `open`. */
+  /** Internal: use `open`. */
   constructor(database: Database, view: DatabaseView, summary: SnapshotSummary) {
     this.summary = summary
     this.#database = database
     this.#view = view
-    this.#entries = view.entries(firstTransferredKey, handful)
+    this.#entries = view.entries(firstTransferredKey, batchSize)
   }
 
   /**
-   * Rejects if no checkpoint was ever written. Then the log has all pages, and learners need no snapshot.
+   * Opens a reader. Rejects before the first checkpoint: the log is still complete then, so no peer needs a snapshot.
    */
   static async open(database: Database): Promise<LevelReader> {
     const view = database.view()

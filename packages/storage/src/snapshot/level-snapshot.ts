@@ -1,14 +1,12 @@
 /**
- * The Snapshot port on LevelDB: one database for the snapshot in use, and a second one while another
- * snapshot is being received.
+ * Implements `Snapshot` on LevelDB: one database for the snapshot in use, and a second one while a snapshot is received
+ * from the leader. The log records which database is in use, and store-log.ts switches between them.
  *
- * A checkpoint is one atomic, synced batch, filled in slices so that other events get their turn. After
- * the first failed write there are no more: LevelDB would accept the next one, and lose it.
+ * A checkpoint (an incremental update) is one atomic, synced batch. It is filled in slices, so as not to block the
+ * event loop. After a failed write, all later writes are refused: LevelDB would accept them, and lose them.
  *
- * Not here: which database is in use. The log says that, and store-log.ts switches.
- *
- * Invariants: D2 the loaded snapshot is the one that was written, or it is corruption; Z17 a
- * checkpoint and the summary with its page end are one batch.
+ * Invariants: D2 the loaded snapshot equals the written one, or is reported as corrupt; Z17 a checkpoint and the
+ * summary with its page end are one batch.
  */
 import { dirname, join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
@@ -37,10 +35,9 @@ import type { Snapshot, SnapshotInstaller, SnapshotReader, SnapshotSink } from '
 import { openReaderOf, type ReaderThreads } from './thread-reader.ts'
 
 /**
- * Maximum size of a slice of a checkpoint, except that the last record may exceed it. Other events get
- * their turn between slices. The first ones are small because checkpoints are rare, and code that rarely
- * runs is slow. Each one is larger than the one before, up to a limit: a turn takes long on a busy loop, and
- * the longer a checkpoint takes, the larger is the next one.
+ * How much of a checkpoint is encoded per turn of the event loop; the last record may exceed `sliceBytes`. Slices start
+ * small (128 records), because this code runs rarely and starts unoptimized. They grow by 8 up to 512, because turns
+ * are slow on a busy loop, and a slow checkpoint makes the next one larger.
  */
 const sliceRecords = { first: 128, more: 8, upTo: 512 } as const
 const sliceBytes = 256 * 1024
@@ -51,7 +48,7 @@ export interface LevelSnapshotOptions<T> {
   /** The name of the database in use. */
   readonly name: string
   readonly createSink: () => SnapshotSink<T>
-  /** The store's directory. If its path leads elsewhere, nothing is written or removed. */
+  /** The data directory. If it has been moved or replaced, nothing is written or removed. */
   readonly place?: StoreDirectory
   /** Default: every snapshot is read in this thread. */
   readonly readerThreads?: ReaderThreads
@@ -123,7 +120,7 @@ export class LevelSnapshot<T> implements Snapshot<T> {
   #retiring: Promise<void> = Promise.resolve()
   #closed: Promise<void> | null = null
 
-  /** For `open`. */
+  /** Internal: use `open`. */
   constructor(options: LevelSnapshotOptions<T>, database: Database) {
     this.#options = options
     this.#database = database
@@ -173,7 +170,7 @@ export class LevelSnapshot<T> implements Snapshot<T> {
         if (this.#closed !== null) throw new Error('the snapshot was closed')
       }
       putChange(batch, summaryChange(checkpoint.summary))
-      // LevelDB merges tables after a write.
+      // A write can trigger a compaction, which reads the tables.
       await this.#database.assertTablesWhole()
       this.#options.place?.assertInPlace()
       await batch.write(true)
@@ -248,8 +245,8 @@ export class LevelSnapshot<T> implements Snapshot<T> {
   }
 
   /**
-   * Abandons the current checkpoint, unless its batch is being written already. The log still has all of
-   * it. Idempotent.
+   * Closes the snapshot. Abandons a checkpoint in progress, unless its batch is already being written; the log still
+   * has its changes. Idempotent.
    */
   close(): Promise<void> {
     this.#closed ??= this.#close()

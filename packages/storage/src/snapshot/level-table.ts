@@ -1,11 +1,10 @@
 /**
- * Checks the tables of a LevelDB before it is opened. LevelDB never checks their checksums itself, and
- * one changed byte can end the process, because it trusts what it reads there (`Assertion
- * 'internal_key.size() >= 8' failed`).
+ * Verifies the checksums of a LevelDB's tables before it is opened. LevelDB does not verify them itself, and one
+ * corrupt byte can abort the process (`Assertion 'internal_key.size() >= 8' failed`).
  *
- * A table is a sequence of blocks, each with its type and a CRC-32C; the last blocks name the others.
- * Only the tables that MANIFEST names are checked: a crash may have left others incomplete. LevelDB
- * itself reports all other problems.
+ * A table is a sequence of blocks, each followed by its type and a CRC-32C. The footer points to two index blocks,
+ * which point to all other blocks. Only the tables in MANIFEST are checked: a crash may have left others incomplete.
+ * LevelDB itself reports all other problems.
  */
 import { open, type FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -17,7 +16,7 @@ import { masked, Reader } from './level-bytes.ts'
 import { tableName, versionOf } from './level-manifest.ts'
 import { CorruptionError } from './snapshot.ts'
 
-/** The place of a block, as another block names it. */
+/** The position of a block in a table file. */
 interface BlockHandle {
   readonly offset: number
   readonly size: number
@@ -44,9 +43,9 @@ async function assertTable(path: string): Promise<void> {
     const footer = await readExactly(file, { offset: size - footerBytes, size: footerBytes })
     if (footer.readBigUInt64LE(footerBytes - 8) !== footerMagic) throw new Error('no footer')
     const reader = new Reader(footer)
-    const meta = await namedBy(file, readHandle(reader))
+    const meta = await readIndexBlock(file, readHandle(reader))
     for (const run of meta) await readBlocks(file, run)
-    for (const run of await namedBy(file, readHandle(reader))) await readBlocks(file, run)
+    for (const run of await readIndexBlock(file, readHandle(reader))) await readBlocks(file, run)
   } catch (error) {
     if (isError(error) && 'code' in error && error.name !== 'RangeError') throw error
     throw new CorruptionError(`LevelDB in ${path}: ${String(error)}`, { cause: error })
@@ -64,8 +63,8 @@ async function openTable(path: string): Promise<FileHandle | null> {
   }
 }
 
-/** Reads a block that names others. Returns those, in runs that directly follow each other. */
-async function namedBy(file: FileHandle, handle: BlockHandle): Promise<BlockHandle[][]> {
+/** Reads an index block. Returns its block handles, grouped into contiguous runs. */
+async function readIndexBlock(file: FileHandle, handle: BlockHandle): Promise<BlockHandle[][]> {
   const [block = Buffer.alloc(0)] = await readBlocks(file, [handle])
   return runsOf(handlesIn(block))
 }
@@ -79,7 +78,7 @@ async function readExactly(file: FileHandle, { offset, size }: BlockHandle): Pro
   return bytes
 }
 
-/** Number of bytes that are read and checked before other events get their turn. */
+/** Number of bytes verified per turn of the event loop. */
 const runBytes = 256 * 1024
 
 /** Groups the blocks that directly follow each other. */
@@ -113,7 +112,7 @@ async function readBlocks(file: FileHandle, run: readonly BlockHandle[]): Promis
   })
 }
 
-/** Returns the places in a block that names others. Its entries end where its restart points begin. */
+/** Returns the block handles in an index block. Its entries end where its restart points begin. */
 function handlesIn(block: Buffer): BlockHandle[] {
   const restarts = block.readUInt32LE(block.length - 4)
   const reader = new Reader(block.subarray(0, block.length - 4 * (restarts + 1)))

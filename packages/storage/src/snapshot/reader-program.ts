@@ -1,6 +1,6 @@
 /**
- * The program of a thread that reads one snapshot for another thread (thread-reader.ts): finds the records, checks
- * them and packs them into chunks. It reads a few chunks ahead.
+ * The worker thread that reads a large snapshot for a peer (see thread-reader.ts). It iterates over the LevelDB
+ * records, verifies them, and posts them in chunks. For backpressure, it stays at most a few chunks ahead of the peer.
  */
 import { constants, setPriority } from 'node:os'
 import { messageOf, type SnapshotSummary } from '@conclave/core/internal'
@@ -13,32 +13,32 @@ import { CorruptionError } from './snapshot.ts'
 export interface ReadingTask {
   /** A database that the peer has opened. */
   readonly folder: LentFolder
-  /** True if the peer works meanwhile, and should be faster than the reader. */
+  /** True if the peer is serving requests meanwhile. The worker then runs at low priority. */
   readonly isInBackground: boolean
 }
 
-/** The first message to this program is the task. Each later one asks for one more answer, or for the end. */
+/** Messages to the worker: first the task, then `more` to allow another chunk, or `close` to stop. */
 export type ToReader = ReadingTask | 'more' | 'close'
 
-/** A part of the snapshot as learners get it. */
+/** A part of the snapshot, in the format of snapshot-transfer.ts. */
 export interface Chunk {
   readonly bytes: Uint8Array
   readonly last: boolean
 }
 
-/** An error, which loses its class on the way to another thread. */
+/** An error as plain data, since `postMessage` does not preserve error classes. */
 export interface ReadingFailure {
   readonly message: string
   readonly isCorruption: boolean
 }
 
-/** The answers of this program: the summary first, then chunks; or the reason why it ends. */
+/** Messages from the worker: first the summary, then chunks, or a failure at any point. */
 export type FromReader =
   | { readonly type: 'opened'; readonly summary: SnapshotSummary }
   | ({ readonly type: 'chunk' } & Chunk)
   | ({ readonly type: 'failed' } & ReadingFailure)
 
-/** The owner's end of a thread, or the thread's. */
+/** The part of a `MessagePort` that the worker uses. */
 export interface MessageEnd {
   postMessage(message: FromReader, transferred?: readonly ArrayBuffer[]): void
   on(event: 'message', listener: (message: ToReader) => void): void
@@ -50,25 +50,25 @@ const chunksAhead = 4
 
 /** Reads the snapshot that the first message names. Lets the thread end after `close`. */
 export function serveReader(port: MessageEnd): void {
-  let wanted = chunksAhead
+  let credits = chunksAhead
   let isClosing = false
   let onMessage = (): void => undefined
   port.on('message', (message) => {
-    if (message === 'more') wanted += 1
+    if (message === 'more') credits += 1
     else if (message === 'close') isClosing = true
     else void read(message)
     onMessage()
   })
 
-  const isWanted = async (): Promise<boolean> => {
-    while (wanted === 0 && !isClosing) await new Promise<void>((resolve) => (onMessage = resolve))
-    wanted -= 1
+  const takeCredit = async (): Promise<boolean> => {
+    while (credits === 0 && !isClosing) await new Promise<void>((resolve) => (onMessage = resolve))
+    credits -= 1
     return !isClosing
   }
 
   const sendChunks = async (reader: LevelReader): Promise<void> => {
     port.postMessage({ type: 'opened', summary: reader.summary })
-    for (let isLast = false; !isLast && (await isWanted());) {
+    for (let isLast = false; !isLast && (await takeCredit());) {
       const { bytes, last } = await reader.read()
       port.postMessage({ type: 'chunk', bytes, last }, [bytes.buffer as ArrayBuffer])
       isLast = last
@@ -77,7 +77,7 @@ export function serveReader(port: MessageEnd): void {
 
   const read = async (task: ReadingTask): Promise<void> => {
     try {
-      if (task.isInBackground) yieldToPeer()
+      if (task.isInBackground) lowerPriority()
       const database = await Database.openLent(task.folder)
       await LevelReader.open(database)
         .then(sendChunks)
@@ -91,7 +91,7 @@ export function serveReader(port: MessageEnd): void {
 }
 
 /** Gives this thread the lowest priority, so that reading does not delay the peer's writes on a busy machine. */
-function yieldToPeer(): void {
-  // Elsewhere, this would be the priority of the whole process.
+function lowerPriority(): void {
+  // Only Linux has per-thread priorities. Elsewhere this would affect the whole process.
   if (process.platform === 'linux') setPriority(constants.priority.PRIORITY_LOW)
 }

@@ -23,7 +23,7 @@ const lastFlag = 1
 const headerBytes = 8
 const trailerBytes = 4
 const lengthsBytes = 8
-/** The room before each chunk, for its length in a backup. */
+/** Bytes reserved before each chunk, for its length prefix in a backup. */
 const headroom = 4
 /** Longer keys and values are rejected. Ours are much shorter. */
 const maxPartBytes = 64 * 1024 * 1024
@@ -89,15 +89,15 @@ export class ChunkPacker {
   }
 }
 
-/** Returns memory for a whole chunk, not cleared, with room for a length before it. */
+/** Allocates an uninitialized chunk, with `headroom` before it. */
 function newChunk(): Uint8Array {
   const { buffer } = Buffer.allocUnsafeSlow(headroom + headerBytes + chunkBytes + trailerBytes)
   return new Uint8Array(buffer, headroom)
 }
 
 /**
- * Writes its length (u32) before a chunk that a `ChunkPacker` has made. Returns both, in the same memory:
- * copies of a large snapshot would make V8 collect garbage.
+ * Returns a chunk from a `ChunkPacker` with a u32 length prefix. Writes into the chunk's headroom, since copying a
+ * large snapshot would cause garbage collections.
  */
 export function withLength(chunk: Uint8Array): Uint8Array {
   const { buffer, byteOffset, length } = chunk
@@ -125,7 +125,7 @@ export class ChunkUnpacker {
     return entries
   }
 
-  /** Does the same, without an object for each entry. */
+  /** Like `take`, but returns a cursor instead of allocating an object per entry. */
   takePacked(chunk: Uint8Array): PackedEntries {
     const end = chunk.length - trailerBytes
     if (end < headerBytes) throw new TransferError('a chunk is too short')
@@ -155,7 +155,7 @@ export class ChunkUnpacker {
     if (this.#restBytes < this.#neededBytes()) return new PackedEntries(new Uint8Array())
 
     const whole = this.#rest.length === 1 ? payload : Buffer.concat(this.#rest)
-    // Parts of a Buffer take longer to create.
+    // `subarray` is faster on a `Uint8Array` than on a `Buffer`.
     const bytes = new Uint8Array(whole.buffer, whole.byteOffset, whole.length)
     const entries = new PackedEntries(bytes)
     // A copy, so that the rest of a chunk does not keep the whole chunk in memory.
@@ -176,12 +176,12 @@ export class ChunkUnpacker {
   }
 }
 
-/** Entries one after another, as in the payload of chunks. Begins before the first one. */
+/** A cursor over the entries in the payload of chunks. It starts before the first entry. */
 export class PackedEntries {
   readonly bytes: Uint8Array
   /** The end of the last whole entry. */
   readonly end: number
-  /** Where the present entry begins and ends. */
+  /** The offsets of the current entry. */
   keyAt = 0
   valueAt = 0
   valueEnd = 0

@@ -1,6 +1,7 @@
 /**
- * The Snapshot port: the replicated state at one page end, updated by checkpoints. `level-snapshot.ts`
- * keeps it in LevelDB, `memory-snapshot.ts` in memory; `test/suite.ts` tests both.
+ * The interfaces of snapshot storage. A snapshot is the replicated state at one position in the log, updated
+ * incrementally by checkpoints. `level-snapshot.ts` stores it in LevelDB, `memory-snapshot.ts` in memory;
+ * `test/suite.ts` tests both.
  */
 import type { Checkpoint, SnapshotRecord, SnapshotSummary } from '@conclave/core/internal'
 

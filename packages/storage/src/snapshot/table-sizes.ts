@@ -1,9 +1,9 @@
 /**
- * Notices tables of an open LevelDB that a failing disk, or a person, has cut short. LevelDB maps its tables
- * into memory, and the system ends a process that reads mapped bytes which the file no longer has (SIGBUS).
+ * Detects table files of an open LevelDB that were truncated, by a failing disk or by an operator. LevelDB maps its
+ * tables into memory, and reading past the end of a mapped file kills the process with SIGBUS.
  *
- * Not every such end can be prevented: a table can be cut while LevelDB reads it, and a sector that cannot be
- * read has the same effect. level-table.ts checks all bytes before LevelDB is opened.
+ * This is best effort: a table can be truncated while LevelDB reads it, and an unreadable sector has the same effect.
+ * level-table.ts verifies all bytes before LevelDB is opened.
  */
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -13,16 +13,16 @@ import { CorruptionError } from './snapshot.ts'
 export class TableSizes {
   readonly #directory: string
   readonly #path: string
-  /** The sizes at the last look. LevelDB only adds to a table, until it deletes the file. */
+  /** The sizes at the last check. LevelDB only appends to a table, until it deletes the file. */
   #sizes: ReadonlyMap<string, number> = new Map()
 
-  /** `path` leads to the directory even after a move; errors name `directory`. */
+  /** `path` resolves to the directory even after a move. `directory` is used in error messages. */
   constructor(directory: string, path: string) {
     this.#directory = directory
     this.#path = path
   }
 
-  /** The size of all tables at the last look. */
+  /** The total size of the tables at the last check. */
   get totalBytes(): number {
     let total = 0
     for (const size of this.#sizes.values()) if (size < Infinity) total += size
@@ -33,7 +33,7 @@ export class TableSizes {
   async assertNoneShorter(): Promise<void> {
     const names = await pooledFiles.list(this.#path)
     const tables = names.filter((name) => name.endsWith('.ldb'))
-    // All at once: on a busy event loop, one after another would take a turn for each.
+    // Stat concurrently: sequential calls would each wait for a turn of a busy event loop.
     const sizes = new Map(
       await Promise.all(tables.map(async (name) => [name, await this.#sizeOf(name)] as const)),
     )
@@ -47,7 +47,7 @@ export class TableSizes {
     this.#sizes = sizes
   }
 
-  /** Returns `Infinity` for a table that LevelDB has deleted meanwhile. It never uses a name again. */
+  /** Returns a table's size, or `Infinity` if LevelDB has just deleted it. LevelDB never reuses a file name. */
   async #sizeOf(name: string): Promise<number> {
     try {
       return (await stat(join(this.#path, name))).size

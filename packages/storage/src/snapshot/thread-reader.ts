@@ -1,7 +1,7 @@
 /**
- * The SnapshotReader port for large snapshots: a thread of its own reads, checks and packs the records, and this
- * thread only receives chunks. LevelDB's JavaScript part creates two objects for each record, which takes seconds
- * with a million records.
+ * Implements `SnapshotReader` for large snapshots. A worker thread (reader-program.ts) reads, verifies and packs the
+ * records, and the calling thread only receives chunks. LevelDB's JavaScript binding allocates two objects per record,
+ * which takes seconds for a million records.
  */
 import type { Worker } from 'node:worker_threads'
 import { assert, messageOf, type SnapshotSummary } from '@conclave/core/internal'
@@ -14,15 +14,15 @@ import { CorruptionError, type SnapshotReader } from './snapshot.ts'
 export interface ReaderThreads {
   /** Starts a thread that runs `serveReader`. */
   readonly start: () => Promise<Worker>
-  /** Smaller databases are read in the thread that asks. */
+  /** The minimum database size for using a worker. Smaller databases are read on the calling thread. */
   readonly fromBytes: number
-  /** Called with the reason when there is no thread, and this one reads. */
+  /** Called with the reason if the worker cannot be started, and the calling thread reads instead. */
   readonly onMissing?: (reason: string) => void
 }
 
 /**
- * Opens a reader in a thread of its own if the snapshot is large enough for that, and otherwise in this one. With
- * `isInBackground`, that thread leaves the processors to others.
+ * Opens a reader: in a worker if the snapshot is large, otherwise on this thread. With `isInBackground`, the worker
+ * runs at low priority.
  */
 export async function openReaderOf(
   database: Database,
@@ -32,7 +32,7 @@ export async function openReaderOf(
   if (threads === undefined || database.tableBytes < threads.fromBytes) {
     return LevelReader.open(database)
   }
-  const reader = new ThreadReader(() => database.takeBack(reader))
+  const reader = new ThreadReader(() => database.removeBorrower(reader))
   try {
     const worker = await threads.start()
     await reader.begin(worker, { folder: database.lendTo(reader), isInBackground })
@@ -55,12 +55,12 @@ class ThreadReader implements SnapshotReader, Borrower {
   readonly #onEnded: () => void
   #worker: Worker | undefined
   #summary: SnapshotSummary | undefined
-  /** Answers that were not asked for yet, oldest first. */
-  readonly #early: FromReader[] = []
+  /** Messages from the worker that are not consumed yet, oldest first. */
+  readonly #buffered: FromReader[] = []
   #call: Call | undefined
   /** Resolves when the thread has ended, and with it its use of the database. */
   #ended: Promise<void> = Promise.resolve()
-  #end: Error | undefined
+  #exitError: Error | undefined
 
   /** `onEnded` is called when the thread has ended. */
   constructor(onEnded: () => void) {
@@ -84,7 +84,7 @@ class ThreadReader implements SnapshotReader, Borrower {
     })
     worker.on('error', (error) => this.#onEnd(error))
     worker.on('message', (answer: FromReader) => this.#onAnswer(answer))
-    this.#tell(task)
+    this.#post(task)
     const answer = await this.#next()
     assert(answer.type === 'opened', 'the summary comes first')
     this.#summary = answer.summary
@@ -93,16 +93,16 @@ class ThreadReader implements SnapshotReader, Borrower {
   async read(): Promise<Chunk> {
     const answer = await this.#next()
     assert(answer.type === 'chunk', 'chunks follow the summary')
-    this.#tell('more')
+    this.#post('more')
     return answer
   }
 
   async close(): Promise<void> {
-    this.#tell('close')
+    this.#post('close')
     await this.#ended
   }
 
-  #tell(message: ToReader): void {
+  #post(message: ToReader): void {
     this.#worker?.postMessage(message)
   }
 
@@ -115,22 +115,22 @@ class ThreadReader implements SnapshotReader, Borrower {
   }
 
   #onAnswer(answer: FromReader): void {
-    this.#early.push(answer)
+    this.#buffered.push(answer)
     this.#settle()
   }
 
   #onEnd(error: Error): void {
-    this.#end ??= error
+    this.#exitError ??= error
     this.#settle()
   }
 
   #settle(): void {
     const call = this.#call
     if (call === undefined) return
-    const answer = this.#early.shift()
-    if (answer === undefined && this.#end === undefined) return
+    const answer = this.#buffered.shift()
+    if (answer === undefined && this.#exitError === undefined) return
     this.#call = undefined
-    if (answer === undefined) call.reject(this.#end as Error)
+    if (answer === undefined) call.reject(this.#exitError as Error)
     else if (answer.type === 'failed') call.reject(errorOf(answer))
     else call.resolve(answer)
   }

@@ -1,9 +1,9 @@
 /**
- * Quarantines a corrupt store. Corruption is never repaired: the store is moved away, so that it can be
- * examined, and the peer starts with a new store that records the corruption (Z19).
+ * Quarantines a corrupt store. Corruption is never repaired: the store is moved to `damaged-<time>/` for inspection,
+ * and the peer starts with a new store that records the corruption (Z19).
  *
- * After a crash at any point, `conclave.json` says what was going on, and the next start repeats all of
- * it.
+ * The intent is first written to `conclave.json` as `settingAside`, so that the next start can redo the work after a
+ * crash at any point.
  */
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -20,27 +20,29 @@ import {
   syncDirectory,
 } from '../files/files.ts'
 
-/**
- * Notes in `conclave.json` that the store is corrupt, and moves it away. `forgetCorruption` removes
- * the note.
- */
+/** Records `settingAside` in `conclave.json`, and moves the store away. `forgetCorruption` clears the field. */
 export async function quarantine(
   directory: Directory,
   reason: string,
   clock: Pick<Clock, 'wallMs'>,
 ): Promise<void> {
   const names = await pooledFiles.list(directory.path)
-  const to = (await keepsEarlier(directory, names)) ? null : folderName('damaged', names, clock)
+  const to = (await hasEarlierQuarantine(directory, names))
+    ? null
+    : folderName('damaged', names, clock)
   await directory.change({ settingAside: { reason, to } })
   await finishQuarantine(directory)
 }
 
 /**
- * True if the store that this one replaces is still kept. Then a replacement that was corrupt before it
- * was healed is deleted, since it holds less. If a user has moved the kept store back, it is no longer
- * there: false.
+ * Returns true if this store replaces a quarantined store that still exists, and no leader has refilled it yet. It then
+ * has less data than the quarantined store, and is deleted instead of displacing it. Returns false if a user has moved
+ * the quarantined store back.
  */
-async function keepsEarlier(directory: Directory, names: readonly string[]): Promise<boolean> {
+async function hasEarlierQuarantine(
+  directory: Directory,
+  names: readonly string[],
+): Promise<boolean> {
   if (!directory.identity.unhealed) return false
   for (const name of names.filter((one) => one.startsWith('damaged-'))) {
     const kept = await pooledFiles.list(join(directory.path, name))
@@ -50,8 +52,8 @@ async function keepsEarlier(directory: Directory, names: readonly string[]): Pro
 }
 
 /**
- * Does what the note in `conclave.json` asks for. Can be repeated: a new store that was created meanwhile
- * is deleted, because no peer has used it yet.
+ * Performs the quarantine that `settingAside` describes. Safe to repeat: a replacement store that was created meanwhile
+ * is deleted, since no peer has used it yet.
  */
 export async function finishQuarantine(directory: Directory): Promise<void> {
   const { settingAside } = directory.identity
@@ -61,7 +63,7 @@ export async function finishQuarantine(directory: Directory): Promise<void> {
     for (const part of storeParts) await removeDirectory(join(path, part))
     return
   }
-  // Keep only the newest one: a bad disk could fill the directory without end.
+  // Keep only the newest quarantined store, so that a bad disk cannot fill the directory.
   for (const name of await pooledFiles.list(path)) {
     if (name.startsWith('damaged-') && name !== settingAside.to) {
       await removeDirectory(join(path, name))
@@ -79,7 +81,7 @@ export async function finishQuarantine(directory: Directory): Promise<void> {
   await syncDirectory(path)
 }
 
-/** Removes the note, once the new store is durable and records the corruption itself. */
+/** Clears `settingAside`, once the new store is durable and records the corruption itself. */
 export async function forgetCorruption(directory: Directory): Promise<void> {
   await directory.change({ unhealed: true, settingAside: null })
 }

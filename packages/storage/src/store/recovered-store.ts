@@ -1,6 +1,6 @@
 /**
- * Joins log and snapshot when a peer starts: the state in the snapshot, and the history after it, which
- * becomes state only when a new epoch commits it.
+ * Builds a peer's state at startup: loads the snapshot, and reads the pages (batches of txns) that follow it in the
+ * log. Those pages are not applied until a new epoch commits them.
  *
  * Invariant Z17: the snapshot is at the start of the log or at the end of one of its pages.
  */
@@ -34,7 +34,7 @@ export async function recoverStore<T>(
   const { start, pageEnds, ...rest } = log.recovered
   const replica = (await snapshot.load()) ?? kind.emptyReplica()
   const end = kind.endOf(replica)
-  assertStandsIn(end, start, pageEnds)
+  assertSnapshotInLog(end, start, pageEnds)
   const history: Page[] = []
   let after = end.last
   while (true) {
@@ -62,7 +62,7 @@ export async function recoverStore<T>(
 /**
  * Throws `CorruptionError` unless the snapshot is at the start of the log or at the end of one of its pages.
  */
-function assertStandsIn(end: PageEnd, start: PageEnd, pageEnds: readonly PageEnd[]): void {
+function assertSnapshotInLog(end: PageEnd, start: PageEnd, pageEnds: readonly PageEnd[]): void {
   if ([start, ...pageEnds].some((one) => samePageEnd(one, end))) return
   const last = pageEnds.at(-1) ?? start
   const position = `the snapshot is at ${formatZxid(end.last)}`

@@ -1,10 +1,9 @@
 /**
- * The log of a store: a write-ahead log that also switches the snapshot. The record `snapshot-installed`
- * names the database of a received snapshot. When it is durable, the snapshot switches to that database,
- * and only then the listener is notified.
+ * Wraps the write-ahead log, to keep the rest of the store consistent with it. Before an append is reported as durable,
+ * this wrapper performs its side effects.
  *
- * It also passes two facts on to the directory: the ensemble that the log belongs to, and that its
- * corruption is healed.
+ * A `snapshot-installed` record switches the snapshot to the database that was received from the leader. A
+ * `configuration` or `damage-healed` record updates the directory's `conclave.json` (see `DirectoryNote`).
  */
 import type {
   Configuration,
@@ -33,7 +32,7 @@ export interface SwitchedSnapshot {
   switchToInstalled(): void
 }
 
-/** Facts from log records that `conclave.json` holds too. */
+/** An update of `conclave.json`: the ensemble id, or that a leader has refilled the store after corruption. */
 export interface DirectoryNote {
   readonly ensembleId?: EnsembleId
   readonly unhealed?: false
@@ -46,22 +45,22 @@ export class StoreLog implements Log {
   #snapshot: SwitchedSnapshot | null = null
   /** The append that installs the received snapshot. */
   #switchAt: number | null = null
-  /** The note for the directory, written once append `at` is durable. */
-  #noted: { readonly at: number; readonly note: DirectoryNote } | null = null
-  /** The last durable append that is not reported yet, while a note is written. */
+  /** The pending update of `conclave.json`, written once the append `at` is durable. */
+  #pendingNote: { readonly at: number; readonly note: DirectoryNote } | null = null
+  /** The last durable append, if its report is waiting for an update of `conclave.json`. */
   #unreported: number | null = null
-  #isNoting = false
+  #isWritingNote = false
   #failed = false
 
-  /** For `open`. */
+  /** Internal: use `open`. */
   constructor(listener: LogListener, note: (note: DirectoryNote) => Promise<void>) {
     this.#listener = listener
     this.#note = note
   }
 
   /**
-   * Wraps the log that `openLog` opens. Calls `note` with facts for the directory once they are durable.
-   * If `note` rejects, the log fails.
+   * Wraps the log that `openLog` opens. Calls `note` to update `conclave.json` once the corresponding records are
+   * durable. If `note` rejects, the log fails.
    */
   static async open(
     listener: LogListener,
@@ -82,7 +81,7 @@ export class StoreLog implements Log {
     return this.#log.recovered
   }
 
-  /** Sets the snapshot that later records switch. */
+  /** Sets the snapshot that `snapshot-installed` records switch. */
   follow(snapshot: SwitchedSnapshot): void {
     this.#snapshot = snapshot
   }
@@ -90,13 +89,14 @@ export class StoreLog implements Log {
   append(seq: number, records: readonly LogRecord[]): void {
     this.#log.append(
       seq,
-      records.map((record) => this.#completed(seq, record)),
+      records.map((record) => this.#prepareRecord(seq, record)),
     )
   }
 
-  #completed(seq: number, record: LogRecord): AppendedRecord {
+  #prepareRecord(seq: number, record: LogRecord): AppendedRecord {
     const note = noteOf(record)
-    if (note !== null) this.#noted = { at: seq, note: { ...this.#noted?.note, ...note } }
+    if (note !== null)
+      this.#pendingNote = { at: seq, note: { ...this.#pendingNote?.note, ...note } }
     if (record.type !== 'snapshot-installed' || this.#snapshot === null) return record
     const installed = this.#snapshot.sealInstalled(record.at)
     this.#switchAt = seq
@@ -112,21 +112,21 @@ export class StoreLog implements Log {
     this.#report()
   }
 
-  /** Reports the last durable append. Before that, the directory notes the facts that belong to it. */
+  /** Reports the last durable append to the listener, after writing any update of `conclave.json` that it requires. */
   #report(): void {
     const seq = this.#unreported
-    if (seq === null || this.#isNoting || this.#failed) return
-    if (this.#noted === null || this.#noted.at > seq) {
+    if (seq === null || this.#isWritingNote || this.#failed) return
+    if (this.#pendingNote === null || this.#pendingNote.at > seq) {
       this.#unreported = null
       this.#listener.onSynced(seq)
       return
     }
-    const { note } = this.#noted
-    this.#noted = null
-    this.#isNoting = true
+    const { note } = this.#pendingNote
+    this.#pendingNote = null
+    this.#isWritingNote = true
     this.#note(note).then(
       () => {
-        this.#isNoting = false
+        this.#isWritingNote = false
         this.#report()
       },
       (error: unknown) => this.#onFailed(error),

@@ -77,7 +77,7 @@ export interface StoreOptions<T> {
   readonly limits?: Partial<LogLimits>
 }
 
-/** What a directory knows of a peer with discovery. */
+/** The persistent discovery metadata of a data directory. */
 export type StoredIdentity = Pick<
   FormationOptions,
   'directoryId' | 'listedId' | 'hasSetAside' | 'ledAtMs' | DirectoryMark
@@ -86,9 +86,9 @@ export type StoredIdentity = Pick<
 export interface Store<T> {
   /** `null` if the store was never opened with discovery. */
   readonly identity: StoredIdentity | null
-  /** Sets a mark durably. */
+  /** Durably sets a flag in the directory's metadata. */
   mark(mark: DirectoryMark): Promise<void>
-  /** Stores `ledAtMs` in the background. A failure leaves an earlier time, which is safe. */
+  /** Stores, in the background, when the peer last had a leader. A failure leaves an earlier time, which is safe. */
   noteLed(wallMs: number): void
   readonly log: Log
   readonly snapshot: Snapshot<T>
@@ -101,13 +101,13 @@ export interface Store<T> {
   close(): Promise<void>
 }
 
-/** A directory whose lock is held, and whose log and snapshot nobody has open. */
+/** A data directory that is locked, with its log and snapshot closed. */
 export interface LockedDirectory {
   readonly path: string
   readonly identity: DirectoryIdentity
 }
 
-/** A store in a directory, which another one can replace. */
+/** A store on disk. A recovery can replace it. */
 export interface DiskStore<T> extends Store<T> {
   readonly restart: RestartNote | null
   /** Replaces `restart` durably. */
@@ -177,10 +177,10 @@ async function openParts<T>(
 ): Promise<DiskStore<T>> {
   const logPath = join(directory.path, 'log')
   const snapshotPath = join(directory.path, 'snapshot')
-  const isMade = (await pooledFiles.list(directory.path)).includes('snapshot')
+  const hasSnapshot = (await pooledFiles.list(directory.path)).includes('snapshot')
   const hasLog = (await pooledFiles.list(logPath)).length > 0
   // The snapshot is created before the log that names it. So if there is a log, there must be a snapshot.
-  if (!isMade && !hasLog) await createLevelSnapshot(snapshotPath)
+  if (!hasSnapshot && !hasLog) await createLevelSnapshot(snapshotPath)
 
   const { readerThreads } = options
   let log: StoreLog | undefined
@@ -189,11 +189,11 @@ async function openParts<T>(
     log = await openLog(directory, options, damaged)
     const found = log.recovered.configuration?.ensembleId ?? 0
     assertEnsemble(directory.path, found, options.ensembleId ?? 0)
-    // With discovery, a peer without data may change its ensemble, and the log learns that first.
+    // With discovery, a peer without data may switch ensembles, and the log is updated before `conclave.json`.
     const { formatVersion, ensembleId } = directory.identity
     const mayChange = formatVersion === directoryFormats.bound && log.recovered.currentEpoch === 0
     if (!mayChange) assertEnsemble(directory.path, found, ensembleId)
-    await noteIn(directory, {
+    await updateIdentity(directory, {
       ensembleId: found,
       ...(log.recovered.damaged === null ? { unhealed: false } : {}),
     })
@@ -207,7 +207,7 @@ async function openParts<T>(
       ...(readerThreads === undefined ? {} : { readerThreads }),
     })
     const recovered = await recoverStore(log, snapshot, options, directory.identity.ensembleId)
-    // Only now that the snapshot in use is known to be sound: a corrupt store is kept whole.
+    // Clean up only after the snapshot is verified, so that a corrupt store is quarantined with all its files.
     await removeOtherSnapshots(snapshotPath, name)
     log.follow(snapshot)
     const hasSetAside = await hasStore(directory.path, directory.identity.setAside)
@@ -215,7 +215,7 @@ async function openParts<T>(
     const noted = { ...(hasSetAside && { hasSetAside }), ...(ledAtMs !== undefined && { ledAtMs }) }
     return new OpenStore(directory, { log, snapshot, recovered }, noted)
   } catch (error) {
-    // Nobody may read the files when the store is quarantined.
+    // Close all files, since the caller may quarantine the store.
     await log?.close()
     await snapshot?.close()
     throw error
@@ -227,7 +227,7 @@ function openLog<T>(
   options: StoreOptions<T>,
   damaged: string | undefined,
 ): Promise<StoreLog> {
-  const note = (about: DirectoryNote): Promise<void> => noteIn(directory, about)
+  const note = (about: DirectoryNote): Promise<void> => updateIdentity(directory, about)
   return StoreLog.open(options.listener, note, (listener) =>
     openWriteAheadLog({
       directory: join(directory.path, 'log'),
@@ -246,7 +246,7 @@ function openLog<T>(
 }
 
 /** Writes facts from the log into the directory's identity, if they are new. */
-async function noteIn(directory: Directory, { ensembleId = 0, unhealed }: DirectoryNote) {
+async function updateIdentity(directory: Directory, { ensembleId = 0, unhealed }: DirectoryNote) {
   const { identity } = directory
   const isKnown = ensembleId === 0 || ensembleId === identity.ensembleId
   const isHealed = unhealed === false && identity.unhealed
@@ -265,7 +265,7 @@ class OpenStore<T> implements DiskStore<T> {
   readonly #directory: Directory
   /** The part of the identity that is not in `conclave.json`. */
   readonly #noted: Partial<StoredIdentity>
-  #noting: Promise<void> | null = null
+  #writingLedAt: Promise<void> | null = null
   #closed: Promise<void> | null = null
 
   constructor(
@@ -308,7 +308,9 @@ class OpenStore<T> implements DiskStore<T> {
 
   noteLed(wallMs: number): void {
     if (this.#closed !== null) return
-    this.#noting ??= writeLedAt(this.#directory, wallMs).finally(() => (this.#noting = null))
+    this.#writingLedAt ??= writeLedAt(this.#directory, wallMs).finally(
+      () => (this.#writingLedAt = null),
+    )
   }
 
   get restart(): RestartNote | null {
@@ -340,7 +342,7 @@ class OpenStore<T> implements DiskStore<T> {
     try {
       // The log first: its last write may switch the snapshot.
       await this.log.close()
-      await this.#noting
+      await this.#writingLedAt
       await this.snapshot.close()
       return await work()
     } finally {

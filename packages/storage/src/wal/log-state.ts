@@ -3,7 +3,7 @@
  * ends. This pure function has three uses: to reject a record that cannot follow, to restate the state in
  * the header of a segment, and to recover.
  *
- * Not here: the pages and their places (page-index.ts).
+ * Not here: the pages and their positions (page-index.ts).
  *
  * Invariants: Z2 the epochs never decrease, and a peer joins only an epoch that it has accepted; Z5 a
  * page follows the one it names; Z18 a truncate removes the configurations that came after its page.
@@ -152,7 +152,7 @@ function withConfiguration(state: LogState, configuration: Configuration): LogSt
   return { ...state, configurations: added.slice(-maxConfigurations) }
 }
 
-/** Copies the end alone: the argument may be a whole page, which must not stay in memory. */
+/** Copies only the position: the argument may be a whole page, which must not be retained. */
 function endOf({ last, crc }: PageEnd): PageEnd {
   return { last, crc }
 }

@@ -1,14 +1,13 @@
 /**
- * Files whose log is written by a thread that does nothing else. libuv's pool belongs to the host
- * application: there, an append would wait for the work that the application has queued (`pbkdf2`,
- * `zlib`, file reads).
+ * Implements `Files` with a dedicated worker thread for the write-ahead log. libuv's pool is shared with the
+ * application, so an append there would queue behind the application's work (`pbkdf2`, `zlib`, file reads).
  *
- * A request is put into shared memory and wakes the thread; the reply is a message. The thread does
- * everything that a write can wait for: opening, preallocating, writing, syncing and closing a segment,
- * and syncing its directory. Reading and removing use the pool.
+ * A request is put into shared memory and wakes the thread; the reply is a message. The thread does everything on the
+ * write path: opening, preallocating, writing, syncing and closing a segment, and syncing its directory. Reads and
+ * removals use the pool.
  *
- * If no thread can be started, the pool does everything. If the thread ends later, its current call and
- * all later calls fail.
+ * If the thread cannot be started, the pool does everything. If the thread exits later, its current call and all later
+ * calls fail.
  */
 import { Worker } from 'node:worker_threads'
 import { messageOf } from '@conclave/core/internal'
@@ -34,9 +33,9 @@ export interface LogThreadFiles extends Files {
 }
 
 /**
- * Size of the memory shared with a thread. One write of many appends fits (`maxWriteBytes`), because two
- * durable writes take twice as long as one. Only the part that was written to uses real memory. A longer
- * write is cut short here, as `LogFile` allows; the caller writes the rest.
+ * Size of the shared buffer. It holds a whole group commit (`maxWriteBytes`), because two durable writes take twice as
+ * long as one. Untouched parts use no physical memory. A larger write becomes a short write, and the caller writes the
+ * rest.
  */
 const sharedBytes = 8 * 1024 * 1024
 
@@ -126,14 +125,12 @@ class LogThread {
     bytes: this.#bytes,
     operations,
   }
-  /**
-   * The thread works on the first call. No limit is needed: a log has one write and one purge at a time.
-   */
+  /** Pending calls; the first is in flight. Needs no limit: a log has one write and one purge at a time. */
   readonly #calls: Call[] = []
   /** The reason why all calls fail from now on. */
-  #end: Error | null = null
+  #exitError: Error | null = null
 
-  /** For `start`. */
+  /** Internal: use `start`. */
   constructor(source: string) {
     this.#worker = new Worker(source, {
       eval: true,
@@ -170,18 +167,18 @@ class LogThread {
     data: readonly Uint8Array[] = [],
   ): Promise<number> {
     return new Promise((resolve, reject) => {
-      if (this.#end !== null) {
-        reject(this.#end)
+      if (this.#exitError !== null) {
+        reject(this.#exitError)
         return
       }
       this.#calls.push({ operation, file, at, data, resolve, reject })
       if (this.#calls.length > 1) return
       // As with the pool, an unanswered call keeps the process alive, and an idle log does not.
       this.#worker.ref()
-      // After the sockets, which are written before microtasks run: the peers then work at the same time. The
-      // thread would delay that, because it often gets the core of the one that wakes it.
+      // Wake the thread in a microtask, after the sockets are written, so that the other peers work in parallel. A
+      // woken thread often takes over the waker's CPU core, which would delay the sends.
       queueMicrotask(() => {
-        if (this.#end === null) this.#send()
+        if (this.#exitError === null) this.#send()
       })
     })
   }
@@ -212,7 +209,7 @@ class LogThread {
 
   #onReply(reply: LogThreadReply): void {
     // The thread's end can be reported before its last reply.
-    if (this.#end !== null) return
+    if (this.#exitError !== null) return
     const { resolve, reject } = this.#calls.shift() as Call
     if (this.#calls.length > 0) this.#send()
     else this.#worker.unref()
@@ -221,7 +218,9 @@ class LogThread {
   }
 
   #onEnd(cause: Error): void {
-    this.#end ??= new Error(`the thread that writes the log has ended: ${cause.message}`, { cause })
-    for (const { reject } of this.#calls.splice(0)) reject(this.#end)
+    this.#exitError ??= new Error(`the thread that writes the log has ended: ${cause.message}`, {
+      cause,
+    })
+    for (const { reject } of this.#calls.splice(0)) reject(this.#exitError)
   }
 }

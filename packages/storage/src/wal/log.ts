@@ -1,6 +1,6 @@
 /**
- * The Log port: an append-only sequence of records that become durable in order. `write-ahead-log.ts`
- * keeps it on disk, `memory-log.ts` in memory; `test/suite.ts` tests both.
+ * The interface of the log: an append-only sequence of records that become durable in order. Most records are pages
+ * (batches of txns). `write-ahead-log.ts` stores it on disk, `memory-log.ts` in memory; `test/suite.ts` tests both.
  */
 import type { Configuration, LogRecord, Page, PageEnd, PeerId, Zxid } from '@conclave/core/internal'
 

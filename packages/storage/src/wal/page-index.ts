@@ -1,11 +1,11 @@
 /**
- * Finds the durable pages of a log: page end → segment and offset. It keeps five numbers per page, in
- * arrays of numbers, since a log of small pages has hundreds of thousands of them.
+ * An in-memory index from the last zxid of each durable page (a batch of txns) to its segment file and offset. It uses
+ * five parallel arrays of numbers instead of objects, since a log can have hundreds of thousands of pages.
  */
 import { noPage, samePageEnd, type PageEnd, type Zxid } from '@conclave/core/internal'
 import type { AppendedRecord } from './log-state.ts'
 
-/** The place of a record. `length` is that of its body, without the envelope. */
+/** The position of a record. `length` is the size of its body, without the envelope. */
 export interface RecordPosition {
   readonly segment: number
   readonly offset: number
@@ -47,7 +47,7 @@ export class PageIndex {
     return { last: this.#lasts[index] as Zxid, crc: this.#crcs[index] as number }
   }
 
-  placeAt(index: number): RecordPosition {
+  positionAt(index: number): RecordPosition {
     return {
       segment: this.#segments[index] as number,
       offset: this.#offsets[index] as number,
@@ -75,14 +75,14 @@ export class PageIndex {
   }
 
   /** Updates the index for a record that has become durable. */
-  note(record: AppendedRecord, place: RecordPosition): void {
+  note(record: AppendedRecord, position: RecordPosition): void {
     switch (record.type) {
       case 'page':
         this.#lasts.push(record.page.last)
         this.#crcs.push(record.page.crc)
-        this.#segments.push(place.segment)
-        this.#offsets.push(place.offset)
-        this.#lengths.push(place.length)
+        this.#segments.push(position.segment)
+        this.#offsets.push(position.offset)
+        this.#lengths.push(position.length)
         break
       case 'truncate':
         this.#truncate(record.to)
@@ -97,7 +97,7 @@ export class PageIndex {
 
   #truncate(to: PageEnd): void {
     this.#keep(lowerBound(this.#lasts, to.last + 1))
-    // Pages before the start are deleted already. So a history that is truncated there also begins there.
+    // Earlier pages are already purged, so truncating to before the start moves the start back.
     if (to.last < this.#start.last) this.#start = { last: to.last, crc: to.crc }
   }
 

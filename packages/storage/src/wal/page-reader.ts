@@ -1,6 +1,6 @@
 /**
- * Reads pages while the log is being written. Nothing is trusted: each page must be the one that the
- * index names, at its place, after the right page (Z5).
+ * Reads pages (batches of txns) from the log's segment files, concurrently with appends. Each page is verified against
+ * the index: its position, its zxid and CRC, and its predecessor (Z5).
  */
 import { join } from 'node:path'
 import {
@@ -27,7 +27,7 @@ export interface PageSource {
 const maxGapBytes = 4096
 
 interface WantedPage {
-  readonly place: RecordPosition
+  readonly position: RecordPosition
   readonly end: PageEnd
   readonly before: PageEnd
 }
@@ -43,7 +43,7 @@ export async function readPages(
     try {
       pages.push(...(await readRun(source, run)))
     } catch (error) {
-      // The segment may have been deleted since it was chosen: then the log begins later now.
+      // A concurrent purge may have deleted the segment. The log then no longer reaches back to `after`.
       if (isMissing(error) && source.index.indexAfter(after) < 0) return []
       if (isMissing(error)) throw new CorruptionError(`a segment is missing: ${String(error)}`)
       throw error
@@ -58,11 +58,11 @@ function choosePages(index: PageIndex, after: Zxid, maxBytes: number): WantedPag
   if (first < 0) return wanted
   let bytes = 0
   for (let at = first; at < index.size; at += 1) {
-    const place = index.placeAt(at)
-    bytes += place.length
+    const position = index.positionAt(at)
+    bytes += position.length
     if (wanted.length > 0 && bytes > maxBytes) break
     const before = at === 0 ? index.start : index.endAt(at - 1)
-    wanted.push({ place, end: index.endAt(at), before })
+    wanted.push({ position, end: index.endAt(at), before })
   }
   return wanted
 }
@@ -72,37 +72,39 @@ function runsOf(wanted: readonly WantedPage[]): WantedPage[][] {
   const runs: WantedPage[][] = []
   let previous: RecordPosition | undefined
   for (const page of wanted) {
-    const { segment, offset } = page.place
+    const { segment, offset } = page.position
     const isNear = previous?.segment === segment && offset - endOf(previous) <= maxGapBytes
     if (isNear) runs.at(-1)?.push(page)
     else runs.push([page])
-    previous = page.place
+    previous = page.position
   }
   return runs
 }
 
-function endOf(place: RecordPosition): number {
-  return place.offset + envelopeBytes + place.length
+function endOf(position: RecordPosition): number {
+  return position.offset + envelopeBytes + position.length
 }
 
 async function readRun(source: PageSource, run: readonly WantedPage[]): Promise<Page[]> {
   const first = run[0] as WantedPage
   const last = run.at(-1) as WantedPage
-  const { segment, offset } = first.place
+  const { segment, offset } = first.position
   const path = join(source.directory, segmentName(segment))
-  const bytes = await source.files.readRange(path, offset, endOf(last.place) - offset)
-  return run.map((wanted) => readPage(source, bytes.subarray(wanted.place.offset - offset), wanted))
+  const bytes = await source.files.readRange(path, offset, endOf(last.position) - offset)
+  return run.map((wanted) =>
+    readPage(source, bytes.subarray(wanted.position.offset - offset), wanted),
+  )
 }
 
 function readPage(source: PageSource, bytes: Buffer, wanted: WantedPage): Page {
-  const { place, end, before } = wanted
-  const where = `segment ${place.segment}, offset ${place.offset} of the log`
-  const envelope = readEnvelope(bytes, place)
-  if (envelope?.type !== 'page' || envelope.length !== place.length) {
+  const { position, end, before } = wanted
+  const where = `segment ${position.segment}, offset ${position.offset} of the log`
+  const envelope = readEnvelope(bytes, position)
+  if (envelope?.type !== 'page' || envelope.length !== position.length) {
     throw new CorruptionError(`${where}: the page that was written here is missing`)
   }
   // A copy, so that one page does not keep the whole run in memory.
-  const body = new Uint8Array(bytes.subarray(envelopeBytes, envelopeBytes + place.length))
+  const body = new Uint8Array(bytes.subarray(envelopeBytes, envelopeBytes + position.length))
   let page: Page
   try {
     page = source.codec.parse(body)

@@ -8,7 +8,7 @@
  *   u32  CRC-32 of the body
  *   u32  CRC-32 of the segment's number, the offset within it, and the envelope up to here
  *
- * The envelope has a CRC of its own, which also covers its place. So an envelope can be trusted without
+ * The envelope has a CRC of its own, which also covers its position. So an envelope can be trusted without
  * its body: that is how recovery.ts distinguishes corruption from a torn tail. And bytes that were
  * copied from elsewhere are never taken for a record, whether a disk copied them or a user stored
  * them in a znode.
@@ -78,7 +78,7 @@ export interface Envelope {
   readonly bodyCrc: number
 }
 
-/** Writes the envelope of a body to the start of `target`, for the place `at`. */
+/** Writes an envelope to the start of `target`. `at` is its position in the log, which its CRC covers. */
 export function writeEnvelope(target: Buffer, envelope: Envelope, at: LogPosition): void {
   target.writeUInt32BE(magic, 0)
   target.writeUInt8(typeCodes[envelope.type], 4)
@@ -92,7 +92,7 @@ export function writeEnvelope(target: Buffer, envelope: Envelope, at: LogPositio
   target.writeUInt32BE(envelopeCrc(target, at), 32)
 }
 
-/** Reads the envelope at the start of `bytes`. Returns `null` if none was written at this place. */
+/** Reads the envelope at the start of `bytes`. Returns `null` unless it is valid for the position `at`. */
 export function readEnvelope(bytes: Buffer, at: LogPosition): Envelope | null {
   if (bytes.length < envelopeBytes || bytes.readUInt32BE(0) !== magic) return null
   if (bytes.readUInt32BE(32) !== envelopeCrc(bytes, at)) return null
@@ -109,12 +109,12 @@ export function readEnvelope(bytes: Buffer, at: LogPosition): Envelope | null {
   }
 }
 
-const place = Buffer.alloc(8)
+const position = Buffer.alloc(8)
 
 function envelopeCrc(bytes: Buffer, at: LogPosition): number {
-  place.writeUInt32BE(at.segment, 0)
-  place.writeUInt32BE(at.offset, 4)
-  return crc32(bytes.subarray(0, 32), crc32(place))
+  position.writeUInt32BE(at.segment, 0)
+  position.writeUInt32BE(at.offset, 4)
+  return crc32(bytes.subarray(0, 32), crc32(position))
 }
 
 /**

@@ -53,8 +53,8 @@ export interface RecoveredSegments {
   readonly unusedSegment: number | null
   /** The end of the last segment. Everything after it is to be cut off. */
   readonly end: number
-  /** The bytes before `end` that may have been read from memory, not from the disk. */
-  readonly undecided: Buffer
+  /** The last bytes before `end`, which may exist only in the OS page cache. They must be written again. */
+  readonly unsyncedTail: Buffer
   /** The chain value for the next record. */
   readonly chain: Buffer
   readonly endsWithMark: boolean
@@ -79,10 +79,10 @@ export async function recoverSegments(options: RecoveryOptions): Promise<Recover
   return recovery.run()
 }
 
-/** Number of bytes that are replayed before other events get their turn. */
+/** Number of bytes replayed per turn of the event loop. */
 const sliceBytes = 1024 * 1024
 
-/** A valid record and its place. */
+/** A valid record and its offset. */
 interface FoundRecord {
   readonly record: SegmentRecord
   readonly offset: number
@@ -97,7 +97,7 @@ class Recovery {
   #chain = chainStart
   #endsWithMark = false
   #end = 0
-  #undecided: Buffer = Buffer.alloc(0)
+  #unsyncedTail: Buffer = Buffer.alloc(0)
 
   constructor(options: RecoveryOptions, segments: readonly number[]) {
     this.#options = options
@@ -122,7 +122,7 @@ class Recovery {
       segments,
       unusedSegment,
       end: this.#end,
-      undecided: this.#undecided,
+      unsyncedTail: this.#unsyncedTail,
       chain: this.#chain,
       endsWithMark: this.#endsWithMark,
     }
@@ -160,11 +160,11 @@ class Recovery {
     if (end < bytes.length || end === 0) this.#assertTorn(bytes, { segment, offset })
     if (end === 0) return false
     this.#end = end
-    this.#undecided = bytes.subarray(syncedTo.segment === segment ? syncedTo.offset : 0, end)
+    this.#unsyncedTail = bytes.subarray(syncedTo.segment === segment ? syncedTo.offset : 0, end)
     return true
   }
 
-  /** Returns the envelope at a place if envelope and body are as they were written, otherwise `null`. */
+  /** Returns the envelope at `at` if both envelope and body match their CRCs, otherwise `null`. */
   #validEnvelope(bytes: Buffer, at: LogPosition): Envelope | null {
     const envelope = readEnvelope(bytes.subarray(at.offset), at)
     if (envelope === null) return null
@@ -245,7 +245,7 @@ class Recovery {
     }
   }
 
-  /** Throws unless the bytes from `invalid` on can be what a crash left of the last append. */
+  /** Throws `CorruptionError` unless the bytes from `invalid` on can be a torn tail. */
   #assertTorn(bytes: Buffer, invalid: LogPosition): void {
     if (invalid.segment !== this.#segments.at(-1)) {
       throw corruptionAt(invalid, 'an invalid record, although a later segment exists')

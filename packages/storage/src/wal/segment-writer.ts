@@ -1,8 +1,8 @@
 /**
- * Writes records to the end of a log, segment after segment, with one durable write per call. Knows the
- * end of the log, and what the next envelope must say about the records before it.
+ * Appends records to the log's segment files, with one durable write per call. Tracks the end of the log, and the hash
+ * chain that links each record's envelope (header) to the previous one.
  *
- * Not here: which records are written, and when (write-ahead-log.ts).
+ * write-ahead-log.ts decides which records are written, and when.
  */
 import { join } from 'node:path'
 import type { PeerId } from '@conclave/core/internal'
@@ -26,8 +26,8 @@ export interface SegmentWriterOptions {
   readonly peerId: PeerId
   readonly files: Files
   /**
-   * Every segment has this length from the start; most of it is a hole. If an append made the file
-   * longer, the file system would have to write the inode too, and wait for the disk twice.
+   * Segments are created as sparse files of this length. An append that extended the file would also have to write the
+   * inode, and wait for the disk twice.
    */
   readonly segmentBytes: number
 }
@@ -39,7 +39,7 @@ export class SegmentWriter {
   #end: number
   #chain: Buffer
 
-  /** For `begin` and `resume`. */
+  /** Internal: use `begin` or `resume`. */
   constructor(
     options: SegmentWriterOptions,
     file: LogFile,
@@ -77,16 +77,16 @@ export class SegmentWriter {
    */
   static async resume(
     options: SegmentWriterOptions,
-    { segments, end, undecided, chain }: RecoveredSegments,
+    { segments, end, unsyncedTail, chain }: RecoveredSegments,
   ): Promise<SegmentWriter> {
     const segment = segments.at(-1) as number
     const file = await options.files.openLogFile(join(options.directory, segmentName(segment)))
     try {
       await file.truncate(end)
       await file.truncate(Math.max(end, options.segmentBytes))
-      // Write these bytes again, because reading them proves nothing: after a failed sync, the system
-      // keeps them in memory, considers them clean, and the next sync succeeds without writing them.
-      if (undecided.length > 0) await writeFully(file, [undecided], end - undecided.length)
+      // Rewrite the tail, because reading it does not prove that it is durable: after a failed fsync, the kernel keeps
+      // the pages cached and marks them clean, so the next fsync succeeds without writing them.
+      if (unsyncedTail.length > 0) await writeFully(file, [unsyncedTail], end - unsyncedTail.length)
       await file.sync()
     } catch (error) {
       await file.close().catch(() => undefined)
@@ -105,14 +105,14 @@ export class SegmentWriter {
   }
 
   /**
-   * Writes appends, each of one or more records, in one durable write. Resolves with the place of each
+   * Writes appends, each of one or more records, in one durable write. Resolves with the position of each
    * record. After a rejection, the writer must not be used again.
    */
   async write(appends: readonly (readonly SegmentRecord[])[]): Promise<readonly RecordPosition[]> {
     const segment = this.#segment
     const syncedTo = { segment, offset: this.#end }
     const buffers: Uint8Array[] = []
-    const places: RecordPosition[] = []
+    const positions: RecordPosition[] = []
     let offset = this.#end
     let before: Buffer | null = null
     for (const records of appends) {
@@ -130,7 +130,7 @@ export class SegmentWriter {
         }
         writeEnvelope(bytes, envelope, { segment, offset })
         buffers.push(bytes, body)
-        places.push({ segment, offset, length: body.length })
+        positions.push({ segment, offset, length: body.length })
         before = bytes
         offset += envelopeBytes + body.length
       }
@@ -141,7 +141,7 @@ export class SegmentWriter {
     if (before !== null) this.#chain = chainAfter(before)
     await writing
     this.#end = offset
-    return places
+    return positions
   }
 
   /**
@@ -168,7 +168,7 @@ export class SegmentWriter {
   }
 }
 
-/** Creates the file of a new segment. Resolves when a crash can no longer remove its name. */
+/** Creates the file of a new segment, and syncs it and its directory. */
 async function createSegment(options: SegmentWriterOptions, segment: number): Promise<LogFile> {
   const file = await options.files.createLogFile(join(options.directory, segmentName(segment)))
   try {

@@ -34,7 +34,7 @@ export function segmentOf(name: string): number | null {
   return /^\d{10}\.log$/.test(name) ? Number(name.slice(0, 10)) : null
 }
 
-/** Returns a header for the state, in the present format. */
+/** Returns a header for the state, in the current format. */
 export function headerOf(state: LogState, peerId: PeerId): SegmentHeader {
   const ensembleId = state.configurations.at(-1)?.configuration.ensembleId ?? 0
   return { formatVersion: logFormatVersion, peerId, ensembleId, state }

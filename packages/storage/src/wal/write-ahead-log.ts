@@ -22,7 +22,7 @@ import {
   type Zxid,
 } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
-import { isMissing, isOfOpening, type Files } from '../files/files.ts'
+import { isMissing, isOpenError, type Files } from '../files/files.ts'
 import type { Log, LogListener } from './log.ts'
 import { filesInPlace, type StoreDirectory } from '../files/place.ts'
 import { CorruptionError } from '../snapshot/snapshot.ts'
@@ -76,7 +76,7 @@ export interface WriteAheadLogOptions {
   readonly clock: Pick<Clock, 'after'>
   /** Writes the log's files. Default: a thread of the log's own, until the log is closed. */
   readonly files?: Files
-  /** Fails the log when its directory is no longer in place. */
+  /** The data directory. The log fails if it is moved or replaced. */
   readonly place?: StoreDirectory
   readonly limits?: Partial<LogLimits>
   /** The name of the snapshot's directory, for a log that is created here. */
@@ -136,7 +136,7 @@ async function openWithFiles(given: ChosenOptions): Promise<WriteAheadLog> {
   if (found.unusedSegment !== null) {
     await files.remove(join(directory, segmentName(found.unusedSegment)))
   }
-  // Also for segments that were found: their creator may have crashed before this.
+  // Sync even if the segments already existed: their creator may have crashed before syncing the directory.
   await files.syncDirectory(directory)
   const place = { directory, peerId, files, segmentBytes }
   if (found.segments.length > 0) {
@@ -178,7 +178,7 @@ export class WriteAheadLog implements Log {
   #state: LogState
   #queue: Append[] = []
   /** The appends that are being written. */
-  #underway: readonly Append[] = []
+  #inFlight: readonly Append[] = []
   #writing: Promise<void> | null = null
   #purging: Promise<void> = Promise.resolve()
   #failed = false
@@ -188,7 +188,7 @@ export class WriteAheadLog implements Log {
   #writeCount = 0
   #cancelTimer: (() => void) | null = null
 
-  /** For `openWriteAheadLog`. */
+  /** Internal: use `openWriteAheadLog`. */
   constructor(options: ChosenOptions, opened: Opened) {
     this.#options = options
     this.#files = options.files
@@ -200,7 +200,7 @@ export class WriteAheadLog implements Log {
     this.#endsWithMark = opened.endsWithMark
     const { index } = opened
     this.recovered = recoveredOf(opened.state, index.start, index.ends(), index.bytes)
-    if (!this.#endsWithMark) this.#awaitIdleness()
+    if (!this.#endsWithMark) this.#scheduleMark()
   }
 
   append(seq: number, records: readonly (LogRecord | AppendedRecord)[]): void {
@@ -251,7 +251,7 @@ export class WriteAheadLog implements Log {
     try {
       while (this.#queue.length > 0) await this.#writeGroup()
       this.#writing = null
-      this.#awaitIdleness()
+      this.#scheduleMark()
     } catch (error) {
       this.#writing = null
       this.#fail(error)
@@ -265,8 +265,8 @@ export class WriteAheadLog implements Log {
       await this.#writer.rotate(next.before)
       this.#segments.push(this.#writer.segment)
     }
-    this.#underway = this.#takeGroup()
-    const group = this.#underway
+    this.#inFlight = this.#takeGroup()
+    const group = this.#inFlight
     const appends = group.map(({ seq, records }): readonly SegmentRecord[] =>
       seq === null ? [{ type: 'mark' }] : records,
     )
@@ -282,7 +282,7 @@ export class WriteAheadLog implements Log {
         if (record.type !== 'mark' && record.type !== 'segment') this.#index.note(record, place)
       }
     }
-    this.#underway = []
+    this.#inFlight = []
     const seq = group.findLast((append) => append.seq !== null)?.seq ?? null
     if (seq !== null && !this.#failed) this.#options.listener.onSynced(seq)
   }
@@ -290,7 +290,7 @@ export class WriteAheadLog implements Log {
   /** True if the log can be truncated there: a page ends there, durable or not yet. */
   #endsAt(to: PageEnd): boolean {
     if (to.last < this.#index.start.last || this.#index.holds(to)) return true
-    return [...this.#underway, ...this.#queue].some(({ records }) =>
+    return [...this.#inFlight, ...this.#queue].some(({ records }) =>
       records.some(
         (record) =>
           (record.type === 'page' && samePageEnd(record.page, to)) ||
@@ -318,7 +318,7 @@ export class WriteAheadLog implements Log {
   }
 
   /** Appends a mark once nothing was written for a while. There is one timer, not one per write. */
-  #awaitIdleness(): void {
+  #scheduleMark(): void {
     if (this.#endsWithMark || this.#cancelTimer !== null || this.#closed !== null) return
     const { markAfterMs } = this.#limits
     const writeCount = this.#writeCount
@@ -327,7 +327,7 @@ export class WriteAheadLog implements Log {
       if (this.#failed || this.#closed !== null) return
       const isIdle = this.#writing === null && writeCount === this.#writeCount
       if (isIdle) this.#appendMark()
-      else this.#awaitIdleness()
+      else this.#scheduleMark()
     })
   }
 
@@ -358,7 +358,7 @@ export class WriteAheadLog implements Log {
       try {
         await this.#files.syncDirectory(directory)
       } catch (error) {
-        if (isOfOpening(error)) return error
+        if (isOpenError(error)) return error
         throw error
       }
       this.#segments.shift()

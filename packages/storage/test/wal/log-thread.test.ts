@@ -1,7 +1,7 @@
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { isMissing, isOfOpening, type Files } from '../../src/files/files.ts'
+import { isMissing, isOpenError, type Files } from '../../src/files/files.ts'
 import { pageCodec } from '../../src/codec/page-codec.ts'
 import { History, Told } from '../suite/history.ts'
 import { startLogThread } from '../../src/wal/log-thread.ts'
@@ -46,7 +46,7 @@ describe('log thread', () => {
     const missing: unknown = await files.openLogFile(path).catch((error: unknown) => error)
     await (await files.createLogFile(path)).close()
 
-    expect(isMissing(missing) && isOfOpening(missing)).toBe(true)
+    expect(isMissing(missing) && isOpenError(missing)).toBe(true)
     expect(missing).toMatchObject({
       path,
       message: `ENOENT: no such file or directory, open '${path}'`,
