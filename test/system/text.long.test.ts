@@ -6,7 +6,7 @@ import {
   makeZxid,
   noPage,
   PageError,
-  settleAcl,
+  normalizeAcl,
   type AclEntry,
   type ForwardedRequest,
   type Identity,
@@ -158,8 +158,8 @@ describe('unpaired surrogates', () => {
         const asked = [{ permissions: 31, scheme: 'digest', id: `${user}:hash` }]
         const certificate = [{ permissions: 31, scheme: 'x509', id: `CN=${text}` }]
 
-        expect(settleAcl(asked, [])).toEqual(user.isWellFormed() ? asked : undefined)
-        expect(settleAcl(certificate, [])).toEqual(text.isWellFormed() ? certificate : undefined)
+        expect(normalizeAcl(asked, [])).toEqual(user.isWellFormed() ? asked : undefined)
+        expect(normalizeAcl(certificate, [])).toEqual(text.isWellFormed() ? certificate : undefined)
       }),
     )
   })

@@ -65,7 +65,7 @@ export const errorCodes = {
   INVALID_ACL: wireKind(notApplied, false, -114),
   /** The scheme is not supported here, or the server rejected the credentials. */
   AUTH_FAILED: wireKind(notApplied, false, -115),
-  /** The session may have expired. Only `session.certain()` gives this, as its reason. */
+  /** The session may have expired. Occurs only as the abort reason of `session.certain()`. */
   SESSION_SUSPENDED: kind(unknown, true),
   /** Too few of the new voters are synced with the leader. */
   NEW_CONFIG_NO_QUORUM: wireKind(notApplied, true, -13),
@@ -107,7 +107,7 @@ export const errorCodes = {
   DIR_FOREIGN: kind(notApplied, false),
   /** A version of Conclave with an unknown format wrote the data directory. */
   DIR_FORMAT: kind(notApplied, false),
-  /** The backup is corrupt, was cut short, or is no backup. */
+  /** The file is corrupt, truncated, or not a backup. */
   BAD_BACKUP: kind(notApplied, false),
   /** The disk failed or is full, or the data directory was moved while it was open. */
   STORAGE_FAILED: kind(either, false),

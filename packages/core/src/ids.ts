@@ -1,7 +1,7 @@
 /** Identifiers in messages, records and events. */
 import type { Zxid } from './zxid.ts'
 
-/** A peer's number in its ensemble: an integer from 1 to 255. 0 means no peer. */
+/** A peer's server id in its ensemble: an integer from 1 to 255. 0 means no peer. */
 export type PeerId = number
 
 /**
@@ -11,8 +11,8 @@ export type PeerId = number
 export type EnsembleId = number
 
 /**
- * The identity of a peer that uses discovery: 32 random hexadecimal digits, stored in its directory. Its
- * number can change, and can later belong to another directory.
+ * The permanent identity of a peer that uses discovery: 32 random hexadecimal digits, stored in its data directory. By
+ * contrast, its server id can change, and can later be reassigned to another peer.
  */
 export type DirectoryId = string
 

@@ -1,4 +1,4 @@
-/** More exports, for sibling packages only. */
+/** The internal exports of the core, for the other packages of this repository. Not part of the public API. */
 export {
   allPermissions,
   anyone,
@@ -6,7 +6,7 @@ export {
   maskAcl,
   openAcl,
   permissions,
-  settleAcl,
+  normalizeAcl,
   type Acl,
   type AclEntry,
   type Identity,

@@ -30,8 +30,8 @@ export interface Limits {
   /** Maximum number of writes that the leader replicates in one page. Default: 1,000. */
   readonly maxPageTxns: number
   /**
-   * Maximum size of a page, in bytes. A larger write gets a page of its own. In an ensemble, at most 33,554,432. Default:
-   * 1,048,576.
+   * Maximum size of a page, in bytes. A larger write gets a page of its own. In an ensemble, at most 33,554,432.
+   * Default: 1,048,576.
    */
   readonly maxPageBytes: number
   /** Maximum number of pages that are proposed and not yet committed. Default: 4. */
@@ -49,7 +49,7 @@ export interface Limits {
    * Maximum number of sessions that are being opened on a peer; more reject with `BUSY`. Default: 10,000.
    */
   readonly maxSessionsRequested: number
-  /** Maximum number of identities that a session can prove. Default: 64. */
+  /** Maximum number of identities that a session can authenticate as. Default: 64. */
   readonly maxSessionIdentities: number
   /** Maximum size of credentials, in bytes. Default: 4,096. */
   readonly maxProofBytes: number
@@ -83,9 +83,15 @@ export interface Limits {
   readonly maxWaitingBytes: number
   /** Maximum number of ephemeral znodes of a session. Default: 20,000. */
   readonly maxSessionEphemerals: number
-  /** Time between two searches for containers to delete, in ms. An election delays the end of a TTL by at most this long, too. Default: 6,000. */
+  /**
+   * Interval between scans for empty containers to delete, in ms. Also the longest that an election delays the expiry
+   * of a TTL. Default: 6,000.
+   */
   readonly reapMs: number
-  /** Maximum number of znodes that one such search deletes. If it finds that many, the next one follows at once. Default: 1,000. */
+  /**
+   * Maximum number of containers and expired znodes that one scan deletes. After a full batch, the next scan follows at
+   * once. Default: 1,000.
+   */
   readonly maxReaped: number
   /**
    * Maximum size of the old data that a peer keeps for running scans, in bytes. Beyond it, the oldest scan

@@ -1,18 +1,18 @@
 /**
- * Kinds of values, whichever realm they come from. Jest runs each test file in a realm of its own, where
- * the errors and buffers of Node's modules are no instances of the global `Error` and `Uint8Array`.
+ * Type checks and error helpers that work across JavaScript realms. Jest runs each test file in its own realm, where
+ * errors and buffers from Node's modules fail `instanceof Error` and `instanceof Uint8Array`.
  */
 
 function tagOf(value: unknown): string {
   return Object.prototype.toString.call(value)
 }
 
-/** True of errors, those of the platform's DOM classes too. */
+/** Returns true for an `Error` or a `DOMException`. */
 export function isError(value: unknown): value is Error {
   return value instanceof Error || /^\[object (Error|DOMException)\]$/.test(tagOf(value))
 }
 
-/** True of a `Uint8Array`, which a `Buffer` is too. */
+/** Returns true for a `Uint8Array`, including a `Buffer`. */
 export function isBytes(value: unknown): value is Uint8Array {
   return (
     value instanceof Uint8Array ||
@@ -21,8 +21,8 @@ export function isBytes(value: unknown): value is Uint8Array {
 }
 
 /**
- * Returns the message of an error, or as text what was thrown in place of one. Never throws: an application can throw
- * anything, such as an object without a prototype, or an error whose `message` is no string.
+ * Returns the message of an error, or any other thrown value as a string. Never throws, even for an object without a
+ * prototype or an error whose `message` is not a string.
  */
 export function messageOf(error: unknown): string {
   try {

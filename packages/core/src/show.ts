@@ -1,6 +1,6 @@
 /**
- * Shows values of callers in error messages. Messages end up in logs, and a value in the wrong place can be a secret:
- * the options of `open()` passed to `join()`, or a URL with a password.
+ * Formats caller-supplied values for error messages, with secrets redacted. Messages end up in logs, and a misplaced
+ * argument can contain a secret: the options of `open()` passed to `join()`, or a URL with a password.
  */
 import { isBytes } from './realms.ts'
 
@@ -43,7 +43,7 @@ function textOf(value: unknown, depth: number, isInObject: boolean): string {
 
 function withoutCredentials(text: string): string {
   if (text.includes('PRIVATE KEY-----')) return 'a private key'
-  // Cut first: the time of the search grows with the square of the length.
+  // Truncate first: the regular expressions take quadratic time.
   const shown = text
     .slice(0, 1_000)
     .replace(/[^\s/:]*:(?!\/\/).*@/s, `${hidden}@`)

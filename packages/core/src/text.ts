@@ -1,18 +1,18 @@
 /**
- * Decodes bytes that are almost UTF-8, so that a text is the same on every peer.
+ * A lenient UTF-8 decoder that accepts encoded surrogates, so that every peer decodes the same string.
  *
- * Half a surrogate pair, from a text that was cut within an emoji, has no UTF-8 form. Some encoders
- * write U+FFFD for it, others three bytes that strict decoders reject. So the peers refuse such texts
- * as input (`String.isWellFormed`).
+ * A lone surrogate, such as from a string cut in the middle of an emoji, has no UTF-8 encoding. Some encoders write
+ * U+FFFD for it, others three bytes that strict decoders reject. Peers therefore reject such strings as input
+ * (`String.isWellFormed`).
  */
 
-/** The lowest code point for each number of following bytes. */
+/** The lowest valid code point for each number of continuation bytes. Lower ones are overlong encodings. */
 const least = [0, 0x80, 0x800, 0x1_00_00]
 
 /**
- * Decodes UTF-8 in which a surrogate may have three bytes: msgpackr writes half a pair this way, and
- * ZooKeeper's Java code both halves. Returns `null` for other invalid bytes. It is slow, so use it only
- * if the platform's decoder has replaced something.
+ * Decodes UTF-8 in which a surrogate may be encoded as three bytes. msgpackr writes lone surrogates this way, and
+ * ZooKeeper's Java code all surrogates. Returns `null` for other invalid bytes. This is slow, so use it only if the
+ * platform's decoder has produced U+FFFD.
  */
 export function decodeSurrogates(bytes: Uint8Array, start: number, end: number): string | null {
   let text = ''
@@ -34,10 +34,7 @@ export function decodeSurrogates(bytes: Uint8Array, start: number, end: number):
   return text
 }
 
-/**
- * Returns the number of bytes after the first byte of a character, or -1 if no character starts with
- * it.
- */
+/** Returns the number of continuation bytes after a lead byte, or -1 for an invalid lead byte. */
 function bytesAfter(lead: number): number {
   if (lead < 0x80) return 0
   if (lead < 0xc0) return -1

@@ -1,18 +1,18 @@
 /**
- * A map and a set that live long, while their entries come and go with each request.
+ * A map and a set for long-lived collections whose entries are added and deleted with each request.
  *
- * V8 rebuilds the table of a `Map` or `Set` after some deletions. The old table keeps its entries, and points to the new
- * one. Once one table is in the old generation, that chain holds every later entry until a full collection: each young
- * collection copies them all, and the heap grows to several times what is in use. These two break the chain by moving to a
- * new collection now and then. See docs/decisions/0034-a-free-lock-is-one-write.md.
+ * V8 rebuilds the hash table of a `Map` or `Set` after some deletions. The old table keeps its entries, and points to
+ * the new one. Once a table is in the old generation, this chain retains every later entry until a major GC: each minor
+ * GC copies them all, and the heap grows to several times the live size. These classes break the chain by periodically
+ * moving their entries to a new `Map` or `Set`. See docs/decisions/0034-a-free-lock-is-one-write.md.
  *
  * Entries may be deleted during an iteration. After an addition, a running iterator may miss later changes.
  */
 
-/** Few enough that the tables of a busy collection die young. */
+/** Low enough that the tables of a busy collection never reach the old generation. */
 const deletionsPerMove = 64
 
-/** A move copies each entry, so a large collection moves less often. */
+/** Returns true if it is time to move. A move copies every entry, so large collections move less often. */
 function isDue(deletionCount: number, size: number): boolean {
   return deletionCount > deletionsPerMove + 4 * size
 }

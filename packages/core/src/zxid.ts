@@ -56,8 +56,8 @@ export function advanceZxid(zxid: Zxid, count = 1): Zxid {
 }
 
 /**
- * Returns how many txns come after `applied`, up to `last`. If `last` is of a later epoch, everything before that epoch must
- * be applied.
+ * Returns how many txns come after `applied`, up to `last`. If `last` is in a later epoch, assumes that all earlier
+ * epochs are applied.
  */
 export function txnsAfter(applied: Zxid, last: Zxid): number {
   if (last <= applied) return 0

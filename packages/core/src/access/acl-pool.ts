@@ -1,4 +1,4 @@
-/** Keeps one copy of each access list: most trees have few different lists and many znodes. */
+/** Interns ACLs, with reference counts. Most trees have many znodes but few distinct ACLs. */
 import type { Acl } from './acl.ts'
 
 type List = NonNullable<Acl>
@@ -6,12 +6,12 @@ type List = NonNullable<Acl>
 interface Pooled {
   readonly acl: List
   readonly key: string
-  users: number
+  refCount: number
 }
 
 export class AclPool {
   readonly #lists = new Map<string, Pooled>()
-  /** Finds a pooled copy itself. Most calls pass one, and making a key reads the whole list. */
+  /** Lookup by object identity. Most calls pass an interned ACL, and computing a key reads the whole list. */
   readonly #copies = new Map<List, Pooled>()
 
   /** Number of different lists. */
@@ -19,23 +19,23 @@ export class AclPool {
     return this.#lists.size
   }
 
-  /** Returns the copy to use for a list. Release it once for each time it was taken. */
+  /** Returns the interned copy of an ACL. Each `take` needs a matching `release`. */
   take(acl: Acl): Acl {
     if (acl === null) return null
     const copy = this.#copies.get(acl)
     if (copy !== undefined) {
-      copy.users += 1
+      copy.refCount += 1
       return acl
     }
     const key = keyOf(acl)
     const known = this.#lists.get(key)
     if (known === undefined) {
-      const pooled = { acl, key, users: 1 }
+      const pooled = { acl, key, refCount: 1 }
       this.#lists.set(key, pooled)
       this.#copies.set(acl, pooled)
       return acl
     }
-    known.users += 1
+    known.refCount += 1
     return known.acl
   }
 
@@ -43,8 +43,8 @@ export class AclPool {
     if (acl === null) return
     const known = this.#copies.get(acl) ?? this.#lists.get(keyOf(acl))
     if (known === undefined) return
-    known.users -= 1
-    if (known.users > 0) return
+    known.refCount -= 1
+    if (known.refCount > 0) return
     this.#lists.delete(known.key)
     this.#copies.delete(known.acl)
   }

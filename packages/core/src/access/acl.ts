@@ -24,7 +24,7 @@ export interface AclEntry {
 /** The access list of a znode. `null` is the open list: every session may do everything. */
 export type Acl = readonly AclEntry[] | null
 
-/** A proved identity of a session. `super` may do everything. */
+/** An authenticated identity of a session. The scheme `super` may do everything. */
 export interface Identity {
   readonly scheme: string
   readonly id: string
@@ -73,13 +73,13 @@ function isMatch(entry: AclEntry, identity: Identity): boolean {
 }
 
 /**
- * Returns a requested list as a znode stores it: without duplicates, `auth` replaced by the proved
- * identities of the session, and `null` for the open list. Returns `undefined` for an invalid list:
- * an empty one, an unknown scheme, an invalid id, or `auth` without a proved identity.
+ * Normalizes a requested ACL for storage: removes duplicates, expands `auth` to the session's authenticated identities,
+ * and returns `null` for the open ACL. Returns `undefined` for an invalid ACL: an empty list, an unknown scheme, an
+ * invalid id, or `auth` without an authenticated identity.
  *
- * Only for requests. The list of a committed txn is applied unchanged.
+ * Only for requests. The ACL of a committed txn is applied unchanged.
  */
-export function settleAcl(
+export function normalizeAcl(
   asked: readonly AclEntry[] | null,
   identities: readonly Identity[],
 ): Acl | undefined {
@@ -87,10 +87,7 @@ export function settleAcl(
   // Most clients of ZooKeeper write the open list out with every create.
   if (asked.length === 1 && isSame(asked[0] as AclEntry, openEntry)) return null
   const settled = new DistinctEntries()
-  /**
-   * One bit for each value of permissions that an `auth` entry had: a second such entry adds
-   * nothing.
-   */
+  /** A bit set of the permission values seen in `auth` entries, to skip duplicates. */
   let authenticated = 0
   for (const { permissions: bits, scheme, id } of asked) {
     if (!Number.isInteger(bits) || bits < 0 || bits > allPermissions) return undefined
@@ -121,14 +118,13 @@ export function maskAcl(acl: Acl): readonly AclEntry[] {
 }
 
 /**
- * Returns false for `ip`, which is only where a session comes from, and for `super`, which is never
- * listed.
+ * Returns true if `auth` expands to this identity. `ip` is only a source address, and `super` never appears in an ACL.
  */
 function isProved({ scheme }: Identity): boolean {
   return scheme !== 'ip' && scheme !== 'super'
 }
 
-/** Two parts, split as Java does it: empty parts at the end do not count. */
+/** Matches `user:hash`. Trailing colons are ignored, as by Java's `split`. */
 const digestId = /^[^:]*:[^:]+:*$/
 
 function isKnown(scheme: string, id: string): boolean {

@@ -1,6 +1,4 @@
-/**
- * IP addresses in access lists: IPv4 or IPv6, with an optional number of leading bits that count.
- */
+/** Parses and matches the ids of the ACL scheme `ip`: IPv4 or IPv6 addresses, or CIDR ranges such as `10.0.0.0/8`. */
 
 /** Returns true for a valid address, alone or followed by `/bits`. */
 export function isAddressPattern(pattern: string): boolean {

@@ -33,7 +33,7 @@ export interface Scan extends AsyncIterableIterator<ScannedZnode>, AsyncDisposab
   [Symbol.asyncIterator](): Scan
 }
 
-/** What only reads znodes: a `Session`, or the data of a stopped peer. */
+/** A read-only source of znodes: a `Session`, or the data of a stopped peer. */
 export interface ZnodeSource {
   /** Reads the metadata of a znode. Returns `undefined` if the znode does not exist. */
   exists(path: string, options?: ReadOptions): Promise<SessionStat | undefined>

@@ -79,9 +79,9 @@ export interface Transaction {
   /** Rejects the whole transaction unless the znode exists and has this version. */
   check(path: string, version: number): this
   /**
-   * Rejects the whole transaction unless this ownership lasts. `owner` is what a recipe gives to the
-   * function of an owner: `proof` names a znode with a version that it has for this owner only. The
-   * commit then rejects with `NO_NODE` or `BAD_VERSION`.
+   * Rejects the whole transaction, with `NO_NODE` or `BAD_VERSION`, if the ownership has been lost. `owner` is the
+   * object that a recipe passes to its callback. Its `proof` names a znode and a version that only match while it is
+   * the owner.
    */
   guard(owner: Guard): this
   /** Creates a znode, as `Session.create` does. */
@@ -282,8 +282,8 @@ export interface Session extends AsyncDisposable {
    */
   peek(path: string): ReadResult | undefined
   /**
-   * @internal Notes that a function owns something in this session, until the returned function is called. The `close()` of
-   * its peer aborts `certain()` meanwhile, but does not end the session.
+   * @internal Marks the session as used by a running callback, until the returned function is called. Meanwhile the
+   * peer's `close()` aborts `certain()`, but does not end the session.
    */
   keepOpen?(): () => void
   /**

@@ -5,8 +5,7 @@
 import type { Zxid } from '../zxid.ts'
 
 declare global {
-  // The core is compiled without the types of any platform. Where there are some, this merges with
-  // theirs and adds nothing.
+  // The core is compiled without DOM or Node types. Where those are present, this declaration merges with theirs.
   interface AbortSignal {
     readonly aborted: boolean
   }
@@ -51,8 +50,8 @@ export type Consistency = 'local' | 'linearizable'
  * - `container`: until its last child is deleted. A container that never had a child stays.
  * - `{ ttlMs }`: until it has no children and was not set for `ttlMs`, from 1 to 2^40 - 1 ms.
  *
- * The leader deletes a znode when its TTL ends, and looks for containers every 6 s (`limits.reapMs`). After an election, an
- * older znode stays until the new leader has led for its TTL or for those 6 s, whichever is shorter.
+ * The leader deletes a znode when its TTL ends, and looks for containers every 6 s (`limits.reapMs`). After an
+ * election, an older znode stays until the new leader has led for its TTL or for those 6 s, whichever is shorter.
  */
 export type Mode =
   | 'persistent'

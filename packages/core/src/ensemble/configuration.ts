@@ -27,11 +27,11 @@ export interface Member {
   readonly weight?: number
   /** The group in which a voter counts. Either every voter of a list has one, or none has. */
   readonly group?: number
-  /** With discovery: the only directory that may use this number. Every member has one, or none has. */
+  /** With discovery: the only data directory that may use this server id. Set for all members or for none. */
   readonly directoryId?: DirectoryId
   /** With discovery: the failure domain, such as a rack. Voters are spread over zones. */
   readonly zone?: string
-  /** With discovery: the voter has closed while no observer could take its vote. */
+  /** With discovery: the voter has shut down while no observer was available to replace it. */
   readonly hasLeft?: true
 }
 
@@ -60,7 +60,7 @@ export interface Configuration {
   readonly supersedes?: readonly EnsembleId[]
 }
 
-/** Returns true if the numbers are bound to directories. Then the policy decides who the members are. */
+/** Returns true if server ids are bound to data directories, as with discovery. The leader then manages the members. */
 export function isBound(configuration: Configuration | null): boolean {
   return configuration?.members[0]?.directoryId !== undefined
 }
@@ -73,7 +73,7 @@ export function memberWith(
   return configuration?.members.find((member) => member.directoryId === directoryId)
 }
 
-/** Returns true if the number `id` is bound to another directory than this one (F1). */
+/** Returns true if the server id `id` is bound to a directory other than `directoryId` (F1). */
 export function isBoundToOther(
   configuration: Configuration | null,
   id: PeerId,
@@ -107,7 +107,7 @@ export function countAlike(members: readonly Member[]): boolean {
   return members.every(({ weight = 1, group }) => weight === 1 && group === undefined)
 }
 
-/** The role of a peer in the ensemble; `none` if it learns but is not listed. */
+/** The role of a peer in the ensemble; `none` if it receives the log without being a member. */
 export type Membership = MemberRole | 'none'
 
 /**
@@ -130,7 +130,7 @@ function formatMember({ id, role, weight = 1, group }: Member): string {
   return `${String(id)} ${role}${ofWeight}${inGroup}`
 }
 
-/** Returns why no ensemble can have these members, and how to fix it; `null` if one can. */
+/** Validates a member list. Returns what is wrong and how to fix it, or `null` if the list is valid. */
 export function flawOf(members: readonly Member[]): string | null {
   const voters = members.filter(({ role }) => role === 'voter')
   if (voters.length === 0) return 'no voter would be left: keep one, or close every peer'

@@ -1,11 +1,10 @@
 /**
- * The configurations in a peer's log. The last one is in force, committed or not. Until it is known
- * to be committed, every decision needs a quorum of it *and* one of the configuration before. A
- * truncate removes the configurations after the cut.
+ * Tracks the membership configurations in a peer's log. The last one is in force, committed or not. Until it is known
+ * to be committed, every decision needs a joint quorum: of that configuration *and* of the previous one. Truncating the
+ * log removes the configurations in the truncated part.
  *
- * The last configuration known to be committed is kept apart from those that are only logged. It is
- * never taken back. A peer that learns the log from the start receives older configurations again;
- * they change nothing.
+ * The last committed configuration is stored separately, and is never rolled back. A peer that replays the log from the
+ * start receives older configurations again, and ignores them.
  *
  * Invariant Z18: consecutive configurations never decide independently of each other.
  */
@@ -34,7 +33,7 @@ export class Configurations {
   constructor(listed: readonly Member[], committed: Configuration | null) {
     this.#listed = listed
     this.#committed = committed
-    this.#quorum = this.#count()
+    this.#quorum = this.#computeQuorum()
   }
 
   /** The configuration in force, or `null` before founding. */
@@ -77,21 +76,21 @@ export class Configurations {
     this.#uncommitted = this.#uncommitted.filter(
       (one) => one.configuration.version > configuration.version,
     )
-    this.#quorum = this.#count()
+    this.#quorum = this.#computeQuorum()
   }
 
   /** Adds the configuration of a logged page that ends at `at`. */
   add(configuration: Configuration, at: Zxid): void {
     if (configuration.version <= (this.inForce?.version ?? 0)) return
     this.#uncommitted = [...this.#uncommitted, { configuration, at }]
-    this.#quorum = this.#count()
+    this.#quorum = this.#computeQuorum()
   }
 
   /** Drops the configurations after `to`, where the log is cut. */
   truncate(to: Zxid): void {
     if (this.#uncommitted.every(({ at }) => at <= to)) return
     this.#uncommitted = this.#uncommitted.filter(({ at }) => at <= to)
-    this.#quorum = this.#count()
+    this.#quorum = this.#computeQuorum()
   }
 
   /** Takes over the configuration of a snapshot that replaces the log. */
@@ -99,18 +98,15 @@ export class Configurations {
     this.#uncommitted = []
     const known = this.#committed?.version ?? 0
     if (configuration !== null && configuration.version > known) this.#committed = configuration
-    this.#quorum = this.#count()
+    this.#quorum = this.#computeQuorum()
   }
 
-  /**
-   * Returns the newest configuration that a commit up to `upTo` settles, or `null` if there is
-   * none.
-   */
+  /** Returns the newest uncommitted configuration at or before `upTo`, or `null` if there is none. */
   committedBy(upTo: Zxid): Configuration | null {
     return this.#uncommitted.findLast(({ at }) => at <= upTo)?.configuration ?? null
   }
 
-  #count(): Quorum {
+  #computeQuorum(): Quorum {
     const { before } = this
     const after = quorumOf(this.members)
     const quorum = before === null ? after : new JointQuorum(quorumOf(before.members), after)

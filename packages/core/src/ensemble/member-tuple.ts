@@ -1,28 +1,29 @@
 /**
- * The fields of a configuration and its members, in the one order that disk and wire share. New fields are only ever added after
- * the others. Reading is not here: a log trusts what it has written, a link trusts nothing.
+ * Encodes configurations and their members as tuples, in the field order that the disk and wire formats share. New
+ * fields may only be appended. Each format has its own decoder, because network input needs stricter validation than
+ * the peer's own log.
  */
 import type { Configuration, Member, MemberAddress } from './configuration.ts'
 
 /**
- * Returns id, role, address, weight and group, the address for clients, and directory id, zone and whether it
- * has left: up to the last field that the member has, with `null` and 0 for missing ones. The formats number
- * the roles differently, so `role` is the number to write.
+ * Returns `[id, role, host, port, weight, group, clientHost, clientPort, directoryId, zone, hasLeft]`. Unset fields are
+ * `null` or 0, and trailing groups of unset fields are omitted. The caller passes `role` as a number, because the two
+ * formats encode roles differently.
  */
 export function memberTuple(member: Member, role: number): unknown[] {
   const { id, address, weight, group, clientAddress, directoryId } = member
-  const place = [id, role, ...addressFields(address)]
-  const counting = [...place, weight ?? 0, group ?? 0]
-  const serving = [...counting, ...addressFields(clientAddress)]
+  const base = [id, role, ...addressFields(address)]
+  const withWeight = [...base, weight ?? 0, group ?? 0]
+  const withClientAddress = [...withWeight, ...addressFields(clientAddress)]
   if (directoryId !== undefined) {
-    return [...serving, directoryId, member.zone ?? null, Number(member.hasLeft ?? false)]
+    return [...withClientAddress, directoryId, member.zone ?? null, Number(member.hasLeft ?? false)]
   }
-  if (clientAddress !== undefined) return serving
-  if (weight !== undefined || group !== undefined) return counting
-  return address === undefined ? place.slice(0, 2) : place
+  if (clientAddress !== undefined) return withClientAddress
+  if (weight !== undefined || group !== undefined) return withWeight
+  return address === undefined ? base.slice(0, 2) : base
 }
 
-/** Returns the fields of a configuration after its members. A listed ensemble has none. */
+/** Returns the fields that follow the members in a configuration's tuple. Empty for an ensemble without discovery. */
 export function discoveryFields({ cause, supersedes }: Configuration): unknown[] {
   return cause === undefined ? [] : [cause, supersedes ?? []]
 }

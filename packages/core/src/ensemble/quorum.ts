@@ -27,8 +27,8 @@ export function quorumOf(members: readonly Member[]): Quorum {
 }
 
 /**
- * Returns how many more of the `alive` members may fail, whichever they are, with a quorum left; -1 if they are no
- * quorum now.
+ * Returns how many more of the `alive` members can fail, in the worst case, without losing the quorum. For example, 1
+ * if four of five voters are alive. Returns -1 if there is no quorum now.
  */
 export function failuresTolerated(members: readonly Member[], alive: ReadonlySet<PeerId>): number {
   const costs = groupsOf(members).map((voters) => {

@@ -45,12 +45,12 @@ export class ArrivingSessions {
     this.#deadlines = deadlines
   }
 
-  /** The number of this peer. */
+  /** This peer's server id. */
   get host(): PeerId {
     return this.#id
   }
 
-  /** Fails the new sessions that were requested under the former number. Unsent requests go on waiting. */
+  /** Changes the server id. Fails the session requests already sent under the old id; unsent requests stay queued. */
   renumber(id: PeerId, detail: string): void {
     this.#id = id
     for (const { call, sentMs } of this.created.all()) {
@@ -82,7 +82,10 @@ export class ArrivingSessions {
     if (this.#hasCapacity(call)) this.moved.add(call, { session, replaces })
   }
 
-  /** Opens a new session if its call still waits here. An abandoned one is never proved, and expires. */
+  /**
+   * Opens a new session if its call is still pending. If the call was cancelled, the session gets no heartbeats and
+   * expires.
+   */
   onCreated({ id, host, timeoutMs, password, hostedSince }: SessionRecord): void {
     if (host !== this.#id) return
     const requested = this.created.take(passwordKey(password))
@@ -146,7 +149,7 @@ export class ArrivingSessions {
     this.moved.clear()
   }
 
-  /** Fails the call if a session limit is reached. */
+  /** Returns true if there is room for another session. Otherwise fails the call. */
   #hasCapacity(call: CallId): boolean {
     const { maxHostedSessions, maxSessionsRequested } = this.#limits
     const count = this.created.size + this.moved.size

@@ -1,14 +1,17 @@
 /**
- * The sessions that this peer hosts, and their unanswered writes. A write waits here, is forwarded to the
- * leader as a request, is sent again after every change of leader, and is answered when its txn is
- * applied here. Otherwise it fails with an error that says whether it may have been applied.
+ * Tracks the pending writes of the sessions that this peer hosts. A write is queued, forwarded to the leader, resent
+ * after every leader change, and answered when its txn is applied here. If it fails instead, the error says whether it
+ * may have been applied.
  *
- * A client can count its requests itself. Then each of its writes has the id that it must get here, and one
- * that the client sends again gets the same answer.
+ * A client may number its own requests to make retries idempotent. Each write then carries the request id that the
+ * client expects, and a retried write gets the cached reply.
  *
- * Invariants: R2 request ids increase by one, are assigned when a request is first forwarded, and are
- * never reused; R4 a write that is sent again keeps its id and gets one answer; C1 a call that fails as
- * not applied is never applied; C5 a session's answers come in the order of its requests.
+ * A write may also carry `readsBefore`: reads and watch changes that the client pipelined ahead of it. They run just
+ * before the write's txn is applied, which preserves the client's order.
+ *
+ * Invariants: R2 request ids increase by one, are assigned when a request is first forwarded, and are never reused; R4
+ * a resent write keeps its id and gets one reply; C1 a call that fails as not applied is never applied; C5 a session's
+ * replies come in request order.
  */
 import { assert } from '../assert.ts'
 import type { ErrorCode, Outcome } from '../errors.ts'
@@ -32,7 +35,7 @@ import type { Tree } from '../tree/tree.ts'
 
 const noReads: readonly ReadBefore[] = []
 
-/** What the reads before a write need. */
+/** Access to the state and the watches, for running a write's `readsBefore`. */
 export interface ReadSource {
   /** Returns the current state. */
   applied(): Replica
@@ -41,7 +44,7 @@ export interface ReadSource {
 }
 
 export class ForwardedWrites {
-  /** Answers for clients that count their requests. */
+  /** Cached replies for clients that number their requests. */
   readonly kept = new ReplyCache()
   readonly #limits: Limits
   readonly #outbox: Outbox
@@ -54,7 +57,7 @@ export class ForwardedWrites {
   #waitingBytes = 0
   #forwardedBytes = 0
   /** Number of abandoned writes in `#waiting`. */
-  #overCount = 0
+  #abandonedCount = 0
 
   constructor(limits: Limits, outbox: Outbox, source?: ReadSource) {
     this.#limits = limits
@@ -94,8 +97,8 @@ export class ForwardedWrites {
   }
 
   /**
-   * Queues a write, or fails the call if the write is too large or a queue is full. `requestId` is the id that a client
-   * that counts its requests expects for it.
+   * Queues a write, or fails the call if the write is too large or a queue is full. `requestId` is set if the client
+   * numbers its own requests.
    */
   receive(
     session: HostedSession,
@@ -117,7 +120,7 @@ export class ForwardedWrites {
       this.#fail(session, call, 'LIMIT_EXCEEDED', 'not-applied', detail)
       return
     }
-    const busy = this.#busy(session, request, bytes)
+    const busy = this.#busyReason(session, request, bytes)
     if (busy !== null) {
       this.#fail(session, call, 'BUSY', 'not-applied', busy)
       return
@@ -145,7 +148,7 @@ export class ForwardedWrites {
     session.unansweredCount += 1
   }
 
-  /** Fails a write that its caller has cancelled. Returns false if the call is no unanswered write. */
+  /** Fails a write that its caller has cancelled. Returns false if the call is not a pending write. */
   abandon(call: CallId): boolean {
     const write = this.#writes.take(call)
     if (write === undefined) return false
@@ -168,7 +171,7 @@ export class ForwardedWrites {
     for (let write = this.#waiting.first; write !== undefined; write = this.#waiting.first) {
       if (write.isAbandoned) {
         this.#waiting.shift()
-        this.#overCount -= 1
+        this.#abandonedCount -= 1
         continue
       }
       const { bytes, session } = write
@@ -203,7 +206,7 @@ export class ForwardedWrites {
     return requests
   }
 
-  /** Does the reads that come right before a request whose txn is applied next. */
+  /** Runs the `readsBefore` of the request whose txn is about to be applied. */
   readBefore(session: HostedSession, requestId: RequestId, zxid: Zxid, tree: Tree): void {
     const write = session.forwarded.first
     if (write === undefined || write.readsBefore.length === 0) return
@@ -211,7 +214,7 @@ export class ForwardedWrites {
     this.#read(session, write.call, write.readsBefore, zxid, tree)
   }
 
-  /** Forgets the reads before the unanswered writes: their connection has ended, and must set no more watches. */
+  /** Drops the `readsBefore` of all pending writes, so that a closed connection sets no more watches. */
   forgetReads(session: HostedSession): void {
     for (const write of session.forwarded) write.readsBefore = noReads
     for (let write = session.firstWaiting; write !== null; write = write.after) {
@@ -291,9 +294,10 @@ export class ForwardedWrites {
   }
 
   /**
-   * Returns true if a request is the next one of its session. Answers one that was sent before. Refuses one that is too
-   * early: this peer has refused the request before it, which therefore has no id. To forward it would apply it twice,
-   * because its client would look for it under another id.
+   * Returns true if a client-numbered request has the session's next id. Otherwise replies to it here. A lower id is a
+   * retry, and gets the cached reply. A higher id means that this peer rejected an earlier request without assigning it
+   * an id. The request then fails: forwarded under a different id than the client's, it could be applied twice by a
+   * retry.
    */
   #isNext(
     session: HostedSession,
@@ -306,7 +310,7 @@ export class ForwardedWrites {
     if (requestId === next) return true
     const replica = this.#source?.applied()
     if (requestId < next && readsBefore.length > 0 && replica !== undefined) {
-      // The write is applied already, so these reads can only see the present state.
+      // The write is already applied, so these reads can only see the current state.
       this.#read(session, call, readsBefore, advanceZxid(replica.end.last, 1), replica.tree)
     }
     const kept = this.kept.find(session.id, requestId)
@@ -332,7 +336,7 @@ export class ForwardedWrites {
     this.#outbox.deliver(session.id, { type: 'failed', call, code, outcome, detail })
   }
 
-  #busy(session: HostedSession, request: WriteRequest, bytes: number): string | null {
+  #busyReason(session: HostedSession, request: WriteRequest, bytes: number): string | null {
     // Closing a session is always accepted, because it frees capacity.
     if (request.type === 'close-session') return null
     const { maxSessionRequests, maxWaitingBytes } = this.#limits
@@ -376,14 +380,14 @@ export class ForwardedWrites {
     unlink(write)
     write.session.unansweredCount -= 1
     this.#waitingBytes -= write.bytes
-    this.#overCount += 1
+    this.#abandonedCount += 1
     if (sweeps) this.#sweep()
   }
 
   #sweep(): void {
     // Rebuild the queue only when more than half of it is abandoned.
-    if (this.#overCount * 2 <= this.#waiting.size) return
+    if (this.#abandonedCount * 2 <= this.#waiting.size) return
     this.#waiting.keep((write) => !write.isAbandoned)
-    this.#overCount = 0
+    this.#abandonedCount = 0
   }
 }

@@ -1,4 +1,4 @@
-/** A session that this peer hosts, and its unanswered writes. forwarded-writes.ts changes them. */
+/** The state of a session that is connected to this peer, with its pending writes. Managed by forwarded-writes.ts. */
 import type { Identity } from '../access/acl.ts'
 import { Fifo } from '../fifo.ts'
 import type { RequestId, SessionId } from '../ids.ts'
@@ -15,7 +15,7 @@ export interface Write {
   /** The session's identities at the time of the call. */
   readonly identities: readonly Identity[]
   readonly bytes: number
-  /** What the session does right before this write. */
+  /** Reads and watch changes that the client pipelined ahead of this write. They run just before it is applied. */
   readsBefore: readonly ReadBefore[]
   /** The request as it was sent, to be sent again unchanged; `null` while the write waits. */
   forwarded: ForwardedRequest | null
@@ -41,11 +41,11 @@ export class HostedSession {
   firstWaiting: Write | null = null
   lastWaiting: Write | null = null
   waitingCount = 0
-  /** True if its client counts its requests. */
+  /** True if the client numbers its own requests, to make retries idempotent. */
   isNumbered = false
   /** Number of unanswered writes and syncs. */
   unansweredCount = 0
-  /** The identities that its client has proved. */
+  /** The identities that the client has authenticated as. */
   identities: readonly Identity[] = []
   /** Ids of its watches. */
   readonly watches = new Set<number>()

@@ -1,10 +1,10 @@
 /**
- * The sessions that this peer hosts, as leader or learner: takes their calls, sends them answers and
- * watch events, and knows until when each session may act. `RequestRouter` sends their requests to the
- * leader (peer/request-router.ts).
+ * Manages the sessions that are connected to ("hosted by") this peer, in any role: accepts their calls, delivers
+ * replies and watch events, and tracks their leases. `RequestRouter` sends their requests to the leader
+ * (peer/request-router.ts). "Wire watches" are the watches of clients that use ZooKeeper's wire protocol.
  *
- * Invariants: C1 a failed call says whether it may have been applied; W8 nothing remains of a session
- * that has ended; S6 a session that is missing from a snapshot has ended.
+ * Invariants: C1 a failed call says whether it may have been applied; W8 nothing remains of a session that has ended;
+ * S6 a session that is missing from a snapshot has ended.
  */
 import type { ErrorCode, Outcome } from '../errors.ts'
 import type { CallId, Event } from '../step/events.ts'
@@ -81,12 +81,15 @@ export class Hosting {
     this.arriving = new ArrivingSessions(id, limits, outbox, this.sessions, this.deadlines)
   }
 
-  /** The number of this peer. */
+  /** This peer's server id. */
   get id(): PeerId {
     return this.arriving.host
   }
 
-  /** Ends the sessions of the former number: no leader accepts their requests from another one (S7). */
+  /**
+   * Changes the server id. Ends the sessions hosted under the old id, because the leader would reject their requests
+   * (S7).
+   */
   renumber(id: PeerId): void {
     const detail = 'the ensemble has replaced this peer while it was cut off'
     for (const session of [...this.sessions.sessions()]) {
@@ -226,7 +229,7 @@ export class Hosting {
     switch (event.type) {
       case 'wire-watch-added': {
         const limit = this.#addWireWatch(session, event.path, event.mode)
-        // Also without other watches: the client believes that this one is set.
+        // Report a gap even if the session has no other watches: the client assumes that this watch is set.
         if (limit !== null) this.breakWireWatches(id, this.#tooManyWatches(limit))
         return
       }
@@ -273,7 +276,7 @@ export class Hosting {
   #hosted(id: SessionId, call: CallId): HostedSession | undefined {
     const session = this.sessions.get(id)
     if (session !== undefined) return session
-    // A client can send a call before it learns that its session has moved. That session lives.
+    // A client can send a call before it learns that its session has moved. The session is still alive then.
     const [code, detail] = this.#applied().sessions.has(id)
       ? (['SESSION_MOVED', 'the session has moved to another peer'] as const)
       : (['SESSION_EXPIRED', 'the session has ended'] as const)
@@ -282,8 +285,8 @@ export class Hosting {
   }
 
   /**
-   * Returns the limit that forbids one more watch, or `null`. `more` are watches that will be added before:
-   * of this session, and of all.
+   * Returns the limit that one more watch would exceed, or `null`. `more` counts watches that are queued but not added
+   * yet, for this session and for all sessions.
    */
   #watchLimit(session: HostedSession, more = { ofSession: 0, all: 0 }): WatchLimit | null {
     const { maxSessionWatches, maxHostedWatches } = this.#limits

@@ -1,15 +1,14 @@
 /**
- * Until when each hosted session may act: its last acknowledged session heartbeat, plus nine tenths
- * of its timeout. The last tenth covers clocks of different speed. After this deadline a session is
- * suspended, until a newer heartbeat is acknowledged or its end is applied.
+ * Tracks the lease of each session that this peer hosts. The peer sends session heartbeats to the leader in numbered
+ * lists. A lease ends 90 % of the session timeout after the last acknowledged heartbeat: 9 s for a timeout of 10 s. The
+ * other 10 % allow for clock drift. After this deadline the session is suspended, until a newer heartbeat is
+ * acknowledged or the txn that ends the session is applied.
  *
- * When a machine sleeps, the wall clock runs ahead of the monotonic clock. That difference counts as
- * time that has passed.
+ * When a machine sleeps, the wall clock runs ahead of the monotonic clock. The difference counts as elapsed time.
  *
- * Invariant S8: a session is never taken to be alive once its end may be committed. An acknowledgement
- * that arrives before the deadline proves that the leader had not ended the session. After the deadline
- * the leader may already have proposed the session's end, so an acknowledgement only counts once
- * everything proposed by then is applied here.
+ * Invariant S8: a session is never considered alive once its expiry may be committed. An acknowledgement that arrives
+ * before the deadline proves that the leader had not expired the session. After the deadline the leader may already
+ * have proposed the expiry, so an acknowledgement only counts once everything proposed by then is applied here.
  */
 import type { SessionId } from '../ids.ts'
 import type { SessionHeartbeats } from '../step/messages.ts'
@@ -18,24 +17,24 @@ import { Fifo } from '../fifo.ts'
 import { maxClockNoiseMs } from '../limits.ts'
 
 /** Leaves a tenth of the timeout for clocks that are up to 5 % too fast or too slow. */
-const trustedPart = 0.9
+const leaseFraction = 0.9
 /** Maximum number of heartbeats per session and timeout. */
 const heartbeatsPerTimeout = 10
 /** Minimum time between two lists of session heartbeats, for any number of sessions. */
 const minListMs = 20
-/** Maximum number of unacknowledged lists. The oldest is dropped: newer ones prove the same sessions. */
+/** Maximum number of unacknowledged lists. The oldest is dropped, since newer lists cover the same sessions. */
 const maxLists = 512
 
-interface Life {
+interface Lease {
   readonly timeoutMs: number
   /** Time of the last message of a ZooKeeper client; `null` for a session of this application. */
   heardMs: number | null
   deadlineMs: number
   /** True if the session gets no more heartbeats. */
   isAbandoned: boolean
-  /** Time of the last list with this session, and the moment for which it proved life. */
+  /** When the session's last heartbeat was sent, and the time at which that heartbeat reported it alive. */
   listedMs: number
-  provedMs: number
+  reportedAliveMs: number
   /** A suspended session gets this deadline once `upTo` is applied. */
   resumption: { deadlineMs: number; readonly upTo: Zxid } | null
 }
@@ -43,13 +42,13 @@ interface Life {
 /** A list that was sent and is not acknowledged yet. */
 interface SentList {
   readonly number: number
-  /** Each session, and the moment for which the list proved its life. */
-  readonly sessions: readonly (readonly [SessionId, provedMs: number])[]
+  /** Each session, with the time at which it was reported alive. */
+  readonly sessions: readonly (readonly [SessionId, reportedAliveMs: number])[]
 }
 
 /** All times inside are on the monotonic clock plus the time that the machine has slept. */
 export class LocalDeadlines {
-  readonly #lives = new Map<SessionId, Life>()
+  readonly #leases = new Map<SessionId, Lease>()
   readonly #sent = new Fifo<SentList>()
   readonly #resuming = new Set<SessionId>()
   #nowMs = 0
@@ -61,7 +60,7 @@ export class LocalDeadlines {
   #wallAheadMs: number | null = null
   #lastNumber = 0
   #nextListMs = 0
-  /** No deadline that is still to come is earlier than this. */
+  /** A lower bound of all future deadlines. */
   #earliestMs = Infinity
 
   /** The current time, on the clock that `open` uses. */
@@ -73,7 +72,7 @@ export class LocalDeadlines {
   get earliestMs(): number {
     if (this.#earliestMs <= this.#nowMs) {
       this.#earliestMs = Infinity
-      for (const { deadlineMs } of this.#lives.values()) {
+      for (const { deadlineMs } of this.#leases.values()) {
         if (deadlineMs > this.#nowMs) this.#earliestMs = Math.min(this.#earliestMs, deadlineMs)
       }
     }
@@ -96,58 +95,58 @@ export class LocalDeadlines {
 
   /** Adds a session. The request that created it, sent at `sentMs`, is its first session heartbeat. */
   open(id: SessionId, timeoutMs: number, sentMs: number): void {
-    const deadlineMs = sentMs + trustedPart * timeoutMs
+    const deadlineMs = sentMs + leaseFraction * timeoutMs
     this.#earliestMs = Math.min(this.#earliestMs, deadlineMs)
-    this.#lives.set(id, {
+    this.#leases.set(id, {
       timeoutMs,
       heardMs: null,
       deadlineMs,
       isAbandoned: false,
       listedMs: -Infinity,
-      provedMs: -Infinity,
+      reportedAliveMs: -Infinity,
       resumption: null,
     })
     this.#nextListMs = 0
   }
 
   close(id: SessionId): void {
-    this.#lives.delete(id)
+    this.#leases.delete(id)
     this.#resuming.delete(id)
   }
 
-  /** Stops proving the session, so that it is suspended and then expires. */
+  /** Stops the session's heartbeats, so that it is suspended and then expires. */
   abandon(id: SessionId): void {
-    const life = this.#lives.get(id)
-    if (life !== undefined) life.isAbandoned = true
+    const lease = this.#leases.get(id)
+    if (lease !== undefined) lease.isAbandoned = true
   }
 
-  /** Notes a message of the session's client. From now on only such messages prove the session. */
+  /** Records a message from the session's client. From now on, only client messages keep the session alive. */
   hear(id: SessionId): void {
-    const life = this.#lives.get(id)
-    if (life !== undefined) life.heardMs = this.#nowMs
+    const lease = this.#leases.get(id)
+    if (lease !== undefined) lease.heardMs = this.#nowMs
   }
 
   /** Returns when the session is suspended without a new heartbeat, on the monotonic clock. */
   deadlineOf(id: SessionId): number | undefined {
-    const life = this.#lives.get(id)
-    return life === undefined ? undefined : life.deadlineMs - this.#sleptMs
+    const lease = this.#leases.get(id)
+    return lease === undefined ? undefined : lease.deadlineMs - this.#sleptMs
   }
 
-  /** Returns the next list of session heartbeats, or `null` if there is nothing new to prove. */
+  /** Returns the next list of session heartbeats, or `null` if none is due. */
   take(): SessionHeartbeats | null {
     if (this.#nowMs < this.#nextListMs) return null
     const listed: [SessionId, number][] = []
     let nextMs = Infinity
-    for (const [id, life] of this.#lives) {
-      if (life.isAbandoned) continue
-      const pauseMs = life.timeoutMs / heartbeatsPerTimeout
-      const aliveMs = life.heardMs ?? this.#aliveMs
-      if (aliveMs > life.provedMs && this.#nowMs - life.listedMs >= pauseMs) {
+    for (const [id, lease] of this.#leases) {
+      if (lease.isAbandoned) continue
+      const pauseMs = lease.timeoutMs / heartbeatsPerTimeout
+      const aliveMs = lease.heardMs ?? this.#aliveMs
+      if (aliveMs > lease.reportedAliveMs && this.#nowMs - lease.listedMs >= pauseMs) {
         listed.push([id, aliveMs])
-        life.listedMs = this.#nowMs
-        life.provedMs = aliveMs
+        lease.listedMs = this.#nowMs
+        lease.reportedAliveMs = aliveMs
       }
-      nextMs = Math.min(nextMs, life.listedMs + pauseMs)
+      nextMs = Math.min(nextMs, lease.listedMs + pauseMs)
     }
     this.#nextListMs = Math.max(nextMs, this.#nowMs + minListMs)
     if (listed.length === 0) return null
@@ -160,17 +159,17 @@ export class LocalDeadlines {
   }
 
   /**
-   * Accepts the leader's acknowledgement of all lists up to `number`. `proposed` is the end of what the
-   * leader had proposed at that moment, `applied` the end of what is applied here.
+   * Handles the leader's acknowledgement of all lists up to `number`. `proposed` is the leader's last proposed zxid at
+   * that moment, `applied` the last zxid applied here.
    */
   onAcknowledged(number: number, proposed: Zxid, applied: Zxid): void {
     // A number that was never sent acknowledges a list from before a restart of this peer.
     if (number > this.#lastNumber) return
     while ((this.#sent.first?.number ?? Infinity) <= number) {
       const list = this.#sent.shift() as SentList
-      for (const [id, provedMs] of list.sessions) {
-        const life = this.#lives.get(id)
-        if (life !== undefined) this.#prove(id, life, provedMs, proposed)
+      for (const [id, reportedAliveMs] of list.sessions) {
+        const lease = this.#leases.get(id)
+        if (lease !== undefined) this.#renew(id, lease, reportedAliveMs, proposed)
       }
     }
     this.onApplied(applied)
@@ -180,12 +179,12 @@ export class LocalDeadlines {
   onApplied(applied: Zxid): void {
     if (this.#resuming.size === 0) return
     for (const id of this.#resuming) {
-      const life = this.#lives.get(id)
-      const resumption = life?.resumption ?? null
-      if (life === undefined || resumption === null || resumption.upTo > applied) continue
-      life.deadlineMs = resumption.deadlineMs
-      this.#earliestMs = Math.min(this.#earliestMs, life.deadlineMs)
-      life.resumption = null
+      const lease = this.#leases.get(id)
+      const resumption = lease?.resumption ?? null
+      if (lease === undefined || resumption === null || resumption.upTo > applied) continue
+      lease.deadlineMs = resumption.deadlineMs
+      this.#earliestMs = Math.min(this.#earliestMs, lease.deadlineMs)
+      lease.resumption = null
       this.#resuming.delete(id)
     }
   }
@@ -194,23 +193,23 @@ export class LocalDeadlines {
   forgetSent(): void {
     this.#sent.clear()
     this.#nextListMs = 0
-    for (const life of this.#lives.values()) {
-      life.listedMs = -Infinity
-      life.provedMs = -Infinity
-      life.resumption = null
+    for (const lease of this.#leases.values()) {
+      lease.listedMs = -Infinity
+      lease.reportedAliveMs = -Infinity
+      lease.resumption = null
     }
     this.#resuming.clear()
   }
 
-  #prove(id: SessionId, life: Life, provedMs: number, proposed: Zxid): void {
-    const deadlineMs = provedMs + trustedPart * life.timeoutMs
-    if (this.#nowMs < life.deadlineMs) {
-      life.deadlineMs = Math.max(life.deadlineMs, deadlineMs)
-    } else if (life.resumption !== null && this.#nowMs < life.resumption.deadlineMs) {
+  #renew(id: SessionId, lease: Lease, reportedAliveMs: number, proposed: Zxid): void {
+    const deadlineMs = reportedAliveMs + leaseFraction * lease.timeoutMs
+    if (this.#nowMs < lease.deadlineMs) {
+      lease.deadlineMs = Math.max(lease.deadlineMs, deadlineMs)
+    } else if (lease.resumption !== null && this.#nowMs < lease.resumption.deadlineMs) {
       // The heartbeat that will end the suspension is still valid, so nothing more needs to be applied.
-      life.resumption.deadlineMs = Math.max(life.resumption.deadlineMs, deadlineMs)
+      lease.resumption.deadlineMs = Math.max(lease.resumption.deadlineMs, deadlineMs)
     } else {
-      life.resumption = { deadlineMs, upTo: proposed }
+      lease.resumption = { deadlineMs, upTo: proposed }
       this.#resuming.add(id)
     }
   }

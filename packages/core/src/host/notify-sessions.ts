@@ -62,32 +62,32 @@ export class SessionNotifier implements ApplyObserver {
   onApplying(session: SessionId, requestId: RequestId, zxid: Zxid): boolean {
     const { sessions } = this.#hosting
     const hosted = sessions.get(session)
-    if (hosted === undefined) return this.#isFromBefore(session)
+    if (hosted === undefined) return this.#wasHostedBeforeRestart(session)
     sessions.readBefore(hosted, requestId, zxid, this.#applied().tree)
     return true
   }
 
   /** Returns true if this peer hosted the session before its restart, and does not host it again yet. */
-  #isFromBefore(session: SessionId): boolean {
+  #wasHostedBeforeRestart(session: SessionId): boolean {
     return this.#applied().sessions.get(session)?.host === this.#hosting.id
   }
 
   onChanged(type: WatchEvent['type'], znode: Znode, zxid: Zxid): void {
     this.#recent.note(type, znode, zxid)
     // Without this limit, 10,000 creates in one txn under 10,000 watches take minutes and all memory.
-    const isOver = this.#eventCount >= this.#maxEvents
-    if (isOver) this.#skipWatches(znode.path)
-    else this.#tellWatches(type, znode, zxid)
+    const isOverLimit = this.#eventCount >= this.#maxEvents
+    if (isOverLimit) this.#skipWatches(znode.path)
+    else this.#notifyWatches(type, znode, zxid)
     const wireEvents = this.#wireEvents(type, znode.path)
     this.#eventCount += wireEvents.length
     for (const { session, type: event, path } of wireEvents) {
-      if (isOver) {
+      if (isOverLimit) {
         this.#hosting.breakWireWatches(session, 'a page had more than maxPageEvents watch events')
         continue
       }
       // 'children-changed' is about the parent, so the parent's ACL decides.
-      const told = event === 'children-changed' ? this.#applied().tree.get(path) : znode
-      if (told === undefined || !this.#mayTell(session, told)) continue
+      const subject = event === 'children-changed' ? this.#applied().tree.get(path) : znode
+      if (subject === undefined || !this.#mayNotify(session, subject)) continue
       this.#hosting.outbox.deliver(session, { type: 'wire-event', event, path, zxid })
     }
   }
@@ -104,7 +104,7 @@ export class SessionNotifier implements ApplyObserver {
     }
   }
 
-  #tellWatches(type: WatchEvent['type'], znode: Znode, zxid: Zxid): void {
+  #notifyWatches(type: WatchEvent['type'], znode: Znode, zxid: Zxid): void {
     const watches = this.#hosting.watches.matching(znode.path)
     if (watches.length === 0) return
     const isGone = type === 'deleted'
@@ -117,7 +117,7 @@ export class SessionNotifier implements ApplyObserver {
     }
     this.#eventCount += watches.length
     for (const { session, watch } of watches) {
-      if (!this.#mayTell(session, znode)) continue
+      if (!this.#mayNotify(session, znode)) continue
       this.#hosting.outbox.deliver(session, { type: 'watch-event', watch, event })
     }
   }
@@ -158,18 +158,18 @@ export class SessionNotifier implements ApplyObserver {
   }
 
   /** Returns true if the session may read the znode (W9). */
-  #mayTell(session: SessionId, znode: Znode): boolean {
+  #mayNotify(session: SessionId, znode: Znode): boolean {
     return (
       znode.acl === null || mayRead(znode, this.#hosting.sessions.get(session)?.identities ?? [])
     )
   }
 
   #answer(txn: Txn, zxid: Zxid, result: WriteResult | null): void {
-    // Most txns are of sessions at other peers, and their results were not wanted.
+    // Most txns belong to sessions of other peers, so no result was computed for them.
     if (result === null && txn.type !== 'refuse') return
     const { sessions } = this.#hosting
     const session = sessions.get(txn.session)
-    if (session === undefined && !this.#isFromBefore(txn.session)) return
+    if (session === undefined && !this.#wasHostedBeforeRestart(txn.session)) return
     const { requestId } = txn
     if (txn.type === 'refuse') {
       // Exactly the txns before this refusal are applied, so this is the version that the leader saw.

@@ -1,9 +1,9 @@
 /**
- * The latest answers to clients that count their requests. Such a client sends its unanswered requests again after its
- * connection broke, and gets the answers from here (R4).
+ * Caches recent replies for clients that number their own requests. After a reconnect such a client resends its pending
+ * requests, and gets the cached replies instead of a second execution (R4).
  *
- * While a peer applies its log after a restart, it also keeps the answers of all sessions that it hosted before. So the
- * clients of a killed process get them from the next one.
+ * A restarted peer refills the cache while it replays its log, for all sessions that it hosted before. Clients
+ * therefore get their replies even if the peer's process was killed.
  */
 import { Fifo } from '../fifo.ts'
 import type { RequestId, SessionId } from '../ids.ts'
@@ -12,7 +12,7 @@ import type { Delivery } from '../step/effects.ts'
 import type { CallId } from '../step/events.ts'
 import type { Zxid } from '../zxid.ts'
 
-/** An answer of the leader. Its `call` is replaced when it is given again. */
+/** A cached reply. Its `call` is replaced with the call id of the retry. */
 export type KeptAnswer = Extract<Delivery, { readonly type: 'reply' | 'refused' }>
 
 /** Returns the answer to a refused write. `version` is that of the refused znode. */
@@ -37,10 +37,10 @@ const maxAnswers = 16_384
 
 export class ReplyCache {
   readonly #sessions = new Map<SessionId, SessionAnswers>()
-  /** One entry per answer, oldest first. Those of sessions that have ended stay until their turn. */
+  /** The eviction queue: one entry per reply, oldest first. Entries of ended sessions stay until they are evicted. */
   readonly #oldest = new Fifo<SessionAnswers>()
 
-  /** Keeps an answer. Forgets the oldest one of all sessions if there are too many. */
+  /** Caches a reply. If the cache is full, evicts the oldest reply of any session. */
   keep(session: SessionId, requestId: RequestId, answer: KeptAnswer): void {
     let kept = this.#sessions.get(session)
     if (kept === undefined) {

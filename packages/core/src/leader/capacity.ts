@@ -1,16 +1,17 @@
 /**
- * Checks the size limits for a change of the tree: first the limits of the whole tree, then the hard quota
- * of the znode's subtree. Outstanding changes count. A change that frees capacity is never refused.
+ * Checks a change of the tree against the size limits: first those of the whole tree, then the hard quota of the
+ * znode's subtree. Changes that are proposed but not yet applied count too. A change that frees capacity is never
+ * refused.
  *
- * The memory of the leader is such a limit too. Only the leader looks at it, before the txn exists: all peers
- * apply the same txns, however much memory each of them has.
+ * The leader's memory is another limit. Only the leader checks it, before it creates the txn, so all peers apply the
+ * same txns however much memory they have.
  */
 import type { ErrorCode } from '../errors.ts'
 import type { Limits } from '../limits.ts'
 import { isBeyondHard } from '../tree/quotas.ts'
 import type { OutstandingChanges } from './outstanding-changes.ts'
 
-/** The growth by a new znode below this parent, or by new data of an existing znode. */
+/** How much a create or a set grows the tree. */
 export interface Growth {
   /** Number of children that the parent of a new znode has; `null` for an existing znode. */
   readonly siblings: number | null
@@ -19,7 +20,7 @@ export interface Growth {
 }
 
 /** The limit that a change exceeds. `limit` is `null` for a quota, and for the leader's memory. */
-export interface Lack {
+export interface ExceededLimit {
   readonly code: ErrorCode
   readonly limit: keyof Limits | null
 }
@@ -34,19 +35,20 @@ export function exceededLimit(
   path: string,
   { siblings, bytes }: Growth,
   memoryZnodes: number,
-): Lack | null {
+): ExceededLimit | null {
   if (siblings !== null) {
-    if (siblings >= limits.maxChildren) return beyond('maxChildren')
-    if (changes.znodeCount >= limits.maxZnodes) return beyond('maxZnodes')
-    if (changes.znodeCount >= memoryZnodes) return beyond(null)
+    if (siblings >= limits.maxChildren) return limitExceeded('maxChildren')
+    if (changes.znodeCount >= limits.maxZnodes) return limitExceeded('maxZnodes')
+    if (changes.znodeCount >= memoryZnodes) return limitExceeded(null)
   }
   const added = siblings === null ? bytes : bytes + path.length
-  if (added > 0 && changes.treeBytes + added > limits.maxTreeBytes) return beyond('maxTreeBytes')
+  if (added > 0 && changes.treeBytes + added > limits.maxTreeBytes)
+    return limitExceeded('maxTreeBytes')
   const quota = changes.quotas.over(path)
   if (quota === undefined || !isBeyondHard(quota, siblings === null ? 0 : 1, bytes)) return null
   return { code: 'QUOTA_EXCEEDED', limit: null }
 }
 
-function beyond(limit: keyof Limits | null): Lack {
+function limitExceeded(limit: keyof Limits | null): ExceededLimit {
   return { code: 'LIMIT_EXCEEDED', limit }
 }

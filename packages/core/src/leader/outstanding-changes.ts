@@ -31,34 +31,34 @@ export interface NewZnode {
   readonly owner: PendingSession | null
 }
 
-/** Above this number of known znodes, those without outstanding changes are forgotten. */
-const maxKept = 4_096
+/** Above this number of cached znodes, those without outstanding changes are evicted. */
+const maxCached = 4_096
 
 export class OutstandingChanges {
   readonly #tree: Tree
   readonly #sessions: PendingSessions
-  /** Known znodes: all that have outstanding changes, and some others. */
+  /** Cached znodes: all that have outstanding changes, and some others. */
   #znodes = new Map<string, PendingZnode>()
-  /** The result of the last `parentOf`, unless it was forgotten. */
+  /** The result of the last `parentOf`. Cleared on eviction. */
   #lastParent: PendingZnode | undefined
   /**
-   * Known znodes that are not in the applied tree, by parent: a walk over the tree would miss them. `null`
-   * until a walk needs it, and again after each applied page, since few txns need a walk.
+   * Cached znodes that are not in the applied tree, by parent: a tree walk would miss them. Built lazily and dropped
+   * after each applied page, since few txns need a walk.
    */
   #notInTree: Map<string, Set<string>> | null = null
   #walkedCount = 0
   /** `#znodes` may grow to this size before it is cleaned up again. */
-  #maxKept = maxKept
+  #maxCached = maxCached
   #appliedUpTo: Zxid = zeroZxid
   /** Number of znodes, and the bytes of their paths and data, with outstanding changes (tree.ts). */
   #znodeCount: number
   #treeBytes: number
   /** The quotas with outstanding changes. */
   readonly quotas: Quotas
-  /** The txn that is being made. */
+  /** The zxid of the txn being prepared. */
   #zxid: Zxid = zeroZxid
-  /** The znodes before the changes of the current txn; `null` if these cannot be undone. */
-  #before: Before[] | null = null
+  /** The undo log of the current txn; `null` unless `begin` was called. */
+  #undoLog: Before[] | null = null
 
   constructor(tree: Tree, sessions: PendingSessions) {
     this.#tree = tree
@@ -83,7 +83,7 @@ export class OutstandingChanges {
     return this.#treeBytes
   }
 
-  /** Number of known znodes. */
+  /** Number of cached znodes. */
   get keptCount(): number {
     return this.#znodes.size
   }
@@ -103,7 +103,7 @@ export class OutstandingChanges {
     const known = this.#znodes.get(path)
     if (known !== undefined) return known.exists ? known : undefined
     const znode = this.#tree.get(path)
-    return znode === undefined ? undefined : this.#keep(new PendingZnode(path, znode))
+    return znode === undefined ? undefined : this.#cache(new PendingZnode(path, znode))
   }
 
   /**
@@ -127,8 +127,8 @@ export class OutstandingChanges {
   }
 
   /**
-   * Returns the nearest znode above a path, and the missing paths between them, parents first. A
-   * path can have thousands of levels, so this is a binary search: above a znode no level is missing.
+   * Returns the nearest existing ancestor of a path, and the missing paths in between, parents first. A path can have
+   * thousands of levels, so this uses binary search: if a znode exists, so do all its ancestors.
    */
   above(path: string): { readonly ancestor: PendingZnode; readonly missing: readonly string[] } {
     const ancestors = ancestorsOf(path)
@@ -176,7 +176,7 @@ export class OutstandingChanges {
   create(path: string, parent: PendingZnode, { data, acl, owner }: NewZnode, zxid: Zxid): number {
     let znode = this.#znodes.get(path)
     if (znode === undefined) {
-      znode = this.#keep(new PendingZnode(path, undefined))
+      znode = this.#cache(new PendingZnode(path, undefined))
       if (this.#notInTree !== null) addTo(this.#notInTree, path)
     }
     assert(!znode.exists, 'D5: a create finds no znode')
@@ -189,11 +189,11 @@ export class OutstandingChanges {
     znode.acl = acl
     znode.aversion = 0
     znode.dataLength = data?.byteLength ?? 0
-    this.#weigh(znode, 1)
+    this.#adjustTotals(znode, 1)
     if (owner !== null) {
       znode.ephemeralOwner = owner.id
       owner.addEphemeral(path)
-      this.#sessions.noteMade(owner, path, zxid, this.#appliedUpTo)
+      this.#sessions.noteEphemeral(owner, path, zxid, this.#appliedUpTo)
     }
     this.#change(parent, zxid)
     parent.createCount = nextCreateCount(parent.createCount)
@@ -207,7 +207,7 @@ export class OutstandingChanges {
     assert(znode.childCount === 0, 'D5: only a leaf is deleted')
     this.#change(znode, zxid)
     znode.exists = false
-    this.#weigh(znode, -1)
+    this.#adjustTotals(znode, -1)
     if (znode.ephemeralOwner !== noSession) {
       this.#sessions.get(znode.ephemeralOwner)?.removeEphemeral(znode.path)
     }
@@ -290,60 +290,60 @@ export class OutstandingChanges {
 
   /** Starts a txn whose changes can be undone. */
   begin(): void {
-    assert(this.#before === null, 'D4: one txn is made at a time')
-    this.#before = []
+    assert(this.#undoLog === null, 'D4: one txn is made at a time')
+    this.#undoLog = []
     this.quotas.begin()
   }
 
   /** Keeps the changes since `begin`. */
   keep(): void {
-    this.#before = null
+    this.#undoLog = null
     this.quotas.keep()
   }
 
   /** Undoes the changes since `begin`. */
-  takeBack(): void {
-    const before = this.#before ?? []
-    this.#before = null
+  rollBack(): void {
+    const before = this.#undoLog ?? []
+    this.#undoLog = null
     for (const one of before.reverse()) this.#restore(one)
-    this.quotas.takeBack()
+    this.quotas.rollBack()
   }
 
-  /** Notes that the tree contains all changes up to `upTo`. */
+  /** Records that all changes up to `upTo` are applied. Evicts applied entries if the cache is too large. */
   forget(upTo: Zxid): void {
     this.#appliedUpTo = upTo
     this.#notInTree = null
-    if (this.#znodes.size <= this.#maxKept) return
+    if (this.#znodes.size <= this.#maxCached) return
     const outstanding = new Map<string, PendingZnode>()
     for (const [path, znode] of this.#znodes) {
       if (znode.changedAt > upTo) outstanding.set(path, znode)
     }
     this.#znodes = outstanding
     this.#lastParent = undefined
-    this.#maxKept = maxKept + outstanding.size
+    this.#maxCached = maxCached + outstanding.size
   }
 
-  #keep(znode: PendingZnode): PendingZnode {
+  #cache(znode: PendingZnode): PendingZnode {
     this.#znodes.set(znode.path, znode)
     return znode
   }
 
   /** Saves the old state of a znode that is about to change. */
   #change(znode: PendingZnode, zxid: Zxid): void {
-    if (this.#before !== null) this.#before.push(beforeOf(znode))
+    if (this.#undoLog !== null) this.#undoLog.push(beforeOf(znode))
     znode.changedAt = zxid
     this.#zxid = zxid
   }
 
   /** Adds a znode to the totals of the tree (`sign` 1) or subtracts it (-1). */
-  #weigh({ path, dataLength }: PendingZnode, sign: 1 | -1): void {
+  #adjustTotals({ path, dataLength }: PendingZnode, sign: 1 | -1): void {
     this.#znodeCount += sign
     this.#treeBytes += sign * (path.length + dataLength)
   }
 
   #restore(before: Before): void {
     const { znode } = before
-    if (znode.exists) this.#weigh(znode, -1)
+    if (znode.exists) this.#adjustTotals(znode, -1)
     if (znode.exists && znode.ephemeralOwner !== noSession) {
       this.#sessions.get(znode.ephemeralOwner)?.removeEphemeral(znode.path)
     }
@@ -359,7 +359,7 @@ export class OutstandingChanges {
     znode.aversion = before.aversion
     znode.dataLength = before.dataLength
     znode.changedAt = before.changedAt
-    if (znode.exists) this.#weigh(znode, 1)
+    if (znode.exists) this.#adjustTotals(znode, 1)
   }
 }
 

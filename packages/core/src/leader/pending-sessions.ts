@@ -39,8 +39,8 @@ export class PendingSession {
   }
 
   /**
-   * Moves the session. Requests of the former host without a txn are void, and their ids are free
-   * again.
+   * Moves the session to a new host. Requests of the old host that have no txn yet are dropped, and their ids are
+   * reused.
    */
   move(host: PeerId, since: Zxid): void {
     this.host = host
@@ -69,7 +69,7 @@ export class PendingSessions {
     this.#table = table
   }
 
-  /** Returns the session, or `undefined` if there is none. A session that is being ended is closing. */
+  /** Returns the session, or `undefined` if there is none. If its close is outstanding, `isClosing` is set. */
   get(id: SessionId): PendingSession | undefined {
     const known = this.#states.get(id)
     if (known !== undefined) return known
@@ -96,7 +96,7 @@ export class PendingSessions {
   }
 
   /** Notes an ephemeral that the txn at `zxid` creates. Forgets those that are applied already. */
-  noteMade(session: PendingSession, path: string, zxid: Zxid, appliedUpTo: Zxid): void {
+  noteEphemeral(session: PendingSession, path: string, zxid: Zxid, appliedUpTo: Zxid): void {
     const { made } = session
     for (const [old, at] of made) {
       if (at > appliedUpTo) break

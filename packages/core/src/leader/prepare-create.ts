@@ -6,14 +6,19 @@
  * sequential name is the parent's count of creates, outstanding ones included; S3 an ephemeral is
  * refused if the end of its session would no longer fit into one txn (ZOOKEEPER-4306).
  */
-import { settleAcl, type Acl } from '../access/acl.ts'
+import { normalizeAcl, type Acl } from '../access/acl.ts'
 import { noSession } from '../ids.ts'
 import { pathFault, sequentialName } from '../tree/path.ts'
 import { isMode, reapOf } from '../tree/reapables.ts'
 import type { Validator } from './validator.ts'
 import type { CreateOperation, Refusal } from '../state/request.ts'
 import type { PendingSession } from './pending-sessions.ts'
-import { endLimit, limitReachedBy, stepBytes, txnOverheadBytes } from '../state/txn-bytes.ts'
+import {
+  exceededEphemeralLimit,
+  limitReachedBy,
+  stepBytes,
+  txnOverheadBytes,
+} from '../state/txn-bytes.ts'
 import type { Txn } from '../state/txn.ts'
 import type { TreeTxn } from '../tree/tree-txn.ts'
 import type { PendingZnode } from './pending-znode.ts'
@@ -41,7 +46,7 @@ export class CreatePreparation {
     if (!operation.path.includes('/') || operation.path.includes('\0')) {
       return this.#validator.refusal('BAD_ARGUMENT', operation.path)
     }
-    const acl = settleAcl(operation.acl, this.#validator.identities)
+    const acl = normalizeAcl(operation.acl, this.#validator.identities)
     if (acl === undefined) return this.#validator.refusal('INVALID_ACL', operation.path)
     const parent = this.#validator.changes.parentOf(operation.path)
     if (parent === undefined) return this.#validator.refusal('NO_NODE', operation.path)
@@ -86,7 +91,7 @@ export class CreatePreparation {
     }
     const misnamed = this.#refuseName(path)
     if (misnamed !== null) return this.#validator.answer(session, misnamed)
-    const acl = settleAcl(operation.acl, this.#validator.identities)
+    const acl = normalizeAcl(operation.acl, this.#validator.identities)
     if (acl === undefined)
       return this.#validator.answer(session, this.#validator.refusal('INVALID_ACL', path))
 
@@ -128,7 +133,7 @@ export class CreatePreparation {
       const shape = one === path ? operation : parent
       const full = this.#refuseOverCapacity(shape, one, above)
       if (full !== null) {
-        changes.takeBack()
+        changes.rollBack()
         return this.#validator.answer(session, { ...full, path })
       }
       txns.push(this.#created(session, shape, one, acl, above))
@@ -175,7 +180,7 @@ export class CreatePreparation {
       return this.#validator.refusal('NO_CHILDREN_FOR_EPHEMERALS', path)
     }
     if (mode !== 'ephemeral') return null
-    const limit = endLimit(this.#validator.limits, session, path)
+    const limit = exceededEphemeralLimit(this.#validator.limits, session, path)
     return limit === null ? null : this.#validator.refusal('LIMIT_EXCEEDED', path, limit)
   }
 

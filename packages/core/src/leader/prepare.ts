@@ -10,7 +10,7 @@
  * that ends a session names all its ephemerals (ZOOKEEPER-1367); D6 a container or a znode with a TTL
  * is not deleted too early, and not while it has children.
  */
-import { settleAcl } from '../access/acl.ts'
+import { normalizeAcl } from '../access/acl.ts'
 import { assert } from '../assert.ts'
 import { noSession } from '../ids.ts'
 import type { Limits } from '../limits.ts'
@@ -39,9 +39,9 @@ import type { TreeTxn } from '../tree/tree-txn.ts'
 import type { PendingZnode } from './pending-znode.ts'
 
 /**
- * The operations of one transaction may visit the whole tree several times, or at least this many
- * znodes. To create the stats of a quota, its subtree is counted; thousands of such operations could
- * block the leader, and later every peer that applies them.
+ * Bounds the znodes that one transaction may visit: 4 times the tree's size, but at least 1,000,000. Creating a quota's
+ * stats znode walks its subtree, so thousands of such operations could block the leader, and later every peer that
+ * applies them.
  */
 const maxTreeWalks = 4
 const minWalked = 1_000_000
@@ -134,7 +134,7 @@ export class Preparation {
   #setAcl(operation: SetAclOperation): TreeTxn | Refusal {
     const { path, version } = operation
     if (pathFault(path) !== null) return this.#validator.refusal('BAD_ARGUMENT', path)
-    const acl = settleAcl(operation.acl, this.#validator.identities)
+    const acl = normalizeAcl(operation.acl, this.#validator.identities)
     if (acl === undefined) return this.#validator.refusal('INVALID_ACL', path)
     if (txnOverheadBytes + stepBytes(path, null, acl) > this.#validator.limits.maxTxnBytes) {
       return this.#validator.refusal('LIMIT_EXCEEDED', path, 'maxTxnBytes')
@@ -225,7 +225,7 @@ export class Preparation {
         }
       }
       if ('code' in outcome) {
-        changes.takeBack()
+        changes.rollBack()
         return this.#validator.answer(session, { ...outcome, operation: txns.length })
       }
       txns.push(outcome)
@@ -247,7 +247,11 @@ export class Preparation {
     }
   }
 
-  #close(closed: PendingSession, reason: 'closed' | 'expired', asker: PendingSession | null): Txn {
+  #close(
+    closed: PendingSession,
+    reason: 'closed' | 'expired',
+    requester: PendingSession | null,
+  ): Txn {
     const paths = this.#validator.changes.ephemeralsOf(closed)
     for (const path of paths) {
       this.#validator.changes.delete(
@@ -259,7 +263,7 @@ export class Preparation {
     closed.isClosing = true
     return {
       timeMs: this.#validator.timeMs,
-      session: asker?.id ?? noSession,
+      session: requester?.id ?? noSession,
       requestId: this.#validator.requestId,
       type: 'close-session',
       closed: closed.id,

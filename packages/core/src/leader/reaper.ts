@@ -1,12 +1,14 @@
 /**
- * Finds the znodes that the leader deletes without a request: empty containers, and znodes whose TTL is
- * over. It looks every `reapMs` and takes up to `maxReaped` znodes, alternating between the two kinds. If
- * there were that many, it looks again as soon as their deletion is applied. In between, it takes a znode
- * when its TTL ends. Containers wait, since a lock's is often used again. prepare.ts checks again whether each may be deleted.
+ * Finds the znodes that the leader deletes on its own: empty containers, and znodes whose TTL has expired. prepare.ts
+ * checks each candidate again before it is deleted.
  *
- * Invariant: D6 no znode is deleted too early. A new leader first waits for one interval, in case its wall
- * clock is being corrected. Meanwhile it takes only znodes whose TTL is shorter than the time that it has led. It has
- * stamped those itself, or their TTL is over whatever the clock of the former leader said.
+ * A scan runs every `reapMs` and returns up to `maxReaped` znodes, alternating between the two kinds. After a full
+ * batch, the next scan runs as soon as the deletions are applied. Between scans, TTL znodes are returned as they
+ * expire. Containers wait for a scan, because the container of a lock is often reused.
+ *
+ * Invariant D6: no znode is deleted too early. A new leader delays its first scan by `reapMs`, in case its wall clock
+ * is being corrected. Until then it only reaps znodes whose TTL is shorter than its time as leader: either it wrote
+ * their timestamps itself, or their TTL has elapsed regardless of the previous leader's clock.
  */
 import type { Limits } from '../limits.ts'
 import { dueAt } from '../tree/reapables.ts'
@@ -14,7 +16,7 @@ import type { Tree } from '../tree/tree.ts'
 import type { Znode } from '../tree/znode.ts'
 
 const none: readonly string[] = []
-/** While a new leader holds a due znode back, it looks for others this often. */
+/** How often a new leader checks for other expired znodes while it must defer one (D6). */
 const heldBackMs = 50
 
 export class Reaper {
@@ -23,10 +25,10 @@ export class Reaper {
   readonly #leadsSinceMs: number
   #nextMs: number
   #heldUntilMs = -Infinity
-  #looks = 0
-  /** The paths of the last search, if it may have left some out. */
-  #full: readonly string[] = none
-  /** What the last search has taken, with the `mzxid` at that time. Their deletions may be outstanding. */
+  #scanCount = 0
+  /** The result of the last scan if it reached `maxReaped`, so that more znodes may be due. Otherwise empty. */
+  #fullBatch: readonly string[] = none
+  /** The znodes returned last, each with its `mzxid` at that time. Their deletions may be in flight. */
   #taken = new Map<Znode, number>()
   /** The wall clock minus the monotonic one. */
   #wallOffsetMs = 0
@@ -38,41 +40,41 @@ export class Reaper {
     this.#nextMs = nowMs + limits.reapMs
   }
 
-  /** When the next search is due. */
+  /** When `tick` next has work to do. */
   get nextMs(): number {
     const expiresMs = this.#expiresAt + 1 - this.#wallOffsetMs
     return Math.min(this.#nextMs, Math.max(expiresMs, this.#heldUntilMs))
   }
 
-  /** Returns the paths of znodes to delete, or none before the next search is due. */
+  /** Returns the paths of the znodes to delete now. */
   tick(nowMs: number, wallMs: number): readonly string[] {
     const { reapables } = this.#tree
     const { maxReaped, reapMs } = this.#limits
     this.#wallOffsetMs = wallMs - nowMs
-    const goesOn = this.#full.some((path) => this.#tree.get(path) === undefined)
-    if (nowMs < this.#nextMs && !goesOn) return this.#takeExpired(nowMs, wallMs)
+    const isBatchApplied = this.#fullBatch.some((path) => this.#tree.get(path) === undefined)
+    if (nowMs < this.#nextMs && !isBatchApplied) return this.#takeExpired(nowMs, wallMs)
     this.#nextMs = nowMs + reapMs
-    const paths = this.#take(reapables.due(wallMs, maxReaped, this.#looks))
-    this.#looks += 1
-    this.#full = paths.length === maxReaped ? paths : none
+    const paths = this.#take(reapables.due(wallMs, maxReaped, this.#scanCount))
+    this.#scanCount += 1
+    this.#fullBatch = paths.length === maxReaped ? paths : none
     return paths
   }
 
   #takeExpired(nowMs: number, wallMs: number): readonly string[] {
     if (this.#expiresAt >= wallMs || nowMs < this.#heldUntilMs) return none
     const expired = this.#tree.reapables.expired(wallMs, this.#limits.maxReaped)
-    const ledMs = this.#looks === 0 ? nowMs - this.#leadsSinceMs : Infinity
+    const ledMs = this.#scanCount === 0 ? nowMs - this.#leadsSinceMs : Infinity
     const certain = expired.filter(({ reap }) => reap < ledMs)
     if (certain.length < expired.length)
       this.#heldUntilMs = Math.min(nowMs + heldBackMs, this.#nextMs)
     return this.#take(certain)
   }
 
-  /** When the next TTL ends, by the wall clock. Never while the deletion of that znode is on its way. */
+  /** The wall-clock time of the next TTL expiry. `Infinity` while that znode, or a full batch, is being deleted. */
   get #expiresAt(): number {
     const next = this.#tree.reapables.nextExpiring
     const waits = next === undefined || this.#taken.get(next) === next.mzxid
-    return waits || this.#full.length > 0 ? Infinity : dueAt(next)
+    return waits || this.#fullBatch.length > 0 ? Infinity : dueAt(next)
   }
 
   #take(due: readonly Znode[]): readonly string[] {

@@ -27,7 +27,7 @@ export function validateReconfiguration(
 ): Configuration | ErrorCode {
   if (isUnderWay) return 'RECONFIG_IN_PROGRESS'
   if (version !== anyVersion && version !== current.version) return 'BAD_VERSION'
-  // With discovery, only the policy changes the members.
+  // With discovery, the leader manages the members itself, so manual changes are refused.
   if (flawOf(members) !== null || isBound(current)) return 'BAD_ARGUMENT'
   if (!hasSyncedQuorum(members)) return 'NEW_CONFIG_NO_QUORUM'
   if (!mayWrite) return 'NO_AUTH'

@@ -1,13 +1,12 @@
 /**
- * The leader's work on requests: receives them from all hosts, turns them into txns when there is
- * capacity for a new page, expires sessions, and answers the hosts' read index requests after
- * quorum rounds. Every leadership has its own object. When it ends, requests without a txn are lost
- * here, and their hosts send them again.
+ * Processes requests at the leader. It receives them from the peers that host the sessions, turns them into txns when a
+ * new page (a batch of txns) can be proposed, expires sessions, and answers read index requests after quorum rounds.
+ * Each epoch has its own instance. When the leader steps down, requests without a txn are dropped, and their hosts
+ * resend them.
  *
- * Invariants: R2 requests are accepted once, in the order of their ids, and each gets one txn unless its
- * session has ended or moved; S7 only the current host of a session speaks for it; C2 a request's zxid is
- * higher than all that was committed when the request arrived; Z16 requests wait if the epoch has no
- * zxid left.
+ * Invariants: R2 requests are accepted once, in the order of their ids, and each gets one txn unless its session has
+ * ended or moved; S7 only a session's current host may send its requests; C2 a request's zxid is higher than every zxid
+ * committed when the request arrived; Z16 requests wait if the epoch has no zxid left.
  */
 import { isAllowed, permissions } from '../access/acl.ts'
 import { assert } from '../assert.ts'
@@ -130,12 +129,12 @@ export class RequestProcessor {
     return this.#pagination.isExhausted
   }
 
-  /** True if requests wait for the next step because this one has visited enough znodes. */
-  get isPuttingOff(): boolean {
+  /** True if requests are deferred to the next step because this step has used up its `maxWalked` budget. */
+  get hasDeferredRequests(): boolean {
     return this.waitingCount > 0 && this.#changes.walkedCount >= this.#walksUpTo
   }
 
-  /** The next moment at which a session may expire, or the reaper looks. */
+  /** The next time at which a session may expire or the reaper is due. */
   get restsUntilMs(): number {
     return Math.min(this.#expiry.earliestMs, this.#reaper.nextMs)
   }

@@ -89,8 +89,8 @@ export class SessionExpiry {
   }
 
   /**
-   * Returns true if a due session is still over its deadline, now that its txn can be made. A
-   * heartbeat that arrived in the meantime saves it (S4).
+   * Returns true if a due session is still past its deadline. Called just before the expiry txn is created, so that a
+   * heartbeat that arrived in the meantime keeps the session alive (S4).
    */
   isOver(id: SessionId): boolean {
     const deadline = this.#deadlines.get(id)

@@ -4,7 +4,10 @@ import type { Refusal } from '../state/request.ts'
 import type { Txn } from '../state/txn.ts'
 import type { TreeTxn } from '../tree/tree-txn.ts'
 
-/** No object spread here: every write runs this. */
+/**
+ * Adds the txn header to a change or a refusal. Copies the fields of changes by name: spread is too slow for this hot
+ * path.
+ */
 export function txnOf(
   timeMs: number,
   session: SessionId,

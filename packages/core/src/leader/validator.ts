@@ -38,7 +38,7 @@ export class Validator {
     this.limits = limits
   }
 
-  /** Starts the next txn. Without a request id, it is the ensemble's own (an expiry, a reaped znode). */
+  /** Starts the next txn. Txns that the leader initiates (session expiry, reaping) have no request id. */
   begin(zxid: Zxid, timeMs: number, requestId: RequestId = 0, identities = noIdentities): void {
     this.zxid = zxid
     this.timeMs = timeMs
@@ -73,15 +73,15 @@ export class Validator {
 
   /** Returns a refusal if the tree cannot grow this much at this path, otherwise `null`. */
   refuseOverCapacity(path: string, growth: Growth): Refusal | null {
-    const lack = exceededLimit(this.changes, this.limits, path, growth, this.memoryZnodes)
-    return lack === null ? null : this.refusal(lack.code, path, lack.limit)
+    const exceeded = exceededLimit(this.changes, this.limits, path, growth, this.memoryZnodes)
+    return exceeded === null ? null : this.refusal(exceeded.code, path, exceeded.limit)
   }
 
   composed(session: PendingSession, type: Composed, txns: readonly TreeTxn[]): Txn {
     return { timeMs: this.timeMs, session: session.id, requestId: this.requestId, type, txns }
   }
 
-  answer(asker: PendingSession, outcome: TreeTxn | Refusal): Txn {
-    return txnOf(this.timeMs, asker.id, this.requestId, outcome)
+  answer(session: PendingSession, outcome: TreeTxn | Refusal): Txn {
+    return txnOf(this.timeMs, session.id, this.requestId, outcome)
   }
 }

@@ -1,7 +1,7 @@
 /**
- * One peer as a pure function: its options, a seed, the recovered state and the events so far determine
- * its effects. It joins agreement (zab/) and the request router, and passes each event to the right one.
- * The same batches of events always produce the same effects.
+ * The deterministic state machine of one peer: `step` takes a batch of events and returns the effects for the driver to
+ * perform. It does no I/O: the options, a seed, the recovered state and the batches of events determine the effects. It
+ * dispatches each event to consensus (zab/), the request router, or formation (membership by discovery).
  */
 import { assert } from '../assert.ts'
 import type { Effect, CoreStatus } from '../step/effects.ts'
@@ -32,8 +32,7 @@ export interface CoreView {
   /** The configuration in force: the last one in the log. `null` before founding. */
   readonly configuration: Configuration | null
   /**
-   * The configuration before it, while both still count; `null` once the new one is known to be
-   * committed.
+   * The previous configuration, while a reconfiguration needs both. `null` once the new one is known to be committed.
    */
   readonly configurationBefore: Configuration | null
   readonly acceptedEpoch: number
@@ -72,12 +71,12 @@ export class PeerCore {
     this.#formation = formation === undefined ? null : new Formation(formation, parts)
   }
 
-  /** This peer's number; 0 while a peer with discovery is no member. */
+  /** This peer's server id. With discovery, it is 0 until the peer becomes a member. */
   get id(): PeerId {
     return this.#state.id
   }
 
-  /** Returns what this peer says of itself in a probe. */
+  /** Returns the self-description that this peer sends in a discovery probe. */
   announce(): Announcement {
     assert(this.#formation !== null, 'only a peer with discovery is probed')
     return this.#formation.announcement
@@ -98,7 +97,7 @@ export class PeerCore {
     return this.#router.recent
   }
 
-  /** The sessions that the ensemble has lost last, the latest first. */
+  /** The sessions that most recently ended without being closed by their clients, newest first. */
   get lostSessions(): readonly LostSession[] {
     return this.#router.lostSessions.latest
   }
@@ -124,8 +123,8 @@ export class PeerCore {
   }
 
   /**
-   * Until when the peer needs no step unless an event arrives: its next deadline. That is in the past while it elects,
-   * synchronizes, closes, or misses a heartbeat. Then it needs several steps per heartbeat.
+   * The next deadline: until then the peer needs no step unless an event arrives. It is in the past during election,
+   * synchronization and shutdown, and after a missed heartbeat: the peer then needs several steps per heartbeat.
    */
   get restsUntilMs(): number {
     if (this.#formation?.isSettled === false) return -Infinity
@@ -138,7 +137,7 @@ export class PeerCore {
    */
   step(events: readonly Event[]): readonly Effect[] {
     for (const event of events) this.#on(event)
-    // After the other events: following a pause, read what has arrived before deciding who was silent.
+    // Check timeouts last: after a pause, queued messages must be handled before a peer is declared silent.
     if (events[0]?.type === 'tick') this.#zab.onTick()
     this.#formation?.step()
     this.#router.flush()
@@ -153,7 +152,7 @@ export class PeerCore {
       this.#state
     return {
       // From the end of the last step: nothing changes between two steps.
-      status: this.#status ?? this.#present,
+      status: this.#status ?? this.#currentStatus,
       ensembleId,
       configuration: configurations.inForce,
       configurationBefore: configurations.before,
@@ -169,10 +168,7 @@ export class PeerCore {
     }
   }
 
-  /**
-   * Returns until when a hosted session may act, on the clock of `tick`; `undefined` if it is not
-   * hosted here.
-   */
+  /** Returns when a session's lease ends, on the clock of `tick`; `undefined` if the session is not hosted here. */
   sessionDeadlineMs(session: SessionId): number | undefined {
     return this.#router.sessionDeadlineMs(session)
   }
@@ -183,8 +179,8 @@ export class PeerCore {
    */
   failAll(code: ErrorCode, detail: string): readonly Effect[] {
     this.#router.failAll(code, detail)
-    const told = new Set<Effect['type']>(['deliver', 'fail-session'])
-    return this.#outbox.take().filter(({ type }) => told.has(type))
+    const clientEffects = new Set<Effect['type']>(['deliver', 'fail-session'])
+    return this.#outbox.take().filter(({ type }) => clientEffects.has(type))
   }
 
   #on(event: Event): void {
@@ -243,13 +239,13 @@ export class PeerCore {
     }
   }
 
-  get #present(): CoreStatus {
+  get #currentStatus(): CoreStatus {
     const { status } = this.#zab
     return this.#formation?.amend(status) ?? status
   }
 
   #report(): void {
-    const status = this.#present
+    const status = this.#currentStatus
     if (this.#status !== null && sameStatus(this.#status, status)) return
     this.#status = status
     this.#outbox.add({ type: 'report', status })

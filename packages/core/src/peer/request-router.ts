@@ -57,7 +57,7 @@ export class RequestRouter implements StateMachine {
   /** Sessions that have expired in earlier epochs of this peer. */
   #expirationCount = 0
   #upstream: Upstream = null
-  /** The end of what the leader had proposed at its last heartbeat. */
+  /** The leader's last proposed zxid, as of its last heartbeat. */
   #proposed: Zxid | null = null
   #nowMs = 0
   #wallMs = 0
@@ -98,10 +98,7 @@ export class RequestRouter implements StateMachine {
     return this.#expirationCount + (this.#processor?.expirationCount ?? 0)
   }
 
-  /**
-   * The number of txns that the leader had proposed at its last heartbeat and this peer has not applied. `null` if that is
-   * unknown.
-   */
+  /** The replication lag in txns, as of the leader's last heartbeat; `null` if unknown. */
   get behind(): number | null {
     if (this.#processor !== null) return 0
     const proposed = this.#upstream === null ? null : this.#proposed
@@ -143,7 +140,7 @@ export class RequestRouter implements StateMachine {
    */
   flush(): void {
     const upstream = this.#upstream
-    // A draining leader accepts nothing. What is not sent is certainly not applied.
+    // A draining leader accepts no requests. Left unsent, they are known not to be applied.
     if (upstream === null || this.#processor?.isDraining === true) return
     const { sessions, arriving, quorumReads, deadlines } = this.#hosting
     this.#sendRequests(sessions.forward())
@@ -217,7 +214,7 @@ export class RequestRouter implements StateMachine {
   nextDraft(previous: PageEnd): PageDraft | null {
     const processor = this.#processor
     const draft = processor?.draft(previous) ?? null
-    if (draft === null && processor?.isPuttingOff === true) this.#outbox.stepAgain()
+    if (draft === null && processor?.hasDeferredRequests === true) this.#outbox.stepAgain()
     return draft
   }
 

@@ -1,6 +1,7 @@
 /**
- * The mark in the password of an application's session. Such a session ends with its process; one of a ZooKeeper client
- * can move to another peer. The replicated state has no field for that (ADR 0021).
+ * Tells an application's own sessions from those of ZooKeeper clients, by a prefix of the session password. An
+ * application's session ends with its process, while a ZooKeeper client's session can move to another peer. The
+ * password carries this flag because the replicated state has no field for it (ADR 0021).
  */
 
 /** The first bytes of the password. The other 12 are random. */

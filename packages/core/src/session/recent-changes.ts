@@ -1,13 +1,13 @@
 /**
- * The last changes that a peer has applied. With them a watch can continue where another one ended:
- * in another session, on another peer, or after a restart. The number of changes and the bytes of
- * their data are limited. A watch that needs a forgotten change is notified of the gap.
+ * A bounded history of the changes that this peer has applied. It lets a watch resume from a zxid: in another session,
+ * on another peer, or after a restart. Both the number of changes and their data bytes are limited. A watch that needs
+ * an evicted change is notified of the gap.
  *
- * Every change of every txn is recorded here, so recording creates no objects: numbers and data are
- * copied into existing ring buffers.
+ * Every change of every txn is recorded, so recording allocates no objects: numbers and data are copied into ring
+ * buffers.
  *
- * Invariants: W6, a watch that continues after a zxid gets exactly the changes after it; W9, it
- * gets none that its session may not read.
+ * Invariants: W6, a watch that resumes after a zxid gets exactly the changes after it; W9, a watch gets no change that
+ * its session may not read.
  */
 import { isAllowed, permissions, type Acl, type Identity } from '../access/acl.ts'
 import type { SessionId } from '../ids.ts'
@@ -44,9 +44,7 @@ export class RecentChanges {
   readonly #maxBytes: number
   /** The zxid of the last forgotten change, or of the snapshot that was loaded. */
   #horizon: Zxid
-  /**
-   * The number of the oldest change. Its place in the rings is this number modulo their capacity.
-   */
+  /** The position of the oldest change. Its slot in the ring buffers is this position modulo `#capacity`. */
   #first = 0
   #count = 0
   #capacity = 0
@@ -101,12 +99,12 @@ export class RecentChanges {
     }
     if (this.#count === this.#capacity) this.#growChanges()
     if (this.#dataBytes + bytes > this.#arena.length) this.#growArena(bytes)
-    const place = (this.#first + this.#count) % this.#capacity
+    const slot = (this.#first + this.#count) % this.#capacity
     this.#count += 1
-    this.#types[place] = type
-    this.#paths[place] = znode.path
-    this.#acls[place] = znode.acl
-    const at = place * fieldCount
+    this.#types[slot] = type
+    this.#paths[slot] = znode.path
+    this.#acls[slot] = znode.acl
+    const at = slot * fieldCount
     this.#numbers[at + fields.zxid] = zxid
     this.#numbers[at + fields.dataAt] = this.#dataEnd
     this.#numbers[at + fields.dataLength] = data === null ? -1 : bytes
@@ -127,11 +125,11 @@ export class RecentChanges {
     if (since < this.#horizon) return null
     const events: WatchEvent[] = []
     for (let index = this.#firstAfter(since); index < this.#count; index += 1) {
-      const place = (this.#first + index) % this.#capacity
-      if (!isWithin(this.#paths[place] as string, path, depth)) continue
-      const acl = this.#acls[place] as Acl
+      const slot = (this.#first + index) % this.#capacity
+      if (!isWithin(this.#paths[slot] as string, path, depth)) continue
+      const acl = this.#acls[slot] as Acl
       if (acl !== null && !isAllowed(acl, permissions.read, identities)) continue
-      events.push(this.#eventAt(place))
+      events.push(this.#eventAt(slot))
     }
     return events
   }
@@ -152,14 +150,14 @@ export class RecentChanges {
     return low
   }
 
-  #eventAt(place: number): WatchEvent {
-    const type = this.#types[place] as WatchEvent['type']
-    const path = this.#paths[place] as string
-    const zxid = this.#number(place, fields.zxid) as Zxid
+  #eventAt(slot: number): WatchEvent {
+    const type = this.#types[slot] as WatchEvent['type']
+    const path = this.#paths[slot] as string
+    const zxid = this.#number(slot, fields.zxid) as Zxid
     if (type === 'deleted') return { type, path, zxid, data: null, stat: null }
-    const length = this.#number(place, fields.dataLength)
-    const data = length < 0 ? null : this.#takeData(this.#number(place, fields.dataAt), length)
-    return { type, path, zxid, data, stat: this.#statAt(place) }
+    const length = this.#number(slot, fields.dataLength)
+    const data = length < 0 ? null : this.#takeData(this.#number(slot, fields.dataAt), length)
+    return { type, path, zxid, data, stat: this.#statAt(slot) }
   }
 
   #noteStat(at: number, znode: Znode): void {
@@ -176,38 +174,38 @@ export class RecentChanges {
     numbers[at + fields.numChildren] = znode.numChildren
   }
 
-  #statAt(place: number): Stat {
+  #statAt(slot: number): Stat {
     return {
-      czxid: this.#number(place, fields.czxid) as Zxid,
-      mzxid: this.#number(place, fields.mzxid) as Zxid,
-      pzxid: this.#number(place, fields.pzxid) as Zxid,
-      ctime: this.#number(place, fields.ctime),
-      mtime: this.#number(place, fields.mtime),
-      version: this.#number(place, fields.version),
-      cversion: this.#number(place, fields.cversion),
-      aversion: this.#number(place, fields.aversion),
-      ephemeralOwner: this.#number(place, fields.owner) as SessionId,
-      dataLength: Math.max(this.#number(place, fields.dataLength), 0),
-      numChildren: this.#number(place, fields.numChildren),
+      czxid: this.#number(slot, fields.czxid) as Zxid,
+      mzxid: this.#number(slot, fields.mzxid) as Zxid,
+      pzxid: this.#number(slot, fields.pzxid) as Zxid,
+      ctime: this.#number(slot, fields.ctime),
+      mtime: this.#number(slot, fields.mtime),
+      version: this.#number(slot, fields.version),
+      cversion: this.#number(slot, fields.cversion),
+      aversion: this.#number(slot, fields.aversion),
+      ephemeralOwner: this.#number(slot, fields.owner) as SessionId,
+      dataLength: Math.max(this.#number(slot, fields.dataLength), 0),
+      numChildren: this.#number(slot, fields.numChildren),
     }
   }
 
-  #number(place: number, field: number): number {
-    return this.#numbers[place * fieldCount + field] as number
+  #number(slot: number, field: number): number {
+    return this.#numbers[slot * fieldCount + field] as number
   }
 
   #forgetFirst(): void {
-    const place = this.#first % this.#capacity
-    this.#horizon = this.#number(place, fields.zxid) as Zxid
-    this.#dataFirst += Math.max(this.#number(place, fields.dataLength), 0)
-    // Allow the path and the list to be garbage-collected.
-    this.#paths[place] = ''
-    this.#acls[place] = null
+    const slot = this.#first % this.#capacity
+    this.#horizon = this.#number(slot, fields.zxid) as Zxid
+    this.#dataFirst += Math.max(this.#number(slot, fields.dataLength), 0)
+    // Allow the path and the ACL to be garbage-collected.
+    this.#paths[slot] = ''
+    this.#acls[slot] = null
     this.#first += 1
     this.#count -= 1
   }
 
-  /** Doubles the capacity, up to the limit, and moves the oldest change to the first place. */
+  /** Doubles the capacity, up to the limit, and moves the oldest change to the first slot. */
   #growChanges(): void {
     const capacity = Math.min(Math.max(2 * this.#capacity, firstCapacity), this.#maxChanges)
     const numbers = new Float64Array(capacity * fieldCount)

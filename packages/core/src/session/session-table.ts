@@ -30,7 +30,7 @@ class Session implements SessionRecord {
   stale = true
   closed = false
   dirtyGeneration = 0
-  dirtyPlace = 0
+  dirtyIndex = 0
 
   constructor(record: SessionRecord) {
     this.id = record.id

@@ -31,7 +31,7 @@ export type WireWatchChange =
   | { readonly path: string; readonly adds: WireWatchMode }
   | { readonly path: string; readonly removes: WireWatchType }
 
-/** What a client does right before one of its writes: it reads the znode with this path, or changes a watch. */
+/** An operation that a client pipelined ahead of a write: a read of the znode at this path, or a watch change. */
 export type ReadBefore = string | WireWatchChange
 
 /** An event for one session. `children-changed` names the parent. */
@@ -138,11 +138,11 @@ export class WireWatches {
   /** A session that is in both tables gets one event for the deletion. */
   onDeleted(path: string): readonly WireWatchEvent[] {
     if (this.size === 0) return noEvents
-    const told = this.#data.trigger(path, 'deleted')
+    const fired = this.#data.trigger(path, 'deleted')
     const more = this.#child.trigger(path, 'deleted')
-    if (more.length === 0) return this.#withParent(told, path)
-    const has = new Set(told.map(({ session }) => session))
-    return this.#withParent([...told, ...more.filter(({ session }) => !has.has(session))], path)
+    if (more.length === 0) return this.#withParent(fired, path)
+    const has = new Set(fired.map(({ session }) => session))
+    return this.#withParent([...fired, ...more.filter(({ session }) => !has.has(session))], path)
   }
 
   /**
@@ -182,7 +182,7 @@ export class WireWatches {
     return missed
   }
 
-  /** Adds the events about the list of children that the path is in. */
+  /** Appends the `children-changed` events for the path's parent. */
   #withParent(events: readonly WireWatchEvent[], path: string): readonly WireWatchEvent[] {
     if (path.length === 1 || this.#child.size === 0) return events
     const more = this.#child.trigger(parentOf(path), 'children-changed')
@@ -237,22 +237,22 @@ class ModeTable {
    */
   trigger(path: string, type: WireWatchEvent['type']): readonly WireWatchEvent[] {
     // Most changes have no watcher.
-    let told: Map<SessionId, WireWatchEvent> | undefined
+    let fired: Map<SessionId, WireWatchEvent> | undefined
     const own = this.#byPath.get(path)
     for (const [session, modes] of own ?? []) {
-      told ??= new Map()
-      told.set(session, { session, type, path })
+      fired ??= new Map()
+      fired.set(session, { session, type, path })
       if ((modes & standard) !== 0) this.remove(session, path, standard)
     }
     for (const above of this.#subtrees.upwardsFrom(path)) {
       if (above === path) continue
       for (const [session, modes] of this.#byPath.get(above) ?? []) {
-        if ((modes & recursive) === 0 || told?.has(session) === true) continue
-        told ??= new Map()
-        told.set(session, { session, type, path })
+        if ((modes & recursive) === 0 || fired?.has(session) === true) continue
+        fired ??= new Map()
+        fired.set(session, { session, type, path })
       }
     }
-    return told === undefined ? noEvents : [...told.values()]
+    return fired === undefined ? noEvents : [...fired.values()]
   }
 
   #write(session: SessionId, path: string, ofPath: Map<SessionId, number>, modes: number): void {

@@ -1,8 +1,10 @@
 /**
- * The sessions that the ensemble has lost last, and why, for people. A peer notes them while it applies the log. So every
- * peer knows those of all others, and after a restart those since its last checkpoint.
+ * Records, for diagnostics, the most recent sessions that ended without being closed by their clients, and why. Each
+ * peer builds the list as it applies the log, so the list covers the whole ensemble. After a restart it only reaches
+ * back to the last checkpoint.
  *
- * The log has no field for the cause. It follows from what ended the session, and older peers write the same txns.
+ * The log has no field for the cause. The cause is inferred from the txns, which also works for those of older
+ * versions.
  */
 import { noSession, sessionIdAt, type PeerId, type SessionId } from '../ids.ts'
 import type { Txn } from './txn.ts'
@@ -18,9 +20,8 @@ export interface LostSession {
   /** When the leader ended it, on its wall clock. */
   readonly atMs: number
   /**
-   * expired: no session heartbeat arrived for its timeout. restarted: its process was started
-   * again, and ended it (ADR 0021). restored: it was in a backup, and a restored ensemble begins
-   * without sessions.
+   * `expired`: no session heartbeat arrived within the timeout. `restarted`: the session's process was restarted, and
+   * closed its old session (ADR 0021). `restored`: the ensemble was restored from a backup, which ends all sessions.
    */
   readonly cause: 'expired' | 'restarted' | 'restored'
 }
@@ -29,7 +30,7 @@ const maxLost = 20
 
 export class LostSessions {
   #latest: readonly LostSession[] = []
-  /** The time in the txns of a restored backup. */
+  /** The timestamp of the txns that the restore of a backup has written. */
   #restoredMs: number | undefined
 
   /** At most 20, the latest first. */
@@ -37,7 +38,7 @@ export class LostSessions {
     return this.#latest
   }
 
-  /** Notes a session that is about to be closed, if it is lost. */
+  /** Records a session that is about to end, unless its client closed it. */
   onClosing(session: SessionRecord, txn: Txn & { readonly type: 'close-session' }): void {
     const cause = this.#causeOf(session, txn)
     if (cause === undefined) return
@@ -46,7 +47,10 @@ export class LostSessions {
     this.#latest = [lost, ...this.#latest.slice(0, maxLost - 1)]
   }
 
-  /** Must be called for each `check` txn. Only a restored log has one without a session, before it ends all sessions. */
+  /**
+   * Detects the restore of a backup; call it for every `check` txn. Only a restore writes a `check` without a session,
+   * just before it expires all sessions.
+   */
   onCheck({ session, timeMs }: Txn): void {
     if (session === noSession) this.#restoredMs = timeMs
   }
@@ -56,7 +60,7 @@ export class LostSessions {
     { reason, timeMs }: Txn & { readonly type: 'close-session' },
   ): LostSession['cause'] | undefined {
     if (reason === 'expired') return timeMs === this.#restoredMs ? 'restored' : 'expired'
-    // Only a restarted peer moves a session of an application, and only to close it.
+    // An application's session is only ever moved by its restarted peer, in order to close it.
     const hasMoved = sessionIdAt(hostedSince) !== id
     return hasMoved && isOfApplication(password) ? 'restarted' : undefined
   }

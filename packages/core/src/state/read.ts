@@ -36,7 +36,7 @@ export interface AclReading {
   readonly stat: Stat
 }
 
-/** Returns the present data and stat of a znode. */
+/** Returns the current data and stat of a znode. */
 export function readingOf(znode: Znode): ZnodeReading {
   return { data: znode.data, stat: statOf(znode) }
 }

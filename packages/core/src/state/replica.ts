@@ -48,7 +48,7 @@ export class Replica {
   readonly sessions: SessionTable
   #end: PageEnd
   #configuration: Configuration | null
-  /** The znodes whose data is lent, while a page is applied. */
+  /** While a page is applied: the znodes whose data is a view into the page, and must be copied at its end. */
   readonly #borrowers = new Set<Znode>()
 
   constructor(

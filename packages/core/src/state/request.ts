@@ -122,6 +122,6 @@ export interface SessionRequest {
 /** A request to move a session to the sender. It is ignored if the session has moved since `replaces`. */
 export interface SessionMove {
   readonly session: SessionId
-  /** The txn that made the current host: a create or a move, as applied at the sender. */
+  /** The session's `hostedSince` as the sender knows it: the zxid of its create or of its last move. */
   readonly replaces: Zxid
 }

@@ -49,7 +49,7 @@ export function limitReachedBy(
  * Returns the limit that a session would exceed with one more ephemeral, or `null`. The end of a
  * session is one txn with the paths of all its ephemerals, and it must always fit.
  */
-export function endLimit(
+export function exceededEphemeralLimit(
   limits: Limits,
   session: { readonly ephemeralCount: number; readonly ephemeralBytes: number },
   path: string,
@@ -59,7 +59,7 @@ export function endLimit(
   return bytes > limits.maxTxnBytes ? 'maxTxnBytes' : null
 }
 
-/** Returns the bytes of a waiting request. The limits for its txn are checked when that is made. */
+/** Returns the bytes of a queued request. Its txn is checked against the limits later, when it is prepared. */
 export function requestBytes(request: WriteRequest): number {
   switch (request.type) {
     case 'create':

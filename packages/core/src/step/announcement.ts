@@ -1,98 +1,102 @@
 /**
- * What peers with discovery tell each other in a probe: a short connection on which both prove the secret and send one
- * announcement. A probe needs neither a number nor a quorum, so newcomers and peers that have moved use it.
+ * The data that peers exchange during discovery. A probe is a short connection on which both sides authenticate with
+ * the shared secret and send one announcement, which describes the sender. A probe needs neither a server id nor a
+ * quorum, so it works for new peers and for peers whose address has changed.
  */
 import type { Configuration, MemberAddress } from '../ensemble/configuration.ts'
 import type { DirectoryId, EnsembleId, PeerId } from '../ids.ts'
 import type { Zxid } from '../zxid.ts'
 
-/** A directory that has answered at an address while discovery listed that. */
+/** A record that the peer with this data directory answered at an address that discovery listed. */
 export interface Sighting {
   readonly directoryId: DirectoryId
   readonly address: MemberAddress
 }
 
-/** An announcement has at most this many sightings. Discovery that lists more replicas at once needs none. */
+/**
+ * Maximum number of sightings in an announcement. They are not needed if discovery lists more replicas than this at
+ * once.
+ */
 export const maxSightings = 64
 /** The longest name of an ensemble. */
 export const maxNameLength = 255
 
-/** The fields from `name` on are `undefined` if the sender has an older version. */
+/** A peer's description of itself. The fields from `name` on are `undefined` if the sender runs an older version. */
 export interface Announcement {
   readonly directoryId: DirectoryId
-  /** Random for each start. A peer recognizes itself by it, and a copy of its directory. */
+  /** The boot id, random for each start. It lets a peer tell itself from a process with a copy of its directory. */
   readonly boot: number
-  /** 0 while it is no member. */
+  /** The sender's server id; 0 if it is not a member. */
   readonly id: PeerId
-  /** Where the others reach it, if it knows that. */
+  /** The address at which other peers reach the sender, if known. */
   readonly address: MemberAddress | undefined
   readonly zone: string | undefined
-  /** 0 while it belongs to none. */
+  /** 0 if the sender belongs to no ensemble. */
   readonly ensembleId: EnsembleId
-  /** The last configuration that it knows to be committed. */
+  /** The last configuration that the sender knows to be committed. */
   readonly configuration: Configuration | null
-  /** True if that configuration is on its disk. */
+  /** True if `configuration` is on the sender's disk. */
   readonly isDurable: boolean
-  /** True if it has joined an epoch or has a page, or had before its store was corrupt. */
+  /** True if the sender has joined an epoch or logged a page, even if its store was later found corrupt. */
   readonly hasData: boolean
-  /** Its currentEpoch, and the end of its log. */
+  /** The sender's currentEpoch, and the last zxid in its log. */
   readonly epoch: number
   readonly last: Zxid
-  /** The established leader that it is synced with, which may be itself; otherwise 0. */
+  /** The established leader that the sender is synced with, possibly itself; otherwise 0. */
   readonly leader: PeerId
   /** From a leader: all voters are synced, and no change is pending. */
   readonly isStable: boolean
-  /** The ensemble that it asks to join, or 0. */
+  /** The ensemble that the sender asks to join, or 0. */
   readonly joins: EnsembleId
   readonly isLeaving: boolean
-  /** True if its directory has the format for bound members. */
+  /** True if the format of the sender's directory supports binding server ids to directories. */
   readonly mayBind: boolean
-  /** True if it has ever seen a peer with data. */
+  /** True if the sender has ever seen a peer with data. */
   readonly hasSeenData: boolean
-  /** The number of replicas that it needs for a bootstrap; 0 if it only joins. */
+  /** The number of replicas that the sender needs to bootstrap an ensemble; 0 if it only joins. */
   readonly founderCount: number
-  /** A hash of the directories that answer at the addresses it has discovered; 0 unless all of these answer. */
+  /** A hash of the directory ids at the sender's discovered addresses; 0 unless every address answers. */
   readonly view: number
-  /** The option `name`, if it has one. */
+  /** The sender's option `name`, if set. */
   readonly name: string | undefined
-  /** What its own discovery has listed lately. */
+  /** The peers that the sender's discovery has listed recently. */
   readonly sightings: readonly Sighting[] | undefined
-  /** From a leader: the boots of the members that answer its probes at their addresses. */
+  /** From a leader: the boot ids of the members that answer its probes at their addresses. */
   readonly reached: readonly number[] | undefined
-  /** True if it leaves, and its time for that is nearly over. */
+  /** True if the sender is leaving, and its shutdown deadline is near. */
   readonly isNearDeadline: boolean | undefined
   /** Only from a peer with `volumes=false`. */
   readonly healing?: HealingClaims | undefined
 }
 
-/** What replicas without volumes must know of each other to start their ensemble again. */
+/** The state that replicas without volumes exchange to agree on the automatic recovery of a lost ensemble. */
 export interface HealingClaims {
-  /** A hash of the starts of the replicas with which it would do that; 0 if it would not. */
+  /** A hash of the boot ids of the replicas that the sender would recover with; 0 if it would not recover. */
   readonly view: number
-  /** How long they must agree on that, for the sessions in its log. */
+  /** The hold time: how long the replicas must agree on `view` first, given the sessions in the sender's log. */
   readonly holdMs: number
-  /** True if they have agreed for that long, and it has stopped voting. */
+  /** True if the hold time has passed, and the sender has stopped voting. */
   readonly hasAgreed: boolean
-  /** True if its store was corrupt, and is not restored yet. */
+  /** True if the sender's store was corrupt, and is not restored yet. */
   readonly isDamaged: boolean
-  /** True if its directory says that a recovered ensemble has replaced its own. */
+  /** True if the sender's directory records that a recovered ensemble has replaced the sender's ensemble. */
   readonly isSuperseded: boolean
-  /** The highest epoch that it has heard of, in any ensemble. */
+  /** The highest epoch that the sender has heard of, in any ensemble. */
   readonly heardEpoch: number
-  /** The epoch of its time of day; 0 if its clock must be wrong. */
+  /** The epoch derived from the sender's wall clock; 0 if the clock is implausible. */
   readonly clockEpoch: number
   /** Like `view`, but without the empty replicas if any has data. Peers of 0.4.0 lack the fields from here on. */
   readonly dataView?: number | undefined
-  /** The rest of its hold, which empty replicas adopt; `null` while something blocks it. */
+  /** The sender's remaining hold time, which empty replicas adopt; `null` while recovery is blocked. */
   readonly leftMs?: number | null | undefined
-  /** True if it has neither data nor files that are set aside. */
+  /** True if the sender has neither data nor set-aside files of an earlier store. */
   readonly isEmpty?: boolean | undefined
 }
 
 export type ProbeResult =
   | {
       readonly announcement: Announcement
-      /** This peer's address, as far as the connection tells it. */
+      /** This peer's own address, if the connection reveals it. */
       readonly ownAddress: MemberAddress | undefined
     }
   | {
@@ -100,12 +104,12 @@ export type ProbeResult =
       readonly failure: string
       /** True if something has answered, but the handshake has failed. */
       readonly isRefused: boolean
-      /** True if the machine has said that nothing listens there. */
+      /** True if the remote host reported that nothing listens on the port. */
       readonly isVacant: boolean
     }
 
 /**
- * A durable fact about a directory that stays true. `isSuperseded`: its peer has met an ensemble that was recovered from
- * its own. The others are explained in `Announcement`.
+ * A flag that is stored in a data directory and never cleared. `isSuperseded`: the peer has met an ensemble that was
+ * recovered from its own. For the other flags, see `Announcement`.
  */
 export type DirectoryMark = 'hasSeenData' | 'mayBind' | 'isSuperseded'

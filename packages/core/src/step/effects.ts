@@ -1,9 +1,10 @@
 /**
- * Effects: the commands of a peer to its driver. Their names are imperatives.
+ * Effects: the output of the pure core. They are commands to the driver, which does all I/O and reports the results as
+ * events. Their names are imperatives.
  *
- * The driver may perform the effects of a step in any order, except that log effects keep theirs.
- * Everything else that needs an order is inside one effect: a step has at most one `send` per peer and
- * one `deliver` per session. If the driver never answers an effect, that equals a crash, and is safe.
+ * The driver may perform the effects of a step in any order, except that log effects must stay in order. Everything
+ * else that needs an order is inside one effect: a step has at most one `send` per peer and one `deliver` per session.
+ * An effect that is never answered is equivalent to a crash, and is safe.
  */
 import type { Configuration, MemberAddress, Membership } from '../ensemble/configuration.ts'
 import type { ErrorCode, Outcome } from '../errors.ts'
@@ -43,8 +44,8 @@ export type Delivery =
   /** Answers `wire-watches-asked` (`found`: there were such watches) and `wire-watches-restored`. */
   | { readonly type: 'wire-watches'; readonly call: CallId; readonly found: boolean }
   /**
-   * The znodes that the write `call` has in `readsBefore`, in the same order, as they were right before it was
-   * applied. Comes before the answer of the write.
+   * The results of the `readsBefore` of the write `call`, in order, as of just before the write was applied. Delivered
+   * before the write's reply.
    */
   | {
       readonly type: 'wire-readings'
@@ -84,14 +85,14 @@ export type Delivery =
   | { readonly type: 'ended'; readonly reason: 'closed' | 'expired' | 'moved' }
 
 /**
- * A znode right before a write; `undefined` if there was none, and 'forbidden' if the session may not read it. For a change
- * of watches, whether it was made: false if there are too many, or none to remove.
+ * The result of one entry of `readsBefore`. For a read: the znode, `undefined` if it does not exist, or 'forbidden' if
+ * the session may not read it. For a watch change: true, or false if there are too many watches or none to remove.
  */
 export type ReadingBefore = ZnodeReading | 'forbidden' | undefined | boolean
 
 /** The state of a peer for `status()` and events. A new object after every change. */
 export interface CoreStatus {
-  /** The peer's number; 0 while a peer with discovery is no member. */
+  /** The peer's server id. With discovery, it is 0 until the peer becomes a member. */
   readonly id: PeerId
   readonly role: Role
   readonly phase: 'election' | 'discovery' | 'synchronization' | 'broadcast'
@@ -101,16 +102,18 @@ export interface CoreStatus {
   readonly epoch: number
   /** True in broadcast: a leader is established and this peer is synced with it. */
   readonly ready: boolean
-  /** False until a peer with discovery has joined so far that the next replica may be stopped (F6). Then it stays true. */
+  /**
+   * With discovery: becomes true, and stays true, once the peer has joined and the next replica may be stopped (F6).
+   */
   readonly hasJoined: boolean
   /** While a new ensemble is founded: the listed voters that do not answer. */
   readonly missingVoters: readonly PeerId[]
   /** Why the store was quarantined; `null` again once an established leader has restored it. */
   readonly damaged: string | null
-  /** This peer's membership by the configuration in force, and the version of that; 0 before founding. */
+  /** This peer's role in the current configuration, and that configuration's version (0 before founding). */
   readonly membership: Membership
   readonly configurationVersion: number
-  /** True while the configuration before it still counts too, because the new one may not be committed. */
+  /** True while the previous configuration also counts, because the new one may not be committed. */
   readonly isReconfiguring: boolean
   /** Says why the peer is in this state. */
   readonly reason: string
@@ -188,7 +191,7 @@ export type FormationEffect =
   | { readonly type: 'mark-directory'; readonly mark: DirectoryMark }
   /** Store this time as `ledAtMs` of the directory, if possible. Not answered. */
   | { readonly type: 'note-led'; readonly wallMs: number }
-  /** Tell the operator of something that is no error. Not answered. */
+  /** Emit a warning for the operator. Not answered. */
   | { readonly type: 'warn'; readonly code: string; readonly message: string }
   /** Stop this peer in this step, replace its store, and start it again. Not answered. */
   | { readonly type: 'reopen'; readonly reopening: Reopening }

@@ -1,4 +1,7 @@
-/** Events: the input of a peer. They are facts, and their names are past participles. */
+/**
+ * Events: the input of the pure core. The driver, which does all I/O, passes them in batches. Many report the result of
+ * an effect (effects.ts). Their names are past participles.
+ */
 import type { Identity } from '../access/acl.ts'
 import type { MemberAddress } from '../ensemble/configuration.ts'
 import type { Announcement, DirectoryMark, ProbeResult } from './announcement.ts'
@@ -22,10 +25,11 @@ export type CallId = number
 
 export type Event =
   /**
-   * Time has passed. This is the first event of every batch. `nowMs` is monotonic. `wallMs` is used for
-   * the times in txns, and to notice that the machine slept. `appAliveMs`, on the clock of `nowMs`, is
-   * when the application was last seen running, which proves the life of its sessions. `dueMs` is until when
-   * the driver meant to sleep, if it lets the peer rest. `skippedMs` is added to the times in txns, and is no sleep.
+   * Advances the clocks. This is the first event of every batch.
+   *
+   * `nowMs` is monotonic. `wallMs` gives txns their timestamps, and reveals that the machine slept. `appAliveMs`, on
+   * the clock of `nowMs`, is when the application was last seen running, which keeps its sessions alive. `dueMs` is
+   * when the driver planned to wake an idle peer. `skippedMs` is added to txn timestamps, without counting as sleep.
    */
   | {
       readonly type: 'tick'
@@ -100,22 +104,22 @@ export type Event =
    * know it. A `close-session` request ends it at this peer.
    */
   | { readonly type: 'read-only-session-opened'; readonly session: SessionId }
-  /** A hosted session has proved these identities. They apply to its requests from now on. */
+  /** A hosted session has authenticated as these identities. They apply to its requests from now on. */
   | {
       readonly type: 'session-authenticated'
       readonly session: SessionId
       readonly identities: readonly Identity[]
     }
   /**
-   * A hosted session sends a write. `requestId` is the id that its client expects the request to get, if the client
-   * counts its requests. It can be one that it has sent before, on a connection that broke.
+   * A hosted session sends a write. `requestId` is set if the client numbers its own requests. An id is repeated when
+   * the client retries after a reconnect.
    */
   | {
       readonly type: 'request-received'
       readonly session: SessionId
       readonly call: CallId
       readonly request: WriteRequest
-      /** Done right before the write is applied. Answered with `wire-readings`. */
+      /** Pipelined reads to run just before the write is applied. Answered with `wire-readings`. */
       readonly readsBefore?: readonly ReadBefore[]
       readonly requestId?: RequestId | undefined
     }
@@ -132,8 +136,8 @@ export type Event =
     }
   | { readonly type: 'watch-removed'; readonly session: SessionId; readonly watch: number }
   /**
-   * The client of a session, which is not this application, has shown life. From the first such event
-   * on, only these events prove the session, and `appAliveMs` does not.
+   * A message has arrived from the session's remote client. After the first such event, only these events keep the
+   * session alive, and `appAliveMs` does not.
    */
   | { readonly type: 'session-heard'; readonly session: SessionId }
   /** A ZooKeeper client watches a path, on its current connection. */
@@ -162,16 +166,16 @@ export type Event =
   /** The connection of a ZooKeeper client is closed, and its watches end. */
   | { readonly type: 'wire-watches-dropped'; readonly session: SessionId }
   /**
-   * From now on nothing proves the life of this session, so it expires. Tests use this to expire one
-   * session: `appAliveMs` concerns all sessions of a host.
+   * The session gets no more heartbeats, so it expires. Tests use this to expire a single session, since `appAliveMs`
+   * affects all sessions of a host.
    */
   | { readonly type: 'session-abandoned'; readonly session: SessionId }
   /** The application asks this peer to hand over its leadership, to any voter or to this one. */
   | { readonly type: 'hand-over-requested'; readonly to?: PeerId | undefined }
   /**
-   * The application closes the peer. With discovery it leaves the ensemble first, unless it `stays`, and has
-   * `withinMs` for all that, and `overtimeMs` more while the last voters wait for a successor. It hands over its
-   * leadership, and then emits `finish-close`.
+   * The application closes the peer, which hands over its leadership and then emits `finish-close`. With discovery the
+   * peer first leaves the ensemble, unless `stays` is set. `withinMs` is the timeout for the whole shutdown.
+   * `overtimeMs` extends it while the last voters wait for a successor.
    */
   | {
       readonly type: 'close-requested'

@@ -62,8 +62,8 @@ export type LivenessMessage =
        */
       readonly proofsAcknowledged: number
       /**
-       * The end of what the leader has proposed. A suspended session resumes only when this is applied,
-       * because its end may be among the proposed txns (S8).
+       * The leader's last proposed zxid. A suspended session resumes only once this zxid is applied, because its expiry
+       * may be among the proposed txns (S8).
        */
       readonly proposed: Zxid
       /** Increases whenever a quorum makes progress. Learners leave a leader without progress. */
@@ -91,15 +91,15 @@ export type LivenessMessage =
       readonly upTo: Zxid
     }
   /**
-   * Any peer to any other, about once a second: what people want to know of it. Nothing depends on it, and the core
-   * neither sends nor reads it. Peers with a version of the protocol before 3 do not receive it.
+   * Any peer to any other, about once a second: the sender's status, for monitoring only. The core neither sends nor
+   * reads it. Not sent to peers with a protocol version below 3.
    */
   | {
       readonly type: 'report'
       readonly role: Role
       /** The number of txns that the leader has proposed and this peer has not applied; `null` without a leader. */
       readonly behind: number | null
-      /** For how long the event loop was blocked at most, within about the last minute. */
+      /** The longest event loop delay in about the last minute. */
       readonly loopDelayMs: number
     }
 
@@ -185,8 +185,8 @@ export type DataMessage =
    */
   | { readonly type: 'commit'; readonly upTo: Zxid; readonly digest: string }
   /**
-   * Leader to follower: everything up to `upTo` is durable in my log, and the two of us are a quorum. So it is committed
-   * as soon as it is durable in yours. Peers with a version of the protocol before 5 do not receive it.
+   * Leader to follower: everything up to `upTo` is durable in the leader's log, and the two peers form a quorum. The
+   * follower may commit it as soon as its own log is durable. Not sent to peers with a protocol version below 5.
    */
   | { readonly type: 'leader-ack'; readonly upTo: Zxid }
   /** Host to leader: writes, in the order of their request ids. */

@@ -13,7 +13,7 @@ export class Outbox {
   #records: LogRecord[] = []
   #effects: Effect[] = []
   #stepsAgain = false
-  /** Peers that get nothing more on their present link. */
+  /** Peers to which nothing more is sent on the current link. */
   readonly #dismissed = new Set<PeerId>()
   /** Number of the last append, counting the one that this step is collecting. */
   #lastSeq = 0
@@ -53,13 +53,13 @@ export class Outbox {
     this.#stepsAgain = true
   }
 
-  /** Sends a last message on the present link. The other side breaks that link, and makes another one. */
+  /** Sends a final message on the current link. The receiver then closes the link and reconnects. */
   dismiss(to: PeerId, message: Message): void {
     this.send(to, message)
     this.#dismissed.add(to)
   }
 
-  /** Sends to a peer again, because it has a new link. */
+  /** Resumes sending to a dismissed peer, once it has reconnected. */
   welcome(to: PeerId): void {
     this.#dismissed.delete(to)
   }

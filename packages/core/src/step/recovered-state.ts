@@ -46,27 +46,27 @@ export interface PeerCoreOptions {
   readonly timing: Timing
   /** How far `timing.silentPeerMs` backs off on a starved machine. Default: not at all. */
   readonly maxSilentPeerMs?: number | undefined
-  /** This peer neither leads nor helps to found a lower epoch. Default: 0. */
+  /** The lowest epoch that this peer may lead or help to establish. Default: 0. */
   readonly minEpoch?: number
   /** For a peer with discovery. */
   readonly formation?: FormationOptions | undefined
 }
 
-/** The options of discovery, and what the directory knows of itself. */
+/** The discovery options, and the metadata stored in the data directory. */
 export interface FormationOptions extends Readonly<Record<DirectoryMark, boolean>> {
   readonly directoryId: DirectoryId
-  /** The number that the directory had in a listed ensemble, or 0. */
+  /** The directory's earlier server id in an ensemble with a static member list, or 0. */
   readonly listedId: PeerId
   readonly voters: number | undefined
-  /** How many replicas begin an ensemble; 0 if this one only joins. */
+  /** The number of replicas needed to bootstrap an ensemble; 0 if this replica only joins. */
   readonly founderCount: number
   /** Whether departures may lower the number of voters. */
   readonly shrink: boolean
-  /** Whether replicas return with their directories. If `false`, they start a lost ensemble again by themselves. */
+  /** Whether data directories survive restarts. If `false`, replicas recover a lost ensemble automatically. */
   readonly volumes?: boolean | undefined
-  /** True if this directory replaces files that were set aside, and these still exist. */
+  /** True if the files of an earlier store were set aside, and still exist. */
   readonly hasSetAside?: boolean | undefined
-  /** With `volumes: false`: when the peer of this directory last noted that it had a leader, in ms since 1970. */
+  /** With `volumes: false`: the last recorded time at which this peer had a leader, in ms since 1970. */
   readonly ledAtMs?: number | undefined
   readonly name: string | undefined
   /** True if discovery always returns the same addresses, whether replicas run there or not. */
@@ -74,6 +74,6 @@ export interface FormationOptions extends Readonly<Record<DirectoryMark, boolean
   readonly address: MemberAddress | undefined
   readonly zone: string | undefined
   readonly replaceAfterMs: number
-  /** The highest number that this peer gives out as the leader. A simulation lowers it, so that numbers are reused. */
+  /** The highest server id that this peer assigns as leader. Simulations lower it to force the reuse of ids. */
   readonly maxId: PeerId
 }

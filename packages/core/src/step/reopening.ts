@@ -1,10 +1,19 @@
-/** How a running peer without volumes replaces its store. Its host stops it, does that atomically, and starts it again. */
+/**
+ * The ways in which a peer with `volumes=false` replaces its store during the automatic recovery of a lost ensemble.
+ * The driver stops the peer, switches the store atomically, and restarts the peer.
+ */
 import type { EnsembleId } from '../ids.ts'
 
 export type Reopening =
-  /** Make the data that of a new ensemble with this id and this first epoch, whose only voter is a new directory. */
+  /**
+   * Seed a new ensemble from this peer's data, starting at `epoch`. This peer is its only voter, under a new directory
+   * id.
+   */
   | { readonly type: 'recover'; readonly ensembleId: EnsembleId; readonly epoch: number }
-  /** Keep the files aside, and continue with a new, empty directory that has seen data. It will join the successor. */
+  /**
+   * Move the store's files aside, and restart empty in order to join the ensemble `successorId`. The new directory is
+   * marked `hasSeenData`.
+   */
   | { readonly type: 'set-aside'; readonly successorId: EnsembleId }
-  /** Drop the directory that `set-aside` has made, which is still empty, and continue with the files that were kept. */
+  /** Undo `set-aside`: discard the new directory, which is still empty, and restore the old files. */
   | { readonly type: 'take-back' }

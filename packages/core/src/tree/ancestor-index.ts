@@ -1,16 +1,16 @@
 /**
- * Finds which of many paths are at or above another one. Looking up each ancestor of a path in a
- * map would hash the path once per level: with one watch anywhere, a change of a znode 2,000 levels
- * down took 6 ms. Here a lookup reads the path once.
+ * A set of paths that quickly finds which of them are ancestors of a given path. Used for recursive watches and quotas.
+ * A lookup reads the path once. Looking up each ancestor in a map would hash the path once per level, which takes 6 ms
+ * at a depth of 2,000.
  *
- * This is a radix tree. It has a branch only for each added path, and for each place where two
- * paths part. So its memory grows with the number of paths, not with their levels.
+ * This is a radix tree. It has a branch only for each added path, and for each point where two paths diverge, so its
+ * memory grows with the number of paths, not with their depth.
  */
 
 interface Branch {
   /** The path that leads here; empty for the root, so that its children follow a slash as well. */
   readonly path: string
-  /** How often this path was added; 0 if other paths only part here. */
+  /** How often this path was added; 0 if it is only a fork between other paths. */
   count: number
   /** The next branches, by the path element that follows `path`; `null` if there are none. */
   below: Map<string, Branch> | null
@@ -111,16 +111,16 @@ function descend(at: Branch, path: string): Branch {
   }
   const common = commonEnd(next.path, path, at.path.length)
   if (common === next.path.length) return next
-  const parting = {
+  const fork = {
     path: path.slice(0, common),
     count: 0,
     below: new Map([[elementAt(next.path, common), next]]),
   }
-  at.below.set(element, parting)
-  return parting
+  at.below.set(element, fork)
+  return fork
 }
 
-/** Removes a branch without a path of its own, unless two or more others part there. */
+/** Removes a branch whose own path is not in the set, unless it has two or more children. */
 function prune(parent: Branch, branch: Branch): void {
   if (branch.count > 0 || (branch.below !== null && branch.below.size > 1)) return
   const element = elementAt(branch.path, parent.path.length)

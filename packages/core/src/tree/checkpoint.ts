@@ -1,8 +1,9 @@
 /**
- * A frozen checkpoint: the changes of tree and session table since the last checkpoint, as they
- * were at one page end. Both may change while the records are taken.
+ * One incremental update of the on-disk snapshot: the znodes and sessions that changed since the last checkpoint. The
+ * store reads the records in batches with `take`, while new txns are applied.
  *
- * Invariant D2. A failed checkpoint is never repeated: the peer stops.
+ * Invariant D2: the records show the state at the time of the freeze. A failed checkpoint is never retried: the peer
+ * stops.
  */
 import type { DirtySet } from './dirty-set.ts'
 import type { Checkpoint, SnapshotRecord, SnapshotSummary } from './snapshot.ts'

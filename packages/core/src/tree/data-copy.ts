@@ -1,23 +1,22 @@
 /**
- * Copies znode data when it has a new owner: data from a caller, or from a page, which a small
- * value must not keep in memory.
+ * Copies znode data into memory that the tree owns. A caller could modify its buffer later, and a view into a page of
+ * txns would keep the whole page in memory.
  *
- * Small values share slabs. For a value of 100 bytes, a buffer of its own costs 600 bytes of memory
- * and 0.4 µs; its part of a slab costs 110 bytes, as a znode stores it, and 0.1 µs. A slab lives as
- * long as any value in it. So the most that one value can keep alive is one slab: 1.5 KiB with all
- * that belongs to it, or 4.5 KiB for a value from a snapshot.
+ * Small values are allocated from shared slabs. For a value of 100 bytes, a separate buffer costs 600 bytes and 0.4 µs;
+ * a slice of a slab costs 110 bytes and 0.1 µs. A slab lives as long as any value in it, so one value retains at most
+ * 1.5 KiB including overhead, or 4.5 KiB if it was loaded from a snapshot.
  */
 
 const slabBytes = 1_024
 /**
- * V8 stores up to this many bytes within the object itself. That is the cheapest object for a short time,
- * but with 200 bytes besides the data not for the life of a znode.
+ * V8 stores typed arrays up to this size inside the object. That is cheapest for short-lived values, but the overhead
+ * of 200 bytes is too high for znodes, which use a slab instead.
  */
 export const maxInObjectBytes = 64
 /** Larger values get their own buffer, because they would fill too much of a slab. */
 const maxSharingBytes = slabBytes / 4
 
-/** Memory that is handed out in parts. */
+/** A bump allocator that starts a new slab when the current one is full. */
 class Slabs {
   readonly #slabBytes: number
   #slab = new Uint8Array()
@@ -27,12 +26,12 @@ class Slabs {
     this.#slabBytes = bytes
   }
 
-  /** The slab of the part that was taken last. */
+  /** The slab of the last allocation. */
   get slab(): Uint8Array {
     return this.#slab
   }
 
-  /** Takes a part of `length` bytes, and returns where it begins in `slab`. */
+  /** Allocates `length` bytes, and returns their offset in `slab`. */
   take(length: number): number {
     if (this.#used + length > this.#slab.length) {
       this.#slab = new Uint8Array(new ArrayBuffer(this.#slabBytes))
@@ -45,10 +44,13 @@ class Slabs {
 }
 
 const slabs = new Slabs(slabBytes)
-/** Smaller slabs, because one of them has many values of which a single one can remain. */
+/** For tiny values. These slabs are smaller, because a single survivor among many values retains the whole slab. */
 const inObjectSlabs = new Slabs(slabBytes / 2)
 
-/** Larger slabs, because a restart makes all of them at once. Together they are never larger than the snapshot. */
+/**
+ * For snapshot data. These slabs are larger, because a restart allocates them all at once. The snapshot's size bounds
+ * their total.
+ */
 const loadedSlabs = new Slabs(4 * slabBytes)
 
 /** Copies the bytes, or those from `start` to `end`, to memory that no caller can write to. */
@@ -67,15 +69,12 @@ function partOfSlab(length: number): Uint8Array {
   return new Uint8Array(slabs.slab.buffer, at, length)
 }
 
-/**
- * Copies data of up to `maxInObjectBytes` into a slab, as znodes store it. It begins at the returned place of
- * `storedIn()`.
- */
+/** Copies data of up to `maxInObjectBytes` into a slab. Returns its offset in the buffer `lastStoredBuffer()`. */
 export function storeInSlab(data: Uint8Array): number {
   return storeIn(inObjectSlabs, data)
 }
 
-/** Does the same for data of any length from a snapshot. */
+/** Copies snapshot data of any length. Returns its offset in the buffer `lastStoredBuffer()`. */
 export function storeLoaded(data: Uint8Array): number {
   if (data.length <= maxSharingBytes) return storeIn(loadedSlabs, data)
   const own = new Uint8Array(data.length)
@@ -94,6 +93,6 @@ function storeIn(shared: Slabs, data: Uint8Array): number {
 let lastStored: ArrayBufferLike = inObjectSlabs.slab.buffer
 
 /** Returns the buffer with the data that was stored last. */
-export function storedIn(): ArrayBufferLike {
+export function lastStoredBuffer(): ArrayBufferLike {
   return lastStored
 }

@@ -1,10 +1,11 @@
 /**
- * Knows which znodes or sessions have changed since the last checkpoint, and how the frozen ones were.
+ * Tracks the znodes or sessions that have changed since the last checkpoint (an incremental update of the snapshot).
  *
- * Each freeze ends a generation and begins the next. `mark` must be called before an item changes. So
- * a frozen item is either unchanged when it is taken, or its record was kept before its change.
+ * `freeze` ends the current generation of changes, and the checkpoint then reads them with `take` while writes
+ * continue. Frozen items are copy-on-write: `mark` must be called before an item changes, and saves the item's record
+ * if the checkpoint has not read it yet.
  *
- * Each item knows its own place, because a set of all paths costs a create several searches.
+ * Each item stores its own index in the list, because a `Set` of paths would cost several lookups per create.
  *
  * Invariant D2: the taken records show the state at the freeze, not later changes.
  */
@@ -15,17 +16,17 @@ import type { SnapshotRecord } from './snapshot.ts'
 export interface Dirtyable {
   /** The last generation in which the item has changed; 0 for none. */
   dirtyGeneration: number
-  /** Its place among the changed items of that generation. */
-  dirtyPlace: number
+  /** The item's index in the list of changed items of that generation. */
+  dirtyIndex: number
 }
 
-/** Fewer dropped items than this keep their places. */
+/** The list is compacted once dropped entries outnumber live ones by this many. */
 const minCompacted = 1_024
 
 export class DirtySet<Item extends Dirtyable> {
   readonly #recordOf: (item: Item) => SnapshotRecord
   #generation = 2
-  /** In the order of their first change. An item that is final was replaced by its record, a dropped one by `null`. */
+  /** Changed items, in order of first change. `remove` replaces an item with its tombstone, `drop` with `null`. */
   #changed: (Item | SnapshotRecord | null)[] = []
   #droppedCount = 0
   #frozen: (Item | SnapshotRecord | null)[] = []
@@ -48,23 +49,23 @@ export class DirtySet<Item extends Dirtyable> {
 
   /** Notes that an item is about to change. */
   mark(item: Item): void {
-    const { dirtyGeneration: last, dirtyPlace: place } = item
+    const { dirtyGeneration: last, dirtyIndex: index } = item
     if (last === this.#generation) return
-    const isFrozen = last === this.#generation - 1 && place < this.#frozen.length
-    if (isFrozen && place >= this.#takenCount) this.#frozen[place] = this.#recordOf(item)
+    const isFrozen = last === this.#generation - 1 && index < this.#frozen.length
+    if (isFrozen && index >= this.#takenCount) this.#frozen[index] = this.#recordOf(item)
     item.dirtyGeneration = this.#generation
-    item.dirtyPlace = this.#changed.length
+    item.dirtyIndex = this.#changed.length
     this.#changed.push(item)
   }
 
-  /** Notes that an item is deleted, after `mark`. `gone` tells the checkpoint. */
+  /** Replaces a deleted item with the tombstone `gone`. Call `mark` first. */
   remove(item: Item, gone: SnapshotRecord): void {
-    this.#changed[item.dirtyPlace] = gone
+    this.#changed[item.dirtyIndex] = gone
   }
 
   /** Forgets a deleted item that was created in this generation: no checkpoint has it, or will need it. */
   drop(item: Item): void {
-    this.#changed[item.dirtyPlace] = null
+    this.#changed[item.dirtyIndex] = null
     this.#droppedCount += 1
     if (this.#droppedCount > this.size + minCompacted) this.#compact()
   }
@@ -85,13 +86,13 @@ export class DirtySet<Item extends Dirtyable> {
   take(max: number): SnapshotRecord[] {
     const frozen = this.#frozen
     const end = Math.min(this.#takenCount + max, frozen.length)
-    // Many callers take one record at a time. An empty array that grows has capacity for 17.
+    // Preallocate: many callers take one record at a time, and V8 would grow an empty array to 17 slots.
     const taken = new Array<SnapshotRecord>(end - this.#takenCount)
-    for (let place = this.#takenCount; place < end; place += 1) {
-      const one = frozen[place] as Item | SnapshotRecord
-      taken[place - this.#takenCount] = 'dirtyPlace' in one ? this.#recordOf(one) : one
+    for (let index = this.#takenCount; index < end; index += 1) {
+      const one = frozen[index] as Item | SnapshotRecord
+      taken[index - this.#takenCount] = 'dirtyIndex' in one ? this.#recordOf(one) : one
       // Allow it to be garbage-collected.
-      frozen[place] = null
+      frozen[index] = null
     }
     this.#takenCount = end
     if (end === frozen.length) {
@@ -105,7 +106,7 @@ export class DirtySet<Item extends Dirtyable> {
     const kept: (Item | SnapshotRecord)[] = []
     for (const one of this.#changed) {
       if (one === null) continue
-      if ('dirtyPlace' in one) one.dirtyPlace = kept.length
+      if ('dirtyIndex' in one) one.dirtyIndex = kept.length
       kept.push(one)
     }
     this.#changed = kept

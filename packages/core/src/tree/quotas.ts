@@ -62,9 +62,9 @@ export class Quotas {
   readonly #paths = new AncestorIndex()
   readonly #exceeded: Set<string>
   /** The set that `exceeded` returned last; `null` once it has changed. */
-  #shownExceeded: ReadonlySet<string> | null = null
+  #cachedExceeded: ReadonlySet<string> | null = null
   /** The quotas before the changes that can be rolled back, or `null` outside `begin`. */
-  #before: (readonly [path: string, quota: Quota | undefined])[] | null = null
+  #undoLog: (readonly [path: string, quota: Quota | undefined])[] | null = null
 
   /** Begins without quotas, or with a copy of those in `same`. */
   constructor(tree: CountedTree, same?: Quotas) {
@@ -81,8 +81,8 @@ export class Quotas {
   /** The paths whose soft limits are exceeded. A new set object after each change. */
   get exceeded(): ReadonlySet<string> {
     // Copied when read, not after each change: one page can change thousands.
-    this.#shownExceeded ??= new Set(this.#exceeded)
-    return this.#shownExceeded
+    this.#cachedExceeded ??= new Set(this.#exceeded)
+    return this.#cachedExceeded
   }
 
   /** Returns the quota of exactly this path. */
@@ -140,18 +140,18 @@ export class Quotas {
 
   /** Begins changes that can be rolled back. The tree itself restores the data of stats znodes. */
   begin(): void {
-    this.#before = []
+    this.#undoLog = []
   }
 
   /** Keeps the changes since `begin`. */
   keep(): void {
-    this.#before = null
+    this.#undoLog = null
   }
 
   /** Rolls back the changes since `begin`. */
-  takeBack(): void {
-    const before = this.#before ?? []
-    this.#before = null
+  rollBack(): void {
+    const before = this.#undoLog ?? []
+    this.#undoLog = null
     for (const [path, quota] of before.reverse()) this.#set(path, quota)
   }
 
@@ -163,7 +163,7 @@ export class Quotas {
     for (const at of this.#paths.upwardsFrom(path)) {
       const usage = this.#byPath.get(at)?.usage ?? null
       if (usage === null) continue
-      this.#use(at, { count: usage.count + count, bytes: usage.bytes + bytes })
+      this.#setUsage(at, { count: usage.count + count, bytes: usage.bytes + bytes })
     }
   }
 
@@ -177,10 +177,10 @@ export class Quotas {
     }
     // Known usage is correct. Only a new stats znode needs a walk over the whole subtree.
     const usage = this.#byPath.get(place.of)?.usage ?? this.#tree.measure(place.of)
-    this.#use(place.of, usage)
+    this.#setUsage(place.of, usage)
   }
 
-  #use(path: string, usage: QuotaUsage): void {
+  #setUsage(path: string, usage: QuotaUsage): void {
     this.#put(path, { usage })
     const text = usageText(usage)
     const data = Uint8Array.from(text, (letter) => letter.charCodeAt(0))
@@ -189,7 +189,7 @@ export class Quotas {
 
   #put(path: string, changed: Partial<Quota>): void {
     const before = this.#byPath.get(path)
-    this.#before?.push([path, before])
+    this.#undoLog?.push([path, before])
     const { limits, usage } = { limits: null, usage: null, ...before, ...changed }
     this.#set(path, limits === null && usage === null ? undefined : { path, limits, usage })
   }
@@ -205,7 +205,7 @@ export class Quotas {
     if (isExceeded === this.#exceeded.has(path)) return
     if (isExceeded) this.#exceeded.add(path)
     else this.#exceeded.delete(path)
-    this.#shownExceeded = null
+    this.#cachedExceeded = null
   }
 }
 

@@ -31,7 +31,7 @@ export function reapOf(mode: CreateMode): Reap {
   return mode === 'container' ? reapedWhenEmptied : neverReaped
 }
 
-/** Returns true if a znode is due by this wall clock (D6). */
+/** Returns true if a znode is due for deletion at the wall-clock time `wallMs` (D6). */
 export function isReapable(znode: Znode, wallMs: number): boolean {
   if (znode.reap === neverReaped || znode.numChildren > 0) return false
   return znode.reap === reapedWhenEmptied ? znode.createCount !== 0 : dueAt(znode) < wallMs
@@ -49,7 +49,7 @@ export class Reapables {
    * Childless znodes with a TTL, as a binary heap: no znode is due before its parent in the heap.
    */
   readonly #heap: Znode[] = []
-  readonly #places = new Map<Znode, number>()
+  readonly #positions = new Map<Znode, number>()
 
   /** Number of znodes that will be reaped, now or later, if they do not change. */
   get size(): number {
@@ -79,33 +79,32 @@ export class Reapables {
       this.forget(znode)
       return
     }
-    const place = this.#places.get(znode)
-    if (place === undefined) {
+    const position = this.#positions.get(znode)
+    if (position === undefined) {
       this.#heap.push(znode)
-      this.#rise(this.#heap.length - 1)
+      this.#siftUp(this.#heap.length - 1)
     } else {
-      this.#rise(place)
-      this.#sink(this.#places.get(znode) ?? place)
+      this.#siftUp(position)
+      this.#siftDown(this.#positions.get(znode) ?? position)
     }
   }
 
-  /** Removes a znode that is deleted or is not to be reaped in its present state. */
+  /** Removes a znode that was deleted, or is no longer a candidate for reaping. */
   forget(znode: Znode): void {
     if (this.#emptied.delete(znode)) return
-    const place = this.#places.get(znode)
-    if (place === undefined) return
-    this.#places.delete(znode)
+    const position = this.#positions.get(znode)
+    if (position === undefined) return
+    this.#positions.delete(znode)
     const last = this.#heap.pop() as Znode
     if (last === znode) return
-    this.#put(last, place)
-    this.#rise(place)
-    this.#sink(this.#places.get(last) ?? place)
+    this.#put(last, position)
+    this.#siftUp(position)
+    this.#siftDown(this.#positions.get(last) ?? position)
   }
 
   /**
-   * Returns up to `max` znodes that are due by this wall clock. Takes the two kinds in turn, so
-   * that neither has to wait for all of the other; `turn` says which comes first. Reads few other
-   * znodes.
+   * Returns up to `max` znodes that are due at `wallMs`, without scanning the whole index. Alternates between
+   * containers and TTL znodes, so that neither kind starves. The parity of `turn` picks the first kind.
    */
   due(wallMs: number, max: number, turn: number): Znode[] {
     const due: Znode[] = []
@@ -119,7 +118,7 @@ export class Reapables {
     return due
   }
 
-  /** Returns up to `max` znodes whose TTL is over by this wall clock. */
+  /** Returns up to `max` znodes whose TTL has expired at `wallMs`. */
   expired(wallMs: number, max: number): Znode[] {
     const due: Znode[] = []
     for (const znode of this.#expired(wallMs)) if (due.push(znode) === max) break
@@ -128,49 +127,49 @@ export class Reapables {
 
   /** Yields the znodes whose TTL is over, each before those below it in the heap. */
   *#expired(wallMs: number): Generator<Znode, undefined, undefined> {
-    const places = [0]
-    for (let place = places.pop(); place !== undefined; place = places.pop()) {
-      const znode = this.#heap[place]
+    const positions = [0]
+    for (let position = positions.pop(); position !== undefined; position = positions.pop()) {
+      const znode = this.#heap[position]
       if (znode === undefined || dueAt(znode) >= wallMs) continue
       yield znode
-      places.push(2 * place + 1, 2 * place + 2)
+      positions.push(2 * position + 1, 2 * position + 2)
     }
   }
 
-  #rise(from: number): void {
+  #siftUp(from: number): void {
     const znode = this.#heap[from] as Znode
-    let place = from
-    while (place > 0) {
-      const above = (place - 1) >> 1
+    let position = from
+    while (position > 0) {
+      const above = (position - 1) >> 1
       const parent = this.#heap[above] as Znode
       if (dueAt(parent) <= dueAt(znode)) break
-      this.#put(parent, place)
-      place = above
+      this.#put(parent, position)
+      position = above
     }
-    this.#put(znode, place)
+    this.#put(znode, position)
   }
 
-  #sink(from: number): void {
+  #siftDown(from: number): void {
     const znode = this.#heap[from] as Znode
-    let place = from
+    let position = from
     for (;;) {
-      const child = this.#earlierChild(place)
+      const child = this.#earlierChild(position)
       if (child === null || dueAt(znode) <= dueAt(this.#heap[child] as Znode)) break
-      this.#put(this.#heap[child] as Znode, place)
-      place = child
+      this.#put(this.#heap[child] as Znode, position)
+      position = child
     }
-    this.#put(znode, place)
+    this.#put(znode, position)
   }
 
-  #earlierChild(place: number): number | null {
-    const left = 2 * place + 1
+  #earlierChild(position: number): number | null {
+    const left = 2 * position + 1
     const [a, b] = [this.#heap[left], this.#heap[left + 1]]
     if (a === undefined) return null
     return b !== undefined && dueAt(b) < dueAt(a) ? left + 1 : left
   }
 
-  #put(znode: Znode, place: number): void {
-    this.#heap[place] = znode
-    this.#places.set(znode, place)
+  #put(znode: Znode, position: number): void {
+    this.#heap[position] = znode
+    this.#positions.set(znode, position)
   }
 }

@@ -1,19 +1,20 @@
 /**
- * Rows of 32-bit numbers, many of them in one block.
+ * A pool allocator for fixed-width rows of 32-bit integers. Each znode stores its numeric fields in one row. Rows are
+ * allocated from blocks (`Int32Array`s), each with a header and a free list.
  *
- * A number takes 4 bytes here, and 8 as a field of an object. Garbage collections neither copy the numbers
- * nor read them, so znodes that are created by the thousand cost them little.
+ * A number takes 4 bytes here, and 8 as a field of an object. The garbage collector neither scans nor copies typed
+ * arrays, so creating thousands of znodes stays cheap.
  *
- * A returned row is taken again before a new block is made, and a block without rows in use is dropped.
+ * Freed rows are reused before a new block is allocated. An empty block is dropped if another block has free rows.
  */
 const rowsPerBlock = 128
 
-/** Each block begins with these numbers, before its first row. */
+/** Header field: the number of rows in use. */
 const usedCount = 0
-/** Where the first free row begins; 0 if there is none. A free row begins with the next one's place. */
+/** Header field: the offset of the first free row, or 0. Each free row begins with the offset of the next. */
 const firstFree = 1
-/** The place of the block among those with free rows. */
-const openPlace = 2
+/** Header field: the block's index in `#open`. */
+const openIndex = 2
 const headerLength = 3
 
 export class Rows {
@@ -21,7 +22,7 @@ export class Rows {
   readonly #rowsPerBlock: number
   /** The blocks with free rows. */
   readonly #open: Int32Array[] = []
-  /** The block of the row that was taken last. */
+  /** The block of the last allocated row. */
   block: Int32Array
 
   /** `width` is the length of a row. */
@@ -36,7 +37,7 @@ export class Rows {
     return this.#open.length
   }
 
-  /** Takes a row, which has any content. It begins at the returned place of `block`. */
+  /** Allocates an uninitialized row, and returns its offset in `block`. */
   take(): number {
     const block = this.#open.at(-1) ?? this.#addBlock()
     const row = block[firstFree] as number
@@ -48,9 +49,9 @@ export class Rows {
     return row
   }
 
-  /** Returns a row. Nobody may read or write it from now on. */
+  /** Frees a row. It must not be accessed afterwards. */
   release(block: Int32Array, row: number): void {
-    if (block[firstFree] === 0) this.#open[(block[openPlace] = this.#open.length)] = block
+    if (block[firstFree] === 0) this.#open[(block[openIndex] = this.#open.length)] = block
     block[row] = block[firstFree] as number
     block[firstFree] = row
     const used = (block[usedCount] as number) - 1
@@ -61,9 +62,9 @@ export class Rows {
   #drop(block: Int32Array): void {
     const last = this.#open.pop() as Int32Array
     if (last === block) return
-    const place = block[openPlace] as number
-    this.#open[place] = last
-    last[openPlace] = place
+    const index = block[openIndex] as number
+    this.#open[index] = last
+    last[openIndex] = index
   }
 
   #addBlock(): Int32Array {
@@ -74,7 +75,7 @@ export class Rows {
       block[row] = next < end ? next : 0
     }
     block[firstFree] = headerLength
-    block[openPlace] = this.#open.length
+    block[openIndex] = this.#open.length
     this.#open.push(block)
     return block
   }

@@ -51,11 +51,11 @@ const nameBytes = 8
 
 /** The running scans of one tree, oldest first. */
 export class TreeScans {
-  readonly #underway = new Set<TreeScan>()
+  readonly #running = new Set<TreeScan>()
   #keptBytes = 0
 
   get size(): number {
-    return this.#underway.size
+    return this.#running.size
   }
 
   /** Notifies all scans that the tree is about to change or delete this znode. */
@@ -63,25 +63,25 @@ export class TreeScans {
     let names: readonly string[] | undefined
     // All scans share one list: both the names and the scans can be many.
     const childNames = (): readonly string[] => (names ??= znode.childNames)
-    for (const scan of this.#underway) scan.keep(znode, childNames)
+    for (const scan of this.#running) scan.keep(znode, childNames)
   }
 
   add(scan: TreeScan): void {
-    this.#underway.add(scan)
+    this.#running.add(scan)
   }
 
   delete(scan: TreeScan): void {
-    this.#underway.delete(scan)
+    this.#running.delete(scan)
   }
 
   /**
-   * Adds to the total size of what scans keep. Over `maxKeptBytes`, overruns the oldest scans until
-   * the rest fits.
+   * Adjusts the total size of the old states that scans retain. Above `maxKeptBytes`, aborts the oldest scans until the
+   * rest fits.
    */
-  weigh(bytes: number, maxKeptBytes = Infinity): void {
+  addKeptBytes(bytes: number, maxKeptBytes = Infinity): void {
     this.#keptBytes += bytes
     if (this.#keptBytes <= maxKeptBytes) return
-    for (const scan of this.#underway) {
+    for (const scan of this.#running) {
       if (this.#keptBytes <= maxKeptBytes) return
       scan.overrun()
     }
@@ -149,17 +149,17 @@ export class TreeScan {
     this.#entered.clear()
     this.#levels.length = 0
     this.#isBegun = true
-    this.#tree.scans.weigh(-this.#keptBytes)
+    this.#tree.scans.addKeptBytes(-this.#keptBytes)
     this.#keptBytes = 0
   }
 
-  /** Ends the scan because too much is kept. */
+  /** Aborts the scan because scans retain too much memory. */
   overrun(): void {
     this.#isOverrun = true
     this.close()
   }
 
-  /** Keeps the present state of a znode that is about to change or to be deleted. */
+  /** Saves the current state of a znode that is about to be changed or deleted. */
   keep(znode: Znode, childNames: () => readonly string[]): void {
     const { path } = znode
     // Skip znodes that were created after `at`. Those that changed before are kept already.
@@ -170,7 +170,7 @@ export class TreeScan {
     this.#kept.set(path, { path, data, stat: statOf(znode), acl, children })
     const bytes = keptBytes + znode.dataLength + nameBytes * children.length
     this.#keptBytes += bytes
-    this.#tree.scans.weigh(bytes, this.#maxKeptBytes)
+    this.#tree.scans.addKeptBytes(bytes, this.#maxKeptBytes)
   }
 
   #covers(path: string): boolean {

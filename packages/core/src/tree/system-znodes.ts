@@ -54,11 +54,10 @@ export function systemRecords(): ZnodeRecord[] {
 }
 
 /**
- * Formats the address of a member. Clients expect two ports, one for the quorum and one for
- * elections, and refuse a configuration in which they are equal. Our members have only one, so the
- * next port number stands for the other, or the previous one after 65,535.
+ * Formats a member's address as `host:quorumPort:electionPort:`. ZooKeeper clients require two different ports. A
+ * member has only one, so the election port is made up: port + 1, or port - 1 for 65,535.
  */
-function placeText(address: MemberAddress): string {
+function addressText(address: MemberAddress): string {
   const { port } = address
   const election = port < 65_535 ? port + 1 : port - 1
   return `${formatAddress(address)}:${String(election)}:`
@@ -70,7 +69,7 @@ function placeText(address: MemberAddress): string {
  */
 export function configurationText({ members }: Configuration, zxid: Zxid): Uint8Array {
   const lines = members.map(({ id, role, address, clientAddress: of }) => {
-    const place = address === undefined ? '' : placeText(address)
+    const place = address === undefined ? '' : addressText(address)
     const clients = of === undefined ? '' : `;${formatAddress(of)}`
     return `server.${String(id)}=${place}${role === 'voter' ? 'participant' : 'observer'}${clients}\n`
   })

@@ -1,15 +1,17 @@
 /**
- * The digest of a tree, and the znodes whose hash is missing in it.
+ * Maintains the digest of a tree incrementally. The digest is the sum of the hashes of all znodes; peers compare it to
+ * detect divergence.
  *
- * Znodes are hashed when the digest is read, or when many of them wait. So a parent with many new children,
- * or a znode that is set many times, is hashed once.
+ * When a znode changes, its old hash is subtracted and the znode becomes stale. Stale znodes are rehashed lazily: when
+ * the digest is read, or when too many have accumulated. So a parent with many new children, or a znode that is set
+ * many times, is hashed once.
  */
 import { Digest, Hasher } from './digest.ts'
 import type { Rows } from './rows.ts'
 import type { Znode } from './znode.ts'
 import { staleness } from './znode-row.ts'
 
-/** Limits for znodes that wait to be hashed after a page: about a millisecond of work. */
+/** Above these limits, stale znodes are hashed at the end of a page. They amount to about 1 ms of work. */
 const maxStale = 4_096
 const maxStaleBytes = 256 * 1_024
 
@@ -22,7 +24,7 @@ export class TreeDigest {
   /** Length of the paths and data that wait to be hashed. May be too high, never too low. */
   #staleBytes = 0
 
-  /** The rows of deleted znodes are returned to `rows`. */
+  /** `rows` is the allocator of the znodes' numeric fields. `settle` frees the rows of deleted znodes. */
   constructor(rows: Rows) {
     this.#rows = rows
   }
@@ -44,7 +46,7 @@ export class TreeDigest {
     this.#staleBytes += znode.path.length + znode.dataLength
   }
 
-  /** Adds a znode from a snapshot, which has this data, and hashes it at once. */
+  /** Adds a znode that was loaded from a snapshot, and hashes it at once. `data` is the znode's data. */
   addLoaded(znode: Znode, data: Uint8Array | null): void {
     znode.hash(this.#hasher, data)
     znode.addTo(this.#sum)
@@ -59,19 +61,19 @@ export class TreeDigest {
     if (znode.stale < stale) znode.stale = stale
   }
 
-  /** The same if the data is about to change, which will have this length. */
+  /** Like `remove`, for a znode whose data is about to change. `length` is the length of the new data. */
   removeData(znode: Znode, length: number): void {
     const counted = znode.stale === staleness.data ? znode.dataLength : -znode.path.length
     this.remove(znode, staleness.data)
     this.#staleBytes += length - counted
   }
 
-  /** Ends a page. Hashes znodes only if enough of them wait. */
+  /** Hashes the stale znodes if they exceed a limit. Called after each page of txns. */
   endPage(): void {
     if (this.#stale.length > maxStale || this.#staleBytes > maxStaleBytes) this.settle()
   }
 
-  /** Hashes all znodes that wait. Nobody needs the deleted ones any more. */
+  /** Hashes all stale znodes, and frees the rows of deleted ones. */
   settle(): void {
     if (this.#stale.length === 0) return
     for (const znode of this.#stale) {

@@ -38,7 +38,7 @@ export class Tree {
   readonly #acls = new AclPool()
   #bytes = 0
   #lastParent: Znode | undefined
-  /** The first create in a generation of `dirty`. Znodes from then on are in no checkpoint until the next freeze. */
+  /** The first create in the current generation of `dirty`. Znodes created since then are not in any checkpoint yet. */
   #firstCreate = { generation: 0, zxid: Infinity }
 
   /** Called with each path whose znode is about to be changed, created or deleted. */
@@ -113,7 +113,7 @@ export class Tree {
       case 'set': {
         const znode = this.#existing(txn.path, zxid)
         if (txn.version !== nextVersion(znode.version)) {
-          throw misfit('D3: a set adds one to the version', txn.path, zxid)
+          throw invariantError('D3: a set adds one to the version', txn.path, zxid)
         }
         const bytes = lengthOf(txn.data) - znode.dataLength
         this.#write(znode, txn.data, zxid, timeMs)
@@ -155,7 +155,7 @@ export class Tree {
   }
 
   #replaceData(znode: Znode, data: Uint8Array | null): void {
-    this.#note(znode)
+    this.#beforeChange(znode)
     this.#digest.removeData(znode, lengthOf(data))
     this.#bytes += lengthOf(data) - znode.dataLength
     znode.data = data
@@ -178,8 +178,8 @@ export class Tree {
   delete(path: string, zxid: Zxid): Znode {
     const znode = this.#existing(path, zxid)
     if (znode.numChildren > 0)
-      throw misfit('D5: only a znode without children is deleted', path, zxid)
-    if (isSystemPath(path)) throw misfit('D5: a system znode is never deleted', path, zxid)
+      throw invariantError('D5: only a znode without children is deleted', path, zxid)
+    if (isSystemPath(path)) throw invariantError('D5: a system znode is never deleted', path, zxid)
     const parent = this.#existingParentOf(path, zxid)
     this.#touch(parent, staleness.stat)
     this.#touch(znode, staleness.deleted)
@@ -200,13 +200,13 @@ export class Tree {
 
   #create(txn: TreeTxn & { readonly type: 'create' }, zxid: Zxid, timeMs: number): Znode {
     const { path, parentCreateCount } = txn
-    if (this.#znodes.has(path)) throw misfit('D5: a create needs a free path', path, zxid)
+    if (this.#znodes.has(path)) throw invariantError('D5: a create needs a free path', path, zxid)
     const parent = this.#existingParentOf(path, zxid)
     if (parent.ephemeralOwner !== noSession) {
-      throw misfit('D5: an ephemeral znode has no children', path, zxid)
+      throw invariantError('D5: an ephemeral znode has no children', path, zxid)
     }
     if (parentCreateCount !== nextCreateCount(parent.createCount)) {
-      throw misfit('Q1: a create adds one to the count of creates', path, zxid)
+      throw invariantError('Q1: a create adds one to the count of creates', path, zxid)
     }
     const { generation } = this.dirty
     if (generation !== this.#firstCreate.generation) this.#firstCreate = { generation, zxid }
@@ -223,7 +223,7 @@ export class Tree {
   #setAcl(txn: TreeTxn & { readonly type: 'set-acl' }, zxid: Zxid): Znode {
     const znode = this.#existing(txn.path, zxid)
     if (txn.aversion !== nextVersion(znode.aversion)) {
-      throw misfit('D3: a change of the ACL adds one to its version', txn.path, zxid)
+      throw invariantError('D3: a change of the ACL adds one to its version', txn.path, zxid)
     }
     this.#touch(znode, staleness.stat)
     this.#acls.release(znode.acl)
@@ -237,12 +237,12 @@ export class Tree {
     const { path } = znode
     this.onChange?.(path)
     this.dirty.mark(znode)
-    this.#enter(znode)
+    this.#register(znode)
     this.#digest.add(znode)
   }
 
   /** Adds a znode to everything but the digest. */
-  #enter(znode: Znode): void {
+  #register(znode: Znode): void {
     this.#znodes.set(znode.path, znode)
     znode.acl = this.#acls.take(znode.acl)
     if (znode.reap !== neverReaped) this.reapables.note(znode)
@@ -256,7 +256,7 @@ export class Tree {
   load(record: ZnodeRecord): boolean {
     const znode = Znode.of(record, this.#rows)
     const { path } = znode
-    this.#enter(znode)
+    this.#register(znode)
     this.#digest.addLoaded(znode, record.data)
     this.quotas.load(znode)
     if (path.length === 1) return true
@@ -293,12 +293,12 @@ export class Tree {
 
   /** Call this before the stat of a znode changes, or the znode is deleted. */
   #touch(znode: Znode, stale: number): void {
-    this.#note(znode)
+    this.#beforeChange(znode)
     this.#digest.remove(znode, stale)
   }
 
   /** Tells scans and the checkpoint that a znode is about to change. */
-  #note(znode: Znode): void {
+  #beforeChange(znode: Znode): void {
     this.onChange?.(znode.path)
     if (this.scans.size > 0) this.scans.keep(znode)
     this.dirty.mark(znode)
@@ -310,8 +310,8 @@ export class Tree {
   }
 
   /**
-   * Ends a page, and copies the lent data of `borrowers`. Some of them may be deleted: the digest releases their
-   * rows, so it comes last.
+   * Finishes a page of txns. `borrowers` are the znodes whose data is still a view into the page, and get their own
+   * copy. The digest is updated last, because it frees the rows of deleted znodes, which may include borrowers.
    */
   endPage(borrowers: Iterable<Znode>): void {
     for (const znode of borrowers) znode.data = keptData(znode.data)
@@ -325,13 +325,13 @@ export class Tree {
 
   #existing(path: string, zxid: Zxid): Znode {
     const znode = this.#znodes.get(path)
-    if (znode === undefined) throw misfit('D5: the znode exists', path, zxid)
+    if (znode === undefined) throw invariantError('D5: the znode exists', path, zxid)
     return znode
   }
 
   #existingParentOf(path: string, zxid: Zxid): Znode {
     const parent = this.#parentOf(path)
-    if (parent === undefined) throw misfit('D5: the parent exists', path, zxid)
+    if (parent === undefined) throw invariantError('D5: the parent exists', path, zxid)
     return parent
   }
 }
@@ -340,6 +340,6 @@ function lengthOf(data: Uint8Array | null): number {
   return data === null ? 0 : data.length
 }
 
-function misfit(rule: string, path: string, zxid: Zxid): InvariantError {
+function invariantError(rule: string, path: string, zxid: Zxid): InvariantError {
   return new InvariantError(`${rule}: broken by txn ${formatZxid(zxid)} at ${JSON.stringify(path)}`)
 }

@@ -1,6 +1,7 @@
 /**
- * Where the numbers of a znode are in its row (rows.ts). The first ones are in the order in which the digest reads
- * them. A number that can have more than 32 bits takes two places, the low half first.
+ * The layout of a znode's row: the slice of an `Int32Array` that holds its numeric fields (rows.ts). Each constant
+ * `…At` is an offset in the row. The first fields are in the order in which the digest hashes them. A field wider than
+ * 32 bits takes two slots, low half first.
  */
 import type { Rows } from './rows.ts'
 
@@ -14,9 +15,9 @@ export const createCountAt = 11
 export const aversionAt = 12
 export const ownerAt = 13
 export const reapAt = 15
-/** The digest reads the numbers before this place. */
+/** The number of leading slots that the digest hashes. */
 export const hashedCount = 17
-/** The state of the hash after path and data, from which it can continue (digest.ts). */
+/** The hasher's state after path and data, so that a change of the stat need not rehash them (digest.ts). */
 export const dataHashAt = 17
 /** The hash that the digest contains for this znode, unless it is stale. */
 export const hashAt = 19
@@ -25,11 +26,11 @@ export const staleAt = 21
 /** Where the data begins in its buffer. */
 export const dataAt = 22
 export const dataLengthAt = 23
-/** The place of this znode among the children of its parent. */
-export const childPlaceAt = 24
+/** The znode's index in its parent's `children`. */
+export const childIndexAt = 24
 /** See `Dirtyable`. */
 export const dirtyGenerationAt = 25
-export const dirtyPlaceAt = 26
+export const dirtyIndexAt = 26
 
 /** Length of the row that each znode has. */
 export const znodeRowLength = 27
@@ -40,7 +41,7 @@ export const znodeRowLength = 27
  */
 export const staleness = { none: 0, stat: 1, data: 2, deleted: 3 } as const
 
-/** Takes a row, in which everything is 0 and the hash is missing. It is in `rows.block`. */
+/** Allocates a zeroed row that is marked as not hashed yet. Returns its offset in `rows.block`. */
 export function newRow(rows: Rows): number {
   const row = rows.take()
   const { block } = rows

@@ -1,11 +1,11 @@
 /**
- * The znode in the tree (`Znode`), and for clients (`Stat`). tree.ts changes its fields. The znode in a snapshot is in
- * snapshot.ts.
+ * The in-memory node of the tree (`Znode`), and the metadata that clients see (`Stat`). Only tree.ts modifies znodes.
+ * Their snapshot records are defined in snapshot.ts.
  */
 import type { Acl } from '../access/acl.ts'
 import type { SessionId } from '../ids.ts'
 import type { Zxid } from '../zxid.ts'
-import { maxInObjectBytes, storedIn, storeInSlab, storeLoaded } from './data-copy.ts'
+import { maxInObjectBytes, lastStoredBuffer, storeInSlab, storeLoaded } from './data-copy.ts'
 import { hashAcl, hashPath, type Digest, type Hasher } from './digest.ts'
 import type { Dirtyable } from './dirty-set.ts'
 import { nameOf } from './path.ts'
@@ -15,7 +15,7 @@ import type { ZnodeRecord } from './snapshot.ts'
 import type { TreeTxn } from './tree-txn.ts'
 import {
   aversionAt,
-  childPlaceAt,
+  childIndexAt,
   createCountAt,
   ctimeAt,
   czxidAt,
@@ -23,7 +23,7 @@ import {
   dataHashAt,
   dataLengthAt,
   dirtyGenerationAt,
-  dirtyPlaceAt,
+  dirtyIndexAt,
   hashAt,
   hashedCount,
   mtimeAt,
@@ -72,8 +72,9 @@ const noBytes = new Uint8Array()
 const noRow = new Int32Array()
 
 /**
- * A znode in the tree. Only `Tree` writes its fields. Its numbers are in a row outside the JavaScript heap:
- * a tree can have millions of znodes, which garbage collections would copy and read again and again.
+ * A znode in the tree. Only `Tree` writes its fields. The numeric fields live in a "row", a slice of a shared
+ * `Int32Array` outside the JavaScript heap, so that the garbage collector need not scan and copy them for millions of
+ * znodes.
  */
 export class Znode implements ZnodeRecord, Dirtyable {
   readonly path: string
@@ -88,7 +89,7 @@ export class Znode implements ZnodeRecord, Dirtyable {
   #block: Int32Array
   readonly #row: number
 
-  /** Use `of`, `created` or `unpacked`. The row must have its numbers. */
+  /** Wraps an allocated row. Use `of` or `created` instead, which also fill the row. */
   constructor(path: string, acl: Acl, block: Int32Array, row: number) {
     this.path = path
     this.acl = acl
@@ -114,7 +115,7 @@ export class Znode implements ZnodeRecord, Dirtyable {
     return znode
   }
 
-  /** Makes the znode that a txn creates. The same as `of`, without a record for each create. */
+  /** Builds the znode that a txn creates. Unlike `of`, needs no intermediate record. */
   static created(txn: CreateTxn, zxid: Zxid, timeMs: number, rows: Rows): Znode {
     const row = newRow(rows)
     const znode = new Znode(txn.path, txn.acl, rows.block, row)
@@ -129,7 +130,7 @@ export class Znode implements ZnodeRecord, Dirtyable {
     return znode
   }
 
-  /** Returns the row of a deleted znode. None of its numbers can be read afterwards. */
+  /** Frees the row of a deleted znode. Its numeric fields cannot be read afterwards. */
   release(rows: Rows): void {
     rows.release(this.#block, this.#row)
     this.#block = noRow
@@ -172,10 +173,10 @@ export class Znode implements ZnodeRecord, Dirtyable {
   #store(data: Uint8Array | null, store: typeof storeLoaded): void {
     this.#put(dataLengthAt, data === null ? 0 : data.length)
     this.#put(dataAt, data === null ? 0 : store(data))
-    this.#buffer = data === null ? null : storedIn()
+    this.#buffer = data === null ? null : lastStoredBuffer()
   }
 
-  /** Also 0 for absent data. */
+  /** The length of the data in bytes; 0 if the data is `null`. */
   get dataLength(): number {
     return this.#number(dataLengthAt)
   }
@@ -260,12 +261,12 @@ export class Znode implements ZnodeRecord, Dirtyable {
     this.#put(dirtyGenerationAt, generation)
   }
 
-  get dirtyPlace(): number {
-    return this.#number(dirtyPlaceAt)
+  get dirtyIndex(): number {
+    return this.#number(dirtyIndexAt)
   }
 
-  set dirtyPlace(place: number) {
-    this.#put(dirtyPlaceAt, place)
+  set dirtyIndex(place: number) {
+    this.#put(dirtyIndexAt, place)
   }
 
   /** Removes the znode's hash from a digest. */
@@ -279,8 +280,8 @@ export class Znode implements ZnodeRecord, Dirtyable {
   }
 
   /**
-   * Computes the hash. Its state after path and data is kept, so only new data is read. A caller that has the data
-   * can give it.
+   * Recomputes the hash. The hasher's state after path and data is cached, so unchanged data is not read again. Pass
+   * `data` if it is at hand, to save creating a view.
    */
   hash(hasher: Hasher, data?: Uint8Array | null): void {
     if (this.stale === staleness.data) {
@@ -301,17 +302,17 @@ export class Znode implements ZnodeRecord, Dirtyable {
 
   addChild(child: Znode): void {
     this.children ??= []
-    child.#put(childPlaceAt, this.children.length)
+    child.#put(childIndexAt, this.children.length)
     this.children.push(child)
   }
 
-  /** Removes a child. The last one takes its place, so none has to be searched. */
+  /** Removes a child in constant time, by moving the last child into its slot. */
   removeChild(child: Znode): void {
     const last = this.children?.pop()
     if (this.children === null || last === undefined || last === child) return
-    const place = child.#number(childPlaceAt)
+    const place = child.#number(childIndexAt)
     this.children[place] = last
-    last.#put(childPlaceAt, place)
+    last.#put(childIndexAt, place)
   }
 
   /** The names of the children, in no particular order. */
@@ -326,7 +327,7 @@ export class Znode implements ZnodeRecord, Dirtyable {
   }
 }
 
-/** Returns the present stat of a znode, as a copy that does not change later. */
+/** Returns a copy of the znode's current stat. */
 export function statOf(znode: Znode): Stat {
   return {
     czxid: znode.czxid,
@@ -348,10 +349,7 @@ export function cversionOf(znode: Znode): number {
   return (2 * znode.createCount - znode.numChildren) | 0
 }
 
-/**
- * Returns the present state of a znode for a snapshot. It shares the data, which is never written
- * to.
- */
+/** Returns the znode's current state as a snapshot record. The record shares the data, which is immutable. */
 export function recordOf(znode: Znode): ZnodeRecord {
   return {
     path: znode.path,

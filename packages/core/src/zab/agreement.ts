@@ -1,15 +1,15 @@
 /**
- * The part of agreement that the request router uses while this peer leads: quorum rounds, for
- * linearizable reads and for acknowledging session heartbeats, and the members that are synced.
- * `zab/zab.ts` implements it.
+ * The interface of the consensus layer (zab/zab.ts) that the leader's request processing uses. A "round" is an exchange
+ * of pings in which a quorum confirms that this peer still leads. Linearizable reads and the acknowledgements of
+ * session heartbeats wait for one.
  */
 import type { Member } from '../ensemble/configuration.ts'
 import type { Zxid } from '../zxid.ts'
 
 export interface Agreement {
-  /** No peer has committed a page after this zxid. This peer may not have committed or applied it yet. */
+  /** An upper bound of the zxids that any peer has committed. This peer may not have committed or applied it yet. */
   readonly readIndex: Zxid
-  /** Returns the number of the next round, which begins after all that has happened so far. */
+  /** Returns the number of the next round, which has not started yet. */
   nextRound(): number
   /** Asks for a round at once, or right after the running one, and returns its number. */
   requestRound(): number

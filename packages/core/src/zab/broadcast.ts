@@ -7,7 +7,7 @@
  *   leader     quorum reached       → COMMIT to every synced learner: together with the next
  *                                     PROPOSAL if the next step sends one, otherwise alone
  *
- * A follower that waits for its own writes need not wait for that round trip, if it is a quorum together with the leader:
+ * A follower that forms a quorum with the leader can commit its forwarded writes without that round trip:
  *
  *   leader     log synced up to it  → LEADER-ACK to every such follower
  *   follower   log synced up to it  → commits
@@ -28,16 +28,13 @@ export class Broadcast {
   readonly #positions = new Map<PeerId, number>()
   /** Ends of the pages that are proposed but not committed, oldest first. */
   readonly #outstanding: Zxid[] = []
-  /**
-   * Whether learners still have to hear of the last commit: `new` since this step, `due` since the
-   * one before.
-   */
+  /** Whether a COMMIT is pending: `new` if it is from this step, `due` if it is from the previous step. */
   #unannounced: 'no' | 'new' | 'due' = 'no'
   /** When a commit carries the digest again (D1). */
   #nextDigestMs = 0
   /** True if a learner has forwarded writes since the last proposal. */
   #hasForwarded = false
-  /** The end of the page that was proposed after the last such writes. */
+  /** The last zxid of the first page proposed after the latest forwarded writes. */
   #awaitedUpTo = zeroZxid
   /** The highest zxid that a LEADER-ACK has named. */
   #leaderAckedUpTo = zeroZxid
@@ -52,7 +49,10 @@ export class Broadcast {
     return this.#outstanding.length
   }
 
-  /** No peer has committed a page after this one. A follower can be ahead of its leader (C7). */
+  /**
+   * An upper bound of the zxids that any peer has committed. After LEADER-ACK, a follower can be ahead of the leader
+   * (C7).
+   */
   get readIndex(): Zxid {
     return Math.max(this.#state.lastCommitted, this.#leaderAckedUpTo) as Zxid
   }
@@ -89,8 +89,8 @@ export class Broadcast {
   }
 
   /**
-   * Sends LEADER-ACK if a learner waits for pages that are durable here, but not committed. All followers get it: whoever
-   * hears of a write from its caller should find it at any of them, as after a COMMIT.
+   * Sends LEADER-ACK if a learner waits for pages that are durable here, but not committed. It goes to all eligible
+   * followers, so that a client that learns of the write can read it at any of them, as after a COMMIT.
    */
   acknowledge(): void {
     const { id, configurations, quorum } = this.#state
@@ -149,9 +149,9 @@ export class Broadcast {
   }
 
   /**
-   * Proposes the pages that the state machine has ready, up to `maxPagesOutstanding`. Only one page is
-   * outstanding while a voter catches up. Otherwise it might not count again before a constant load ends,
-   * and another failure could cost the quorum.
+   * Proposes the pages that the state machine has ready, up to `maxPagesOutstanding`. While a voter catches up, only
+   * one page is in flight. Otherwise the voter might never catch up under constant load, and another failure could cost
+   * the quorum.
    */
   propose(): void {
     const { machine, history, options } = this.#state

@@ -1,12 +1,13 @@
 /**
- * Decides when to write a checkpoint, and how much of the log can be deleted after it.
+ * Decides when to write a checkpoint (an incremental update of the snapshot on disk), and how much of the log can be
+ * purged after it.
  *
- * A checkpoint begins after a number of changed records, a number of log bytes, or some time, or when
- * a backup asks for one. Only one runs at a time. It may contain only pages that are committed and
- * durable in this peer's own log, so while a checkpoint is due, only durable pages are applied.
+ * A checkpoint begins after a number of changed records, a number of log bytes, or some time, or when a backup asks for
+ * one. Only one runs at a time. It may contain only pages that are committed and durable in this peer's own log, so
+ * while a checkpoint is due, only durable pages are applied.
  *
- * The log keeps every page after the snapshot, some pages before it (for learners and for lost
- * replies), and all that a learner in synchronization still needs.
+ * The log keeps every page after the snapshot, some pages before it (for learners and for lost replies), and all pages
+ * that a synchronizing learner still needs.
  */
 import type { Replica } from '../state/replica.ts'
 import type { Zxid } from '../zxid.ts'
@@ -43,8 +44,8 @@ export class Checkpoints {
   }
 
   /**
-   * Begins a checkpoint if one is due and every applied page is durable. Never begins one while
-   * this peer receives a snapshot, since that will replace the present one.
+   * Begins a checkpoint if one is due and every applied page is durable. Does nothing while this peer receives a
+   * snapshot, which will replace the current one.
    */
   endStep(replica: Replica, receivesSnapshot: boolean): void {
     const state = this.#state

@@ -31,7 +31,7 @@ export class Discovery {
   #epoch = 0
   #promiseSeq = 0
   #promised = false
-  #stands = false
+  #hasQuorum = false
 
   constructor(state: ZabState, learners: ReadonlyMap<number, Learner>, foundingId: FoundingId) {
     this.#state = state
@@ -49,8 +49,8 @@ export class Discovery {
    * True once a quorum has promised the epoch. This peer's history is then the initial history of
    * the epoch.
    */
-  get stands(): boolean {
-    return this.#stands
+  get hasQuorum(): boolean {
+    return this.#hasQuorum
   }
 
   /**
@@ -64,12 +64,12 @@ export class Discovery {
   }
 
   /**
-   * Returns false if a learner counts only after UPTODATE, whatever it says (Z19). A peer that has
-   * promised nothing since it was restored may have lost its memory, but in older versions it says
-   * that it counts. That is true only while an ensemble is founded, or if it is bound (F2).
+   * Returns true if a learner counts in quorums before UPTODATE (Z19). A peer that has promised no epoch since it was
+   * restored may have lost earlier promises, although older versions report `counts`. Its report is only trusted while
+   * an ensemble is first formed, or if server ids are bound to directories (F2).
    */
   counts({ counts, acceptedLeader }: Learner['info']): boolean {
-    const founds = this.#foundingId !== null && !this.#stands
+    const founds = this.#foundingId !== null && !this.#hasQuorum
     return counts && (acceptedLeader !== 0 || founds || this.#state.isBound)
   }
 
@@ -77,7 +77,7 @@ export class Discovery {
   maybeChooseEpoch(): void {
     const state = this.#state
     if (this.#epoch !== 0) return
-    if (!this.#suffices('met')) return
+    if (!this.#haveEnoughReached('met')) return
     const promises = [...this.#learners.values()].map(({ info }) => info.acceptedEpoch)
     const epoch = Math.max(state.epochFloor, ...promises) + 1
     if (epoch > maxEpoch) {
@@ -97,7 +97,7 @@ export class Discovery {
     if (this.#promised || this.#epoch === 0 || seq < this.#promiseSeq) return
     this.#promised = true
     for (const learner of this.#learners.values()) this.inform(learner)
-    this.#maybeStand()
+    this.#updateQuorum()
   }
 
   /** Sends LEADERINFO, but only after this peer's own promise is durable (Z2). */
@@ -120,19 +120,19 @@ export class Discovery {
     }
     learner.stage = 'promised'
     learner.history = message
-    this.#maybeStand()
+    this.#updateQuorum()
     return null
   }
 
-  #maybeStand(): void {
-    if (!this.#stands && this.#promised) this.#stands = this.#suffices('promised')
+  #updateQuorum(): void {
+    if (!this.#hasQuorum && this.#promised) this.#hasQuorum = this.#haveEnoughReached('promised')
   }
 
   /**
    * Returns true if enough voters have reached this stage: a quorum, or all of them at a founding.
    * Any of them may hold the ensemble's id, or pages that the others have forgotten (Z19).
    */
-  #suffices(stage: 'met' | 'promised'): boolean {
+  #haveEnoughReached(stage: 'met' | 'promised'): boolean {
     const { id, voters, quorum } = this.#state
     const reached = [id, ...countedIn(this.#learners.values(), stage)]
     if (this.#foundingId === null) return quorum.includes(reached)

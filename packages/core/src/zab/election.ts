@@ -1,18 +1,16 @@
 /**
- * ELECTION: a looking peer finds out which leader to follow, or that it should lead itself. As in
- * ZooKeeper's fast leader election, every looking voter sends its vote and adopts better ones. A
- * quorum for one vote ends the round. A peer that is not looking answers with the leader it
- * follows, so that late peers can join.
+ * ELECTION: a looking peer finds out which leader to follow, or that it should lead itself. As in ZooKeeper's fast
+ * leader election, every looking voter sends its vote and adopts better ones. A quorum for one vote ends the round. A
+ * peer that is not looking answers with its leader, so that late peers can join.
  *
- * Votes compare durable histories, so a peer votes only when its disk has confirmed every append.
- * Peers without memory (Z19) do not vote. They wait for an established leader, unless all listed
- * voters are present and no ensemble has written to any of their logs: then the election founds the
- * ensemble. These logs are empty, or have a restored backup. A peer with memory votes even if it
- * knows no configuration that lists it, because its configuration may be old. It never votes for
- * itself then.
+ * Votes compare durable histories, so a peer votes only when all its appends are synced. A peer whose store is empty,
+ * corrupt or newly restored may have lost its promises (Z19). It does not vote, but waits for an established leader.
+ * The exception is the first election of an ensemble, its "founding": all listed voters are present, and their logs are
+ * empty or hold only a restored backup. A peer with an intact store votes even if its configuration does not list it,
+ * because that configuration may be stale. It never votes for itself then.
  *
- * Discovery, not election, decides whether the elected peer can lead, and only discovery gives
- * promises. A wrong choice here costs time, but never history.
+ * Only the discovery phase gives promises, and decides whether the elected peer can lead. A wrong choice here costs
+ * time, but never data.
  */
 import type { PeerId } from '../ids.ts'
 import type { Message, Vote } from '../step/messages.ts'
@@ -46,7 +44,7 @@ export class Election {
   readonly #rounds: RoundCounter
   /** Until this time the peer votes only for others, because it has just handed over. */
   readonly #standsAsideUntilMs: number
-  /** The last vote of each looking peer, in the present round. */
+  /** The last vote of each looking peer, in the current round. */
   readonly #tally = new Map<PeerId, Notification>()
   /**
    * The last notification of each peer that is not looking. It names the leader that the peer
@@ -118,12 +116,13 @@ export class Election {
       return history.isEmpty ? 'no page' : 'a restored backup'
     }
     if (this.#voteless.has(voter)) return 'nothing'
-    const told = this.#tally.get(voter)
-    if (told === undefined) return null
-    if (!told.empty) return 'pages of the ensemble'
+    const notification = this.#tally.get(voter)
+    if (notification === undefined) return null
+    if (!notification.empty) return 'pages of the ensemble'
     // A restored log has a configuration. So has an empty one after an interrupted founding: then
     // the best candidate decides.
-    const isRestored = told.configuration !== null && (this.#vote?.last ?? zeroZxid) > zeroZxid
+    const isRestored =
+      notification.configuration !== null && (this.#vote?.last ?? zeroZxid) > zeroZxid
     return isRestored ? 'a restored backup' : 'no page'
   }
 
@@ -133,17 +132,17 @@ export class Election {
     this.#dropSilent()
     if (!allSynced) return
     if (this.#vote === null && this.#votesAtAll()) this.#beginRound()
-    // Its candidacy also changes without a link or a message: it stops standing aside, or a probe
-    // brings a configuration in which it needs nobody else.
+    // This peer's candidacy can also change without a link event or a message: its pause after a hand-over ends, or a
+    // probe brings a configuration in which it is a quorum alone.
     this.#reconsider()
-    if (nowMs >= this.#nextVoteMs) this.#tellAll(true)
+    if (nowMs >= this.#nextVoteMs) this.#notifyAll(true)
     this.#decide()
   }
 
   onLinkUp(peer: PeerId): void {
     this.#heardMs.delete(peer)
     this.#voteless.delete(peer)
-    if (!this.#reconsider() && this.#state.allSynced) this.#tell(peer, true)
+    if (!this.#reconsider() && this.#state.allSynced) this.#notify(peer, true)
   }
 
   onLinkDown(peer: PeerId): void {
@@ -167,7 +166,7 @@ export class Election {
       if (voted !== vote.leader || round !== this.#rounds.round) this.#tally.delete(from)
       this.#claims.set(from, message)
     }
-    if (message.asks) this.#tell(from, false)
+    if (message.asks) this.#notify(from, false)
     this.#decide()
   }
 
@@ -188,7 +187,7 @@ export class Election {
     this.#claims.delete(from)
     if (this.#vote === null || !this.#counts(from, message)) return
     if (message.round < this.#rounds.round) {
-      this.#tell(from, false)
+      this.#notify(from, false)
       return
     }
     if (message.round > this.#rounds.round) {
@@ -197,28 +196,27 @@ export class Election {
       this.#tally.set(from, message)
       const own = this.#ownVote()
       this.#adopt(this.#prefers(message.vote, own) ? message.vote : own)
-      this.#tellAll(false)
+      this.#notifyAll(false)
       return
     }
     this.#tally.set(from, message)
     if (this.#prefers(message.vote, this.#vote)) {
       this.#adopt(message.vote)
-      this.#tellAll(false)
+      this.#notifyAll(false)
     }
   }
 
   /**
-   * Returns true if `vote` is better and this peer could follow its candidate. Without a link to
-   * the candidate we know it only from others. It may be gone while they keep repeating its vote to
-   * one another. The best candidate with a quorum of links sends its vote to each of those peers
-   * itself.
+   * Returns true if `vote` beats `current` and its candidate is reachable. A candidate without a link to this peer may
+   * be dead, while other peers keep relaying its vote. Ignoring it is safe: the best candidate that is linked to a
+   * quorum sends its vote to those peers directly.
    */
-  #prefers(vote: Vote, present: Vote): boolean {
+  #prefers(vote: Vote, current: Vote): boolean {
     const { id } = this.#state
     if (vote.leader !== id && !this.#state.isLinked(vote.leader)) return false
     // Others may repeat a vote for this peer from before it lost its store (Z12).
     if (vote.leader === id && !sameVote(vote, this.#ownVote())) return false
-    return isBetterVote(vote, present)
+    return isBetterVote(vote, current)
   }
 
   /** Returns true if this peer counts the sender's vote. */
@@ -236,7 +234,7 @@ export class Election {
     this.#rounds.round += 1
     this.#tally.clear()
     this.#adopt(this.#ownVote())
-    this.#tellAll(true)
+    this.#notifyAll(true)
   }
 
   /**
@@ -264,7 +262,7 @@ export class Election {
     if (vote === null || sameVote(own, vote)) return false
     if (isBetterVote(own, vote)) {
       this.#adopt(own)
-      this.#tellAll(true)
+      this.#notifyAll(true)
       return true
     }
     if (vote.leader !== own.leader) return false
@@ -280,13 +278,13 @@ export class Election {
     this.#settledAtMs = Infinity
   }
 
-  #tellAll(asks: boolean): void {
+  #notifyAll(asks: boolean): void {
     const { links, nowMs, options } = this.#state
     this.#nextVoteMs = nowMs + heartbeatsBetweenVotes * options.timing.heartbeatMs
-    for (const peer of links) this.#tell(peer, asks)
+    for (const peer of links) this.#notify(peer, asks)
   }
 
-  #tell(to: PeerId, asks: boolean): void {
+  #notify(to: PeerId, asks: boolean): void {
     const state = this.#state
     state.send(to, {
       type: 'notification',
@@ -330,9 +328,9 @@ export class Election {
     for (const [from, claim] of this.#claims) {
       if (claim.role !== 'leader' || !this.#state.remembers) continue
       const named = [...this.#claims].filter(([, other]) => other.vote.leader === from)
-      const believers = [this.#state.id, ...named.map(([peer]) => peer)]
+      const supporters = [this.#state.id, ...named.map(([peer]) => peer)]
       const wanted = this.#votedFor.has(from) && claim.round === this.#votedIn
-      if (wanted || this.#state.quorum.includes(believers)) {
+      if (wanted || this.#state.quorum.includes(supporters)) {
         return this.#follow(from, claim.round, false)
       }
     }
@@ -345,11 +343,11 @@ export class Election {
     const { id, quorum, nowMs, options, remembers } = this.#state
     const agreeing = [...this.#tally].filter(([, { vote: theirs }]) => sameVote(theirs, vote))
     const remembering = agreeing.filter(([, { votes }]) => votes).map(([peer]) => peer)
-    // A candidate with an empty history could not lead, even if a quorum votes for it.
-    // Only bound founders elect one: they have lost nothing, so a quorum of them is enough (F2).
+    // A candidate with an empty history cannot lead, even with a quorum of votes. The exception is a new ensemble whose
+    // server ids are bound to directories: its voters cannot have lost data, so a quorum is enough (F2).
     const { isBound, mayFound } = this.#state
-    const stands = vote.epoch > 0 || vote.last > zeroZxid || (isBound && mayFound)
-    const isElected = stands && quorum.includes(remembers ? [...remembering, id] : remembering)
+    const isEligible = vote.epoch > 0 || vote.last > zeroZxid || (isBound && mayFound)
+    const isElected = isEligible && quorum.includes(remembers ? [...remembering, id] : remembering)
     const ordinary = isElected && remembers
     const founding = !isElected && this.#founds(agreeing.length)
     if (!founding && !ordinary) {

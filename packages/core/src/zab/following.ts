@@ -47,7 +47,7 @@ export class Following {
   /** The commit that UPTODATE named. The peer is synced once it has applied that. */
   #upToDateAt: Zxid | null = null
   #lastAcked = 0
-  /** What the last LEADER-ACK has named. */
+  /** The zxid of the last LEADER-ACK. */
   #leaderAckedUpTo = 0
   #lastHeardMs: number
   #leaderProgress = 0
@@ -66,8 +66,8 @@ export class Following {
     this.#incoming = new IncomingHistory(state)
     this.#send({
       type: 'follower-info',
-      // Only a founding waits for every voter. An established leader would end its epoch for a
-      // higher promise, again and again if this peer is late for each election.
+      // Report the higher `epochFloor` only in an ensemble's first election, which waits for every voter. An
+      // established leader would step down for it, and would do so repeatedly if this peer were late for each election.
       acceptedEpoch: elected.founding ? state.epochFloor : state.acceptedEpoch,
       acceptedLeader: state.acceptedLeader,
       counts: this.#counts,
@@ -103,9 +103,9 @@ export class Following {
       : `synchronizes with ${leader}`
   }
 
-  /** See `PeerCore`. */
+  /** The time until which no tick is needed. */
   get restsUntilMs(): number {
-    return this.#phase === 'broadcast' ? this.#state.punctualUntilMs(this.#lastHeardMs) : -Infinity
+    return this.#phase === 'broadcast' ? this.#state.overdueAtMs(this.#lastHeardMs) : -Infinity
   }
 
   onTick(): void {
@@ -260,7 +260,7 @@ export class Following {
     this.#progress()
     this.#epoch = epoch
     const records: LogRecord[] = []
-    // Z19: after its first page this peer would seem to remember, so record the loss first.
+    // Z19: record the data loss first. Once the log has a page, a restart could not tell it from an intact log.
     if (!this.#counts && state.damaged === null) {
       const found = state.history.isEmpty ? 'empty' : 'restored from a backup'
       records.push({ type: 'damage-found', reason: `the store was ${found}` })

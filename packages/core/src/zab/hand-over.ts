@@ -1,6 +1,7 @@
 /**
- * How an established leader ends its epoch in order: it takes no new requests, waits until every synced learner has
- * everything, and says GOODBYE. If it names a successor, the others are no candidates in the election that follows.
+ * The graceful transfer of leadership. The leader stops accepting requests, waits until every synced learner has
+ * acknowledged its whole log, and sends GOODBYE. If GOODBYE names a successor, no other peer is a candidate in the next
+ * election.
  */
 import type { PeerId } from '../ids.ts'
 import type { Learner } from './learner.ts'
@@ -11,7 +12,7 @@ export class HandOver {
   readonly #learners: ReadonlyMap<PeerId, Learner>
   #untilMs: number | null = null
   #successor: PeerId | null = null
-  #isSaid = false
+  #hasSentGoodbye = false
 
   constructor(state: ZabState, learners: ReadonlyMap<PeerId, Learner>) {
     this.#state = state
@@ -23,8 +24,8 @@ export class HandOver {
   }
 
   /** True after GOODBYE. */
-  get isSaid(): boolean {
-    return this.#isSaid
+  get hasSentGoodbye(): boolean {
+    return this.#hasSentGoodbye
   }
 
   /** Takes no new requests from now on. */
@@ -34,34 +35,38 @@ export class HandOver {
     this.#state.machine.drain()
   }
 
-  /** Returns true once every synced learner has everything, or the deadline is over. */
+  /** Returns true once all proposals are committed and acknowledged by every synced learner, or on timeout. */
   isDue(outstandingCount: number): boolean {
     if (this.#untilMs === null) return false
     const { machine, nowMs } = this.#state
     const isDrained = machine.waitingCount === 0 && outstandingCount === 0
-    return (isDrained && this.#synced.every(this.#isComplete)) || nowMs >= this.#untilMs
+    return (isDrained && this.#synced.every(this.#isCaughtUp)) || nowMs >= this.#untilMs
   }
 
-  /** Says GOODBYE. A successor that is gone, behind or no voter is not named: then the best of the others leads. */
-  say(): void {
+  /**
+   * Sends GOODBYE. Names the successor only if it is a connected, up-to-date voter; otherwise a normal election
+   * follows.
+   */
+  sendGoodbye(): void {
     const successor = this.#synced.find(({ peer }) => peer === this.#successor)
-    const isAble =
+    const canSucceed =
       successor !== undefined &&
-      this.#isComplete(successor) &&
+      this.#isCaughtUp(successor) &&
       this.#state.quorum.voters.has(successor.peer)
     for (const { peer } of this.#synced) {
-      // Without a successor, votes may overtake the GOODBYE: they begin the same election. With one, a peer that has not
-      // read its name yet would stand as a candidate.
-      if (isAble) this.#state.outbox.dismiss(peer, { type: 'goodbye', successor: successor.peer })
+      // With a successor, GOODBYE must be the last message on the link: if a vote overtook it, the learner would become
+      // a candidate itself. Without a successor, both messages start the same election.
+      if (canSucceed)
+        this.#state.outbox.dismiss(peer, { type: 'goodbye', successor: successor.peer })
       else this.#state.send(peer, { type: 'goodbye' })
     }
-    this.#isSaid = true
+    this.#hasSentGoodbye = true
   }
 
   get #synced(): readonly Learner[] {
     return [...this.#learners.values()].filter(({ stage }) => stage === 'synced')
   }
 
-  readonly #isComplete = ({ ackedUpTo }: Learner): boolean =>
+  readonly #isCaughtUp = ({ ackedUpTo }: Learner): boolean =>
     ackedUpTo === this.#state.history.end.last
 }

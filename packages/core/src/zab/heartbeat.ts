@@ -38,7 +38,7 @@ export class Heartbeat {
 
   /** The time of the next heartbeat, as long as a quorum is heard. */
   get restsUntilMs(): number {
-    return Math.min(this.#nextBeatMs, this.#state.punctualUntilMs(this.#quorumAliveMs))
+    return Math.min(this.#nextBeatMs, this.#state.overdueAtMs(this.#quorumAliveMs))
   }
 
   requestRound(): number {
@@ -94,7 +94,8 @@ export class Heartbeat {
     if (!established) {
       const isWhole = voters.every((voter) => voter === id || this.#learners.has(voter))
       for (const { peer, counts, stage, lastProgressMs } of this.#learners.values()) {
-        // A founding needs every promise: those that have given theirs wait for a slow disk.
+        // An ensemble's first epoch needs every voter's promise. Voters that have promised count as alive while they
+        // wait.
         const waits = isWhole && stage === 'promised'
         if (counts && (waits || nowMs - lastProgressMs <= silentPeerMs)) alive.push(peer)
       }

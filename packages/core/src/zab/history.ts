@@ -1,11 +1,10 @@
 /**
- * A peer's history as agreement sees it: the end of every page in the log, and the newest pages
- * themselves. Every page here was handed to the log; `durable` says how far the disk has confirmed
- * them. Applying pages is the state machine's job.
+ * The consensus layer's view of the log. The log consists of pages (batches of txns). This class keeps the end position
+ * of every page, and a window of the newest pages themselves. All of them were handed to the log; `durable` says how
+ * far they are synced. The state machine applies them.
  *
- * Invariants: Z5, pages follow one another without a gap, and each names the page before it by zxid
- * and CRC; Z17, durable ≤ end. The window in memory always holds every page that is not yet
- * applied.
+ * Invariants: Z5, pages have no gaps, and each names its predecessor by zxid and CRC; Z17, durable ≤ end. The window
+ * always holds every page that is not yet applied.
  */
 import { assert } from '../assert.ts'
 import { epochOf, formatZxid, makeZxid, maxCounter, type Zxid } from '../zxid.ts'
@@ -242,13 +241,13 @@ export class History {
     return this.#leading(({ last }) => last <= zxid)
   }
 
-  /** Returns how many entries at the start meet `isSo`. No entry after them may meet it. */
-  #leading(isSo: (entry: Entry) => boolean): number {
+  /** Counts the leading entries that satisfy `matches`, by binary search. No later entry may satisfy it. */
+  #leading(matches: (entry: Entry) => boolean): number {
     let low = 0
     let high = this.#entries.length
     while (low < high) {
       const middle = (low + high) >>> 1
-      if (isSo(this.#entries[middle] as Entry)) low = middle + 1
+      if (matches(this.#entries[middle] as Entry)) low = middle + 1
       else high = middle
     }
     return low

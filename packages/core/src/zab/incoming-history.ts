@@ -70,8 +70,8 @@ export class IncomingHistory {
     const refusal = history.refuses(page)
     if (refusal !== null) return refusal
     this.#state.append({ type: 'page', page })
-    const owed = history.bytesAfter(history.durable.last)
-    return owed > options.limits.maxUnsyncedBytes ? 'the disk does not keep up' : null
+    const unsyncedBytes = history.bytesAfter(history.durable.last)
+    return unsyncedBytes > options.limits.maxUnsyncedBytes ? 'the disk does not keep up' : null
   }
 
   onChunk({ number, bytes, last }: Received<'snap-chunk'>): string | null {
@@ -103,7 +103,7 @@ export class IncomingHistory {
     this.#transfer = null
   }
 
-  /** Frees what a transfer holds. A switch that has begun goes on. */
+  /** Releases an unfinished transfer. A switch to the new snapshot that has already begun continues. */
   close(): void {
     if (this.#transfer === null || this.#switching) return
     this.#state.outbox.add({ type: 'close-snapshot', transfer: this.#transfer.id })

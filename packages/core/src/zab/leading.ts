@@ -9,7 +9,7 @@
  * Learners come and go in every phase. The learner's side is in following.ts.
  *
  * Invariants: Z1, an epoch has one leader; Z11, an established leader has all that was committed;
- * Z14, a message out of place ends the link; Z19, peers without memory count only after UPTODATE.
+ * Z14, a message out of place ends the link; Z19, a peer that lost its store counts only after UPTODATE.
  */
 import { assert } from '../assert.ts'
 import type { Member } from '../ensemble/configuration.ts'
@@ -20,9 +20,9 @@ import { Broadcast } from './broadcast.ts'
 import { Discovery, type FoundingId } from './discovery.ts'
 import {
   countedIn,
-  leadershipInWords,
-  meetLearner,
-  slownessOf,
+  describeLeadership,
+  newLearner,
+  dropReasonOf,
   type FollowerInfo,
   type Learner,
   type Received,
@@ -55,7 +55,7 @@ export class Leading {
     this.#broadcast = new Broadcast(state, this.#learners)
     this.#heartbeat = new Heartbeat(state, this.#learners)
     this.#handOver = new HandOver(state, this.#learners)
-    for (const [peer, info] of infos) this.#meet(peer, info)
+    for (const [peer, info] of infos) this.#addLearner(peer, info)
     this.#discovery.maybeChooseEpoch()
   }
 
@@ -74,7 +74,7 @@ export class Leading {
 
   get reason(): string {
     if (this.#handOver.isBegun) return 'hands over'
-    this.#reason ??= leadershipInWords(this.#phase, this.#learners.keys())
+    this.#reason ??= describeLeadership(this.#phase, this.#learners.keys())
     return this.#reason
   }
 
@@ -116,13 +116,13 @@ export class Leading {
     return syncedAmong(this.#learners.values())
   }
 
-  /** See `PeerCore`. */
+  /** The time until which no tick is needed. */
   get restsUntilMs(): number {
     const state = this.#state
     if (this.servedLearners === null || !state.allSynced) return -Infinity
     let untilMs = this.#heartbeat.restsUntilMs
     for (const { lastHeardMs } of this.#learners.values()) {
-      untilMs = Math.min(untilMs, state.punctualUntilMs(lastHeardMs))
+      untilMs = Math.min(untilMs, state.overdueAtMs(lastHeardMs))
     }
     return untilMs
   }
@@ -138,8 +138,8 @@ export class Leading {
       return
     }
     for (const learner of [...this.#learners.values()]) {
-      const slowness = slownessOf(learner, this.#state)
-      if (slowness !== null) this.#drop(learner.peer, slowness)
+      const reason = dropReasonOf(learner, this.#state)
+      if (reason !== null) this.#drop(learner.peer, reason)
     }
     const established = this.#phase === 'broadcast'
     const lost = this.#heartbeat.checkQuorum(established)
@@ -158,7 +158,7 @@ export class Leading {
 
   onMessage(from: PeerId, message: Exclude<Message, { type: 'notification' | 'report' }>): void {
     if (message.type === 'follower-info') {
-      this.#meet(from, message)
+      this.#addLearner(from, message)
       this.#discovery.maybeChooseEpoch()
       return
     }
@@ -169,15 +169,15 @@ export class Leading {
   }
 
   /** Passes an answer of the store to each sync. Drops the learners whose sync has failed. */
-  onStore(tell: (sync: LearnerSync) => void): void {
+  onStore(notify: (sync: LearnerSync) => void): void {
     for (const { peer, sync } of [...this.#learners.values()]) {
       if (sync === null) continue
-      tell(sync)
+      notify(sync)
       if (sync.failure !== null) this.#drop(peer, sync.failure)
     }
   }
 
-  /** Ends the epoch in order: takes no new requests, commits the rest everywhere, says GOODBYE. */
+  /** Steps down gracefully: accepts no new requests, commits the pending ones, and sends GOODBYE. */
   handOver(successor: PeerId | null = null): void {
     if (this.#handOver.isBegun) return
     if (this.#phase !== 'broadcast') {
@@ -200,26 +200,26 @@ export class Leading {
       machine.onRoundConfirmed(this.#heartbeat.confirmedRound)
       for (const learner of this.#learners.values()) this.#maybeUpToDate(learner)
     }
-    // A peer that is removed counts, and leads, until the configuration without its vote is committed.
+    // A leader that is being removed keeps leading until the configuration without its vote is committed.
     if (machine.counterExhausted || !this.#state.isVoter) this.handOver()
     this.#maybeSayGoodbye()
     this.#broadcast.endStep()
   }
 
-  /** Frees what the leadership holds. Disconnects all learners but those that GOODBYE sends off. */
+  /** Releases all resources, and disconnects the learners that have not received GOODBYE. */
   close(reason: string): void {
     for (const { peer, sync, stage } of this.#learners.values()) {
       sync?.close()
-      if (!this.#handOver.isSaid || stage !== 'synced') this.#state.disconnect(peer, reason)
+      if (!this.#handOver.hasSentGoodbye || stage !== 'synced') this.#state.disconnect(peer, reason)
     }
     this.#learners.clear()
   }
 
-  #meet(peer: PeerId, info: FollowerInfo): void {
+  #addLearner(peer: PeerId, info: FollowerInfo): void {
     this.#forget(peer)
     const refusal = this.#discovery.refuses(info)
     if (refusal !== null) {
-      // This peer can only follow a higher epoch: end the present one, in order if established.
+      // The learner can only follow a higher epoch, so end this one: gracefully if it is established.
       if (this.#phase === 'broadcast') this.handOver()
       else this.#end(`peer ${String(peer)} cannot follow: ${refusal}`)
       this.#state.disconnect(peer, refusal)
@@ -227,7 +227,7 @@ export class Leading {
     }
     const { nowMs } = this.#state
     const counts = this.#discovery.counts(info)
-    const learner = meetLearner(info, { peer, counts, joinRound: this.nextRound(), nowMs })
+    const learner = newLearner(info, { peer, counts, joinRound: this.nextRound(), nowMs })
     this.#learners.set(peer, learner)
     this.#reason = null
     this.#discovery.inform(learner)
@@ -312,7 +312,7 @@ export class Leading {
 
   /** Starts synchronization once a quorum has promised: the history of the epoch is final then. */
   #maybeSynchronize(): void {
-    if (this.#phase !== 'discovery' || !this.#discovery.stands) return
+    if (this.#phase !== 'discovery' || !this.#discovery.hasQuorum) return
     this.#phase = 'synchronization'
     this.#reason = null
     this.#epochSeq = this.#state.append({ type: 'current-epoch', epoch: this.epoch })
@@ -371,8 +371,8 @@ export class Leading {
   /** Sends UPTODATE with the latest commit, so that the learner misses none since ACK-LD (Z15). */
   #maybeUpToDate(learner: Learner): void {
     if (this.#phase !== 'broadcast' || learner.stage !== 'acked') return
-    // Z19: a peer without memory may have promised another epoch. That is harmless once a quorum
-    // without it has confirmed this epoch in a later round.
+    // Z19: a peer that has lost its store may have promised another epoch. That is harmless once a quorum without it
+    // has confirmed this epoch in a later round.
     if (!learner.counts && this.#heartbeat.confirmedRound < learner.joinRound) return
     learner.stage = 'synced'
     learner.counts = true
@@ -393,7 +393,7 @@ export class Leading {
   #maybeSayGoodbye(): void {
     if (!this.#handOver.isDue(this.#broadcast.outstandingCount)) return
     this.#broadcast.announce()
-    this.#handOver.say()
+    this.#handOver.sendGoodbye()
     const { last } = this.#state.history.end
     this.#end(`epoch ${String(this.epoch)} is handed over at ${formatZxid(last)}`)
   }

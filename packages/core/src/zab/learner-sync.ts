@@ -1,11 +1,11 @@
 /**
- * SYNCHRONIZATION on the leader's side, for one learner: makes its history the leader's, page by
- * page, then enrols it and sends NEWLEADER.
+ * SYNCHRONIZATION on the leader's side, for one learner (a follower or observer). Sends the pages (batches of txns)
+ * that the learner lacks, or a snapshot, and then NEWLEADER. From then on the learner is "enrolled": it receives every
+ * new proposal.
  *
- * Pages are sent in pieces of bounded size, and read from the log if they are no longer in memory. A
- * snapshot is streamed in chunks. The leader proposes new pages to other learners meanwhile, and this
- * one must be faster than the writers. So several pieces are sent ahead of its disk, and broadcast.ts
- * slows the writers. The learner is enrolled in the same step in which it is sent the last page of the
+ * Pages are sent in pieces of bounded size, and read from the log if they are no longer in memory. A snapshot is
+ * streamed in chunks. The leader keeps proposing meanwhile, so the sync must outpace new writes: several pieces are in
+ * flight, and broadcast.ts throttles proposals. The learner is enrolled in the step that sends it the last page of the
  * log, so it neither misses a page nor gets one twice (Z15).
  */
 import { Fifo } from '../fifo.ts'
@@ -17,10 +17,10 @@ import type { PageEnd } from '../zxid.ts'
 import type { ZabState } from './state.ts'
 import { planSync } from './sync-plan.ts'
 
-/** Number of pieces that the learner may have to write to disk. One more can follow them. */
+/** The flow control window, in unacknowledged pieces. It can be exceeded by one piece. */
 const maxPiecesAhead = 8
 
-/** Time for which one synchronization may slow the writers: a learner can be too slow for ever. */
+/** How long one synchronization may throttle proposals. Bounded, because a slow learner may never catch up. */
 const maxCatchUpMs = 60_000
 
 /** A snapshot that is being sent. Chunks are numbered from 0. */
@@ -65,7 +65,9 @@ export class LearnerSync {
     return this.#enrolled
   }
 
-  /** True while the learner gets pages, for a limited time: then new ones should be few. */
+  /**
+   * True for `maxCatchUpMs` after the first pages were sent. The leader throttles proposals for a voter in this state.
+   */
   get catchesUp(): boolean {
     const sinceMs = this.#pagesSinceMs
     return sinceMs !== null && this.#state.nowMs - sinceMs <= maxCatchUpMs
@@ -167,8 +169,8 @@ export class LearnerSync {
   }
 
   /**
-   * Sends pages until enough of them are ahead of the learner's disk, and enrols the learner after the
-   * last one. Reads the log if the next page is no longer in memory.
+   * Sends pages until the flow control window is full, and enrols the learner after the last page. Reads the log if the
+   * next page is no longer in memory.
    */
   #continue(): void {
     const { history, options } = this.#state

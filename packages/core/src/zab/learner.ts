@@ -1,4 +1,4 @@
-/** One learner as its leader sees it: how far the conversation on its present link has got. */
+/** The leader's state for one learner (a follower or observer): its progress through Zab on the current link. */
 import type { PeerId } from '../ids.ts'
 import type { LearnerSync } from './learner-sync.ts'
 import type { Message } from '../step/messages.ts'
@@ -11,14 +11,16 @@ export type FollowerInfo = Received<'follower-info'>
 export interface Learner {
   readonly peer: PeerId
   readonly info: FollowerInfo
-  /** The first round that begins after FOLLOWERINFO arrived. A peer without memory waits for it. */
+  /** The first quorum round after FOLLOWERINFO. A peer that has lost its store gets UPTODATE only after this round. */
   readonly joinRound: number
   /**
    * met: FOLLOWERINFO received. informed: LEADERINFO sent. promised: ACKEPOCH received. syncing:
    * its history is being made the leader's. acked: ACK-LD received. synced: UPTODATE sent.
    */
   stage: 'met' | 'informed' | 'promised' | 'syncing' | 'acked' | 'synced'
-  /** False for a peer without memory until UPTODATE (Z19). Whether it votes is up to the quorum. */
+  /**
+   * Whether its acks count in quorums, if it is a voter. False until UPTODATE for a peer that has lost its store (Z19).
+   */
   counts: boolean
   /** The history that ACKEPOCH reported, until synchronization starts. */
   history: { readonly end: PageEnd; readonly epochEnds: readonly PageEnd[] } | null
@@ -32,7 +34,7 @@ export interface Learner {
 }
 
 /** Returns the record of a learner that has just sent FOLLOWERINFO. */
-export function meetLearner(
+export function newLearner(
   info: FollowerInfo,
   facts: { peer: PeerId; counts: boolean; joinRound: number; nowMs: number },
 ): Learner {
@@ -68,7 +70,7 @@ export function countedIn(
  * Returns why a learner's link must end, or `null`: it is silent, or the log cannot be kept for it
  * any longer. The learner will connect again.
  */
-export function slownessOf({ lastHeardMs, sync }: Learner, state: ZabState): string | null {
+export function dropReasonOf({ lastHeardMs, sync }: Learner, state: ZabState): string | null {
   const { nowMs, options, history } = state
   if (state.silence.hasPassed(lastHeardMs, nowMs)) {
     return 'silent for longer than the silent-peer deadline'
@@ -86,13 +88,16 @@ export function syncedAmong(learners: Iterable<Learner>): PeerId[] {
   return synced
 }
 
-const doing = {
+const activities = {
   discovery: 'waits for a quorum to promise an epoch',
   synchronization: 'synchronizes a quorum',
   broadcast: 'leads',
 } as const
 
 /** Describes what a leader does in a phase, and with which learners. */
-export function leadershipInWords(phase: keyof typeof doing, learners: Iterable<PeerId>): string {
-  return `${doing[phase]}; learners: ${[...learners].join(', ') || 'none'}`
+export function describeLeadership(
+  phase: keyof typeof activities,
+  learners: Iterable<PeerId>,
+): string {
+  return `${activities[phase]}; learners: ${[...learners].join(', ') || 'none'}`
 }

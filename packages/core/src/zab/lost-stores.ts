@@ -1,10 +1,10 @@
 /**
- * Recognizes stores that have lost what their peer had promised and acked (Z19), and tells the
- * operator what to do if no quorum of the others is left.
+ * Detects stores that may have lost promises and acknowledged writes, because they are empty, corrupt or restored from
+ * a backup (Z19). Builds the advice for the operator if the other voters are not a quorum.
  *
- * The first page of every ensemble lists its members. A log without that page is empty, or has only a
- * restored backup, whose members were removed: in both cases no peer has acked a write of the present
- * ensemble with it. So a restored store needs no mark of its own, which older versions could not read.
+ * The first page that an ensemble logs, its founding page, lists its members. A log without that page is empty, or
+ * holds only a restored backup, from which the member list was removed. Either way it has acknowledged no write of the
+ * current ensemble. So a restored store needs no special marker, which older versions could not read.
  */
 import type { Quorum } from '../ensemble/quorum.ts'
 import type { PeerId } from '../ids.ts'
@@ -20,8 +20,8 @@ const contents = ['nothing', 'no page', 'a restored backup', 'pages of the ensem
 export type LogContent = (typeof contents)[number]
 
 /**
- * Returns a message for the operator if no quorum is left that has as much as the best known log,
- * otherwise `null`. `contentOf` returns `null` for a voter that has not told.
+ * Returns a message for the operator if too many voters have lost data to leave a quorum, otherwise `null`. A voter has
+ * lost data if its `LogContent` ranks below the best known. `contentOf` returns `null` if the content is unknown.
  */
 export function lostQuorum(
   voters: readonly PeerId[],

@@ -1,20 +1,21 @@
 /**
- * The time without a message after which a peer gives up on another. It begins at `silentPeerMs`, and backs off while
- * elections time out or this peer keeps stalling. On a starved machine, elections would otherwise repeat without end.
+ * The adaptive timeout of the failure detector: how long a peer may be silent before it counts as down. It starts at
+ * `silentPeerMs`, and doubles when an attempt to lead or follow times out, or this process stalls repeatedly. Otherwise
+ * an overloaded machine would repeat elections forever.
  *
- * Only liveness depends on it. Leases and linearizable reads rely on quorum rounds (rounds.ts).
+ * The timeout only affects liveness. Leases and linearizable reads rely on quorum rounds (rounds.ts).
  */
 
-/** The limit of the backoff, unless `silentPeerMs` is set. A failover then still fits into the default session's lease. */
+/** The limit of the backoff, unless `silentPeerMs` is set. A failover still fits into a default session's lease. */
 export const defaultMaxSilentPeerMs = 4_000
-/** The deadline is halved when a third of it has been enough for this long. */
+/** The timeout is halved once no silence has exceeded a third of it for this long. */
 const calmMs = 10_000
 
 export class SilenceDeadline {
   #ms: number
   readonly #minMs: number
   readonly #maxMs: number
-  /** When the deadline has last changed, or more than a third of it was needed. */
+  /** When the timeout last changed, or a silence last exceeded a third of it. */
   #neededMs = -Infinity
   /** When the last stall of this peer has ended. */
   #resumedMs = -Infinity
@@ -29,18 +30,26 @@ export class SilenceDeadline {
     return this.#ms
   }
 
-  /** Returns true if the deadline has passed since `heardMs`. A silence that comes close keeps it from shrinking. */
+  /**
+   * Returns true if the timeout has elapsed since `heardMs`. A silence above a third of the timeout postpones its
+   * halving.
+   */
   hasPassed(heardMs: number, nowMs: number): boolean {
     if (nowMs - heardMs > this.#ms / 3) this.#neededMs = nowMs
     return nowMs - heardMs > this.#ms
   }
 
-  /** Notes that leading or following has ended before broadcast. A quick failure was a refusal or a crash, not a timeout. */
+  /**
+   * Backs off after an attempt to lead or follow has timed out. Ignores quick failures, which are refusals or crashes.
+   */
   onFailedAttempt(begunMs: number, nowMs: number): void {
     if (nowMs - begunMs >= this.#minMs) this.#backOff(nowMs)
   }
 
-  /** `lateMs` is how long this peer has been stalled before the step. One stall is a pause; two in a row are starvation. */
+  /**
+   * Adapts the timeout on each step. `lateMs` is how long this process was stalled. Only back-to-back stalls cause a
+   * backoff.
+   */
   tick(nowMs: number, lateMs: number): void {
     if (lateMs > this.#ms / 3) {
       if (nowMs - lateMs - this.#resumedMs < this.#minMs / 2) this.#backOff(nowMs)

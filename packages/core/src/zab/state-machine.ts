@@ -29,7 +29,7 @@ export interface StateMachine {
   follow(leader: PeerId, epoch: number): void
   /** There is no leader now. */
   dropLeader(): void
-  /** This peer has another number from now on. The sessions that it has hosted end here. */
+  /** Changes this peer's server id, which ends the sessions that it hosts. */
   renumber(id: PeerId): void
 
   /** The last applied configuration, or `null` before founding. */

@@ -61,13 +61,13 @@ export class ZabState {
   readonly history: History
   readonly silence: SilenceDeadline
   readonly configurations: Configurations
-  /** This peer's number. With discovery it can change, and is 0 while the peer is no member. */
+  /** This peer's server id. With discovery it can change, and is 0 while the peer is not a member. */
   id: PeerId
   damaged: string | null
   lastCommitted: Zxid
   /** While true, only durable pages are applied, so that a checkpoint can begin. */
   applyOnlyDurable = false
-  /** An epoch that this peer chooses is above this one, which another ensemble may have used (F18). */
+  /** The highest epoch that another ensemble may have used. This peer only chooses higher ones (F18). */
   knownEpoch = 0
 
   #nowMs = 0
@@ -126,14 +126,14 @@ export class ZabState {
     return this.#checksSilence
   }
 
-  /** Returns until when a peer that was heard at `heardMs` is not late with its next ping or pong. */
-  punctualUntilMs(heardMs: number): number {
+  /** Returns the time at which the next ping or pong is overdue, from a peer last heard at `heardMs`. */
+  overdueAtMs(heardMs: number): number {
     return heardMs + 1.5 * this.options.timing.heartbeatMs
   }
 
   /**
-   * Sets the time. After a pause, silence is checked one step later, but never two steps. The time before `dueMs` is
-   * no pause.
+   * Advances the clock. After a process pause, timeout checks are skipped for one step, but never for two in a row.
+   * Planned sleep until `dueMs` is not a pause.
    */
   tick(nowMs: number, dueMs = -Infinity): void {
     const lateMs = nowMs - Math.max(this.#nowMs, dueMs)
@@ -161,7 +161,7 @@ export class ZabState {
     return this.isSynced(this.#configurationSeq)
   }
 
-  /** True if the members are bound to directories. */
+  /** True if server ids are bound to data directories, as with discovery. */
   get isBound(): boolean {
     return isBound(this.configurations.committed)
   }
@@ -208,9 +208,9 @@ export class ZabState {
   }
 
   /**
-   * True if this peer remembers its promises and acks. A peer whose store is empty or was restored,
-   * and that has joined no epoch since, is new or has lost its memory: it cannot tell which (Z19).
-   * A bound member can: with another directory it would be another member (F2).
+   * True if this peer's store certainly has all its promises and acks. A peer with an empty or restored store that has
+   * joined no epoch since cannot tell whether it is new or has lost data (Z19). With bound server ids there is no such
+   * doubt: a new directory is a new member (F2).
    */
   get remembers(): boolean {
     if (this.damaged !== null) return false
@@ -223,7 +223,7 @@ export class ZabState {
     return this.damaged === null && !hasFoundingPage(this.history, this.machine)
   }
 
-  /** Appends records in order. They hold here at once, and durably when `seq` is synced. */
+  /** Appends records in order, and returns their `seq`. They take effect in memory at once, before they are durable. */
   append(...records: readonly LogRecord[]): number {
     const seq = this.outbox.append(...records)
     if (this.#openAppends.at(-1)?.seq !== seq) {
@@ -272,7 +272,10 @@ export class ZabState {
     }
   }
 
-  /** The log forgets a configuration with the pages before its record. Voters that have left rely on it (F5). */
+  /**
+   * Appends the committed configuration again, since a truncate or a snapshot can drop its record from the log. Voters
+   * that have left rely on it being durable (F5).
+   */
   #restateConfiguration(): void {
     const { committed: configuration } = this.configurations
     if (configuration !== null && this.isBound)
@@ -335,7 +338,7 @@ export class ZabState {
     this.outbox.dropSends(peer)
   }
 
-  /** Returns true if a configuration that counts binds the number of a linked peer to another directory (F1). */
+  /** Returns true if a configuration in force binds the peer's server id to a different data directory (F1). */
   isImpostor(peer: PeerId): boolean {
     const { inForce, before } = this.configurations
     return [inForce, before].some((one) => isBoundToOther(one, peer, this.#directories.get(peer)))
@@ -439,8 +442,8 @@ export class ZabState {
       this.#appliedBytes += page.bytes.length + bytesPerEvent * eventCount
     }
     if (this.machine.end.last < limit) {
-      const isPutOff = this.#appliedBytes >= maxAppliedBytes
-      assert(isPutOff, 'Z17: every page not yet applied is in memory')
+      const isDeferred = this.#appliedBytes >= maxAppliedBytes
+      assert(isDeferred, 'Z17: every page not yet applied is in memory')
       this.outbox.stepAgain()
     }
     this.#compareDigest()

@@ -116,12 +116,12 @@ export class Zab implements Agreement {
     return this.#phase instanceof Leading ? this.#phase.syncedLearners : []
   }
 
-  /** See `Leading`. */
+  /** The learners, if this peer is an established leader that is not handing over; otherwise `null`. */
   get servedLearners(): ReadonlyMap<PeerId, Readonly<Learner>> | null {
     return this.#phase instanceof Leading ? this.#phase.servedLearners : null
   }
 
-  /** Gives this peer another number, and breaks all its links. A leader keeps its number until it has handed over. */
+  /** Changes this peer's server id, and closes all its links. Does nothing on a leader, which must hand over first. */
   renumber(id: PeerId): void {
     const state = this.#state
     if (id === state.id || this.#phase instanceof Leading) return
@@ -133,13 +133,13 @@ export class Zab implements Agreement {
     state.machine.renumber(id)
   }
 
-  /** Gives up this peer's number at once, also as the leader. */
+  /** Gives up this peer's server id at once, even if it leads. */
   resign(): void {
     if (this.#phase instanceof Leading) this.#startElection('resigns')
     this.renumber(0)
   }
 
-  /** Ends this leader's epoch in order. It may lead the next one too. */
+  /** Ends this leader's epoch gracefully. It may be elected again. */
   endEpoch(): void {
     if (this.#phase instanceof Leading) this.#phase.handOver()
     this.#settle()
@@ -152,7 +152,7 @@ export class Zab implements Agreement {
     this.#dropImpostors()
   }
 
-  /** See `PeerCore`. */
+  /** The time until which no tick is needed. */
   get restsUntilMs(): number {
     return this.#phase instanceof Election || this.#closing ? -Infinity : this.#phase.restsUntilMs
   }
@@ -168,7 +168,7 @@ export class Zab implements Agreement {
     this.#infos.delete(peer)
     if (state.id === 0 || state.isImpostor(peer)) state.disconnect(peer, impostorReason)
     else if (this.#phase instanceof Election) this.#phase.onLinkUp(peer)
-    else this.#tell(peer, false)
+    else this.#notify(peer, false)
   }
 
   onLinkDown(peer: PeerId, reason: string): void {
@@ -198,13 +198,13 @@ export class Zab implements Agreement {
   }
 
   onLogRead(reader: number, pages: readonly Page[]): void {
-    this.#tellSyncs((sync) => {
+    this.#notifySyncs((sync) => {
       sync.onLogRead(reader, pages)
     })
   }
 
   onLogReadFailed(reader: number, reason: string): void {
-    this.#tellSyncs((sync) => {
+    this.#notifySyncs((sync) => {
       sync.onLogReadFailed(reader, reason)
     })
   }
@@ -214,13 +214,13 @@ export class Zab implements Agreement {
   }
 
   onSnapshotOpened(transfer: number, at: PageEnd): void {
-    this.#tellSyncs((sync) => {
+    this.#notifySyncs((sync) => {
       sync.onSnapshotOpened(transfer, at)
     })
   }
 
   onSnapshotRead(transfer: number, number: number, bytes: Uint8Array, last: boolean): void {
-    this.#tellSyncs((sync) => {
+    this.#notifySyncs((sync) => {
       sync.onSnapshotRead(transfer, number, bytes, last)
     })
   }
@@ -235,7 +235,7 @@ export class Zab implements Agreement {
   }
 
   onSnapshotFailed(transfer: number, reason: string): void {
-    this.#tellSyncs((sync) => {
+    this.#notifySyncs((sync) => {
       sync.onSnapshotFailed(transfer, reason)
     })
     if (this.#phase instanceof Following) this.#phase.onSnapshotFailed(transfer, reason)
@@ -277,8 +277,8 @@ export class Zab implements Agreement {
     if (this.#state.checksSilence && !this.#standsAside) this.#phase.onTick()
   }
 
-  #tellSyncs(tell: (sync: LearnerSync) => void): void {
-    if (this.#phase instanceof Leading) this.#phase.onStore(tell)
+  #notifySyncs(notify: (sync: LearnerSync) => void): void {
+    if (this.#phase instanceof Leading) this.#phase.onStore(notify)
     this.#settle()
   }
 
@@ -290,7 +290,7 @@ export class Zab implements Agreement {
     else if (phase.leader === peer) this.#startElection(`the link to the leader broke: ${reason}`)
   }
 
-  /** F1: breaks the links whose numbers a new configuration binds to other directories, before anything is counted. */
+  /** F1: after a configuration change, disconnects peers whose server id now belongs to another data directory. */
   #dropImpostors(): void {
     const state = this.#state
     if (state.configuration === this.#checked) return
@@ -308,11 +308,11 @@ export class Zab implements Agreement {
       if (!this.#closing && this.#state.isLinked(from)) phase.onNotification(from, message)
       return
     }
-    if (message.asks) this.#tell(from, false)
+    if (message.asks) this.#notify(from, false)
     if (phase instanceof Following && phase.leader === from && !this.#stillLeads(phase, message)) {
       this.#startElection(`peer ${String(from)} does not lead`)
-      // The vote may have overtaken the COMMIT of a configuration, which is now lost with the link. If that one
-      // removes the sender, nobody may ever repeat it.
+      // The notification may have overtaken the COMMIT of a configuration, which is now lost with the link. If that
+      // configuration removes the sender, this may be the last chance to learn of it.
       this.learnOf(message.configuration)
     }
   }
@@ -333,7 +333,7 @@ export class Zab implements Agreement {
     else this.#state.disconnect(from, `peer ${String(this.#state.id)} does not lead`)
   }
 
-  /** Changes the phase until the present one has no reason to end. */
+  /** Performs phase transitions until the current phase is stable. */
   #settle(): void {
     this.#dropImpostors()
     const phase = this.#phase
@@ -366,7 +366,7 @@ export class Zab implements Agreement {
     this.#phase = new Following(this.#state, elected)
   }
 
-  /** Leaves the present phase for an election. Breaks the links of an unfinished conversation. */
+  /** Leaves the current phase and starts an election. Closes the links to the former leader or learners. */
   #startElection(reason: string): void {
     const phase = this.#phase
     this.#lastReason = reason
@@ -389,7 +389,7 @@ export class Zab implements Agreement {
   }
 
   /** Tells a looking or newly linked peer which leader to follow. */
-  #tell(to: PeerId, asks: boolean): void {
+  #notify(to: PeerId, asks: boolean): void {
     const phase = this.#phase
     if (phase instanceof Election) return
     const { id, currentEpoch, history, mayFound, remembers, configurations } = this.#state

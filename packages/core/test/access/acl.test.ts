@@ -7,7 +7,7 @@ import {
   maskAcl,
   openAcl,
   permissions,
-  settleAcl,
+  normalizeAcl,
   type AclEntry,
   type Identity,
 } from '../../src/internal.ts'
@@ -57,18 +57,18 @@ describe('permissions', () => {
 
 describe('storing a list', () => {
   test('duplicates are removed, and the open list becomes null', () => {
-    expect(settleAcl([entry(read, ann), entry(read, ann)], [])).toEqual([entry(read, ann)])
-    expect(settleAcl(openAcl, [])).toBeNull()
-    expect(settleAcl([...openAcl, entry(read, ann)], [])).toEqual([...openAcl, entry(read, ann)])
+    expect(normalizeAcl([entry(read, ann), entry(read, ann)], [])).toEqual([entry(read, ann)])
+    expect(normalizeAcl(openAcl, [])).toBeNull()
+    expect(normalizeAcl([...openAcl, entry(read, ann)], [])).toEqual([...openAcl, entry(read, ann)])
   })
 
   test('auth is replaced by all proved identities, but not by an address', () => {
     const asked = [entry(read, { scheme: 'auth', id: 'ignored' })]
 
-    expect(settleAcl(asked, [ann, here, bob])).toEqual([entry(read, ann), entry(read, bob)])
-    expect(settleAcl(asked, [here])).toBeUndefined()
-    expect(settleAcl(asked, [root])).toBeUndefined()
-    expect(settleAcl(asked, [])).toBeUndefined()
+    expect(normalizeAcl(asked, [ann, here, bob])).toEqual([entry(read, ann), entry(read, bob)])
+    expect(normalizeAcl(asked, [here])).toBeUndefined()
+    expect(normalizeAcl(asked, [root])).toBeUndefined()
+    expect(normalizeAcl(asked, [])).toBeUndefined()
   })
 
   test.each([
@@ -83,7 +83,7 @@ describe('storing a list', () => {
     ['half a surrogate pair in a digest', [entry(read, { scheme: 'digest', id: 'a\ud83d:b' })]],
     ['half a surrogate pair in a name', [entry(read, { scheme: 'x509', id: 'CN=\ude80' })]],
   ])('%s is refused', (_, asked) => {
-    expect(settleAcl(asked, [ann])).toBeUndefined()
+    expect(normalizeAcl(asked, [ann])).toBeUndefined()
   })
 
   test('sessions that may not change a list see no password hashes', () => {

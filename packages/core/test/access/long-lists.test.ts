@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AclPool } from '../../src/access/acl-pool.ts'
 import { GrantIndex } from '../../src/access/grant-index.ts'
-import { isAllowed, settleAcl, type AclEntry, type Identity } from '../../src/internal.ts'
+import { isAllowed, normalizeAcl, type AclEntry, type Identity } from '../../src/internal.ts'
 
 const identity = fc.oneof(
   fc.record({ scheme: fc.constant('digest'), id: fc.constantFrom('ann:1', 'bob:2', 'eve:3') }),
@@ -73,7 +73,7 @@ describe('long access lists', () => {
   test('settling keeps the first of equal entries, also in long lists', () => {
     fc.assert(
       fc.property(fc.array(line, { maxLength: 60 }), (asked) => {
-        const settled = settleAcl(asked, [])
+        const settled = normalizeAcl(asked, [])
         const keys = asked.map((one) => JSON.stringify(one))
         const expected = asked.filter((one, index) => keys.indexOf(JSON.stringify(one)) === index)
         const isLegal = asked.length > 0 && asked.every(({ id }) => id !== 'nobody')
@@ -85,7 +85,7 @@ describe('long access lists', () => {
 
   test('settling reads each entry a limited number of times', () => {
     const { acl, reads } = countedList(10_000)
-    expect(settleAcl(acl, [])).toHaveLength(10_000)
+    expect(normalizeAcl(acl, [])).toHaveLength(10_000)
     expect(reads()).toBeLessThan(10 * 10_000)
   })
 

@@ -32,12 +32,12 @@ describe('outstanding changes', () => {
     expect(changes.get('/0')).toMatchObject({ version: 1, exists: true })
   })
 
-  test('D4: takeBack restores changed znodes and removes new ones', () => {
+  test('D4: rollBack restores changed znodes and removes new ones', () => {
     const { tree, changes } = treeOf(1)
     changes.begin()
     changes.set(changes.get('/0')!, new Uint8Array(9), at(2))
     changes.create('/new', changes.get('/')!, { data: null, acl: null, owner: null }, at(2))
-    changes.takeBack()
+    changes.rollBack()
 
     expect(changes.get('/0')).toMatchObject({ version: 0 })
     expect(changes.get('/new')).toBeUndefined()

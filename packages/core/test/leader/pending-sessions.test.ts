@@ -12,12 +12,12 @@ describe('sessions with outstanding changes', () => {
     states.create(session, 2, 1 as Zxid, password(1))
     const pending = states.get(session)!
 
-    states.noteMade(pending, '/a', 2 as Zxid, 1 as Zxid)
-    states.noteMade(pending, '/b', 3 as Zxid, 1 as Zxid)
-    states.noteMade(pending, '/a', 4 as Zxid, 2 as Zxid)
+    states.noteEphemeral(pending, '/a', 2 as Zxid, 1 as Zxid)
+    states.noteEphemeral(pending, '/b', 3 as Zxid, 1 as Zxid)
+    states.noteEphemeral(pending, '/a', 4 as Zxid, 2 as Zxid)
     expect([...states.mayOwn(pending)]).toEqual(['/b', '/a'])
 
-    states.noteMade(pending, '/c', 5 as Zxid, 4 as Zxid)
+    states.noteEphemeral(pending, '/c', 5 as Zxid, 4 as Zxid)
     expect([...states.mayOwn(pending)]).toEqual(['/c'])
   })
 

@@ -32,7 +32,7 @@ describe('requests that visit many znodes', () => {
     const steps: string[][] = []
     while (leader.processor.waitingCount > 0) {
       steps.push(codesOf(leader.draftAll()))
-      expect(leader.processor.isPuttingOff).toBe(leader.processor.waitingCount > 0)
+      expect(leader.processor.hasDeferredRequests).toBe(leader.processor.waitingCount > 0)
       leader.processor.tick(1, 1_001)
     }
 

@@ -15,7 +15,7 @@ export const capacityMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/leader/outstanding-changes.ts`,
-        from: '    if (znode.exists) this.#weigh(znode, -1)\n    if (znode.exists &&',
+        from: '    if (znode.exists) this.#adjustTotals(znode, -1)\n    if (znode.exists &&',
         to: '    if (znode.exists &&',
       },
     ],
@@ -29,7 +29,7 @@ export const capacityMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/leader/prepare-create.ts`,
-        from: 'changes.takeBack()',
+        from: 'changes.rollBack()',
         to: 'changes.keep()',
       },
     ],
@@ -57,7 +57,7 @@ export const capacityMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/leader/outstanding-changes.ts`,
-        from: 'this.quotas.takeBack()',
+        from: 'this.quotas.rollBack()',
         to: 'this.quotas.keep()',
       },
     ],

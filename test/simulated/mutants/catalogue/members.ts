@@ -152,7 +152,7 @@ export const memberMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/zab/election.ts`,
-        from: 'const isElected = stands && quorum',
+        from: 'const isElected = isEligible && quorum',
         to: 'const isElected = quorum',
       },
     ],
@@ -280,8 +280,8 @@ export const memberMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/zab/zab.ts`,
-        from: 'repeat it.\n      this.learnOf(message.configuration)',
-        to: 'repeat it.',
+        from: 'learn of it.\n      this.learnOf(message.configuration)',
+        to: 'learn of it.',
       },
     ],
     found: failing(

@@ -107,8 +107,8 @@ export const namespaceMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/host/notify-sessions.ts`,
-        from: 'if (!this.#mayTell(session, znode)) continue',
-        to: 'if (!this.#mayTell(session, znode) && this.#hosting.watches.size === 0) continue',
+        from: 'if (!this.#mayNotify(session, znode)) continue',
+        to: 'if (!this.#mayNotify(session, znode) && this.#hosting.watches.size === 0) continue',
       },
     ],
     found: differential,

@@ -151,8 +151,8 @@ export const ownMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/host/local-deadlines.ts`,
-        from: 'const trustedPart = 0.9',
-        to: 'const trustedPart = 1',
+        from: 'const leaseFraction = 0.9',
+        to: 'const leaseFraction = 1',
       },
     ],
     found: scenario('returning-sessions', 20),
@@ -235,7 +235,7 @@ export const ownMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/leader/prepare.ts`,
-        from: 'changes.takeBack()',
+        from: 'changes.rollBack()',
         to: 'changes.keep()',
       },
     ],
@@ -326,7 +326,7 @@ export const ownMutants: readonly Mutant[] = [
       {
         file: `${core}/leader/outstanding-changes.ts`,
         from: 'if (known !== undefined) return known.exists ? known : undefined',
-        to: 'if (known !== undefined && this.#before !== null) return known.exists ? known : undefined',
+        to: 'if (known !== undefined && this.#undoLog !== null) return known.exists ? known : undefined',
       },
     ],
     found: swarm(),

@@ -41,7 +41,7 @@ export const stateMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/tree/dirty-set.ts',
-        from: 'if (isFrozen && place >= this.#takenCount) this.#frozen[place] = this.#recordOf(item)',
+        from: 'if (isFrozen && index >= this.#takenCount) this.#frozen[index] = this.#recordOf(item)',
         to: '',
       },
     ],
@@ -55,8 +55,8 @@ export const stateMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/tree/dirty-set.ts`,
-        from: 'if (isFrozen && place >= this.#takenCount)',
-        to: "if (isFrozen && place >= this.#takenCount && 'path' in item)",
+        from: 'if (isFrozen && index >= this.#takenCount)',
+        to: "if (isFrozen && index >= this.#takenCount && 'path' in item)",
       },
     ],
     found: swarm(),
