@@ -1,4 +1,7 @@
-/** The simulator, as tests and tools use it; and its time and chance, for the kit of `conclave/testing`. */
+/**
+ * Exports the simulator and the history checkers for tests and tools, and the virtual-time scheduler and seeded random
+ * generator for `conclave/testing`.
+ */
 export { marks, type Mark, type Marks } from './kernel/marks.ts'
 export type { Fault, FaultType, Target } from './faults/faults.ts'
 export {

@@ -1,10 +1,9 @@
 /**
- * The failures of a disk: a refused append or checkpoint, no space for any write, or a refused
- * read, which may succeed the next time.
+ * Injects I/O errors into a simulated disk: a failed append or checkpoint, a full disk, or a transient read error.
  *
- * A peer must not use a store after it has refused a write. To find peers that do, such a store
- * then behaves as badly as real ones have done: it refuses every write (`poisoned`), or confirms
- * every write and keeps nothing (`lying`, like LevelDB after one ENOSPC).
+ * A peer must not use its store after a write error. To catch peers that do, the store then behaves as badly as real
+ * ones have: it fails every write (`poisoned`), or acknowledges every write and persists nothing (`lying`, like LevelDB
+ * after one ENOSPC).
  */
 import type { Microseconds } from '../kernel/scheduler.ts'
 
@@ -19,15 +18,12 @@ export class DiskFailures {
   #full: { readonly until: Microseconds; readonly after: AfterFailure } | null = null
   #after: AfterFailure | null = null
 
-  /** Makes the next use of this kind fail. */
+  /** Makes the next operation of this kind fail. */
   arm(use: FailingUse, after: AfterFailure): void {
     this.#armed.set(use, after)
   }
 
-  /**
-   * Makes all writes fail until this time, for lack of space, or longer if it is full for longer
-   * already. The store cannot be opened either.
-   */
+  /** Keeps the disk full until at least `until`. Meanwhile all writes fail, and the store cannot be opened. */
   fillUntil(until: Microseconds, after: AfterFailure): void {
     if (!this.isFull(until)) this.#full = { until, after }
   }

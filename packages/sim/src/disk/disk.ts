@@ -1,11 +1,12 @@
 /**
- * One peer's disk: the log and the snapshot, both with their durable and their unsynced state.
- * The log is one sequence of appends. An append is durable once its sync is done, which can take
- * very long. After a crash, a random number of the oldest pending appends is there, and sometimes
- * the first records of the next one. The snapshot changes only by whole checkpoints. A received
- * snapshot replaces it once the `snapshot-installed` record for it is durable.
- * Uses of the disk can fail (disk-failures.ts). Stored data can be corrupted (log-rot.ts,
- * stored-snapshot.ts), which is found when it is read. A corrupt store is quarantined (`damage`).
+ * Simulates one peer's disk: the log and the snapshot, each with its durable and its unsynced state.
+ *
+ * An append is durable once its fsync completes, which can take very long. A crash keeps a random prefix of the pending
+ * appends, and sometimes the first records of the next append (a torn write). The snapshot changes only by atomic
+ * checkpoints. A snapshot from the leader replaces the local one once its `snapshot-installed` record is durable.
+ *
+ * I/O can fail (disk-failures.ts), and stored data can be silently corrupted (bit rot: log-rot.ts, stored-snapshot.ts).
+ * Corruption is detected on read, and the store is then quarantined (`damage`).
  */
 import {
   formatZxid,
@@ -58,7 +59,7 @@ export interface DiskDependencies {
   readonly profile: DiskProfile
   /** Called when records have become durable, in order. */
   onDurable(records: readonly LogRecord[]): void
-  /** Called when the disk refuses something. Returns true if its user stops, as it must. */
+  /** Called on an I/O error. Returns true if the peer stops, as a correct peer must. */
   onFailed(reason: string): boolean
   reached(mark: Mark): void
 }
@@ -205,7 +206,7 @@ export class Disk {
     this.#checkpoint = null
   }
 
-  /** Draws how many pending appends survive. Often the next one is one that can be torn. */
+  /** Draws how many pending appends survive a crash. Favours a cut at a multi-record append, which can be torn. */
   #drawKept(): number {
     const tearable = this.#pending.findIndex((append) => append.records.length > 1)
     const drawn = this.#crashRandom.integer(0, this.#pending.length)

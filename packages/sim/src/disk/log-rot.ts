@@ -1,10 +1,10 @@
 /**
- * The corrupt pages of one disk's log. A peer finds them when it reads them: at its next start, or
- * to send them to a learner.
+ * Simulates bit rot in one disk's log. A peer detects a corrupt page only when reading it: at the next start, or to
+ * send the page to a learner.
  *
- * A log can distinguish a corrupt page from a torn append only if something after the page confirms
- * that it was durable: the `syncedTo` of a later record, or a mark. So the last append before its
- * mark is never corrupted here: a real log could not detect that.
+ * A real log can tell corruption from a torn append only if later data proves that the page was durable: the `syncedTo`
+ * of a later record, or the end mark that an idle or closing log writes. So only pages that are confirmed in this way
+ * are corrupted here.
  */
 import type { Zxid } from '@conclave/core/internal'
 import type { LogImage } from './log-image.ts'

@@ -1,7 +1,6 @@
 /**
- * The log of a peer whose directory was restored from a backup, as `restore()` makes it: an epoch far
- * above all others, promised to nobody, and a page that no leader of the ensemble has made. The tree
- * in the backup is empty. Every peer of a run gets the same log.
+ * Builds the log that `restore()` writes when it restores a backup of an empty tree. The log has a very high epoch that
+ * is promised to no leader, and one synthetic page. Every peer of a run gets the same log.
  */
 import {
   epochOf,

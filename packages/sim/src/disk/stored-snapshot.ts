@@ -1,9 +1,9 @@
 /**
- * A snapshot on a simulated disk: one record for each znode and session, and a summary. Only whole
- * checkpoints change it.
+ * A snapshot on a simulated disk: one record for each znode and session, and a summary. The snapshot changes only by
+ * atomic checkpoints.
  *
- * Chunks that are sent to other peers contain a small number instead of records, because the
- * encoding belongs to the storage package.
+ * Chunks are not serialized for transfer, because the encoding belongs to the storage package. A message carries a
+ * 4-byte handle instead, which the receiver looks up in `ChunkRegistry`.
  */
 import type { PageEnd, SnapshotRecord, SnapshotSummary } from '@conclave/core/internal'
 import { noPage } from '@conclave/core/internal'

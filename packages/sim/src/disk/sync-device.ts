@@ -1,9 +1,9 @@
 /**
- * The device that performs a disk's syncs, one at a time. A sync can be slow, and the device can
- * stall. Syncs that wait when the peer stops are never done.
+ * Simulates the latency of a disk's fsyncs, which run one at a time. A sync can be slow, and the device can stall.
+ * Syncs that are pending when the peer stops never complete.
  */
 import type { DiskProfile } from './disk.ts'
-import { Lasting } from '../kernel/lasting.ts'
+import { ActiveFaults } from '../kernel/active-faults.ts'
 import type { Random } from '../kernel/prng.ts'
 import type { Microseconds, Scheduler } from '../kernel/scheduler.ts'
 
@@ -19,7 +19,7 @@ export class SyncDevice {
   #waiting: Sync[] = []
   #busyUntil: Microseconds = 0
   #stalledUntil: Microseconds = 0
-  readonly #slow = new Lasting<{ readonly byUs: Microseconds }>()
+  readonly #slow = new ActiveFaults<{ readonly byUs: Microseconds }>()
   #isCalm = false
 
   constructor(scheduler: Scheduler, profile: DiskProfile, random: Random) {
@@ -32,7 +32,7 @@ export class SyncDevice {
   whenSynced(done: () => void): void {
     const { syncUs, slowSyncChance, slowSyncUs } = this.#profile
     let delay = this.#random.exponential(syncUs)
-    for (const { byUs } of this.#slow.present) delay += byUs
+    for (const { byUs } of this.#slow.active) delay += byUs
     if (this.#random.chance(slowSyncChance) && !this.#isCalm) {
       delay += this.#random.exponential(slowSyncUs)
     }
@@ -57,7 +57,7 @@ export class SyncDevice {
     for (const sync of this.#waiting) this.#scheduler.after(0, () => this.#finish(sync))
   }
 
-  /** Makes each later sync take this much longer. Returns the function that ends this. */
+  /** Makes each later sync take this much longer. Returns a function that ends the fault. */
   slowDown(byUs: Microseconds): () => void {
     return this.#slow.begin({ byUs })
   }

@@ -1,7 +1,7 @@
 /**
- * Draws the schedule of faults of a run: which classes of faults it has, how often they occur, and
- * each fault. Some classes, such as a rolling restart, consist of several faults. Each of these is
- * a separate item of the schedule, so that each can be left out.
+ * Generates the random fault schedule of a simulation run: which fault classes are enabled, how often they occur, and
+ * each fault. Some classes, such as a rolling restart, expand to several faults. These are separate items of the
+ * schedule, so that the shrinker can remove each one.
  */
 import type { PeerId } from '@conclave/core/internal'
 import { usualCrashPoints } from '../peers/crash-points.ts'
@@ -129,7 +129,7 @@ export function drawHandOvers(seed: number, until: Microseconds): readonly Fault
   return faults
 }
 
-/** Draws requests for checkpoints, as backups make them; a few with only some milliseconds between them. */
+/** Draws checkpoint requests, as backups make them. In some runs they are only milliseconds apart. */
 export function drawBackups(random: Random, { peers, until }: FaultyRun): readonly Fault[] {
   const meanUs = random.pick([20, 500, 4_000]) * millisecondUs
   const faults: Fault[] = []

@@ -1,10 +1,9 @@
 /**
- * All faults that a run can have, as plain values. The schedule is drawn before the run begins. It
- * can be saved, and made smaller. Faults with a duration end without another fault, and each ends on
- * its own if several overlap.
+ * Defines the faults of a simulation run as plain values, and injects them. The schedule is generated before the run,
+ * so it can be saved and shrunk. A fault with a duration ends by itself, independently of overlapping faults.
  *
- * Faults that lose or corrupt a store respect the limits of `FaultAtlas`. All others can be combined
- * freely: they may stop progress, but never break an invariant.
+ * `FaultAtlas` limits how many stores are lost or corrupted. All other faults can be combined freely: they may stop
+ * progress, but must never break an invariant.
  */
 import type { PeerId } from '@conclave/core/internal'
 import type { AfterFailure, FailingUse } from '../disk/disk-failures.ts'
@@ -14,9 +13,7 @@ import type { Parting } from '../network/link.ts'
 import type { Microseconds, Scheduler } from '../kernel/scheduler.ts'
 import type { BlockedWays } from '../network/partitions.ts'
 
-/**
- * The peer that a fault affects: a certain peer, the present leader, or a peer that does not lead.
- */
+/** The peer that a fault affects: a specific peer, the current leader, or any other peer. */
 export type Target =
   | { readonly peer: PeerId }
   /** `choice`, modulo the number of peers, selects one of them. */
@@ -71,7 +68,7 @@ export type Fault = { readonly at: Microseconds } & (
       readonly forUs: Microseconds
     }
   | { readonly type: 'stall-disk'; readonly target: Target; readonly forUs: Microseconds }
-  /** Stops the signs of life of one application, or of all, as on an overloaded machine. */
+  /** Stops the heartbeats of one application, or of all, as on an overloaded machine. */
   | {
       readonly type: 'stall-app'
       readonly target: Target
@@ -85,7 +82,7 @@ export type Fault = { readonly at: Microseconds } & (
       readonly everyone: boolean
       readonly byMs: number
     }
-  /** Makes the next use of this kind fail. */
+  /** Makes the next disk operation of this kind fail. */
   | {
       readonly type: 'fail-disk'
       readonly target: Target

@@ -1,9 +1,9 @@
 /**
- * Converts a history into the operations that the search for C11 needs: one list for each group of
- * znodes that must be checked together. Each operation has the time range in which it took effect.
+ * Converts a history of client calls into the input of the linearizability search (C11): one list of operations for
+ * each group of znodes that must be checked together. Each operation has the interval in which it took effect.
  *
- * A call without an answer may have had its effect, may have it later, or never. If a client has
- * read the effect, it had happened by then.
+ * A call without a reply may take effect at any later time, or never. If a client has read the call's effect, that read
+ * ends the interval.
  */
 import {
   isWrite,
@@ -231,9 +231,8 @@ class GroupDraft {
   }
 
   /**
-   * Returns a number for each operation. Two operations have the same number if they have the same
-   * effect, and no other operation must come after one of them. Data that nobody has read is
-   * ignored.
+   * Assigns each operation an equivalence class. Two operations are interchangeable if they have the same effect and
+   * neither is in `awaited`, the required predecessors of other operations. Values that were never read are ignored.
    */
   #effects(awaited: ReadonlySet<number>): number[] {
     const read = new Set<Value>()

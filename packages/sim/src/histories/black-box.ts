@@ -1,11 +1,9 @@
 /**
- * C11: clients that see no zxids see one tree that changes by one write at a time. This check
- * searches for one order of all writes and linearizable reads that respects real time, and in which
- * the local reads of each session have a place. It uses only times, outcomes, data and versions,
- * and ignores the order that the ensemble reports.
+ * C11: the black-box linearizability check. Searches for a total order of all writes and linearizable reads that
+ * respects real time and also explains each session's local reads. Uses only times, outcomes, data and versions, and
+ * ignores the zxids that the ensemble reports.
  *
- * If the search exceeds its limit, it has proved nothing. The verdict is then `unknown`, also for
- * the whole history.
+ * A search that exceeds its step limit proves nothing, and gives the verdict `unknown`.
  */
 import { groupsOf, type Group } from './black-box-operations.ts'
 import type { HistoryEntry } from './entry.ts'

@@ -1,4 +1,7 @@
-/** Finds the highest zxid before a time, and the lowest one after a time. */
+/**
+ * Indexes the zxids of calls by time, for checks of real-time order. The highest zxid returned before a call is a lower
+ * bound for the call's position in the log. The lowest zxid of a write that began afterwards is an upper bound.
+ */
 import type { CallEntry } from './entry.ts'
 
 /** The zxid of a call, with the time of the call or of its answer. */
@@ -8,7 +11,7 @@ export interface Mark {
   readonly call: CallEntry
 }
 
-/** Marks must be added in the order of their times. */
+/** Finds the highest zxid before a time. Marks must be pushed in time order. */
 export class HighestBefore {
   /** Only marks that are higher than all earlier ones. */
   readonly #marks: Mark[] = []

@@ -1,11 +1,10 @@
 /**
- * Searches for an order of operations that respects real time and that the model allows. This is
- * the algorithm of Wing and Gong with Lowe's cache. Calls and returns are in one linked list, and
- * an operation that is taken is removed from it. Each configuration (the set of taken operations,
- * and the state) is visited once. Operations that only observe are taken as soon as they fit,
- * because they change nothing.
+ * Searches for a linearization: an order of operations that respects real time and that the model allows. This is the
+ * algorithm of Wing and Gong with Lowe's cache. Calls and returns are in one linked list. To "take" an operation is to
+ * append it to the order and unlink it from the list. Each configuration (the set of taken operations, and the state)
+ * is visited once. Read-only operations are taken as soon as they fit, because they change nothing.
  *
- * An operation that never returned can be taken at any time after its call, or never.
+ * An operation that never returned is optional: it can be taken at any time after its call, or never.
  */
 
 export interface SearchOperation {
@@ -51,7 +50,7 @@ export function searchOrder(
 
 const head = 0
 
-/** A configuration on the present path of the search. */
+/** A configuration on the current path of the search. */
 interface Visit {
   readonly state: number
   /** The number of operations that are taken in this configuration. */
@@ -135,8 +134,8 @@ class OrderSearch {
   }
 
   /**
-   * Returns the changes that can be next, ordered by their returns, so that optional ones are last.
-   * Of several with the same effect, only the first to return: the others can replace it later.
+   * Returns the writes that can come next, sorted by return time, so that optional writes are last. Among writes with
+   * the same effect, only the first to return is a candidate: the others can still be taken later.
    */
   #candidates(): number[] {
     const best = new Map<number, number>()

@@ -7,9 +7,9 @@
  * - C9: no read is older than a limit.
  * - C10: everything that is read was written before.
  *
- * If the client does not know the zxid of a read, the read gets the first place that fits after
- * everything that its session has seen. A later place could not help, because the session's next
- * reads must come after it.
+ * A call's "place" is its position in the log, as a zxid. A read without a known zxid gets the earliest
+ * matching place that is not older than anything its session has seen. This greedy choice is safe: a later
+ * place would only constrain the session's next reads further.
  */
 import { statOf, type ModelZnode } from '../model/znode.ts'
 import type { CommittedOrder, Problem } from './committed-order.ts'

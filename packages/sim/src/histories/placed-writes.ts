@@ -1,6 +1,6 @@
 /**
- * Checks the order of writes in the log. C2: a write that was answered before another call comes
- * before it. C5: the writes of a session are in the log, and answered, in the order of its calls.
+ * Checks the order of writes in the committed log. C2: if write A returned before write B was called, A precedes B. C5:
+ * a session's writes are logged and answered in call order.
  */
 import type { Problem } from './committed-order.ts'
 import { returnOf, type CallEntry } from './entry.ts'
@@ -8,7 +8,7 @@ import { HighestBefore } from './floors.ts'
 import { callsBySession } from './session-order.ts'
 import { describeCall } from './words.ts'
 
-/** Checks all writes that have a place in the log. */
+/** Checks all writes whose zxid is known. `places` maps each such call to its zxid. */
 export function checkWriteOrder(places: ReadonlyMap<CallEntry, number>): Problem[] {
   return [...checkRealTime(places), ...checkSessions(places)]
 }

@@ -1,19 +1,16 @@
 /**
- * Finds writes without an answer whose effect was read. If only one write can have caused what was
- * read, it took effect before the read returned. This makes the search for C11 much smaller.
+ * Finds writes with an unknown outcome whose effect a client has read. If only one write can explain a read, that write
+ * took effect before the read returned. This bound greatly reduces the linearizability search (C11).
  */
 import { returnOf, stepsOf, type CallEntry } from './entry.ts'
 import { ancestorsOf, childOf, writtenPaths } from './path-groups.ts'
 
-/**
- * Returns, for each write without an answer whose effect was read, the time of the first such
- * answer.
- */
+/** Maps each such write to the return time of the first read that observed it. */
 export function readBy(calls: readonly CallEntry[]): Map<CallEntry, number> {
   const writers = new Map<string, Set<CallEntry>>()
   for (const call of calls) {
     if (call.outcome === 'not-applied') continue
-    for (const trace of tracesOfWrite(call)) {
+    for (const trace of evidenceOfWrite(call)) {
       writers.set(trace, (writers.get(trace) ?? new Set()).add(call))
     }
   }
@@ -21,7 +18,7 @@ export function readBy(calls: readonly CallEntry[]): Map<CallEntry, number> {
   const read = new Map<CallEntry, number>()
   for (const call of calls) {
     if (call.outcome !== 'ok') continue
-    for (const trace of tracesOfRead(call)) {
+    for (const trace of evidenceOfRead(call)) {
       const [path = ''] = trace.split(' ')
       if (guessed.has(path.slice(0, -10))) continue
       const [writer, ...others] = writers.get(trace) ?? []
@@ -41,7 +38,7 @@ function guessedPrefixes(call: CallEntry): string[] {
 }
 
 /** Returns what a read can show of a write: its data, and that the znode exists. */
-function tracesOfWrite(call: CallEntry): string[] {
+function evidenceOfWrite(call: CallEntry): string[] {
   const { operation } = call
   const paths = writtenPaths(call)
   const withParents = operation.type === 'create' && operation.parents === true
@@ -55,7 +52,7 @@ function tracesOfWrite(call: CallEntry): string[] {
   return [...ancestors, ...traces]
 }
 
-function tracesOfRead({ operation, result }: CallEntry): string[] {
+function evidenceOfRead({ operation, result }: CallEntry): string[] {
   if (!('read' in operation) || result === null || result === undefined) return []
   const { path } = operation
   const { value } = result

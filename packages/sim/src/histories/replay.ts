@@ -1,9 +1,9 @@
 /**
- * Compares a history with the committed log: every write must be accounted for, every read must be
- * right at its place, and the places must respect real time and the order of each session. No
- * search is needed, because zxids give the order.
+ * Checks a history of client calls against the committed log. Every write must be accounted for, every read must match
+ * the state at its position in the log, and these positions must respect real time and each session's order. No search
+ * is needed, because zxids give the order.
  *
- * The log is that of the peers, or `logAsTold`, which is made from the clients' answers.
+ * The log comes from the peers, or `logAsTold` reconstructs it from the clients' replies.
  */
 import { CommittedOrder, type LoggedTxn, type Problem } from './committed-order.ts'
 import type { HistoryEntry } from './entry.ts'
@@ -34,7 +34,7 @@ export function checkReplay(
   const order = new CommittedOrder(log)
   const { places, problems } = accountForWrites(calls, order)
   const found = [
-    ...doubles(calls),
+    ...findDuplicateIds(calls),
     ...(order.problem === null ? [] : [order.problem]),
     ...problems,
     ...checkWriteOrder(places),
@@ -46,7 +46,9 @@ export function checkReplay(
 }
 
 /** Finds calls of a session with the same id. The other results are then unreliable. */
-function doubles(calls: readonly { readonly session: string; readonly id: number }[]): Problem[] {
+function findDuplicateIds(
+  calls: readonly { readonly session: string; readonly id: number }[],
+): Problem[] {
   const known = new Set<string>()
   const problems: Problem[] = []
   for (const { session, id } of calls) {

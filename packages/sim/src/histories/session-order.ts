@@ -53,7 +53,7 @@ export function earliestOfLocalReads(calls: readonly CallEntry[]): Map<CallEntry
     let since = -Infinity
     walkLocalReads(own, (read, earlier) => {
       for (const call of earlier) {
-        // A local read shows no newer state than the calls before it.
+        // A local read may be stale, so its call time does not raise the bound.
         if (!isLocalRead(call)) since = Math.max(since, call.calledAt)
       }
       earliest.set(read, since)

@@ -1,10 +1,10 @@
 /**
- * Makes the committed log from the clients' answers, if the peers' log is not available. Each
- * answered write is at the zxid of its answer.
+ * Reconstructs the committed log from the replies that clients received, for tests that cannot read the peers' log.
+ * Each write is placed at the zxid in its reply.
  *
- * This is only possible if every change has an answer with a zxid. If one may be missing (a write
- * without an answer, or a session whose end no client has seen), there is no log, but a reason. An
- * incomplete log would make correct histories look wrong.
+ * This needs a reply with a zxid for every change. If a change may be missing (a write without a reply, or a session
+ * whose end no client saw), the result is a reason instead of a log, because an incomplete log would make correct
+ * histories look wrong.
  */
 import type {
   ErrorCode,
@@ -66,7 +66,7 @@ class LogDraft {
   readonly txns: LoggedTxn[] = []
   readonly #model = new StateModel()
 
-  /** Sessions that are not open yet, the first one last. */
+  /** The sessions that are not open yet, in descending order of id. */
   readonly #sessions: number[]
 
   constructor(sessions: ReadonlySet<number>) {
@@ -92,7 +92,7 @@ class LogDraft {
       this.#append(zxid, { ...head, type: 'refuse', code, path: '', operation: 0, limit: null })
       return null
     }
-    // Histories do not say what a session has proved, so no list forbids anything here.
+    // Histories do not record authentication, so bypass the ACL checks.
     const outcome = decide(requestOf(call), { session, identities: [superuser] }, tree)
     if (outcome.type === 'refuse') {
       return `at its zxid, this would be refused (${outcome.code}): ${describeCall(call)}`

@@ -1,9 +1,9 @@
 /**
- * C1: finds the txn of each write. An answered write has exactly one, one that definitely failed
- * has none, and one with an unknown outcome has at most one. Every txn of a session has a call.
+ * C1: matches each write of a client history with its txn in the committed log. An acknowledged write has exactly one
+ * txn, a write that definitely failed has none, and a write with an unknown outcome has at most one. Conversely, every
+ * txn of a session must come from a call.
  *
- * If the client knows the zxid, that is the txn. Otherwise the txn is found by its content, and by
- * the order of the session's calls.
+ * A write is matched by the zxid in its reply, or else by its content and the order of the session's calls.
  */
 import type { TreeTxn, Txn } from '@conclave/core/internal'
 import {
@@ -42,8 +42,8 @@ export function accountForWrites(calls: readonly CallEntry[], order: CommittedOr
   }
   for (const [session, own] of callsBySession(calls.filter(isWrite))) {
     const account = new Account(session, expired.has(session), places)
-    for (const call of own) account.settle(call, order)
-    account.settleRest(own, ownTxns.get(session) ?? [])
+    for (const call of own) account.matchByZxid(call, order)
+    account.matchByContent(own, ownTxns.get(session) ?? [])
     problems.push(...account.problems)
   }
   return { places, problems }
@@ -72,7 +72,7 @@ class Account {
   }
 
   /** Assigns the txn of a write whose answer has a zxid. */
-  settle(call: CallEntry, order: CommittedOrder): void {
+  matchByZxid(call: CallEntry, order: CommittedOrder): void {
     const zxid = toldZxid(call)
     if (zxid === undefined || call.outcome === 'unknown') return
     const logged = order.at(zxid)
@@ -90,7 +90,7 @@ class Account {
   }
 
   /** Assigns the txns of the other writes, by their content. */
-  settleRest(own: readonly CallEntry[], txns: readonly LoggedTxn[]): void {
+  matchByContent(own: readonly CallEntry[], txns: readonly LoggedTxn[]): void {
     const groups = new Map<string, { readonly calls: CallEntry[]; readonly txns: LoggedTxn[] }>()
     for (const call of own) {
       const key = keyOfCall(call)
@@ -104,11 +104,11 @@ class Account {
       if (group !== undefined) group.txns.push(logged)
       else this.#complainOf(logged, 'no call requested it')
     }
-    for (const group of groups.values()) this.#settleGroup(group.calls, group.txns)
+    for (const group of groups.values()) this.#matchGroup(group.calls, group.txns)
   }
 
   /** Assigns txns to calls that all have the same content. */
-  #settleGroup(calls: readonly CallEntry[], txns: readonly LoggedTxn[]): void {
+  #matchGroup(calls: readonly CallEntry[], txns: readonly LoggedTxn[]): void {
     const open = calls.filter((call) => !this.#places.has(call))
     const answered = open.filter((call) => call.outcome === 'ok')
     const unknown = open.filter((call) => call.outcome === 'unknown')
@@ -124,7 +124,7 @@ class Account {
         this.#complain(call, `it was not applied, but has the txn ${logged.zxid}`)
       else this.#complainOf(logged, 'there are more such txns than calls')
     }
-    // Otherwise it is not certain which of the calls have a txn.
+    // With fewer txns than calls, there is no way to tell which calls were committed.
     const certain = txns.length >= answered.length + unknown.length
     const settled = certain ? [...answered, ...unknown].sort((a, b) => a.id - b.id) : answered
     if (!certain && unknown.length > 0) return
@@ -148,7 +148,7 @@ class Account {
  * Returns the changes of a txn that its client requested, without missing parents that it also
  * created, and descendants that it also deleted.
  */
-function askedFor(txn: Txn): readonly TreeTxn[] {
+function requestedChanges(txn: Txn): readonly TreeTxn[] {
   switch (txn.type) {
     case 'create':
     case 'set':
@@ -175,7 +175,7 @@ function differenceOf(call: CallEntry, txn: Txn): string | null {
   }
   if (keyOfTxn(txn) !== keyOfCall(call)) return `the log has another txn, a ${txn.type}`
   const results = call.operation.type === 'transaction' ? call.result?.results : [call.result ?? {}]
-  for (const [index, one] of askedFor(txn).entries()) {
+  for (const [index, one] of requestedChanges(txn).entries()) {
     const difference = resultDifference(results?.[index], one)
     if (difference !== null) return difference
   }
@@ -222,7 +222,7 @@ function keyOfStep(step: WriteStep): string {
 /** Returns the content of a txn, in the same format as `keyOfCall`. */
 function keyOfTxn(txn: Txn): string {
   if (txn.type === 'close-session') return `end ${sessionText(txn.closed)}`
-  return askedFor(txn).map(keyOfTreeTxn).join('; ')
+  return requestedChanges(txn).map(keyOfTreeTxn).join('; ')
 }
 
 function keyOfTreeTxn(txn: TreeTxn): string {

@@ -1,13 +1,13 @@
 /**
- * The states of a few znodes as clients see them: existence, version, data and owner. `perform`
- * applies an operation to them. There are no zxids here.
+ * The sequential model for the linearizability search: the existence, version, data and owner of a few znodes, as
+ * clients see them, without zxids. `perform` applies one action to a state.
  *
- * Equal states have the same number, so that a search can remember which it has visited.
+ * States are interned as numbers, so that the search can cheaply remember which it has visited.
  */
 import type { SearchModel } from './order-search.ts'
 import type { Value } from './entry.ts'
 
-/** The owner of a container or a znode with a TTL. */
+/** The pseudo-owner of container and TTL znodes, which the ensemble itself deletes. */
 export const reaper = 'the reaper'
 
 /** A znode: the index of its path. */

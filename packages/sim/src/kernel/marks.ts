@@ -1,4 +1,7 @@
-/** The hard cases that runs should reach. If no run reaches one, the scenarios are outdated. */
+/**
+ * Coverage marks: the names of rare situations that simulation runs should reach. Each run counts its hits. A mark that
+ * no seed reaches means that the scenarios need updating.
+ */
 export const marks = [
   'epoch-established',
   'epoch-above-3',

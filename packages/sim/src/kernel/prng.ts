@@ -1,9 +1,9 @@
 /**
- * All randomness of a run: streams of `hash(seed, stream, owner, n)`, counted by n.
+ * The seeded random numbers of a simulation run. Each kind of decision has an independent stream, whose nth value is
+ * `hash(seed, stream, owner, n)`.
  *
- * Draw n of a stream depends only on the name of the stream and on n. So if a fault is removed from
- * a run, or a delay becomes constant, all other draws stay the same. With one shared generator,
- * each such change would give a different run, and no failing run could be made smaller.
+ * So removing a fault from a run, or making a delay constant, leaves the other streams unchanged. With one shared
+ * generator, every such change would give a different run, and a failing run could not be shrunk.
  */
 
 /** Each kind of decision has its own streams. */

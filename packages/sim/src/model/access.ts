@@ -1,24 +1,24 @@
-/** Access control lists, written from ZooKeeper's rules. */
+/** The reference model's access control lists (ACLs), implemented from ZooKeeper's rules, independently of the core. */
 import type { Acl, AclEntry, Identity } from '@conclave/core/internal'
 import { isAddressPattern, isInRange } from './addresses.ts'
 
 export type Permission = 'read' | 'write' | 'create' | 'delete' | 'admin'
 const order: readonly Permission[] = ['read', 'write', 'create', 'delete', 'admin']
 
-/** An identity that every list allows everything. */
+/** An identity that passes every ACL check. */
 export const superuser: Identity = { scheme: 'super', id: '' }
 
-/** The open list, which allows everybody everything. Znodes keep it as `null`. */
+/** The open ACL, which grants all permissions to anyone. Znodes store it as `null`. */
 export const openList: readonly AclEntry[] = [{ permissions: 31, scheme: 'world', id: 'anyone' }]
 
-/** True if the list allows this to one of the identities. `null` is the open list. */
+/** Returns true if the ACL grants the permission to any of the identities. `null` is the open ACL. */
 export function mayDo(wanted: Permission, acl: Acl, identities: readonly Identity[]): boolean {
   if (acl === null || acl.length === 0) return true
   if (identities.some(({ scheme }) => scheme === superuser.scheme)) return true
   return acl.some(
     (entry) =>
       Math.floor(entry.permissions / 2 ** order.indexOf(wanted)) % 2 === 1 &&
-      (isAnyone(entry) || identities.some((identity) => isMeant(entry, identity))),
+      (isAnyone(entry) || identities.some((identity) => matchesIdentity(entry, identity))),
   )
 }
 
@@ -26,26 +26,31 @@ function isAnyone({ scheme, id }: Identity): boolean {
   return scheme === 'world' && id === 'anyone'
 }
 
-function isMeant(entry: Identity, identity: Identity): boolean {
+function matchesIdentity(entry: Identity, identity: Identity): boolean {
   if (entry.scheme !== identity.scheme) return false
   return entry.scheme === 'ip' ? isInRange(identity.id, entry.id) : entry.id === identity.id
 }
 
-/** Returns the list as a znode keeps it, or `undefined` if a request may not have this list. */
-export function settle(
+/**
+ * Returns a requested ACL in its stored form: `auth` entries are expanded to the caller's identities, and duplicates
+ * are removed. Returns `undefined` if the ACL is invalid.
+ */
+export function resolveAcl(
   asked: readonly AclEntry[] | null,
   identities: readonly Identity[],
 ): Acl | undefined {
   if (asked === null) return null
-  const proved = identities.filter(({ scheme }) => ['digest', 'sasl', 'x509'].includes(scheme))
-  const settled: AclEntry[] = []
+  const authenticated = identities.filter(({ scheme }) =>
+    ['digest', 'sasl', 'x509'].includes(scheme),
+  )
+  const resolved: AclEntry[] = []
   for (const { permissions, ...who } of asked) {
-    const named = who.scheme === 'auth' ? proved : isKnown(who) ? [who] : []
+    const named = who.scheme === 'auth' ? authenticated : isValidIdentity(who) ? [who] : []
     if (named.length === 0) return undefined
-    settled.push(...named.map((one) => ({ permissions, ...one })))
+    resolved.push(...named.map((one) => ({ permissions, ...one })))
   }
-  const texts = settled.map(textOf)
-  const once = settled.filter((entry, index) => texts.indexOf(textOf(entry)) === index)
+  const texts = resolved.map(textOf)
+  const once = resolved.filter((entry, index) => texts.indexOf(textOf(entry)) === index)
   if (once.length === 0) return undefined
   return once.length === 1 && texts[0] === openList.map(textOf)[0] ? null : once
 }
@@ -54,7 +59,7 @@ function textOf({ permissions, scheme, id }: AclEntry): string {
   return JSON.stringify([permissions, scheme, id])
 }
 
-function isKnown(who: Identity): boolean {
+function isValidIdentity(who: Identity): boolean {
   switch (who.scheme) {
     case 'world':
       return isAnyone(who)
@@ -70,7 +75,7 @@ function isKnown(who: Identity): boolean {
   }
 }
 
-/** Two parts, split as Java does it: empty parts at the end do not count. */
+/** Checks for the form `user:hash`. Trailing empty parts are ignored, as by Java's `String.split`. */
 function isDigest(id: string): boolean {
   const parts = id.split(':')
   while (parts.at(-1) === '') parts.pop()

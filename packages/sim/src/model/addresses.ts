@@ -1,6 +1,6 @@
-/** Addresses in access control lists, compared as texts of 0s and 1s. */
+/** Matches IP addresses against `ip` ACL entries for the reference model, by comparing strings of binary digits. */
 
-/** True of an IPv4 or IPv6 address, alone or with `/` and the number of bits that count. */
+/** Returns true for an IPv4 or IPv6 address with an optional prefix length, such as `10.0.0.0/8`. */
 export function isAddressPattern(pattern: string): boolean {
   return prefixOf(pattern) !== null
 }

@@ -21,7 +21,7 @@ import type {
   Txn,
   Zxid,
 } from '@conclave/core/internal'
-import { mayDo, settle, type Permission } from './access.ts'
+import { mayDo, resolveAcl, type Permission } from './access.ts'
 import { ephemeralsOf, Overlay, type Znodes } from './overlay.ts'
 import { isBelow, isLegal, isSystem, parentPathOf, suffixOf } from './paths.ts'
 import { isBeyondQuota } from './quotas.ts'
@@ -49,8 +49,8 @@ export const noLimits: ModelLimits = {
   maxTreeBytes: Infinity,
 }
 
-/** A live session, and what it had proved when it sent the request. */
-export interface Asker {
+/** The sender of a request: a live session, with the identities that it had authenticated by then. */
+export interface Requester {
   readonly session: SessionId
   readonly identities: readonly Identity[]
 }
@@ -73,11 +73,11 @@ export type Outcome =
 /** Validates one request. The tree stays as it is. */
 export function decide(
   request: TreeRequest,
-  asker: Asker,
+  requester: Requester,
   tree: Znodes,
   limits: ModelLimits = noLimits,
 ): Outcome {
-  const oracle = new RequestOracle(asker, tree, limits)
+  const oracle = new RequestOracle(requester, tree, limits)
   try {
     return oracle.decide(request)
   } catch (error) {
@@ -88,7 +88,7 @@ export function decide(
   }
 }
 
-/** Returns the txn with its deletes in one order. The leader may choose any order that deletes children first. */
+/** Sorts the txn's deletes for comparison, since the leader may choose any order that deletes children first. */
 export function inOneOrder(txn: Txn): Txn {
   if (txn.type === 'close-session') return { ...txn, paths: [...txn.paths].sort() }
   if (txn.type !== 'delete-subtree') return txn
@@ -118,13 +118,13 @@ function lengthOf(data: Uint8Array | null): number {
 class RequestOracle {
   /** How many operations of a transaction are validated. */
   done = 0
-  readonly #asker: Asker
+  readonly #requester: Requester
   readonly #limits: ModelLimits
   /** The tree after the operations that are validated. */
   readonly #tree: Overlay
 
-  constructor(asker: Asker, tree: Znodes, limits: ModelLimits) {
-    this.#asker = asker
+  constructor(requester: Requester, tree: Znodes, limits: ModelLimits) {
+    this.#requester = requester
     this.#limits = limits
     this.#tree = new Overlay(tree)
   }
@@ -142,7 +142,7 @@ class RequestOracle {
       case 'transaction':
         return { type: 'transaction', txns: this.#transact(request.operations) }
       case 'close-session': {
-        const { session } = this.#asker
+        const { session } = this.#requester
         const paths = ephemeralsOf(this.#tree, session)
         return { type: 'close-session', closed: session, reason: 'closed', paths }
       }
@@ -153,9 +153,9 @@ class RequestOracle {
     const { path: asked, data, mode, sequential } = wanted
     this.#checkModeAndData(wanted)
     if (!asked.includes('/') || asked.includes('\0')) throw new Refused('BAD_ARGUMENT', asked)
-    const acl = this.#settled(wanted.acl, asked)
+    const acl = this.#resolveAcl(wanted.acl, asked)
     const parent = this.#find(parentPathOf(asked), asked)
-    this.#demand('create', parent, asked)
+    this.#checkPermission('create', parent, asked)
     const path = sequential ? asked + suffixOf(parent.creates) : asked
     this.#checkName(path)
     if (this.#tree.get(path) !== null) throw new Refused('NODE_EXISTS', path)
@@ -164,7 +164,7 @@ class RequestOracle {
     return this.#add(path, data, mode, acl)
   }
 
-  /** Missing ancestors become persistent znodes without data, with the same list. */
+  /** Creates a znode and its missing ancestors, which are persistent, have no data, and get the same ACL. */
   #createWithParents(wanted: CreateOperation): Outcome {
     const { path: asked, data, mode, sequential } = wanted
     if (asked.includes('/') && this.#tree.get(parentPathOf(asked)) !== null) {
@@ -173,12 +173,12 @@ class RequestOracle {
     this.#checkModeAndData(wanted)
     const path = sequential ? asked + suffixOf(0) : asked
     this.#checkName(path)
-    const acl = this.#settled(wanted.acl, path)
+    const acl = this.#resolveAcl(wanted.acl, path)
     const missing: string[] = []
     let above = parentPathOf(path)
     for (; this.#tree.get(above) === null; above = parentPathOf(above)) missing.unshift(above)
     const ancestor = this.#find(above)
-    this.#demand('create', ancestor, path)
+    this.#checkPermission('create', ancestor, path)
     this.#checkOwner(wanted, path, ancestor)
     const txns = missing.map((one) => {
       this.#checkCapacity(one, null, path)
@@ -194,7 +194,7 @@ class RequestOracle {
     }
     if (!isLegal(path)) throw new Refused('BAD_ARGUMENT', path)
     const znode = this.#find(path)
-    this.#demand('write', znode, path)
+    this.#checkPermission('write', znode, path)
     const added = lengthOf(data) - lengthOf(znode.data)
     this.#checkBytes(added, path)
     if (isBeyondQuota(this.#tree, path, 0, added)) throw new Refused('QUOTA_EXCEEDED', path)
@@ -204,9 +204,9 @@ class RequestOracle {
 
   #setAcl({ path, acl: asked, version }: SetAclOperation): TreeTxn {
     if (!isLegal(path)) throw new Refused('BAD_ARGUMENT', path)
-    const acl = this.#settled(asked, path)
+    const acl = this.#resolveAcl(asked, path)
     const znode = this.#find(path)
-    this.#demand('admin', znode, path)
+    this.#checkPermission('admin', znode, path)
     this.#checkVersion(version, znode.aversion, path)
     return this.#change({ type: 'set-acl', path, acl, aversion: nextVersion(znode.aversion) })
   }
@@ -223,7 +223,7 @@ class RequestOracle {
     if (childCountOf(root) === 0) return this.#delete(wanted)
     const all = [...this.#tree.znodes()].map((one) => one.path)
     const paths = [path, ...all.filter((one) => isBelow(one, path))]
-    for (const one of paths) this.#demand('delete', this.#find(parentPathOf(one)), path)
+    for (const one of paths) this.#checkPermission('delete', this.#find(parentPathOf(one)), path)
     const childrenFirst = paths.sort().reverse()
     const txns = childrenFirst.map((one) => this.#change({ type: 'delete', path: one }))
     return { type: 'delete-subtree', txns }
@@ -252,7 +252,7 @@ class RequestOracle {
         const { type, path, version } = operation
         if (!isLegal(path)) throw new Refused('BAD_ARGUMENT', path)
         const znode = this.#find(path)
-        this.#demand('read', znode, path)
+        this.#checkPermission('read', znode, path)
         this.#checkVersion(version, znode.version, path)
         return { type, path }
       }
@@ -261,13 +261,13 @@ class RequestOracle {
 
   #add(path: string, data: Uint8Array | null, mode: CreateOperation['mode'], acl: Acl): TreeTxn {
     const parentCreateCount = int32(this.#find(parentPathOf(path)).creates + 1)
-    const ephemeralOwner = mode === 'ephemeral' ? this.#asker.session : (0 as SessionId)
+    const ephemeralOwner = mode === 'ephemeral' ? this.#requester.session : (0 as SessionId)
     const reap = typeof mode === 'object' ? mode.ttlMs : mode === 'container' ? -1 : 0
     const znode = { path, data, ephemeralOwner, reap, acl }
     return this.#change({ type: 'create', ...znode, parentCreateCount })
   }
 
-  /** Later operations see this change. Zxids and times decide nothing here. */
+  /** Applies a change to the overlay, so that later operations see it. Validation ignores zxids and times. */
   #change(txn: TreeTxn): TreeTxn {
     this.#tree.apply(txn, 0 as Zxid, 0)
     return txn
@@ -294,7 +294,7 @@ class RequestOracle {
   #checkOwner({ mode }: CreateOperation, path: string, parent: ModelZnode): void {
     if (parent.owner !== 0) throw new Refused('NO_CHILDREN_FOR_EPHEMERALS', path)
     if (mode !== 'ephemeral') return
-    const owned = ephemeralsOf(this.#tree, this.#asker.session).length
+    const owned = ephemeralsOf(this.#tree, this.#requester.session).length
     if (owned >= this.#limits.maxSessionEphemerals) {
       throw new Refused('LIMIT_EXCEEDED', path, 'maxSessionEphemerals')
     }
@@ -329,7 +329,7 @@ class RequestOracle {
   #deletable(path: string, version: number): ModelZnode {
     const isPath = path.includes('/') && !path.includes('\0')
     if (!isPath || isSystem(path)) throw new Refused('BAD_ARGUMENT', path)
-    this.#demand('delete', this.#find(parentPathOf(path), path), path)
+    this.#checkPermission('delete', this.#find(parentPathOf(path), path), path)
     const znode = this.#find(path)
     this.#checkVersion(version, znode.version, path)
     return znode
@@ -341,13 +341,13 @@ class RequestOracle {
     return znode
   }
 
-  #demand(wanted: Permission, { acl }: ModelZnode, asked: string): void {
-    if (!mayDo(wanted, acl, this.#asker.identities)) throw new Refused('NO_AUTH', asked)
+  #checkPermission(wanted: Permission, { acl }: ModelZnode, asked: string): void {
+    if (!mayDo(wanted, acl, this.#requester.identities)) throw new Refused('NO_AUTH', asked)
   }
 
-  #settled(list: readonly AclEntry[] | null, path: string): Acl {
-    const settled = settle(list, this.#asker.identities)
-    if (settled === undefined) throw new Refused('INVALID_ACL', path)
-    return settled
+  #resolveAcl(list: readonly AclEntry[] | null, path: string): Acl {
+    const resolved = resolveAcl(list, this.#requester.identities)
+    if (resolved === undefined) throw new Refused('INVALID_ACL', path)
+    return resolved
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Changes on top of a tree that stays as it is. `decide` drops them, `TreeModel` keeps them. A change that
- * the tree does not allow throws a `Violation`.
+ * A copy-on-write layer over the reference model's tree. `decide` uses an overlay to validate a request and discards
+ * it; `TreeModel` merges the changes into the tree. An illegal change throws a `Violation`.
  */
 import type { SessionId, TreeTxn, Zxid } from '@conclave/core/internal'
 import { demand } from '../kernel/violation.ts'
@@ -22,7 +22,7 @@ export interface Znodes {
   /** Every znode, in any order. */
   znodes(): Iterable<ModelZnode>
   get(path: string): ModelZnode | null
-  /** The paths of the znodes that have the usage of quotas. */
+  /** The paths of the `zookeeper_stats` znodes, which hold the usage of quotas. */
   readonly statsPaths: ReadonlySet<string>
 }
 
@@ -118,7 +118,7 @@ export class Overlay implements Znodes {
     return { type: 'deleted', path, zxid, znode }
   }
 
-  /** Updates the stats of all quotas. That is not a change of its own: no version, no time, no event. */
+  /** Recomputes the usage of all quotas. This changes no version or timestamp, and fires no watch. */
   #countQuotas(): void {
     for (const path of this.statsPaths) {
       const [old, data] = [this.#existing(path), statsOf(this, path)]

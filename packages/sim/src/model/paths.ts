@@ -1,4 +1,4 @@
-/** Paths of znodes, written from ZooKeeper's rules. */
+/** The reference model's helpers for znode paths, implemented from ZooKeeper's rules, independently of the core. */
 
 const illegal = /[\u0000-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\uffff]/
 
@@ -7,7 +7,7 @@ export function parentPathOf(path: string): string {
   return path.slice(0, path.lastIndexOf('/')) || '/'
 }
 
-/** True of an absolute path without empty or relative elements, and without invisible characters. */
+/** Returns true for an absolute path without empty or relative elements, and without invisible characters. */
 export function isLegal(path: string): boolean {
   if (path === '/') return true
   if (!path.startsWith('/') || illegal.test(path)) return false
@@ -17,7 +17,7 @@ export function isLegal(path: string): boolean {
     .every((element) => element !== '' && element !== '.' && element !== '..')
 }
 
-/** True of a path below another one, at any depth. */
+/** Returns true if `path` is a descendant of `ancestor`. */
 export function isBelow(path: string, ancestor: string): boolean {
   return path !== ancestor && path.startsWith(ancestor === '/' ? '/' : `${ancestor}/`)
 }
@@ -28,7 +28,7 @@ export function suffixOf(creates: number): string {
   return sign + String(Math.abs(creates)).padStart(10 - sign.length, '0')
 }
 
-/** True of the znodes that every tree has and nobody can delete. */
+/** Returns true for the znodes that every tree has and nobody can delete. */
 export function isSystem(path: string): boolean {
   return ['/', '/zookeeper', '/zookeeper/quota', '/zookeeper/config'].includes(path)
 }

@@ -30,21 +30,21 @@ function mayHaveQuota(path: string): boolean {
   return path !== '' && path !== '/' && path !== '/zookeeper' && !isBelow(path, '/zookeeper')
 }
 
-/** True of the path of a znode that has the usage of a quota. */
+/** Returns true for the path of a `zookeeper_stats` znode, which holds a quota's usage. */
 export function isStats(path: string): boolean {
   if (!path.startsWith(`${root}/`) || !path.endsWith(statsName)) return false
   return mayHaveQuota(path.slice(root.length, -statsName.length))
 }
 
-/** Returns the data that this znode must have. */
+/** Returns the expected data of the stats znode at `path`. */
 export function statsOf(tree: Znodes, path: string): Uint8Array {
   const { count, bytes } = usageOf(tree, path.slice(root.length, -statsName.length))
   return Uint8Array.from(`count=${count},bytes=${bytes}`, (letter) => letter.charCodeAt(0))
 }
 
 /**
- * True if the nearest quota has no capacity for so many more znodes and bytes. Less is always
- * allowed.
+ * Returns true if adding `count` znodes and `bytes` bytes would exceed a hard limit of the nearest enclosing quota.
+ * Reducing the usage is always allowed.
  */
 export function isBeyondQuota(tree: Znodes, path: string, count: number, bytes: number): boolean {
   let of = path

@@ -22,7 +22,7 @@ export interface ModelSession {
 }
 
 /** Formats a zxid as epoch and counter. */
-function placeText(zxid: number): string {
+function zxidText(zxid: number): string {
   return `${Math.floor(zxid / 2 ** 32)}:${zxid % 2 ** 32}`
 }
 
@@ -65,13 +65,13 @@ export class StateModel {
     )
   }
 
-  /** Returns the txn that made the peer the host, by the log up to `upTo`. */
+  /** Returns the zxid of the last txn, up to `upTo`, that made `peer` the session's host. */
   hostedSince(id: SessionId, peer: number, upTo: Zxid): Zxid | undefined {
     const hosts = this.#sessions.get(id)?.hosts ?? []
     return hosts.findLast(([host, since]) => host === peer && since <= upTo)?.[1]
   }
 
-  /** Returns the txn that ended or moved the session of the host since `since`, or `null`. */
+  /** Returns the zxid of the first txn after `since` that moved or ended the session, or `null`. */
   hostedUntil(id: SessionId, since: Zxid): Zxid | null {
     const session = this.#sessions.get(id)
     return session?.hosts.find(([, next]) => next > since)?.[1] ?? session?.endedAt ?? null
@@ -110,7 +110,7 @@ export class StateModel {
         demand(
           txn.configuration.version === (this.#configuration?.version ?? 0) + 1,
           'Z18',
-          () => `${placeText(zxid)} is version ${txn.configuration.version} of the configuration`,
+          () => `${zxidText(zxid)} is version ${txn.configuration.version} of the configuration`,
         )
         this.#configuration = txn.configuration
         return [this.tree.configure(txn.configuration, zxid, txn.timeMs)]
@@ -126,7 +126,7 @@ export class StateModel {
         demand(
           this.isLive(txn.ephemeralOwner),
           'S2',
-          () => `${placeText(zxid)} creates ${txn.path} for a session that is not live`,
+          () => `${zxidText(zxid)} creates ${txn.path} for a session that is not live`,
         )
       }
       const change = this.tree.apply(txn, zxid, timeMs)
@@ -160,7 +160,7 @@ export class StateModel {
     demand(
       session?.endedAt === null,
       'S3',
-      () => `${placeText(zxid)} ends session ${closed}, which is not live`,
+      () => `${zxidText(zxid)} ends session ${closed}, which is not live`,
     )
     const owned = ephemeralsOf(this.tree, closed)
     demand(

@@ -12,11 +12,11 @@ interface Version {
   readonly znode: ModelZnode | null
 }
 
-/** Where the configuration stands. */
+/** The znode that holds the ensemble's configuration. */
 export const configPath = '/zookeeper/config'
 
-/** Nobody creates these znodes. */
-const beginning: readonly ModelZnode[] = [
+/** The system znodes that every tree starts with. */
+const systemZnodes: readonly ModelZnode[] = [
   { ...blankZnode, path: '/' },
   { ...blankZnode, path: '/zookeeper' },
   { ...blankZnode, path: '/zookeeper/quota' },
@@ -41,15 +41,15 @@ function countUpTo(versions: readonly Version[], zxid: number): number {
 export class TreeModel implements Znodes {
   readonly #current = new Map<string, ModelZnode>()
   readonly #versions = new Map<string, Version[]>()
-  /** Every path that ever was a child of this one. */
+  /** For each path, all children that it has ever had. */
   readonly #everChildren = new Map<string, Set<string>>()
   statsPaths: ReadonlySet<string> = new Set()
 
-  /** A new tree, with more znodes than every tree has if a test needs them. */
+  /** Creates a tree with the system znodes, and any extra znodes that a test passes in `more`. */
   constructor(more: readonly ModelZnode[] = []) {
-    const all = [...beginning, ...more]
+    const all = [...systemZnodes, ...more]
     for (const znode of all) {
-      // These znodes did not count as creates of their parents. Deletes make the difference.
+      // The child count is `creates - deletes`. Initial znodes do not count as creates, so adjust `deletes` instead.
       const isChild = ({ path }: ModelZnode): boolean =>
         path !== '/' && parentPathOf(path) === znode.path
       const deletes = int32(znode.creates - all.filter(isChild).length)
@@ -107,7 +107,7 @@ export class TreeModel implements Znodes {
     return change
   }
 
-  /** Writes a configuration into its znode. That is not a new version of the znode. */
+  /** Writes a configuration to `/zookeeper/config`, without incrementing the znode's version. */
   configure({ members }: Pick<Configuration, 'members'>, zxid: Zxid, timeMs: number): ModelChange {
     let text = ''
     for (const { id, role, address } of members) {

@@ -1,4 +1,4 @@
-/** A znode as the model keeps it, its stat, and the counters of ZooKeeper, which are 32 bits long. */
+/** The reference model's znode and its stat. Counters wrap at 32 bits, as in ZooKeeper. */
 import type { Acl, SessionId, Stat, Zxid } from '@conclave/core/internal'
 
 export interface ModelZnode {
@@ -15,9 +15,9 @@ export interface ModelZnode {
   readonly deletes: number
   /** The session that owns the znode, or 0. */
   readonly owner: number
-  /** The TTL in ms, -1 of a container, 0 of a znode that is never reaped. */
+  /** The TTL in ms; -1 for a container; 0 for a znode that is neither. */
   readonly reap: number
-  /** `null` is the open list. */
+  /** `null` is the open ACL. */
   readonly acl: Acl
   readonly aversion: number
 }
@@ -80,7 +80,9 @@ export function statOf(znode: ModelZnode): Stat {
   }
 }
 
-/** True of a znode that the ensemble may delete on its own when its clock shows `timeMs`. */
+/**
+ * Returns true if the znode is due for deletion at `timeMs`: an emptied container, or an expired, childless TTL znode.
+ */
 export function isDue(znode: ModelZnode, timeMs: number): boolean {
   const { reap, creates, mtime } = znode
   if (childCountOf(znode) > 0) return false

@@ -1,7 +1,7 @@
 /**
- * The connections between two peers. Each end has at most one connection at a time. A connection
- * keeps the order of each lane. It never loses, repeats or reorders messages: it breaks instead.
- * The two ends can detect at different times that it is up, or broken.
+ * The state of the simulated link between two peers. Each end has at most one connection at a time. A connection has
+ * two FIFO lanes, for liveness and for data. Like TCP, it breaks rather than lose, duplicate or reorder messages. The
+ * two ends can notice at different times that a connection is up or broken.
  *
  * network.ts decides when links are dialled and when they break.
  */

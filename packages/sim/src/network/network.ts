@@ -49,18 +49,18 @@ export interface NetworkDependencies {
 
 const laneNames = ['liveness', 'data'] as const
 /** The bandwidth of every link after the faults have ended. */
-const calmBytesPerSecond = 1e9
+const healedBytesPerSecond = 1e9
 
 export class Network {
   readonly #dependencies: NetworkDependencies
   readonly #links: Link[] = []
   readonly #byPair = new Map<number, Link>()
   readonly #running = new Set<PeerId>()
-  /** Blocked directions, with their number of faults. Each has another object after it was free. */
+  /** The number of active faults for each blocked direction. An entry's identity marks one uninterrupted blockage. */
   readonly #blocked = new Map<number, { count: number }>()
   readonly #streams = new Map<number, Random>()
   readonly hindrances = new Hindrances()
-  #calm = false
+  #isHealed = false
 
   constructor(dependencies: NetworkDependencies) {
     this.#dependencies = dependencies
@@ -96,8 +96,8 @@ export class Network {
       const connection = link.connectionAt(other)
       if (connection === undefined) continue
       const isReset = parting === 'reset' && !this.#isBlocked(peer, other)
-      const delay = isReset ? this.#drawSoon(link) : this.#drawNotice(link)
-      this.#loseEnd(link, other, connection, delay, `peer ${peer} is gone`)
+      const delay = isReset ? this.#drawResetDelay(link) : this.#drawDetectionDelay(link)
+      this.#scheduleLinkDown(link, other, connection, delay, `peer ${peer} is gone`)
     }
   }
 
@@ -145,7 +145,7 @@ export class Network {
   }
 
   #bandwidthOf(from: PeerId): number {
-    const usual = this.#calm ? calmBytesPerSecond : this.#dependencies.profile.bytesPerSecond
+    const usual = this.#isHealed ? healedBytesPerSecond : this.#dependencies.profile.bytesPerSecond
     return this.hindrances.bandwidthOf(from, usual)
   }
 
@@ -155,22 +155,22 @@ export class Network {
     const connection = link?.connectionAt(peer)
     if (link === undefined || connection === undefined) return
     connection.broken = true
-    this.#loseEnd(link, peer, connection, 0, reason)
+    this.#scheduleLinkDown(link, peer, connection, 0, reason)
     // Usually the other end still receives what was sent before, but not always.
     const sent = connection.ends.get(peer)
     const drained = Math.max(sent?.liveness.arrivesAt ?? 0, sent?.data.arrivesAt ?? 0)
     const drainUs = Math.max(0, drained - this.#dependencies.scheduler.now)
     const proper = this.#random('break', link).chance(0.7)
     const delay = this.#isBlocked(peer, remote)
-      ? this.#drawNotice(link)
-      : (proper ? drainUs : 0) + this.#drawSoon(link)
-    this.#loseEnd(link, remote, connection, delay, 'closed by the other peer')
+      ? this.#drawDetectionDelay(link)
+      : (proper ? drainUs : 0) + this.#drawResetDelay(link)
+    this.#scheduleLinkDown(link, remote, connection, delay, 'closed by the other peer')
   }
 
   /** Breaks a link, like a reset by the network. */
   breakLink(a: PeerId, b: PeerId): void {
     const link = this.#byPair.get(pairOf(a, b))
-    if (link !== undefined) this.#reset(link, () => this.#drawSoon(link))
+    if (link !== undefined) this.#reset(link, () => this.#drawResetDelay(link))
   }
 
   #reset(link: Link, delay: () => Microseconds): void {
@@ -178,7 +178,7 @@ export class Network {
       const connection = link.connectionAt(peer)
       if (connection === undefined) continue
       connection.broken = true
-      this.#loseEnd(link, peer, connection, delay(), 'connection reset')
+      this.#scheduleLinkDown(link, peer, connection, delay(), 'connection reset')
     }
   }
 
@@ -199,11 +199,11 @@ export class Network {
     if (link === undefined || connection === undefined) return
     // If this lasts, both ends detect it: one receives nothing, the other gets no answers.
     for (const peer of link.peers) {
-      this.#dependencies.scheduler.after(this.#drawNotice(link), () => {
+      this.#dependencies.scheduler.after(this.#drawDetectionDelay(link), () => {
         const lasts = this.#blocked.get(direction) === blockage
         if (!lasts || link.connectionAt(peer) !== connection) return
         connection.broken = true
-        this.#loseEnd(link, peer, connection, 0, linkDownReasons.silence)
+        this.#scheduleLinkDown(link, peer, connection, 0, linkDownReasons.silence)
       })
     }
   }
@@ -229,7 +229,7 @@ export class Network {
 
   /** Ends all faults: nothing is blocked or slow. Links with a long queue are reset. */
   heal(): void {
-    this.#calm = true
+    this.#isHealed = true
     this.hindrances.clear()
     const { now } = this.#dependencies.scheduler
     for (const link of this.#links) if (link.isBackedUp(now)) this.#reset(link, () => 0)
@@ -281,7 +281,7 @@ export class Network {
   }
 
   /** Reports the end of a connection to one end after `delay`, and dials again. */
-  #loseEnd(
+  #scheduleLinkDown(
     link: Link,
     peer: PeerId,
     connection: Connection,
@@ -317,7 +317,7 @@ export class Network {
       this.#isBlocked(a, b) ||
       this.#isBlocked(b, a) ||
       link.peers.some((peer) => this.hindrances.refusesDials(peer)) ||
-      (!this.#calm && this.#random('connect', link).chance(refusalChance))
+      (!this.#isHealed && this.#random('connect', link).chance(refusalChance))
     if (isRefused) this.#dialAfter(link, backOffUs)
     else this.#connect(link)
   }
@@ -346,7 +346,13 @@ export class Network {
     if (!this.#running.has(peer) || connection.broken) {
       // The other end may already be up: it must detect that this one is not.
       connection.broken = true
-      this.#loseEnd(link, other, connection, this.#drawSoon(link), 'connection reset')
+      this.#scheduleLinkDown(
+        link,
+        other,
+        connection,
+        this.#drawResetDelay(link),
+        'connection reset',
+      )
       // If neither end was up, no link-down will cause a new dial.
       this.#dialAfter(link, this.#dependencies.profile.backOffUs)
       return
@@ -364,16 +370,16 @@ export class Network {
 
   #drawDelay(random: Random): number {
     const { profile } = this.#dependencies
-    const slow = random.chance(profile.slowChance) && !this.#calm
+    const slow = random.chance(profile.slowChance) && !this.#isHealed
     const extra = slow ? random.exponential(profile.slowUs) : 0
     return profile.delayUs + random.exponential(profile.jitterUs) + extra
   }
 
-  #drawSoon(link: Link): Microseconds {
+  #drawResetDelay(link: Link): Microseconds {
     return this.#random('break', link).integer(0, 5 * millisecondUs)
   }
 
-  #drawNotice(link: Link): Microseconds {
+  #drawDetectionDelay(link: Link): Microseconds {
     const { noticeFromUs, noticeUpToUs } = this.#dependencies.profile
     return this.#random('break', link).integer(noticeFromUs, noticeUpToUs)
   }
@@ -400,7 +406,7 @@ function pairOf(from: PeerId, to: PeerId): number {
 
 /** A frame without pages, chunks or requests. */
 const plainBytes = 60
-/** A chunk of a snapshot. In the simulator it is only a small number. */
+/** The assumed size of a snapshot chunk. The simulated message carries only a handle. */
 const chunkBytes = 1_000
 const requestBytes = 150
 

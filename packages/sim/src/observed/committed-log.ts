@@ -38,9 +38,7 @@ export class CommittedLog {
     this.#byLast.set(page.last, page)
   }
 
-  /**
-   * Returns the digest of the first peer that stopped at `last`. Stores `seen` if it is the first.
-   */
+  /** Returns the first digest that any peer reported for the state at `last`. Records `seen` if there is none yet. */
   digestAt(last: Zxid, seen: string): string {
     const known = this.#digests.get(last)
     if (known !== undefined) return known

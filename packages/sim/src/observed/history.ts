@@ -60,9 +60,9 @@ export class SessionHistory {
   callBefore: CallId = 0
   readonly calls: Call[] = []
   readonly watches = new Map<number, Watch>()
-  /** The identities that its application has proved before all other calls. */
+  /** The identities that the client authenticated before its first call. */
   readonly identities: Identity[] = []
-  /** The end that was reported to it last, or `null`. */
+  /** Why the session ended at this peer, as last reported to the client; otherwise `null`. */
   ended: 'closed' | 'expired' | 'moved' | null = null
   /** True if its application is gone. */
   abandoned = false

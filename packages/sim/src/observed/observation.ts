@@ -67,7 +67,7 @@ export interface Reading {
   readonly children: readonly string[]
 }
 
-/** The present state of the whole run. */
+/** The current state of the whole run. */
 export interface Observed {
   readonly now: Microseconds
   readonly peers: ReadonlyMap<PeerId, ObservedPeer>

@@ -1,7 +1,7 @@
-/** Which znodes the applications of a run read right before a write, as pipelining ZooKeeper clients do. */
+/** Chooses the reads that simulated clients pipeline just before a write, as ZooKeeper clients can. */
 import type { WriteRequest } from '@conclave/core/internal'
 
-/** Returns the path that the request changes, if it has one: there, a read that comes too late shows the write. */
+/** Returns the request's own path, if any: a read of that path that is served too late would wrongly see the write. */
 export function readsBefore(request: WriteRequest): readonly string[] {
   return 'path' in request ? [request.path] : []
 }

@@ -1,9 +1,8 @@
 /**
- * Counts the hard cases that runs reach, because a clean run without them proves little. If a mark
- * stays at 0 over many seeds, the scenarios or the workload are outdated.
+ * Counts how often a simulation run reaches each rare situation ("mark"), since a run that reaches none proves little.
+ * If a mark stays at 0 over many seeds, the scenarios or the workload need updating.
  *
- * Some cases are detected here, from outside. The code that causes the others reports them with
- * `reach`.
+ * This class detects some marks by observing the peers. Other parts of the simulator report the rest with `reach`.
  */
 import {
   countAlike,
@@ -52,11 +51,11 @@ export class Coverage implements Invariant {
   readonly #leaders = new Map<PeerId, number>()
   readonly #syncs = new Map<string, 'diff' | 'trunc'>()
   /**
-   * The last page that each leader has appended but not proposed, and committed without a COMMIT.
+   * For each leader: the last page appended but not yet proposed, and the last committed but not yet sent in a COMMIT.
    */
   readonly #unproposed = new Map<PeerId, Zxid>()
   readonly #unannounced = new Map<PeerId, Zxid>()
-  /** The present members, and the zxid of the first configuration. */
+  /** The current members, and the zxid of the first configuration. */
   #members: readonly Member[] = []
   #founded: Zxid = zeroZxid
   /** All started peers: weights are compared with the pages on their disks. */

@@ -234,7 +234,7 @@ export class Ensemble {
 
   /** Crashes the member, and again soon after each of its next starts. */
   crashBoots(member: Member, crashes: BootCrashes): void {
-    // Earlier ones that are not over may need more starts.
+    // If a crash loop is already in progress, keep the loop with more crashes left.
     const left = this.#bootCrashes.get(member.id)?.times ?? 0
     if (left < crashes.times) this.#bootCrashes.set(member.id, crashes)
     this.crash(member, crashes.parting, crashes.downUs)
@@ -266,7 +266,7 @@ export class Ensemble {
     this.#startSoon(member, downUs)
   }
 
-  /** Loses the member's store, if the rest of the ensemble can bear that. */
+  /** Destroys the member's store, if `FaultAtlas` allows that. */
   loseStore(member: Member, how: StoreLoss, downUs: Microseconds): void {
     if (!this.atlas.mayCorrupt(member, how)) return
     member.loseStore(how)
@@ -309,8 +309,8 @@ export class Ensemble {
   }
 
   /**
-   * Ends all faults, but blocks random directions between the other peers and everyone, until `heal` is
-   * called. Returns the random quorum whose members are fully connected.
+   * Ends all faults and picks a random quorum, which stays fully connected. Randomly blocks traffic to and from the
+   * remaining peers, until `heal` is called. Returns the quorum.
    */
   connectCore(): readonly Member[] {
     this.heal('everyone')

@@ -39,10 +39,10 @@ export class FaultAtlas {
   }
 
   /**
-   * Stores a configuration that will be requested. Returns false if too much is lost for it
-   * already.
+   * Registers a configuration that a client is about to request. Returns false, without registering it, if the members
+   * with intact data are not a quorum of that configuration.
    */
-  mayAsk(version: number, members: readonly ListedMember[]): boolean {
+  tryRegister(version: number, members: readonly ListedMember[]): boolean {
     const electorate = { version, members }
     if (!isQuorum(this.whole, electorate)) return false
     this.#electorates.push(electorate)
@@ -50,24 +50,22 @@ export class FaultAtlas {
   }
 
   /**
-   * Returns true if this store may be corrupted now. Before the first commit, no store may be.
+   * Returns true if this member's store may be lost or corrupted now. Always false before the first commit.
    *
-   * `beyond` does not allow more deletions than usual: if all stores are empty, the peers found a
-   * new ensemble, and cannot know that it is wrong. For the same reason, one founding voter is never
-   * restored again.
+   * `beyond` allows no extra wipes: if all stores were empty, the peers would bootstrap a new ensemble, and could not
+   * detect the loss. For the same reason, at least one founding voter is never reset to the backup.
    */
   mayCorrupt(member: Member, how: StoreLoss): boolean {
     if (isBeforeFounding(this.#known.committed.end)) return false
     if (this.#bound === 'beyond' && how === 'restore') {
-      return this.whole.some((one) => one !== member && this.#founds(one, 'voter'))
+      return this.whole.some((one) => one !== member && this.#isFounder(one, 'voter'))
     }
-    if (!isWhole(member)) return true
+    if (!hasIntactData(member)) return true
     if (this.#bound === 'beyond' && how === 'damage') return true
     const left = this.whole.filter((one) => one !== member)
-    // A founder must remember the ensemble. Otherwise founders with empty stores would found
-    // another.
-    if (this.#founds(member) && !left.some((one) => this.#founds(one))) return false
-    return this.#deciding
+    // At least one founder must keep its data, or the empty founders would bootstrap a second ensemble.
+    if (this.#isFounder(member) && !left.some((one) => this.#isFounder(one))) return false
+    return this.#possiblyInForce
       .filter(({ members }) => members.some(({ id, role }) => id === member.id && role === 'voter'))
       .every((electorate) => isQuorum(left, electorate))
   }
@@ -79,7 +77,7 @@ export class FaultAtlas {
     const { whole } = this
     return (
       isBeforeFounding(this.#known.committed.end) ||
-      this.#deciding.every((one) => isQuorum(whole, one))
+      this.#possiblyInForce.every((one) => isQuorum(whole, one))
     )
   }
 
@@ -88,23 +86,23 @@ export class FaultAtlas {
     let core = members
     for (const member of members) {
       const rest = core.filter((one) => one !== member)
-      if (this.#deciding.every((one) => isQuorum(rest, one))) core = rest
+      if (this.#possiblyInForce.every((one) => isQuorum(rest, one))) core = rest
     }
     return core
   }
 
   /** The members that still have their data. */
   get whole(): readonly Member[] {
-    return this.#members.filter(isWhole)
+    return this.#members.filter(hasIntactData)
   }
 
-  #founds({ id }: Member, as?: ListedMember['role']): boolean {
+  #isFounder({ id }: Member, as?: ListedMember['role']): boolean {
     const founder = this.#known.founders.find((one) => one.id === id)
     return founder !== undefined && (as === undefined || founder.role === as)
   }
 
   /** The last committed configuration, the one before it, and later ones that were requested. */
-  get #deciding(): readonly Electorate[] {
+  get #possiblyInForce(): readonly Electorate[] {
     const version = this.#known.model.configuration?.version ?? 1
     return this.#electorates.filter((one) => one.version >= version - 1)
   }
@@ -118,7 +116,7 @@ function isQuorum(left: readonly Member[], { members }: Electorate): boolean {
  * Returns true if the member would vote after a start. A member that was down when the ensemble was
  * founded has no data yet. One that crashed just before its recovery was durable is still amnesiac.
  */
-function isWhole(member: Member): boolean {
+function hasIntactData(member: Member): boolean {
   const { durable, disk, isAmnesiac } = member
   const hasPages = !isBeforeFounding(durable.end)
   return !isAmnesiac && hasPages && durable.damaged === null && !disk.isRotten

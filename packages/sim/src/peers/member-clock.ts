@@ -1,8 +1,9 @@
 /**
- * A peer's monotonic clock and wall clock, both with errors, and the last sign of its application.
+ * Simulates a peer's monotonic and wall clocks, with drift and offsets. Also tracks the last heartbeat of the
+ * application that embeds the peer, so that a fault can stall the application.
  */
 import type { Event } from '@conclave/core/internal'
-import { Lasting } from '../kernel/lasting.ts'
+import { ActiveFaults } from '../kernel/active-faults.ts'
 import type { Scheduler } from '../kernel/scheduler.ts'
 
 /** The errors of a peer's clocks, compared with virtual time. */
@@ -18,7 +19,7 @@ const epochWallMs = 1_700_000_000_000
 export class MemberClock {
   readonly #profile: ClockProfile
   readonly #scheduler: Scheduler
-  readonly #appStalls = new Lasting<{ readonly sinceMs: number }>()
+  readonly #appStalls = new ActiveFaults<{ readonly sinceMs: number }>()
   #wallJumpedMs = 0
 
   constructor(profile: ClockProfile, scheduler: Scheduler) {
@@ -38,13 +39,13 @@ export class MemberClock {
     return epochWallMs + offsetMs + Math.floor(this.#scheduler.now / 1_000)
   }
 
-  /** Stops the application's signs of life. Returns the function that ends this. */
+  /** Stops the application's heartbeats. Returns a function that ends the stall. */
   stallApp(): () => void {
-    // If the application is stalled already, its last sign of life stays the same.
+    // If the application is already stalled, the time of its last heartbeat stays the same.
     return this.#appStalls.begin({ sinceMs: this.#appAliveMs })
   }
 
-  /** Lets the signs of life continue. */
+  /** Ends all stalls of the application. */
   resumeApp(): void {
     this.#appStalls.clear()
   }
@@ -61,6 +62,6 @@ export class MemberClock {
   }
 
   get #appAliveMs(): number {
-    return this.#appStalls.present[0]?.sinceMs ?? this.nowMs
+    return this.#appStalls.active[0]?.sinceMs ?? this.nowMs
   }
 }

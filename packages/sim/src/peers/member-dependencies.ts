@@ -1,4 +1,4 @@
-/** The parts that a member is made of, and the listener for its events. */
+/** The dependencies of a simulated peer (`Member`), and the listener for its events. */
 import type { Effect, Event, LogRecord, PeerCoreOptions, PeerId } from '@conclave/core/internal'
 import type { Mark } from '../kernel/marks.ts'
 import type { DiskProfile } from '../disk/disk.ts'
@@ -29,7 +29,7 @@ export interface MemberListener {
   /** Called when an established leader has brought this peer up to date. */
   onHealed(peer: PeerId): void
   onStarted(member: Member): void
-  /** Called when the peer has stopped because its disk has refused something. */
+  /** Called when the peer has stopped after a disk error. */
   onFailed(member: Member): void
   reached(mark: Mark): void
 }

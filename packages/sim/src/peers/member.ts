@@ -25,7 +25,7 @@ import { MemberClock } from './member-clock.ts'
 import type { MemberDependencies } from './member-dependencies.ts'
 import type { Parting } from '../network/link.ts'
 import type { ObservedPeer } from '../observed/observation.ts'
-import { Lasting } from '../kernel/lasting.ts'
+import { ActiveFaults } from '../kernel/active-faults.ts'
 import { hash, Random } from '../kernel/prng.ts'
 import type { Microseconds } from '../kernel/scheduler.ts'
 import type { StoredSnapshot } from '../disk/stored-snapshot.ts'
@@ -59,7 +59,7 @@ export class Member implements ObservedPeer {
   #pausedUntil: Microseconds = 0
   readonly clock: MemberClock
   /** Several points can be armed at once. All are cancelled when the peer stops. */
-  readonly armed = new Lasting<ArmedPoint>()
+  readonly armed = new ActiveFaults<ArmedPoint>()
   /** The effects that remain after a pause in the middle of a step. */
   readonly interrupted = new InterruptedStep()
   #isClosing = false
@@ -166,7 +166,7 @@ export class Member implements ObservedPeer {
   /** Adds an event to the next step. */
   push(event: Event): void {
     if (this.#core === null) return
-    const armed = this.armed.present.find(({ point }) => isEventAt(event, point))
+    const armed = this.armed.active.find(({ point }) => isEventAt(event, point))
     if (armed !== undefined) {
       this.armed.end(armed)
       armed.onReached()
@@ -323,7 +323,7 @@ export class Member implements ObservedPeer {
   /** Performs the effects in a random order. An armed point interrupts them at a random place. */
   #performAll(effects: readonly Effect[], applies: boolean): void {
     const order = drawOrder(effects, this.#random)
-    const armed = this.armed.present.find(
+    const armed = this.armed.active.find(
       ({ point }) =>
         (applies && point === 'apply') || effects.some((effect) => isEffectAt(effect, point)),
     )

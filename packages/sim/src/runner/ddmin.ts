@@ -1,10 +1,9 @@
 /** Delta debugging: finds the part of a list that is needed for a failure. */
 
 /**
- * Returns a small part of `items` for which `fails` is still true, in the same order. `fails` must
- * be true for all items. Tries to leave out large chunks first, then smaller ones. In the end, no
- * single item of the result can be left out, unless `fails` has ended the search: from some call
- * on, it returned false for everything.
+ * Returns a minimal subsequence of `items` for which `fails` is still true. `fails(items)` must be true. Tries removing
+ * large chunks first, then smaller ones, until no single item can be removed. A caller can cut the search short by
+ * always returning false from `fails`; the result may then not be minimal.
  */
 export function ddmin<T>(
   items: readonly T[],

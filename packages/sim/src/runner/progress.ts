@@ -2,7 +2,7 @@
  * The second half of a run: the faults have ended, and now the ensemble must make progress. Each of
  * these must happen within a time limit:
  * - V1: one leader is established, and every peer is ready.
- * - V3: every open call is answered. Every peer serves a new session, a write and a read of it.
+ * - V3: every pending call is answered. Every peer serves a new session, a write and a read of it.
  * - S5: sessions without an application end.
  * - D6: containers and znodes with a TTL that were due are deleted.
  * - V2: all peers reach the same state.
@@ -63,7 +63,7 @@ export function demandProgress(dependencies: ProgressDependencies): boolean {
   const due = (): readonly string[] => unreaped(dependencies, from)
   reach(dependencies, 'D6', reapingUs(dependencies, due().length), due)
   reach(dependencies, 'V2', 10 * secondUs, () => unconverged(ensemble))
-  demandCalm(ensemble, settled, maxCounter)
+  demandStableLeader(ensemble, settled, maxCounter)
   return true
 }
 
@@ -110,7 +110,7 @@ function halts({ scheduler, ensemble }: ProgressDependencies, ledBefore: number)
 }
 
 /** V6: checks that there was no election, except where an epoch had used all its zxids. */
-function demandCalm(ensemble: Ensemble, settled: number, maxCounter: number): void {
+function demandStableLeader(ensemble: Ensemble, settled: number, maxCounter: number): void {
   const { committed } = ensemble.oracle
   const now = leadingEpoch(ensemble)
   for (let epoch = settled; epoch < now; epoch += 1) {
@@ -229,7 +229,7 @@ function reapingUs({ limits }: ProgressDependencies, due: number): Microseconds 
 
 /**
  * Returns the znodes that were due before the last txn, and also at `from` by the wall clock of the
- * present leader. An earlier leader may have had another time.
+ * current leader. An earlier leader may have had another time.
  */
 function unreaped(
   { scheduler, ensemble }: ProgressDependencies,

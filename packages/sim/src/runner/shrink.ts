@@ -65,9 +65,9 @@ class Search {
   scenario: Scenario
   failure: Failure
   runs = 0
-  /** True once a run was not allowed. */
+  /** True once `maxRuns` or `mayGoOn` has stopped the search. */
   isExhausted = false
-  /** Changes of the present scenario that do not fail. Each would give the same result again. */
+  /** Candidates that did not reproduce the failure. Runs are deterministic, so these are not tried again. */
   readonly #refused = new Set<string>()
   readonly #wanted: string
   readonly #rerun: Rerun
@@ -110,9 +110,7 @@ class Search {
   }
 }
 
-/**
- * Returns what must stay the same: the invariant, or without one the message without its numbers.
- */
+/** Returns a failure's signature: the invariant's name or, for other failures, the message with numbers masked. */
 function kindOf({ invariant, detail }: Failure): string {
   const isNamed = /^[A-Z]\d/.test(invariant)
   return isNamed ? invariant : `${invariant} ${detail.replaceAll(/\d+/g, '0')}`
@@ -166,8 +164,8 @@ function dropFaultClasses(search: Search): void {
 const leapSeeds = 6
 
 /**
- * Leaves out all or half of a list at once. Tries the rest with other seeds too: so large a change
- * affects many draws, and the failure may need other ones.
+ * Tries removing all or half of the activities or faults at once. Also tries other seeds, because so large a change
+ * shifts many random draws, and the original seed may no longer trigger the failure.
  */
 function leap(search: Search): void {
   for (const list of ['activities', 'faults'] as const) {

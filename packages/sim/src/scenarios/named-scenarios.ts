@@ -1,6 +1,7 @@
 /**
- * Scenarios that chance alone composes too seldom: each takes a seed's swarm and sets what it needs.
- * `npm run sim -- --scenario NAME` runs seeds of one.
+ * Targeted scenarios, for situations that random generation rarely produces. Each starts from a seed's fully random
+ * scenario (`swarm`) and overrides some of its faults, workload or limits. Run one with `npm run sim -- --scenario
+ * NAME`. Names such as Z18 are the invariants under test (docs/internals/PROTOCOL.md).
  */
 import { drawActivities } from '../workload/activity-plan.ts'
 import { drawHandOvers } from '../faults/fault-plan.ts'
@@ -14,7 +15,7 @@ import { millisecondUs, secondUs } from '../kernel/scheduler.ts'
 import { withWeights } from './scenario.ts'
 import type { WorkloadProfile } from '../workload/workload-profile.ts'
 
-/** Each with what it is made for. */
+/** For each name, the function that derives the scenario from the random one. */
 const adjustments: Readonly<Record<string, (scenario: Scenario) => Scenario>> = {
   swarm: (scenario) => scenario,
   'changing-members': changingMembers,
@@ -35,7 +36,7 @@ const adjustments: Readonly<Record<string, (scenario: Scenario) => Scenario>> = 
 
 export const scenarioNames: readonly string[] = Object.keys(adjustments)
 
-/** The scenario of that name for a seed. Refuses a name that there is not. */
+/** Generates the named scenario for a seed. Throws if the name is unknown. */
 export function drawNamedScenario(name: string, seed: number, seconds: number): Scenario {
   const adjust = adjustments[name]
   if (adjust === undefined) {
@@ -45,8 +46,8 @@ export function drawNamedScenario(name: string, seed: number, seconds: number): 
 }
 
 /**
- * Peers come and go all the time, and somebody crashes in the midst of it, mostly the leader: when the
- * change is about to be in its log, in another one, or to be known as committed (Z18).
+ * Reconfigures constantly, and crashes a peer, usually the leader, during a change: as the change is appended, received
+ * or recorded as committed (Z18).
  */
 function changingMembers(scenario: Scenario): Scenario {
   const random = new Random(scenario.seed, 'fault-detail')
@@ -85,20 +86,20 @@ function changingMembers(scenario: Scenario): Scenario {
   return { ...changing, faults: all }
 }
 
-/** The same, with weights and groups that change as often (Z9, Z18). */
+/** Adds frequent changes of weights and groups to `changingMembers` (Z9, Z18). */
 function changingWeights(scenario: Scenario): Scenario {
   return withWeights(changingMembers(scenario), 500 * millisecondUs)
 }
 
 /**
- * Leaders name their successors all the time, also such as cannot lead, and other faults meet them (Z1, Z11). The others
- * stand aside meanwhile.
+ * Makes leaders hand over constantly to a named successor, even to a peer that cannot lead, amid the other faults. The
+ * other peers defer to the successor meanwhile (Z1, Z11).
  */
 function chosenSuccessors(scenario: Scenario): Scenario {
   const random = new Random(scenario.seed, 'reconfiguration', 4)
   const faults: Fault[] = scenario.faults.filter(({ type }) => type !== 'hand-over')
   const target = { role: 'leader', choice: 0 } as const
-  // The last one must be over when the faults end (V6).
+  // The last hand-over must finish before the faults end, because the leader must then be stable (V6).
   const until = scenario.faultyUs - 5 * secondUs
   for (let at = secondUs; at < until; at += random.integer(1, 3_000) * millisecondUs) {
     faults.push({ at, type: 'hand-over', target, to: random.pick(scenario.ensemble.members).id })
@@ -106,7 +107,7 @@ function chosenSuccessors(scenario: Scenario): Scenario {
   return { ...scenario, faults: faults.sort((a, b) => a.at - b.at) }
 }
 
-/** The ensemble as it is founded, whatever else the swarm has for it. */
+/** Returns the ensemble with only its initial members, and with corruption limited to a recoverable amount. */
 function foundersOf({ ensemble }: Scenario): Scenario['ensemble'] {
   const isFounder = (id: number): boolean => !ensemble.guests.includes(id)
   const members = ensemble.members.filter(({ id }) => isFounder(id))
@@ -114,7 +115,7 @@ function foundersOf({ ensemble }: Scenario): Scenario['ensemble'] {
   return { ...ensemble, members, clocks, guests: [], damage: 'recoverable' }
 }
 
-/** Now and then somebody is cut off from the others. */
+/** Isolates a random peer every one to four seconds. */
 function drawIsolations(random: Random, { ensemble, faultyUs }: Scenario): Fault[] {
   const faults: Fault[] = []
   for (let at = secondUs; at < faultyUs; at += random.integer(1, 4) * secondUs) {
@@ -127,9 +128,8 @@ function drawIsolations(random: Random, { ensemble, faultyUs }: Scenario): Fault
 }
 
 /**
- * A peer falls behind, the leader crashes, and everybody does as soon as that peer, which is sent one
- * page at a time, is about to join the next epoch: who is back first decides whose history stands
- * (Z10, Z12; ZOOKEEPER-4643).
+ * Lets a peer fall behind, then crashes the leader. The lagging peer catches up one page at a time, and all peers crash
+ * just as it joins the new epoch. The restart order then decides whose history wins (Z10, Z12; ZOOKEEPER-4643).
  */
 function crashesInSynchronization(scenario: Scenario): Scenario {
   const random = new Random(scenario.seed, 'fault-detail')
@@ -145,7 +145,7 @@ function crashesInSynchronization(scenario: Scenario): Scenario {
     faults.push({ at: crashedAt, type: 'crash', target: leader, parting, downUs: secondUs })
     const point = random.pick(['append-current-epoch', 'send-ack-new-leader'] as const)
     const crash = { point, parting, everyone: true, withinUs: secondUs, downUs: secondUs }
-    // A peer that starts again is not armed any more, and it is not known when it does.
+    // A restart clears the peer's crash points, and happens at a random time, so arm the point repeatedly.
     for (let armedAt = crashedAt; armedAt < at + 2 * secondUs; armedAt += 100 * millisecondUs) {
       faults.push({ at: armedAt, type: 'crash-at', target, ...crash })
     }
@@ -155,7 +155,7 @@ function crashesInSynchronization(scenario: Scenario): Scenario {
   return { ...busy, faults, ensemble: { ...ensemble, limits } }
 }
 
-/** Every two seconds the leader crashes, and power fails as soon as somebody promises an epoch (Z2). */
+/** Crashes the leader every two seconds, then crashes all peers as soon as one promises the next epoch (Z2). */
 function powerAtPromises(scenario: Scenario): Scenario {
   const faults: Fault[] = []
   const leader = { role: 'leader', choice: 0 } as const
@@ -178,8 +178,8 @@ function powerAtPromises(scenario: Scenario): Scenario {
 }
 
 /**
- * Every link breaks, and while votes are on their way somebody's store is lost and comes back empty
- * at once: the leader's, or as many as the ensemble can bear (Z12, Z19).
+ * Breaks every link. While votes are in flight, wipes as many stores as the ensemble tolerates, the leader's first, and
+ * restarts those peers at once (Z12, Z19).
  */
 function lostLeaders(scenario: Scenario): Scenario {
   const random = new Random(scenario.seed, 'fault-detail')
@@ -200,10 +200,10 @@ function lostLeaders(scenario: Scenario): Scenario {
 }
 
 /**
- * An ensemble begins with a backup. While one peer is cut off, the others commit. Then as many as the
- * ensemble can bear lose their disks and are restored again, and another one crashes: together with the
- * peer that was cut off, the restored ones could be a quorum without the last commits (Z10, Z19). In some
- * runs, too many are restored at the end: then the ensemble must halt.
+ * Starts the ensemble from a backup, and isolates one peer while the others commit. Then crashes a second peer, and
+ * resets as many others to the backup as the ensemble tolerates. The isolated and the restored peers lack the latest
+ * commits, and must not form a quorum (Z10, Z19). Some runs instead reset too many peers at the end, so that the
+ * ensemble must halt.
  */
 function restoredAgain(scenario: Scenario): Scenario {
   const random = new Random(scenario.seed, 'fault-detail')
@@ -235,8 +235,8 @@ function restoredAgain(scenario: Scenario): Scenario {
 }
 
 /**
- * Applications stall for about as long as their sessions may be silent, and give signs of life again
- * while the ends of many wait for a place in small pages, on slow disks (S4, S8).
+ * Stalls applications for about one session timeout. Their heartbeats resume while many expiry txns are still queued,
+ * held up by small pages and slow disks (S4, S8).
  */
 function returningSessions(scenario: Scenario): Scenario {
   const random = new Random(scenario.seed, 'fault-detail')
@@ -266,7 +266,7 @@ function returningSessions(scenario: Scenario): Scenario {
   }
 }
 
-/** Leaders are cut off for as long as they may take themselves for leaders, and are asked (C7). */
+/** Isolates leaders while clients keep writing and syncing, so that deposed leaders receive requests (C7). */
 function deposedLeaders(scenario: Scenario): Scenario {
   const faults: Fault[] = []
   const target = { role: 'leader', choice: 0 } as const
@@ -280,8 +280,8 @@ function deposedLeaders(scenario: Scenario): Scenario {
 }
 
 /**
- * Sessions are taken from peer to peer all the time, with writes on their way, by small pages on slow
- * disks; and away from peers that crash (S4, S7, R2).
+ * Moves sessions between peers constantly, including away from crashed peers. Small pages and slow disks keep writes in
+ * flight during the moves (S4, S7, R2).
  */
 function movingSessions(scenario: Scenario): Scenario {
   const { ensemble } = scenario
@@ -308,7 +308,7 @@ function shortEpochs(scenario: Scenario): Scenario {
   return { ...scenario, ensemble: { ...ensemble, limits } }
 }
 
-/** Applications create ephemerals, close their sessions at once, and ask for others, on slow disks (S3). */
+/** Makes clients create ephemerals, close their sessions soon after, and open new sessions, on slow disks (S3). */
 function shortSessions(scenario: Scenario): Scenario {
   const { ensemble, workload } = scenario
   const weights = { ...workload.weights, create: 20, close: 6 }
@@ -317,14 +317,14 @@ function shortSessions(scenario: Scenario): Scenario {
   return { ...withWorkload(scenario, busy), ensemble: { ...ensemble, disk } }
 }
 
-/** Clients make quotas of what they write to, change them and take them away, and reach them (D5). */
+/** Makes clients create, change, delete and exceed quotas on the paths that they write to (D5). */
 function narrowQuotas(scenario: Scenario): Scenario {
   const busy = withWorkload(scenario, { thinkUs: 100 * millisecondUs, names: 2 })
   const quotas = drawQuotaActivities(busy)
   return { ...busy, activities: [...busy.activities, ...quotas].sort((a, b) => a.at - b.at) }
 }
 
-/** The scenario with another workload, and what that comes to; no changes of the members. */
+/** Overrides workload settings and regenerates the activities, which drops any planned reconfigurations. */
 function withWorkload(scenario: Scenario, changes: Partial<WorkloadProfile>): Scenario {
   const workload = { ...scenario.workload, ...changes }
   const activities = drawActivities(scenario.seed, workload, scenario.faultyUs)

@@ -1,13 +1,13 @@
-/** What makes quotas in a run, changes them and takes them away, as some of its clients do. */
+/** Generates the client writes that create, change and delete quotas during a simulation run. */
 import type { Activity, PlannedWrite } from '../workload/activities.ts'
 import { Random } from '../kernel/prng.ts'
 import type { Scenario } from './scenario.ts'
 import { millisecondUs } from '../kernel/scheduler.ts'
 
-/** The mean time between two of them. */
+/** The mean time between two such writes. */
 const meanUs = 400 * millisecondUs
 
-/** Quotas of what the clients write to, so narrow that they are reached. */
+/** Draws quota writes for the workload's paths, with limits low enough to be reached. */
 export function drawQuotaActivities({ seed, workload, faultyUs }: Scenario): readonly Activity[] {
   const random = new Random(seed, 'quotas')
   const activities: Activity[] = []
@@ -25,7 +25,8 @@ function drawWrite(random: Random, names: number, written: number): PlannedWrite
   const of = `/n${random.integer(1, names)}${random.chance(0.2) ? `/n${random.integer(1, names)}` : ''}`
   const isLimits = random.chance(0.5)
   const path = `/zookeeper/quota${of}/zookeeper_${isLimits ? 'limits' : 'stats'}`
-  // Unique, like all data; what a stats znode is given, a count replaces.
+  // `written` makes the value unique, like all data in a run. In a stats znode, the ensemble overwrites the value with
+  // the actual usage.
   const data = `${drawLimits(random)};written=${written}`
   const kind = random.integer(0, 9)
   if (kind === 0) return { type: 'delete', path, version: 'any', recursive: false }

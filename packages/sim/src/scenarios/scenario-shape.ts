@@ -1,4 +1,7 @@
-/** The shape of a scenario that was written down, and what its parts must be beside one another. */
+/**
+ * The schema of a simulation scenario that was saved as JSON. Validates each field, then the consistency between
+ * fields. A `Shape<T>` is a function that validates a value and returns it as a `T`.
+ */
 import {
   type CreateMode,
   defaultLimits,
@@ -41,11 +44,11 @@ import { activityTypes, type WorkloadProfile } from '../workload/workload-profil
 
 const us = integerFrom(0)
 const peer = integerFrom(1)
-const share = numberFrom(0, 1)
+const probability = numberFrom(0, 1)
 
-/** A number for each name of `usual`; one that is not said is as usual. */
-function numbersLike<T extends object>(usual: T): Shape<T> {
-  const fields = Object.entries<number>(usual as Record<string, number>).map(([name, value]) => [
+/** Accepts an object with a non-negative number for each key of `defaults`. Missing keys get their default. */
+function numbersLike<T extends object>(defaults: T): Shape<T> {
+  const fields = Object.entries<number>(defaults as Record<string, number>).map(([name, value]) => [
     name,
     orAbsent(numberFrom(0), value),
   ])
@@ -260,19 +263,19 @@ const ensemble = recordOf<EnsembleProfile>({
   network: recordOf<NetworkProfile>({
     delayUs: us,
     jitterUs: us,
-    slowChance: share,
+    slowChance: probability,
     slowUs: us,
     backOffUs: us,
     noticeFromUs: us,
     noticeUpToUs: us,
-    refusalChance: share,
-    splitChance: share,
+    refusalChance: probability,
+    splitChance: probability,
     bytesPerSecond: numberFrom(1),
     maxQueueBytes: numberFrom(0),
   }),
   disk: recordOf<DiskProfile>({
     syncUs: us,
-    slowSyncChance: share,
+    slowSyncChance: probability,
     slowSyncUs: us,
     readUs: us,
     chunkRecords: integerFrom(1),
@@ -316,7 +319,10 @@ const parts = recordOf<Scenario>({
   survivors: oneOf(['everyone', 'core', 'connected-core']),
 })
 
-/** A scenario, whole: nothing happens in it too late, and to nobody who is not there. */
+/**
+ * Validates a whole scenario. Faults and activities must be sorted by time, begin before `faultyUs`, and refer only to
+ * existing peers and clients.
+ */
 export const scenarioShape: Shape<Scenario> = (value, where) => {
   const scenario = parts(value, where)
   const { ensemble: profile, faults, activities, faultyUs, workload: work } = scenario

@@ -1,7 +1,7 @@
 /**
- * Everything about a run that is decided before it begins, as one plain value: a seed comes to one
- * scenario, and a scenario, not a seed, is what a run is made from. So a failing one can be written
- * down, and made smaller, without its seed.
+ * Generates a scenario from a seed. A scenario is the complete plan of a simulation run as one plain value: ensemble,
+ * settings, faults and client activities. The simulator runs scenarios rather than seeds, so a failing scenario can be
+ * saved and shrunk.
  */
 import {
   defaultLimits,
@@ -33,21 +33,21 @@ import { voterAmong, weighed } from '../workload/weights.ts'
 import { drawWorkload, type WorkloadProfile } from '../workload/workload-profile.ts'
 
 export interface Scenario {
-  /** How it was drawn: `swarm`, or as named-scenarios.ts says. */
+  /** `swarm` for a fully random scenario, or a name from named-scenarios.ts. */
   readonly name: string
   readonly seed: number
-  /** How long faults may come. */
+  /** The length of the first phase of the run, in which faults are injected. */
   readonly faultyUs: Microseconds
   readonly ensemble: EnsembleProfile
   readonly workload: WorkloadProfile
-  /** In the order of their times, and all of them before `faultyUs`; so are the activities. */
+  /** Faults and activities are sorted by time, and all begin before `faultyUs`. */
   readonly faults: readonly Fault[]
   readonly activities: readonly Activity[]
-  /** Who runs once the faults are over. */
+  /** Which peers run after the faults have ended. */
   readonly survivors: Survivors
 }
 
-/** The scenario of a seed: a swarm's draw of everything that may differ between runs. */
+/** Generates the scenario for a seed. Randomizes the settings and the enabled features too (swarm testing). */
 export function drawScenario(seed: number, seconds: number): Scenario {
   const random = new Random(seed, 'scenario')
   const faultyUs = Math.floor(seconds * secondUs)
@@ -60,7 +60,7 @@ export function drawScenario(seed: number, seconds: number): Scenario {
     limits: {
       ...drawLimits(random),
       ...drawReaping(new Random(seed, 'reaping')),
-      ...drawMemory(new Random(seed, 'memory')),
+      ...drawRecentChangeLimits(new Random(seed, 'memory')),
     },
     network: drawNetwork(random, timing),
     disk: drawDisk(random),
@@ -84,9 +84,9 @@ export function drawScenario(seed: number, seconds: number): Scenario {
   const sessionTimeoutUs = workload.sessionTimeoutMs * millisecondUs
   const run = { peers, sessionTimeoutUs, until: faultyUs }
   const faults = [...drawFaults(seed, mix, run)]
-  if (ensemble.damage === 'beyond') faults.push(...drawRuin(random, members, faultyUs - 1))
+  if (ensemble.damage === 'beyond') faults.push(...drawQuorumLoss(random, members, faultyUs - 1))
   if (changes.chance(0.1)) {
-    // Not in the last moments, where an epoch that ends is to have had a reason.
+    // Stop 5 s early: a late hand-over would look like an election without a cause (V6).
     faults.push(...drawHandOvers(seed, faultyUs - 5 * secondUs))
   }
   if (guests > 0 && changes.chance(0.5)) faults.push(...drawLoneLeaders(seed, faultyUs))
@@ -107,9 +107,8 @@ export function drawScenario(seed: number, seconds: number): Scenario {
 }
 
 /**
- * The scenario with founders that were restored from a backup. Lost stores are often restored again, but
- * not beside corruption that the ensemble cannot bear: if all others are empty then, it could begin
- * again.
+ * Starts the founders from a restored backup, and turns most store losses into resets to that backup. Runs with
+ * unrecoverable corruption get no such resets: if all other stores were empty, the ensemble could bootstrap again.
  */
 export function withBackup(scenario: Scenario): Scenario {
   const random = new Random(scenario.seed, 'restored', 1)
@@ -121,7 +120,7 @@ export function withBackup(scenario: Scenario): Scenario {
   return { ...scenario, faults, ensemble }
 }
 
-/** The scenario with peers that do not found the ensemble, and changes of its members. */
+/** Adds `count` guests (peers outside the initial configuration), and random reconfigurations. */
 export function withGuests(scenario: Scenario, count: number, meanUs: Microseconds): Scenario {
   const { ensemble, seed, faultyUs, workload } = scenario
   const random = new Random(seed, 'reconfiguration', 2)
@@ -136,8 +135,8 @@ export function withGuests(scenario: Scenario, count: number, meanUs: Microsecon
   return { ...scenario, ensemble: { ...ensemble, members, guests, clocks }, activities }
 }
 
-/** The logs of so many voters go bad at once that too few are left. */
-function drawRuin(random: Random, members: readonly Member[], at: Microseconds): Fault[] {
+/** Corrupts the logs of many voters at once, to leave too few for a quorum. */
+function drawQuorumLoss(random: Random, members: readonly Member[], at: Microseconds): Fault[] {
   const voters = members.filter((member) => member.role === 'voter')
   const ruined = shuffled(random, voters).slice(0, random.integer(voters.length / 2, voters.length))
   return ruined.map(({ id }) => ({
@@ -168,7 +167,7 @@ function drawTiming(random: Random): Timing {
   }
 }
 
-/** Small limits, so that what is rare in life is common here. */
+/** Draws mostly small limits, so that cases that are rare in production become common. */
 function drawLimits(random: Random): Limits {
   const small = random.chance(0.8)
   const often = random.chance(0.7)
@@ -190,13 +189,15 @@ function drawLimits(random: Random): Limits {
   }
 }
 
-/** How soon znodes go by themselves, and how many at once. */
+/** Draws how often container and TTL znodes are reaped, and how many at once. */
 function drawReaping(random: Random): Pick<Limits, 'reapMs' | 'maxReaped'> {
   return { reapMs: random.pick([50, 500, 3_000]), maxReaped: random.pick([1, 3, 1_000]) }
 }
 
-/** How much of what was applied is remembered for watches. */
-function drawMemory(random: Random): Pick<Limits, 'maxRecentChanges' | 'maxRecentBytes'> {
+/** Draws the size of the buffer of recent changes, from which watches resume. */
+function drawRecentChangeLimits(
+  random: Random,
+): Pick<Limits, 'maxRecentChanges' | 'maxRecentBytes'> {
   return {
     maxRecentChanges: random.pick([1, 10, 100, 1_000]),
     maxRecentBytes: random.pick([100, 1_000, 100_000]),
@@ -231,7 +232,7 @@ function drawDisk(random: Random): DiskProfile {
   }
 }
 
-/** Right clocks in half of the runs, up to 5 % off either way in the others. */
+/** Draws accurate clocks in half of the runs, and clocks that drift by up to 5 % in the others. */
 function drawClocks(random: Random, count: number): readonly ClockProfile[] {
   const skewed = random.chance(0.5)
   return Array.from({ length: count }, () => {
@@ -242,7 +243,7 @@ function drawClocks(random: Random, count: number): readonly ClockProfile[] {
   })
 }
 
-/** The scenario with weights from the start, and changes of them unless stores are lost for good. */
+/** Gives the voters random weights. Also adds changes of weights, unless the run has unrecoverable corruption. */
 export function withWeights(scenario: Scenario, meanUs: Microseconds): Scenario {
   const { ensemble, seed, faultyUs, workload } = scenario
   const members = weighed(new Random(seed, 'weights', 1), ensemble.members)

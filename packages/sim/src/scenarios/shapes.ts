@@ -1,12 +1,12 @@
 /**
- * What a value that was read must look like: small functions that return the value as its type, or
- * refuse it with an error that says where in the whole it stands, and what it should have been.
+ * Composable validators ("shapes") for parsed JSON. Each returns its input as a typed value, or throws a `ShapeError`
+ * with the path of the invalid field and the expected value.
  */
 
-/** Takes a value, and says where it was found if it does not fit. */
+/** Validates a value. `where` is the value's path, such as `tape.scenario.seed`, for error messages. */
 export type Shape<T> = (value: unknown, where: string) => T
 
-/** A value that does not fit. */
+/** Thrown when a value fails validation. */
 export class ShapeError extends Error {
   override readonly name = 'ShapeError'
 }
@@ -17,7 +17,7 @@ function refuse(where: string, wanted: string, value: unknown): never {
   throw new ShapeError(`${where}: wants ${wanted}, and is ${shown}`)
 }
 
-/** A number of at least `from`, at most `upTo`. */
+/** Accepts a number from `from` to `upTo`, inclusive. */
 export function numberFrom(from: number, upTo = Number.MAX_VALUE): Shape<number> {
   return (value, where) => {
     if (typeof value === 'number' && value >= from && value <= upTo) return value
@@ -25,7 +25,7 @@ export function numberFrom(from: number, upTo = Number.MAX_VALUE): Shape<number>
   }
 }
 
-/** An integer of at least `from`. */
+/** Accepts an integer of at least `from`. */
 export function integerFrom(from: number): Shape<number> {
   return (value, where) => {
     if (Number.isSafeInteger(value) && (value as number) >= from) return value as number
@@ -39,7 +39,7 @@ export const text: Shape<string> = (value, where) =>
 export const flag: Shape<boolean> = (value, where) =>
   typeof value === 'boolean' ? value : refuse(where, 'true or false', value)
 
-/** One of these. */
+/** Accepts any of `choices`. */
 export function oneOf<const T extends string | number>(choices: readonly T[]): Shape<T> {
   return (value, where) => {
     const found = choices.find((choice) => choice === value)
@@ -51,7 +51,7 @@ export function nullable<T>(shape: Shape<T>): Shape<T | null> {
   return (value, where) => (value === null ? null : shape(value, where))
 }
 
-/** What was written before there was such a field means `absent`. */
+/** Makes a field optional, with the default `absent`, so that files that predate the field stay valid. */
 export function orAbsent<T>(shape: Shape<T>, absent: T): Shape<T> {
   return (value, where) => (value === undefined ? absent : shape(value, where))
 }
@@ -73,7 +73,7 @@ function objectAt(value: unknown, where: string): Readonly<Record<string, unknow
   return refuse(where, 'an object', value)
 }
 
-/** An object with these fields and no others. */
+/** Accepts an object with these fields and no others. */
 export function recordOf<T extends object>(fields: Fields<T>): Shape<T> {
   return (value, where) => {
     const object = objectAt(value, where)
@@ -87,7 +87,7 @@ export function recordOf<T extends object>(fields: Fields<T>): Shape<T> {
   }
 }
 
-/** An object whose `type` says which of these shapes it has. */
+/** Accepts a tagged union: the object's `type` selects the shape. */
 export function taggedBy<T extends { readonly type: string }>(shapes: {
   readonly [K in T['type']]: Shape<T>
 }): Shape<T> {

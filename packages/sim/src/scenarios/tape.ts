@@ -1,16 +1,16 @@
 /**
- * A tape: a scenario written down, with what is told of it. A seed means another run as soon as
- * anything is drawn otherwise; a tape goes on to mean the same.
+ * Reads and writes tapes. A tape is a simulation scenario saved as JSON, with a description. Any change to the
+ * generator changes the scenario of a seed, whereas a tape keeps its scenario, and so can serve as a regression test.
  */
 import type { Scenario } from './scenario.ts'
 import { scenarioShape } from './scenario-shape.ts'
 import { oneOf, recordOf, ShapeError, text, type Shape } from './shapes.ts'
 
-/** The format that is written. A field that was not always there says what its absence means. */
+/** The version of the file format. Fields added later have defaults, so older tapes stay valid. */
 const tapeVersion = 1
 
 export interface Tape {
-  /** What it shows: of a regression, the bug that it found. */
+  /** Describes the tape. For a regression test: the bug that the tape found. */
   readonly story: string
   readonly scenario: Scenario
 }
@@ -25,7 +25,7 @@ const tapeShape: Shape<WrittenTape> = recordOf<WrittenTape>({
   scenario: scenarioShape,
 })
 
-/** As text: what is planned has a line each, so that a difference can be read. */
+/** Formats a tape as JSON, with one line for each fault and activity, so that diffs are readable. */
 export function formatTape({ story, scenario }: Tape): string {
   const { faults, activities, ...rest } = scenario
   const head = JSON.stringify({ version: tapeVersion, story }, null, 2).slice(0, -2)
@@ -41,7 +41,7 @@ function line(name: string, value: unknown): string {
   return `${JSON.stringify(name)}: ${JSON.stringify(value)}`
 }
 
-/** Reads what `formatTape` wrote. Throws a `ShapeError` that says what does not fit, and where. */
+/** Parses the output of `formatTape`. Throws a `ShapeError` that names the invalid field. */
 export function parseTape(written: string): Tape {
   let value: unknown
   try {

@@ -1,7 +1,7 @@
 /**
- * The activities of applications, as plain values. Like faults, they are drawn before the run
- * begins, so that one can be left out without changes to the others. Some depend on the state at
- * their time: they refer to the version that was seen last, or to one of the present watches.
+ * Defines activities, the planned actions of simulated clients, as plain values. Like faults, they are generated before
+ * the run, so that the shrinker can remove one without changing the others. Some are resolved only when they run: they
+ * refer to the version that the session sees, or to one of its current watches.
  */
 import {
   anyVersion,
@@ -68,7 +68,7 @@ export type Activity = {
   readonly at: Microseconds
   /** The number of the client, from 0. A client without a session opens one instead. */
   readonly client: number
-  /** Modulo their number, this selects a peer, watch or call. */
+  /** Selects a peer, watch or call: an index, modulo the number of candidates. */
   readonly choice: number
 } & (
   | PlannedWrite
@@ -82,7 +82,7 @@ export type Activity = {
    * Moves the session to another peer, to two at once (`twice`), or cancels the move (`givesUp`).
    */
   | { readonly type: 'move'; readonly twice: boolean; readonly givesUp: boolean }
-  /** With `isStale`, the request names the configuration before the present one. */
+  /** With `isStale`, the request names the configuration before the current one. */
   | {
       readonly type: 'reconfigure'
       readonly kind: ReconfigurationKind

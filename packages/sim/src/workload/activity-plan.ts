@@ -106,7 +106,7 @@ class Planner {
       type: 'create',
       path: sequential ? `${path}-` : path,
       data: this.#drawData(),
-      mode: this.#random.chance(0.4) ? 'ephemeral' : this.#drawLasting(),
+      mode: this.#random.chance(0.4) ? 'ephemeral' : this.#drawNonEphemeralMode(),
       sequential,
       list: this.#drawList(),
     }
@@ -124,7 +124,7 @@ class Planner {
     return this.#lists.pick(listNames)
   }
 
-  #drawLasting(): CreateMode {
+  #drawNonEphemeralMode(): CreateMode {
     const kind = this.#kinds.integer(0, 9)
     if (kind < 5) return 'persistent'
     return kind < 8 ? 'container' : { ttlMs: this.#kinds.pick([50, 500, 3_000, 2 ** 40 - 1]) }

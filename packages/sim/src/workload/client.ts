@@ -1,6 +1,6 @@
 /**
- * One application. It performs its planned activities, with the knowledge that it has at that time.
- * It has at most one session, and opens another one after its end.
+ * A simulated client application, which performs its planned activities (writes, reads, watches, session moves). A
+ * client has at most one session at a time, and opens a new session when the previous one ends.
  */
 import type { WriteRequest } from '@conclave/core/internal'
 import { requestOf, type Activity, type PlannedWrite } from './activities.ts'
@@ -11,7 +11,7 @@ import type { Workload } from './workload.ts'
 import type { WorkloadProfile } from './workload-profile.ts'
 
 /** In runs with read-only sessions, one activity in this many opens one. */
-const readOnlyOf = 4
+const readOnlyOneIn = 4
 /** Maximum number of watches of a session. */
 const maxWatches = 8
 
@@ -21,10 +21,10 @@ export class Application {
   #session: SessionHistory | null = null
   /** The last session, if it can move to another peer. */
   #former: SessionHistory | null = null
-  /** Number of open requests for a session: for new ones, and for moves of its own. */
-  #askedCount = 0
+  /** The number of pending requests to open or move a session. */
+  #pendingSessionRequests = 0
   #isClosing = false
-  readonly #open = new Set<Call>()
+  readonly #pendingCalls = new Set<Call>()
   /** The path to read after each sync. */
   readonly #readings = new Map<Call, string>()
   #lastWatch = 0
@@ -45,18 +45,18 @@ export class Application {
       if (!this.#isClosing && !isPaused) this.#use(this.#session, activity)
       return
     }
-    if (this.#askedCount > 0) return
+    if (this.#pendingSessionRequests > 0) return
     const member = this.#pickMember(activity.choice)
     if (member === undefined) return
     if (this.#former !== null) this.#moveFormer(this.#former, member)
-    else if (this.#profile.readOnly && activity.choice % readOnlyOf === 0) {
+    else if (this.#profile.readOnly && activity.choice % readOnlyOneIn === 0) {
       this.#workload.openReadOnly(this, member)
     } else this.ask(member)
   }
 
   /** Requests a session from this member, unless the client has one or waits for one. */
   ask(member: Member): void {
-    if (this.#session !== null || this.#askedCount > 0) return
+    if (this.#session !== null || this.#pendingSessionRequests > 0) return
     this.#workload.requestSession(this, member, this.#profile.sessionTimeoutMs)
   }
 
@@ -64,7 +64,7 @@ export class Application {
   onSessionOpened(session: SessionHistory): boolean {
     const known = this.#session ?? this.#former
     if (known?.id === session.id && known.hostedSince > session.hostedSince) return false
-    this.#open.clear()
+    this.#pendingCalls.clear()
     this.#isClosing = false
     this.#session = session
     this.#former = null
@@ -72,24 +72,24 @@ export class Application {
   }
 
   onSessionAsked(): void {
-    this.#askedCount += 1
+    this.#pendingSessionRequests += 1
   }
 
   /** Called when a request for a session has its answer. */
   onSessionAnswered(): void {
-    this.#askedCount -= 1
+    this.#pendingSessionRequests -= 1
   }
 
   onSessionEnded(livesOn: boolean): void {
     const mayRoam = livesOn && this.#profile.roaming && this.#session?.isReadOnly === false
     this.#former = mayRoam ? this.#session : null
     this.#session = null
-    this.#open.clear()
+    this.#pendingCalls.clear()
     this.#readings.clear()
   }
 
   onAnswered(call: Call): void {
-    this.#open.delete(call)
+    this.#pendingCalls.delete(call)
     const path = this.#readings.get(call)
     this.#readings.delete(call)
     // Reads at once, because the sync promises the newest state now.
@@ -111,7 +111,7 @@ export class Application {
   #call(request: Call['request']): Call | null {
     if (this.#session === null) return null
     const call = this.#workload.call(this, this.#session, request)
-    this.#open.add(call)
+    this.#pendingCalls.add(call)
     return call
   }
 
@@ -131,7 +131,7 @@ export class Application {
         return
       }
       case 'abort': {
-        const call = pickBy(activity.choice, [...this.#open])
+        const call = pickBy(activity.choice, [...this.#pendingCalls])
         if (call !== undefined) this.#workload.abort(session, call)
         return
       }
@@ -144,11 +144,11 @@ export class Application {
         return
       }
       default:
-        if (this.#open.size < this.#profile.pipelining) this.#makeCall(session, activity)
+        if (this.#pendingCalls.size < this.#profile.pipelining) this.#makeCall(session, activity)
     }
   }
 
-  /** Requests a move of the session. Uses it at its present peer until the move is applied. */
+  /** Requests a move of the session. Uses it at its current peer until the move is applied. */
   #move(
     session: SessionHistory,
     { choice, twice, givesUp }: Extract<Activity, { type: 'move' }>,

@@ -70,7 +70,7 @@ export const usualMeansUs: readonly Microseconds[] = [300, 1_000, 4_000].map(
   (ms) => ms * millisecondUs,
 )
 
-/** Returns the request for this change now, or `null` if the present members do not allow it. */
+/** Returns the request for this change now, or `null` if the current members do not allow it. */
 export function reconfigurationOf(
   { kind, choice, isStale }: Extract<Activity, { type: 'reconfigure' }>,
   facts: ReconfigurationFacts,

@@ -23,7 +23,7 @@ export interface WorkloadProfile {
   readonly clientCount: number
   /** Mean time between two activities of a client. */
   readonly thinkUs: Microseconds
-  /** Maximum number of open calls of a session. */
+  /** Maximum number of pending calls of a session. */
   readonly pipelining: number
   /** The relative weight of each activity. */
   readonly weights: Readonly<Record<ActivityType, number>>

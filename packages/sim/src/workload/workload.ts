@@ -143,7 +143,7 @@ export class Workload implements ApplicationListener {
     this.#readOnlyCount += 1
     const session = -this.#readOnlyCount as SessionId
     member.push({ type: 'read-only-session-opened', session })
-    this.#give(client, new SessionHistory(session, member.id, Infinity))
+    this.#attachSession(client, new SessionHistory(session, member.id, Infinity))
   }
 
   /** Makes a call of the client's session: a write, or a sync if `request` is `null`. */
@@ -199,7 +199,7 @@ export class Workload implements ApplicationListener {
     this.#memberOf(session).push({ type: 'watch-removed', session: session.id, watch })
   }
 
-  /** Reads for the client after all deliveries of the present moment. */
+  /** Reads for the client after all deliveries of the current moment. */
   readSoon(client: Application, path: string): void {
     this.#dependencies.scheduler.after(0, () => {
       if (client.session !== null) this.read(client.session, path)
@@ -218,7 +218,7 @@ export class Workload implements ApplicationListener {
     const leader = ensemble.leader?.id ?? 0
     const request = reconfigurationOf(activity, { current, peers, leader })
     if (request === null) return null
-    return ensemble.atlas.mayAsk(request.version + 1, request.members) ? request : null
+    return ensemble.atlas.tryRegister(request.version + 1, request.members) ? request : null
   }
 
   /** Returns true while the session's peer is paused in the middle of a step. */
@@ -226,7 +226,7 @@ export class Workload implements ApplicationListener {
     return this.#memberOf(session).interrupted.isWaiting
   }
 
-  /** Reads the present state of the session's peer. */
+  /** Reads the current state of the session's peer. */
   read(session: SessionHistory, path: string): Reading {
     const member = this.#memberOf(session)
     const replica = member.core?.replica
@@ -287,7 +287,7 @@ export class Workload implements ApplicationListener {
     for (const session of this.ensemble.oracle.history.sessions) {
       if (session.peer !== member.id || !session.isOpen) continue
       session.abandoned = true
-      this.#leave(session, true)
+      this.#detachSession(session, true)
     }
   }
 
@@ -311,7 +311,10 @@ export class Workload implements ApplicationListener {
     asked.call.answer = { session, hostedSince }
     oracle.onSessionAnswer(member, asked.call)
     if (asked.call.moves !== null) this.#noteMove(member, session)
-    this.#give(asked.client, new SessionHistory(session, member.id, timeoutMs, hostedSince))
+    this.#attachSession(
+      asked.client,
+      new SessionHistory(session, member.id, timeoutMs, hostedSince),
+    )
   }
 
   #identify(session: SessionHistory, identities: readonly Identity[]): void {
@@ -330,7 +333,7 @@ export class Workload implements ApplicationListener {
     if (former.calls.some(({ answer }) => answer === null)) ensemble.reached('session-moved-on')
   }
 
-  #give(client: Application, session: SessionHistory): void {
+  #attachSession(client: Application, session: SessionHistory): void {
     this.ensemble.oracle.history.open(session)
     if (this.#dependencies.profile.lists) {
       session.identities.push(identityOf(this.#clients.indexOf(client)))
@@ -369,7 +372,7 @@ export class Workload implements ApplicationListener {
   }
 
   /**
-   * Checks that an ended session has no open calls, except those that its peer has not received.
+   * Checks that an ended session has no pending calls, except those that its peer has not received.
    */
   #demandAnswers(member: Member, session: SessionId): void {
     for (const { call } of this.#calls.values()) {
@@ -383,11 +386,11 @@ export class Workload implements ApplicationListener {
 
   #ended(session: SessionHistory, reason: 'closed' | 'expired' | 'moved'): void {
     session.ended = reason
-    this.#leave(session, reason === 'moved')
+    this.#detachSession(session, reason === 'moved')
   }
 
-  /** Takes the session from its client. With `livesOn`, it has not ended and can move. */
-  #leave(session: SessionHistory, livesOn: boolean): void {
+  /** Detaches the session from its client. `livesOn` means that the session is still alive, and can move. */
+  #detachSession(session: SessionHistory, livesOn: boolean): void {
     const client = this.#owners.get(session.id)
     if (client?.session !== session) return
     this.#owners.delete(session.id)

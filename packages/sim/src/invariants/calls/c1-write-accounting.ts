@@ -1,7 +1,6 @@
 /**
- * C1: an answered write has exactly one txn, with the zxid and the kind of its answer. A write that
- * definitely failed has none. One with an unknown outcome has at most one. The same is true for
- * requests for new sessions.
+ * C1: an answered write has exactly one txn, whose zxid and type match the reply. A write that definitely failed has no
+ * txn. A write with an unknown outcome has at most one. The same holds for requests that create sessions.
  */
 import { formatZxid, type Txn, type Zxid } from '@conclave/core/internal'
 import {

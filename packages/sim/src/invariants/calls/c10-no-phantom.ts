@@ -1,6 +1,6 @@
 /**
- * C10: an application has written everything that is read. Every value is unique, so it shows which
- * write it is from. That write must not have definitely failed.
+ * C10: every value that is read was written by a client, in a call that did not definitely fail. Values are unique
+ * within a run, so each value identifies its write.
  */
 import { formatZxid, type WriteRequest } from '@conclave/core/internal'
 import { isDefiniteFailure, type Call, type SessionHistory } from '../../observed/history.ts'
@@ -22,7 +22,7 @@ export class NoPhantom implements Invariant {
     const data = found?.data ?? null
     if (data === null || data.length === 0) return
     const value = data.join()
-    if (!this.#writes.has(value)) this.#learn()
+    if (!this.#writes.has(value)) this.#indexNewWrites()
     const write = this.#writes.get(value)
     demand(
       write !== undefined && !isDefiniteFailure(write.answer),
@@ -31,7 +31,7 @@ export class NoPhantom implements Invariant {
     )
   }
 
-  #learn(): void {
+  #indexNewWrites(): void {
     for (const session of this.#observed.history.sessions.values()) {
       const from = this.#known.get(session) ?? 0
       this.#known.set(session, session.calls.length)

@@ -25,14 +25,14 @@ export class ReadCorrectness implements Invariant {
     )
   }
 
-  /** A read right before a write sees the state before it, also in the middle of a page. */
+  /** Checks that a read pipelined just before a write sees the state before that write, even within a page. */
   onDelivery(peer: ObservedPeer, session: SessionHistory, item: Delivery): void {
     if (item.type !== 'wire-readings') return
     const request = session.calls.find(({ id }) => id === item.call)?.request
     const paths = request ? readsBefore(request) : []
     for (const [index, path] of paths.entries()) {
       const reading = item.readings[index]
-      // The access tests decide who may read.
+      // The ACL tests check read permissions.
       if (reading === 'forbidden' || typeof reading === 'boolean') continue
       const known = this.#observed.model.tree.at(path, item.zxid - 1)
       const isRight =

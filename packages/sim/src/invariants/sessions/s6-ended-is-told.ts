@@ -1,6 +1,6 @@
 /**
- * S6: a host notifies a session of its end or move in the step that applies it, or that loads a
- * snapshot after it. The host does not consider the session alive after that.
+ * S6: when a session ends or moves, its host (the peer that serves it) notifies the session in the same step in which
+ * the host applies that txn, or loads a snapshot that includes it. The host then no longer treats the session as alive.
  */
 import { formatZxid } from '@conclave/core/internal'
 import type { Invariant, Observed, ObservedPeer, Step } from '../../observed/observation.ts'

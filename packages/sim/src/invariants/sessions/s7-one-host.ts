@@ -1,7 +1,7 @@
 /**
- * S7: only the present host acts for a session. Each write in the log was called at the peer that
- * was the host at that place in the log. A session moves only to a peer that has requested it, and
- * only if that peer knew the last create or move of the session.
+ * S7: only a session's current host (the peer that serves it) acts for the session. Each logged write was submitted at
+ * the peer that was the host at that position in the log. A session moves only to a peer that requested the move, and
+ * only if that peer knew the session's latest create or move txn.
  */
 import { formatZxid, type Txn, type Zxid } from '@conclave/core/internal'
 import type { Call } from '../../observed/history.ts'
@@ -22,9 +22,9 @@ export class OneHost implements Invariant {
       const host = model.session(txn.session)?.host
       // C1 reports writes without a call.
       const isOfHost = call === undefined || call.peer === host
-      const speaks = history.sessionOf(txn, model)?.peer === host && isOfHost
+      const isFromCurrentHost = history.sessionOf(txn, model)?.peer === host && isOfHost
       demand(
-        speaks,
+        isFromCurrentHost,
         this.id,
         () =>
           `${formatZxid(zxid)} is a write of session ${txn.session} from peer ${call?.peer ?? 0}, ` +

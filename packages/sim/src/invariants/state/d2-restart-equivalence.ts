@@ -7,7 +7,7 @@ import type { ModelZnode } from '../../model/znode.ts'
 import type { Invariant, Observed, ObservedPeer, Step } from '../../observed/observation.ts'
 import { demand } from '../../kernel/violation.ts'
 
-/** One checkpoint in this many is compared. Every start is too, and every peer at the end. */
+/** Only every nth checkpoint is checked. Snapshots are also checked at each start, and at the end of the run. */
 const checkedOneIn = 8
 
 export class RestartEquivalence implements Invariant {

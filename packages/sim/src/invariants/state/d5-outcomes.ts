@@ -67,7 +67,7 @@ export class Outcomes implements Invariant {
   }
 }
 
-/** Checked when the model applies the txn, under their own names: D3 and Q1. */
+/** Fields that D5 ignores: the model checks them as D3 and Q1 when it applies the txn. */
 const counters = ['version', 'parentCreateCount']
 
 /** Compares txns by all their fields but the counters. */

@@ -1,7 +1,7 @@
 /**
- * W6: a watch that continues after a zxid receives exactly the changes since then, or learns that
- * some are forgotten. So the recent changes that a peer keeps must be equal to the log, even after
- * crashes, truncations and received snapshots.
+ * W6: a watch that resumes after a zxid receives exactly the changes since then, or is told that some are no longer
+ * available. So a peer's buffer of recent changes must match the log, even after crashes, truncations and snapshot
+ * transfers.
  */
 import {
   formatZxid,
@@ -17,7 +17,7 @@ import { sameBytes } from '../state/d2-restart-equivalence.ts'
 
 /** An identity that may read everything. */
 const everybody: readonly Identity[] = [{ scheme: 'super', id: '' }]
-/** One in this many steps that apply something is checked. */
+/** Of the steps that apply txns, only every nth is checked. */
 const interval = 8
 
 export class ResumedWatch implements Invariant {

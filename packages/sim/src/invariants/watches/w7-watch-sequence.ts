@@ -147,7 +147,7 @@ function endsSession(effect: Effect, session: SessionId): boolean {
   )
 }
 
-/** Returns true if `part` is in `whole`, without gaps. */
+/** Returns true if `part` is a contiguous slice of `whole`. */
 function isPartOf(part: readonly string[], whole: readonly string[]): boolean {
   for (let from = 0; from + part.length <= whole.length; from += 1) {
     if (part.every((one, index) => one === whole[from + index])) return true

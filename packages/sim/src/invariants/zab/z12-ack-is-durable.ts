@@ -1,7 +1,7 @@
 /**
- * Z12: when a peer sends a message that confirms something, that is durable on its disk: the
- * history in ACK, ACK-LD, ACK-E and its own vote, and the epoch in LEADERINFO, ACK-E and ACK-LD.
- * Messages are compared with the disk itself.
+ * Z12: a peer acknowledges only state that is durable on its disk. This covers the history in ACK, ACK-LD, ACK-E and
+ * the peer's vote for itself, and the epoch in LEADERINFO, ACK-E and ACK-LD. Each sent message is compared with the
+ * simulated disk.
  */
 import { formatZxid, type Message, type PeerId, type Zxid } from '@conclave/core/internal'
 import type { Invariant, ObservedPeer } from '../../observed/observation.ts'

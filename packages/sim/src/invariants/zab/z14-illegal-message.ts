@@ -1,8 +1,7 @@
 /**
- * Z14: a message that does not belong to phase, epoch and role breaks the link. Links keep the
- * order, and no message reaches a later link, so a correct peer never sends such a message. The
- * same is true for all other rules: if a peer names one as its reason to break a link, that rule is
- * violated.
+ * Z14: a peer disconnects on a message that is illegal for its phase, epoch or role. Links are FIFO, and no message
+ * survives a reconnect, so this never happens between correct peers. More generally, any disconnect whose reason names
+ * an invariant (such as "Z5: …") is reported as a violation of that invariant.
  */
 import type { Invariant, Step } from '../../observed/observation.ts'
 import { demand } from '../../kernel/violation.ts'

@@ -1,7 +1,7 @@
 /**
- * Z3: the committed histories of two peers are equal, as far as both go. Each page that a peer
- * commits is in the committed log, with the same zxid and CRC, or extends that log. A follower extends it only
- * as far as a LEADER-ACK allows; otherwise it commits what its leader has committed.
+ * Z3: of any two peers' committed histories, one is a prefix of the other. Each page that a peer commits either is in
+ * the global committed log, with the same zxid and CRC, or extends that log. A follower may commit ahead of its leader
+ * only up to the zxid of a LEADER-ACK.
  */
 import { formatZxid, type Message, type Page, type PeerId } from '@conclave/core/internal'
 import type { Invariant, Observed, ObservedPeer, Step } from '../../observed/observation.ts'
@@ -10,9 +10,9 @@ import { demand } from '../../kernel/violation.ts'
 export class PrefixConsistency implements Invariant {
   readonly id = 'Z3'
   readonly #observed: Observed
-  /** True if the present step extends the committed log. */
-  #isFirst = false
-  /** What the last LEADER-ACK to each peer has named. */
+  /** True if the current step extends the committed log. */
+  #extendsLog = false
+  /** The highest zxid sent to each peer in a LEADER-ACK. */
   readonly #allowed = new Map<PeerId, number>()
 
   constructor(observed: Observed) {
@@ -22,13 +22,13 @@ export class PrefixConsistency implements Invariant {
   onStep({ peer, before, after }: Step): void {
     if (after.lastCommitted === before.lastCommitted) return
     demand(
-      !this.#isFirst ||
+      !this.#extendsLog ||
         before.status.role === 'leader' ||
         after.lastCommitted <= (this.#allowed.get(peer.id) ?? 0),
       this.id,
       () => `peer ${peer.id} commits ${formatZxid(after.lastCommitted)} before its leader does`,
     )
-    this.#isFirst = false
+    this.#extendsLog = false
     const { committed } = this.#observed
     for (const page of peer.appended.between(before.lastCommitted, after.lastCommitted)) {
       const known = committed.pageAt(page.last)
@@ -52,7 +52,7 @@ export class PrefixConsistency implements Invariant {
 
   /** Called before `onStep` of the same step. */
   onCommitted(peer: ObservedPeer, page: Page): void {
-    this.#isFirst = true
+    this.#extendsLog = true
     const { end } = this.#observed.committed
     demand(
       page.previousLast === end.last && page.previousCrc === end.crc,

@@ -1,6 +1,6 @@
 /**
- * Z4: a zxid has one content, made once, by the leader of its epoch. So two different pages neither
- * end at the same zxid nor overlap.
+ * Z4: each zxid is assigned once, by the leader of its epoch. So two different pages (batches of txns) never end at the
+ * same zxid or overlap.
  */
 import {
   epochOf,
