@@ -1,11 +1,11 @@
 /**
- * The order in which a client tries the addresses of one host name. A name can stand for a whole ensemble, or
- * have addresses of both IP families. Each connection begins with the next address, so that a server that
- * accepts connections and closes them is not tried forever.
+ * Rotates through the IP addresses of a host name, which may resolve to a whole ensemble, or to both IPv4 and IPv6.
+ * Each connection starts with the next address, so the client does not get stuck on a server that accepts connections
+ * and then closes them.
  */
 import type { LookupFunction, TcpSocketConnectOpts } from 'node:net'
 
-/** Time for one address before Node tries the next one. It doubles until a connection opens. */
+/** Connect timeout per address, after which Node tries the next. Doubles until a connection opens. */
 const firstAttemptMs = 250
 const maxAttemptMs = 2_000
 
@@ -23,12 +23,12 @@ export class AddressTurns {
     const turn = this.#turn
     const attemptMs = this.#attemptMs
     this.#turn += 1
-    // A link can be slower than the first limit.
+    // The network may be too slow for the initial timeout.
     this.#attemptMs = Math.min(2 * attemptMs, maxAttemptMs)
     return { lookup: this.#lookupFrom(turn), autoSelectFamilyAttemptTimeout: attemptMs }
   }
 
-  /** A connection has opened. */
+  /** Resets the timeout after a successful connect. */
   onOpen(): void {
     this.#attemptMs = firstAttemptMs
   }

@@ -1,14 +1,15 @@
 /**
- * The watches of a client. The server keeps one persistent watch per path, which all watchers of that path
- * share. It forgets them when the connection ends, so the client sets them again on the next one before it
- * sends other requests (`setWatches2`). The server does not report changes in between, so each watcher is
- * told that events are missing.
+ * Tracks a client's watches and dispatches their events. A watcher is "armed" once it can receive events.
  *
- * If any watcher of a path also watches its descendants, the path gets a recursive watch, which serves the
- * other watchers as well: servers before ZooKeeper 3.9 keep only one mode per path.
+ * All watchers of a path share one persistent watch on the server. The server drops its watches on disconnect, so the
+ * client restores them (`setWatches2`) before any other request on the next connection. Changes in between are not
+ * reported, so each watcher is notified of the gap.
  *
- * Servers before 3.6 have no persistent watches, only those that fire once. After the first refusal this
- * client asks for no more of them. Instead, watchers read with a watch, and read again when it fires.
+ * If any watcher of a path is recursive, the shared watch is recursive: servers before ZooKeeper 3.9 keep only one mode
+ * per path.
+ *
+ * Servers before 3.6 have only one-shot watches. After the first refusal, the client stops requesting persistent
+ * watches. Watchers then read with a one-shot watch, and read again whenever it fires.
  */
 import { parentOf, TransientMap, type Zxid } from '@conclave/core/internal'
 import {
@@ -34,15 +35,15 @@ export interface Watcher {
   readonly path: string
   /** True if it also watches all descendants of the path. */
   readonly isRecursive: boolean
-  /** True if it reads with watches that fire once. It also receives the events of other watches here. */
+  /** True if the watcher sets one-shot watches by reading. It also gets the events of other watches on the path. */
   readonly isReader?: boolean
-  /** Events are reported from now on. `zxid` is what the server had applied, if it was asked. */
+  /** Called when events start. `zxid` is from the server's confirmation; `undefined` if no request was needed. */
   onArmed(zxid: Zxid | undefined): void
   /** `zxid` is `undefined` if the server is older than ZooKeeper 3.9. */
   onEvent(event: ZnodeEvent, path: string, zxid: Zxid | undefined): void
   /** The connection broke. Events are missing until the watcher reads again. */
   onBroken(): void
-  /** There is no watch. `why` is the error code of the reply, or the reason for having none. */
+  /** Called if the watch failed or ended. `why` is the reply's error code, or the reason why no reply came. */
   onRefused(why: number | NoAnswer): void
 }
 
@@ -72,7 +73,7 @@ const eventOf = new Map<number, ZnodeEvent>([
 export class ArmedWatches {
   readonly #calls: CallSink
   readonly #byPath = new TransientMap<string, ArmedPath>()
-  /** False while the connection is broken, and with it all confirmed watches. */
+  /** False from a disconnect until the watches are restored. */
   #areKept = true
   /** True once a server has refused persistent watches. */
   #areRefused = false
@@ -112,7 +113,7 @@ export class ArmedWatches {
     const armed = this.#byPath.get(path)
     if (armed === undefined || !armed.watchers.delete(watcher) || armed.watchers.size > 0) return
     this.#byPath.delete(path)
-    // Its watch fires once at most, and nobody receives that event.
+    // A one-shot watch needs no removal: it fires at most once, and that event is dropped.
     if (watcher.isReader === true) return
     if (armed.call !== undefined && !armed.call.wasSent) {
       this.#calls.cancel(armed.call)
@@ -146,7 +147,7 @@ export class ArmedWatches {
     }
   }
 
-  /** The connection broke, so the server has forgotten all watches. */
+  /** Notifies the watchers of a disconnect, on which the server drops all watches. */
   onBroken(): void {
     this.#areKept = false
     for (const { watchers } of [...this.#byPath.values()]) {
@@ -175,7 +176,7 @@ export class ArmedWatches {
     send()
   }
 
-  /** Ends all watches: the server has none, or the session is over. */
+  /** Fails all watchers, because the server lacks persistent watches or the session has ended. */
   refuseAll(why: number | NoAnswer): void {
     if (why === wireErrors.unimplemented) this.#areRefused = true
     const paths = [...this.#byPath.values()]
@@ -209,7 +210,7 @@ export class ArmedWatches {
       },
     )
     const former = armed.call
-    // The new request covers the former one.
+    // The new request supersedes the previous one.
     if (former?.wasSent === false) this.#calls.cancel(former)
     armed.wasAsked ||= former?.wasSent === true || armed.confirmed !== undefined
     armed.call = call

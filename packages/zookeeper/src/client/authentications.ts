@@ -1,7 +1,6 @@
 /**
- * The identities that a session has proved. Each new connection proves them again before any other
- * request. If a server refuses one that was accepted before, the session ends: without it, calls could
- * fail that used to be allowed.
+ * Keeps a session's credentials, and replays them on each new connection before any other request. If a server rejects
+ * credentials that were accepted earlier, the session ends, rather than continuing with fewer permissions.
  */
 import { CoordinationError } from '@conclave/core/internal'
 import { wireErrors } from '../messages/headers.ts'
@@ -21,7 +20,7 @@ export interface CredentialsReceiver {
 }
 
 interface Authentication extends Credentials {
-  /** `undefined` once it was called, and for the credentials that the session was opened with. */
+  /** The pending callbacks. `undefined` once called, and for the session's initial credentials. */
   taker: CredentialsReceiver | undefined
   wasAccepted: boolean
 }
@@ -62,9 +61,8 @@ export class Authentications {
   }
 
   /**
-   * Handles the answer to the oldest unanswered credentials. Returns an error if it ends the
-   * session. A refusal always closes the connection: the server is about to close it, so no more
-   * may be sent there.
+   * Handles the reply to the oldest `auth` request in flight. Returns an error if the session must end. A rejection
+   * always closes the connection, because the server is about to do so and would drop further requests.
    */
   onAnswer(error: number, connection: ServerConnection | undefined): CoordinationError | undefined {
     const authentication = this.#sent.shift()

@@ -8,13 +8,13 @@ export class Chroot {
     this.#prefix = path === '/' ? '' : path
   }
 
-  /** Returns the server's path for one of ours. */
+  /** Converts a chroot-relative path to the full server path. */
   whole(path: string): string {
     if (this.#prefix === '') return path
     return path === '/' ? this.#prefix : this.#prefix + path
   }
 
-  /** Returns our path for one of the server's; `undefined` if it is outside the subtree. */
+  /** Converts a full server path to a chroot-relative one; `undefined` if it is outside the subtree. */
   own(path: string): string | undefined {
     const prefix = this.#prefix
     if (prefix === '') return path

@@ -29,7 +29,7 @@ export interface CallTaker {
   onNoAnswer(why: NoAnswer, wasSent: boolean): void
 }
 
-/** A request that can be written; requests.ts makes them. */
+/** A request that can serialize itself. requests.ts builds these. */
 export interface RequestFrame {
   readonly opcode: number
   /** True if the request must not be sent twice. */
@@ -38,7 +38,7 @@ export interface RequestFrame {
 }
 
 const prefixBytes = 4
-/** For the frames of all calls: memory of its own for each costs more than to write it. */
+/** Shared by all calls, because allocating a buffer per frame costs more than encoding the frame. */
 const writer = new JuteWriter(16 * 1024)
 
 export class ClientCall {
@@ -49,7 +49,7 @@ export class ClientCall {
   readonly frame: Buffer
   /** How often the request was sent. */
   sentCount = 0
-  /** The number of a write, if the last server counted them. It keeps it if it is sent again. */
+  /** The write's sequence number, if the server deduplicates writes. Identifies the write on a resend. */
   number: number | undefined
   /** True while the call is queued, before it is sent or sent again. */
   isWaiting = false
@@ -60,7 +60,7 @@ export class ClientCall {
     this.isWrite = request.isWrite
     this.isRecent = recentOpcodes.has(request.opcode)
     this.#taker = taker
-    // The last request may have thrown.
+    // Discard the partial frame that is left if encoding the previous request threw.
     writer.abandon()
     writer.begin()
     writeRequestHeader(writer, 0, request.opcode)
@@ -91,14 +91,14 @@ export class ClientCall {
     return this.frame
   }
 
-  /** The server has not taken the request. It may be sent again. */
+  /** Marks the call as unsent, because the server did not process it. Resending is then safe. */
   takeBack(): void {
     this.#wasSent = false
     this.number = undefined
   }
 
   answer(answer: Answer): void {
-    // If the body cannot be parsed, this throws, and `fail` still needs the taker.
+    // Clear the callbacks only afterwards: a malformed body throws here, and `fail` still needs them.
     this.#taker?.onAnswer(answer)
     this.#taker = undefined
   }

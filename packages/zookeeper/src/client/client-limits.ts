@@ -4,16 +4,16 @@ export interface ClientLimits {
   /** Maximum length of a request: ZooKeeper's jute.maxbuffer. Servers close the connection if it is longer. */
   readonly maxFrameBytes: number
   /**
-   * Maximum length of an answer, unless `maxFrameBytes` allows a longer one. No server limits a list of children to a
-   * request's length, and 30,000 UUIDs exceed that already. This much is also the limit of a scan.
+   * Maximum reply length, unless `maxFrameBytes` allows more. Servers do not apply the request limit to child lists,
+   * and 30,000 UUIDs already exceed it. The value matches the size limit of a scan.
    */
   readonly maxAnswerBytes: number
   /**
-   * Maximum number of requests that are sent but not answered. Later ones wait in the client: if the
-   * connection breaks, they are known not to be applied.
+   * Maximum number of requests in flight. Further requests are queued in the client, so after a disconnect they are
+   * known not to have been applied.
    */
   readonly maxSentRequests: number
-  /** The same in bytes. */
+  /** Maximum total size of the requests in flight. */
   readonly maxSentBytes: number
   /** Maximum size of the paths in one `setWatches2`. More watches are restored by several requests. */
   readonly maxRestoredBytes: number
@@ -33,5 +33,5 @@ export const defaultClientLimits: ClientLimits = {
   maxBackoffMs: 5_000,
 }
 
-/** How much longer an answer may be than the longest request: it has the same data, and a stat. */
+/** Headroom for a reply over the longest request: a read returns the written data plus a stat. */
 export const answerSlackBytes = 64 * kib

@@ -1,4 +1,4 @@
-/** What a client needs, and what it reports. */
+/** The options, injected dependencies and lifecycle callbacks of the ZooKeeper client. */
 import type { Clock } from '@conclave/runtime'
 import type { SaslLogin } from '../sasl/digest-md5.ts'
 import type { Credentials } from './authentications.ts'
@@ -35,7 +35,7 @@ export type SessionEnding =
 export interface ClientListener {
   /** The session is open, and its first credentials are accepted. */
   onOpened(): void
-  /** Time has passed or a reply has arrived: check the deadline again. */
+  /** Called on each tick and after connecting, so that the listener can recheck the session's lease. */
   onTime(): void
   /** The session has ended. It is called before any waiting request fails. */
   onEnded(ending: SessionEnding): void

@@ -1,15 +1,14 @@
 /**
- * A client of ZooKeeper's protocol: one session across several connections. The client finds a server,
- * resumes its session there, and sends requests in order. session-lease.ts keeps the session alive.
- * It does no I/O of its own: connections and clock are parameters.
+ * A ZooKeeper protocol client that keeps one session across reconnects. It picks a server, resumes the session there,
+ * and sends requests in order. session-lease.ts keeps the session alive. Transport and clock are injected.
  *
- * When a connection breaks, reads without an answer are sent again on the next one, and so are requests
- * that were not sent yet. A write that was sent may have been applied, so it is only sent again if both servers
- * count the writes of a session. Otherwise it fails, and the next connection begins with a `sync`: the application
- * could check for its write in a state from before it.
+ * After a disconnect, in-flight reads and queued requests are sent on the next connection. An in-flight write may have
+ * been applied, so it is resent only if both the old and the new server deduplicate writes by sequence number
+ * (`countsWrites`). Otherwise the write fails, and the next connection starts with a `sync`, so that the application
+ * does not check the write's outcome against stale state.
  *
- * Invariants: C1 a failed write is reported as not applied or as unknown; C5 replies come in the order of
- * requests; W4 a watch event is reported before the replies that came after it.
+ * Invariants: C1 a failed write is reported as not applied or as unknown; C5 replies come in the order of requests; W4
+ * a watch event is reported before the replies that came after it.
  */
 import { CoordinationError, zeroZxid, type Zxid } from '@conclave/core/internal'
 import type { Long } from '../jute/long.ts'
@@ -35,12 +34,15 @@ import { UnsentCalls } from './unsent-calls.ts'
 
 /** A connection is closed after two thirds of the timeout without any bytes. */
 const silentShare = 2 / 3
-/** Servers expire a session up to one tick late, and a timeout has at least two ticks. */
+/**
+ * A silent session has expired after 1.5 timeouts: servers are up to one tick late, and a tick is at most half a
+ * timeout.
+ */
 const keptShare = 3 / 2
 const ticksPerTimeout = 30
 const leastTickMs = 20
 const leastAttemptMs = 500
-/** Maximum number of connections on which a write is sent: it can be the reason why they break. */
+/** Maximum number of times a write is sent, in case the write itself causes the disconnects. */
 const maxSends = 10
 /** A connection that breaks sooner counts as a failed attempt. */
 const lastingMs = 1_000
@@ -65,7 +67,7 @@ export class Client implements ConnectionListener {
   #password: Uint8Array = new Uint8Array(passwordBytes)
   #timeoutMs: number
   #lastZxid: Zxid = zeroZxid
-  /** When any server was last heard. */
+  /** When data last arrived from any server. */
   #heardMs: number
   #hasLostWrites = false
   /** Number of times that SASL has failed since it last succeeded. */
@@ -109,7 +111,7 @@ export class Client implements ConnectionListener {
     return this.#lastZxid
   }
 
-  /** Until then the session is certainly alive (S8). */
+  /** The end of the lease: the session is guaranteed to be alive until this time (S8). */
   get deadlineMs(): number {
     return this.#lease.deadlineMs
   }
@@ -150,7 +152,7 @@ export class Client implements ConnectionListener {
     else call.cancel()
   }
 
-  /** Proves an identity of the session, now and again on each new connection. */
+  /** Sends credentials now, and again on each new connection. */
   authenticate(proof: Credentials, taker: CredentialsReceiver): void {
     this.#proofs.add(proof, taker, this.isConnected ? this.#connection : undefined)
   }
@@ -186,7 +188,7 @@ export class Client implements ConnectionListener {
     for (const call of calls) call.fail('over')
   }
 
-  /** This member and the following ones are for the connection. */
+  /** The public members from here on implement `ConnectionListener`. */
   get sasl(): SaslLogin | undefined {
     return this.#options.sasl
   }
@@ -253,7 +255,7 @@ export class Client implements ConnectionListener {
     else this.#openOnceProved()
   }
 
-  /** Tries each server before it gives up: they get a new user or password one after the other. */
+  /** Tries every server before giving up, because new credentials are rolled out one server at a time. */
   onSaslRefused(connection: ServerConnection, why: string): void {
     this.#saslRefusalCount += 1
     if (this.#saslRefusalCount < this.#servers.size) connection.hangUp(why)
@@ -335,8 +337,8 @@ export class Client implements ConnectionListener {
   }
 
   /**
-   * Queues unanswered calls again, before all others. Writes that a server may have taken fail as lost, unless it has
-   * counted them.
+   * Puts unanswered calls back at the front of the queue. Writes that were already sent fail as `lost` instead, unless
+   * the server deduplicates them (`areCounted`).
    */
   #retry(unanswered: readonly ClientCall[], areCounted: boolean): void {
     const isLost = (call: ClientCall): boolean =>
@@ -352,7 +354,7 @@ export class Client implements ConnectionListener {
       new ClientCall(syncRequest(), {
         onAnswer: ({ error }) => {
           if (error === wireErrors.ok) this.#hasLostWrites = false
-          // Without it, the next reads could see a state from before the lost write.
+          // Without the sync, later reads could see the state from before the lost write.
           else connection.hangUp(`the server refused a sync (error ${String(error)})`)
         },
         onNoAnswer: () => undefined,
@@ -379,7 +381,7 @@ export class Client implements ConnectionListener {
     if (this.#isOver) return
     const { clock } = this.#dependencies
     this.#cancelTick = clock.after(Math.max(this.#timeoutMs / ticksPerTimeout, leastTickMs), () => {
-      // Read first what has arrived: after a blocked loop, a server that did answer would seem silent.
+      // Process pending input first. Otherwise a blocked event loop would make a responsive server look silent.
       clock.soon(() => {
         this.#onTick()
         this.#tickLater()
@@ -410,7 +412,9 @@ export class Client implements ConnectionListener {
     })
   }
 
-  /** Sends a write before the waiting calls, unless one of them is a numbered write: those keep their order. */
+  /**
+   * Sends a write ahead of the queue. Returns false if it must wait, for example behind the resend of a numbered write.
+   */
   #sendFirst(connection: ServerConnection, call: ClientCall): boolean {
     if (!connection.mayTake(call) || this.#unsent.first?.number !== undefined) return false
     connection.send(call)

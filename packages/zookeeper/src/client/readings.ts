@@ -1,4 +1,4 @@
-/** Converts what a server sends about znodes into the types of our API. */
+/** Converts znode data, stats and session ids from their wire form to the types of the public API. */
 import type { ReadResult, SessionId, Stat } from '@conclave/core'
 import { isZxid, type Zxid } from '@conclave/core/internal'
 import type { Long } from '../jute/long.ts'

@@ -84,7 +84,7 @@ export function getRequest(path: string, watch = false): ClientRequest<ReadResul
   }
 }
 
-/** Reads several znodes in the same state. Each result is a reading or an error code. */
+/** Reads several znodes atomically. Each result is the data and stat, or an error code. */
 export function findAllRequest(
   paths: readonly string[],
 ): ClientRequest<readonly (ReadResult | number)[]> {
@@ -295,7 +295,7 @@ function partOf(operation: Operation): MultiPart {
   }
 }
 
-/** No object spread: V8 gives each such object a hidden class of its own, and all reads of it are slow. */
+/** Builds a create request. Avoids object spread, which gives each object its own V8 hidden class and slows access. */
 function createPart(operation: CreateOperation): MultiPart & { readonly request: CreateRequest } {
   const { path, data, mode, sequential } = operation
   const acl = operation.acl ?? openAcl

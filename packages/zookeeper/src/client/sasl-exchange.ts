@@ -18,7 +18,7 @@ export class SaslExchange {
     this.#login = login
   }
 
-  /** Returns what follows a reply of the server. Throws `MalformedError`. */
+  /** Handles a server reply and returns the next step. Throws `MalformedError`. */
   onReply(error: number, body: JuteReader): SaslStep {
     const token = error === wireErrors.ok ? readSaslToken(body).token : null
     if (this.#response !== undefined) {

@@ -1,16 +1,15 @@
 /**
- * One connection of a client to a server: the handshake and SASL, then requests and replies, pings and watch
- * events. If the server breaks the protocol, the connection is closed, and another server is tried.
+ * One client connection to a server: handshake and SASL, then requests, replies, pings and watch events. A protocol
+ * violation closes the connection, and the client tries another server.
  *
- * Replies come in the order of requests. A reply with an unexpected xid closes the connection, because no
- * later reply could be matched. Pings, credentials and restored watches have fixed xids of their own.
+ * Replies arrive in request order. An unexpected xid (request id) closes the connection, because later replies could
+ * not be matched. Pings, credentials and watch restoration use reserved xids.
  *
- * A server before ZooKeeper 3.6 refuses an unknown request before it answers earlier ones, then closes the
- * connection, and their answers are lost. So the first request that such a server may not know is sent
- * alone. Restoring watches is also such a request: reads may follow it at once, because they can be sent
- * again, but writes wait for its reply.
+ * A server before ZooKeeper 3.6 rejects an unknown opcode and disconnects without answering earlier requests. So the
+ * first request with a 3.6 opcode is sent with nothing else in flight. Restoring watches uses such an opcode: reads may
+ * be pipelined behind it, since they are safe to retry, but writes wait for its reply.
  *
- * Peers that are reached by a socket file count the writes of a session, and so does the client: see connect.ts.
+ * Over a Conclave peer's local socket, writes carry sequence numbers for deduplication: see messages/connect.ts.
  */
 import { Fifo, isZxid, type Zxid } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
@@ -89,7 +88,7 @@ export class ServerConnection implements WireListener {
   /** Number of unanswered requests that restore watches. */
   #restoringCount = 0
   #isGreeted = false
-  /** The response to the handshake counts only once SASL has succeeded. */
+  /** Holds the handshake response until SASL has succeeded. */
   #pending: { readonly response: ConnectResponse; readonly exchange: SaslExchange } | undefined
   /** True once the server has answered a request that servers before 3.6 do not know. */
   #isRecent = false
@@ -116,7 +115,7 @@ export class ServerConnection implements WireListener {
     return this.#isGreeted
   }
 
-  /** True if the server counts the writes: unanswered ones may be sent again. */
+  /** True if the server deduplicates writes by sequence number, so that resending them is safe. */
   get countsWrites(): boolean {
     return this.#numbers !== undefined
   }
@@ -131,7 +130,7 @@ export class ServerConnection implements WireListener {
     return this.#sent.size
   }
 
-  /** The bytes of these requests. */
+  /** Total size of the requests in flight. */
   get sentBytes(): number {
     return this.#sentBytes
   }
@@ -191,7 +190,7 @@ export class ServerConnection implements WireListener {
     return calls
   }
 
-  /** This method and the next two are for the wire. */
+  /** Sends the handshake. This method and the next two implement `WireListener`. */
   onOpen(): void {
     if (this.#isOver) return
     const writer = new JuteWriter()
@@ -311,7 +310,7 @@ export class ServerConnection implements WireListener {
     if (zxid !== undefined) this.#listener.onZxid(zxid)
   }
 
-  /** The server answers one request and closes the connection. It has taken none of them, so all get this answer. */
+  /** Fails all in-flight calls with "authentication required". The server replies only once, but has processed none. */
   #onTurnedAway(error: number, body: JuteReader): void {
     const calls = this.takeUnanswered()
     this.#listener.onTurnedAway()
@@ -331,7 +330,7 @@ export class ServerConnection implements WireListener {
     this.#sentBytes -= call.frame.length
     if (zxid !== undefined) this.#listener.onZxid(zxid)
     if (this.countsWrites && error === wireErrors.connectionLoss) {
-      // The server has the write, but no longer its answer.
+      // The write is in the log, but the server no longer has its result.
       call.fail('lost')
       return
     }
@@ -358,7 +357,7 @@ export class ServerConnection implements WireListener {
     this.#failAt(call, 'too-long', `a frame of the server cannot be read: ${error.message}`)
   }
 
-  /** Closes the connection because of an answer. The call fails first, so that it is not sent again. */
+  /** Closes the connection after an unreadable reply. Fails the call first, so that it is not retried. */
   #failAt(call: ClientCall | undefined, reason: NoAnswer, why: string): void {
     this.close()
     call?.fail(reason)
@@ -388,11 +387,11 @@ function zxidOf(zxid: Long): Zxid | undefined {
 }
 
 /**
- * Numbers the writes of a session on one connection, exactly as its peer does. So a client can send its unanswered writes
- * again after a connection broke: the peer knows by the number whether it has a write already, and then only repeats the
- * answer.
+ * Assigns sequence numbers to a session's writes on one connection, in step with the peer. The peer recognizes a resent
+ * write by its number, and repeats the reply instead of applying the write twice.
  *
- * A write keeps a number that the log has. Any other number was never used, and is given again, in the order of the writes.
+ * A resent write keeps its number if that number is already in the log. Higher numbers never took effect, and are
+ * reassigned in send order. For example, with the log at 7, write 7 keeps its number and the next write gets 8.
  */
 class WriteNumbers {
   readonly #upTo: number

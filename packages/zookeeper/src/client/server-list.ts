@@ -51,12 +51,12 @@ export class ServerList {
     return server
   }
 
-  /** An attempt failed, or the connection broke soon after. */
+  /** Records a failed attempt or a short-lived connection. */
   onFailed(): void {
     this.#failureCount += 1
   }
 
-  /** A connection was stable. */
+  /** Resets the backoff after a stable connection. */
   onLasted(): void {
     this.#failureCount = 0
   }
@@ -65,7 +65,7 @@ export class ServerList {
   backoffMs(maxMs: number): number {
     const rounds = Math.floor(this.#failureCount / this.#servers.length)
     const most = Math.min(maxMs, firstBackoffMs * 2 ** Math.min(rounds, 16))
-    // From the second round on, wait at least half of it, to spare an ensemble that is down.
+    // From the second round on, wait at least half the maximum, to avoid hammering an ensemble that is down.
     const least = rounds === 0 ? 0 : most / 2
     return least + this.#random() * (most - least)
   }

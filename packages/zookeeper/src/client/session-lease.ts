@@ -1,14 +1,15 @@
 /**
- * The lease of a client's session: the time until which the ensemble cannot expire it, and the heartbeats that extend
- * it. The leader expires sessions, so an answer of another server proves nothing: that server may be cut off.
+ * Tracks a session's lease, the time before which the ensemble cannot expire it, and sends the heartbeats that extend
+ * the lease. Only the leader expires sessions, so a follower's ping reply proves nothing: the follower may be
+ * partitioned.
  *
- * A Conclave peer answers a ping with the rest of the lease that it has from a quorum (host/local-deadlines.ts).
+ * A Conclave peer replies to a ping with the remaining lease, as confirmed by a quorum (host/local-deadlines.ts).
  *
- * Apache ZooKeeper and older peers do not. They report the sessions that they have heard to the leader at intervals. So
- * the client waits for one such interval after a ping, and then sends a write that changes nothing. If a quorum commits
- * it, the leader has heard of the ping, and any later leader begins with a full timeout. See ADR 0028.
+ * Apache ZooKeeper and older peers only report active sessions to the leader periodically. So the client waits one
+ * reporting interval after a ping, then sends a no-op write. If that write commits, the leader knows of the ping, and
+ * any later leader starts with a full timeout. See ADR 0028.
  *
- * Invariant S8: a session is not taken for alive once the ensemble may have expired it.
+ * Invariant S8: a session is not considered alive once the ensemble may have expired it.
  */
 import { maxClockNoiseMs } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
@@ -17,21 +18,23 @@ import { wireErrors, xids } from '../messages/headers.ts'
 import { ClientCall } from './client-call.ts'
 import { multiRequest } from './requests.ts'
 
-/** All of these are shares of the session timeout. */
+/** Durations, as fractions of the session timeout. */
 const shares = {
-  /** Leaves 10 % for clocks of different speed, and 5 % because a peer notes a client only that often. */
+  /**
+   * The lease length. Leaves 10 % for clock drift, and 5 % for the interval at which a peer records client activity.
+   */
   trusted: 0.85,
   /** The time between two pings. */
   ping: 0.09,
   /** With less than this left, the lease is extended as soon as possible. */
   low: 0.35,
-  /** Otherwise a write must extend it by this much. */
+  /** Unless the lease is low, a no-op write is sent only if it gains at least this much. */
   worthWriting: 0.19,
   /** ZooKeeper's servers report to their leader twice per tick, and a timeout has at least two ticks. */
   report: 0.28,
   /**
-   * An older peer reports a session with its next heartbeat, unless it has just done so. After that heartbeat, the leader
-   * knows of a contact that is at most `peerLag` older.
+   * An older peer reports a session with its next heartbeat, unless it did so recently. After that heartbeat, the
+   * leader's last-contact time for the session lags by at most `peerLag`.
    */
   peerHeartbeat: 0.05,
   peerLag: 0.25,
@@ -46,14 +49,14 @@ export interface HeartbeatSender {
   sendWrite(call: ClientCall): boolean
 }
 
-/** A message that the server has answered. */
+/** A ping or handshake that the server has answered. */
 interface Contact {
   readonly sentMs: number
-  /** By then, a server that has a leader has reported it. */
+  /** The time by which a server that is connected to the leader has reported this contact. */
   readonly reportedMs: number
 }
 
-/** All times inside are on the monotonic clock plus the time that the machine has slept. */
+/** Internal times are monotonic time plus the time that the machine has been suspended. */
 export class SessionLease {
   readonly #clock: Clock
   #sleptMs = 0
@@ -79,14 +82,16 @@ export class SessionLease {
     return this.#untilMs - this.#sleptMs
   }
 
-  /** A handshake is sent now. The former server may not have reported what it has heard. */
+  /**
+   * Records that a handshake is being sent. Drops earlier contacts, which the previous server may not have reported.
+   */
   onGreeting(): void {
     this.#sentMs = this.#nowMs()
     this.#awaitsPong = false
     this.#contacts = []
   }
 
-  /** The server has created the session, which takes a quorum, or has resumed it. */
+  /** Handles the handshake response. Only a new session extends the lease at once, because a quorum created it. */
   onGreeted({ sessionId, timeoutMs }: ConnectResponse, isNew: boolean): void {
     this.#timeoutMs = Math.min(this.#timeoutMs, timeoutMs)
     // Conclave's session ids are safe integers. ZooKeeper's begin with the id of a server.
@@ -98,7 +103,7 @@ export class SessionLease {
     else this.#noteContact(0)
   }
 
-  /** Takes the answer to a ping. `leaseMs` is `undefined` if the server does not tell it. */
+  /** Handles a ping reply. `leaseMs` is `undefined` if the server does not report leases. */
   onPong(leaseMs: number | undefined): void {
     if (!this.#awaitsPong) return
     this.#awaitsPong = false
@@ -109,7 +114,7 @@ export class SessionLease {
     }
   }
 
-  /** The connection has broken. Its write must not be sent again: a repeated answer would prove nothing new. */
+  /** Cancels the no-op write on disconnect. A resend could get a cached reply, which would not prove a live quorum. */
   onBroken(): void {
     this.#write?.cancel()
     this.#write = undefined
@@ -162,7 +167,9 @@ export class SessionLease {
     return shares[share] * this.#timeoutMs
   }
 
-  /** When a machine sleeps, its wall clock runs ahead of the monotonic one. That time has passed, too. */
+  /**
+   * Returns monotonic time plus suspended time. A suspend shows as the wall clock jumping ahead of the monotonic clock.
+   */
   #nowMs(): number {
     const nowMs = this.#clock.nowMs()
     const aheadMs = this.#clock.wallMs() - nowMs

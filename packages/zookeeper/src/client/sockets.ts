@@ -1,4 +1,4 @@
-/** Connections over TCP or TLS, or to a server on this machine. All frames of one tick are sent in one call. */
+/** The client's transport over TCP, TLS or a local socket. Batches all frames of one tick into one write. */
 import { lookup as dnsLookup } from 'node:dns'
 import { connect as connectTcp, isIP, type LookupFunction, type Socket } from 'node:net'
 import { connect as connectTls, type ConnectionOptions } from 'node:tls'
@@ -35,15 +35,18 @@ function tlsOptions(target: ServerAddress, tls: ConnectionOptions): ConnectionOp
   return { ...target, ...name, ...tls, host, port }
 }
 
-/** Returns the message of an error. If several addresses failed, Node's error has only the messages of each. */
+/**
+ * Returns an error's message. If several addresses failed, Node's `AggregateError` has none, so the causes are joined.
+ */
 function messageOf(error: Error): string {
   const errors = 'errors' in error && Array.isArray(error.errors) ? (error.errors as Error[]) : []
   return error.message === '' ? errors.map(({ message }) => message).join(', ') : error.message
 }
 
 /**
- * Calls `act` once the event loop has read what has arrived by now. A closing peer says which requests it has not taken.
- * If the loop was blocked meanwhile, the connection is closed by now, and a write would fail and lose that message.
+ * Calls `act` after the event loop has polled for input. A peer that shuts down sends a final notice that unanswered
+ * requests are safe to resend. If our loop was blocked until the peer closed, writing first would fail the socket and
+ * lose that notice.
  */
 function afterReading(act: () => void): void {
   // The first callback can run before the loop reads again, the second one cannot.
@@ -56,7 +59,7 @@ class SocketWire implements Wire {
   /** The frames of this tick. */
   #frames: Buffer[] = []
 
-  /** `soon` calls its argument when the frames of this tick are to be sent. */
+  /** `soon` schedules the flush of the batched frames. */
   constructor(
     socket: Socket,
     openEvent: 'connect' | 'secureConnect',
@@ -86,7 +89,7 @@ class SocketWire implements Wire {
     this.#soon(() => {
       const frames = this.#frames
       this.#frames = []
-      // A copy is cheaper than a write of the stream for each frame.
+      // Concatenating is cheaper than one stream write per frame.
       if (!this.#socket.destroyed) this.#socket.write(Buffer.concat(frames))
     })
   }

@@ -1,9 +1,9 @@
 /**
- * The tree of Apache ZooKeeper while its log is replayed over its snapshot.
+ * Rebuilds an Apache ZooKeeper tree in memory, by replaying its transaction log over a snapshot.
  *
- * A snapshot is fuzzy: it is written while txns are applied, so any znode in it may be newer than the zxid in its name.
- * As in ZooKeeper, a txn that does not fit is therefore no error. Each one stores its result, and after the last one every
- * znode is right. missed-txns.ts finds the txns that this does not explain.
+ * ZooKeeper's snapshots are fuzzy: txns are applied while the file is written, so any znode may be newer than the
+ * snapshot's zxid. As in ZooKeeper, a txn that conflicts with the tree is therefore tolerated. Txns are idempotent, so
+ * the tree is correct after the last one. missed-txns.ts detects conflicts that fuzziness cannot explain.
  */
 import { parentOf, type Acl, type Reap, type ZnodeRecord, type Zxid } from '@conclave/core/internal'
 import type { Long } from '../jute/long.ts'
@@ -12,7 +12,7 @@ import { malformed } from './record-input.ts'
 type Mutable<T> = { -readonly [Field in keyof T]: T[Field] }
 
 export interface StoredZnode extends Mutable<Omit<ZnodeRecord, 'acl' | 'ephemeralOwner'>> {
-  /** `undefined` if the snapshot does not have the list. */
+  /** `undefined` if the ACL is missing from the snapshot's ACL table. */
   acl: Acl | undefined
   /** The session of an ephemeral znode, or 0. */
   readonly owner: Long
@@ -42,20 +42,20 @@ export type LoggedChange =
     }
   | { readonly type: 'delete'; readonly path: string }
   | { readonly type: 'begin-session'; readonly session: Long }
-  /** `isListed`: its ephemerals come before it, as deletes. */
+  /** With `isListed`, the txn lists the session's ephemerals, which precede this change as deletes. */
   | { readonly type: 'end-session'; readonly session: Long; readonly isListed: boolean }
 
 export interface LoggedTxn {
   readonly zxid: Zxid
   readonly timeMs: number
   readonly changes: readonly LoggedChange[]
-  /** The digest of the leader's tree after it. */
+  /** The digest of the leader's tree after this txn. */
   readonly digest: Long | undefined
 }
 
 export class FuzzyTree {
   readonly #znodes = new Map<string, StoredZnode>()
-  /** Paths, by the path of their parent, and by their session. */
+  /** Indexes of paths: by parent path, and by owning session. */
   readonly #children = new Map<string, Set<string>>()
   readonly #ephemerals = new Map<Long, Set<string>>()
 
@@ -126,7 +126,9 @@ export class FuzzyTree {
     })
   }
 
-  /** A znode with children is a later one at the same path. The txns that follow create all of them again. */
+  /**
+   * Deletes a subtree. If the znode has children, the snapshot caught a later incarnation, which later txns recreate.
+   */
   #delete(root: string, zxid: Zxid): void {
     const parent = root === '/' ? undefined : this.#znodes.get(parentOf(root))
     if (parent === undefined) return

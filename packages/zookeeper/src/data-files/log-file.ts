@@ -19,8 +19,8 @@ const recordHeaderBytes = 12
 const boundary = Buffer.from([endOfRecord, 0, 0, 0, 0])
 
 /**
- * Calls `take` for each txn. Returns true if the last record is torn, as after a crash. Throws `MalformedError`, also
- * for a damaged record that others follow.
+ * Calls `take` for each txn. Returns true if the last record is torn, as after a crash. Throws `MalformedError` for an
+ * invalid file, including a corrupt record that is not the last.
  */
 export async function readLog(
   input: RecordInput,
@@ -48,9 +48,11 @@ function readRecord(reader: JuteReader): { readonly txn: Buffer; readonly isWhol
   return { txn, isWhole: isEnded && txn.length > 0 && checksum === adler32(txn) }
 }
 
-/** Returns true if a whole record begins in these bytes: then a damaged length has made them look like one. */
+/**
+ * Returns true if the bytes contain a valid record. They are then not a torn tail, but follow a corrupt length field.
+ */
 function hasRecord(bytes: Buffer): boolean {
-  // The search reads each byte a limited number of times, whatever the file holds.
+  // Cap the checksum work, so that the search takes linear time on any input.
   let allowance = 4 * bytes.length
   for (let at = bytes.indexOf(boundary); at >= 0; at = bytes.indexOf(boundary, at + 1)) {
     const start = at + 1 + recordHeaderBytes
@@ -78,7 +80,8 @@ function readTxn(bytes: Buffer): LoggedTxn {
   const zxid: Zxid = readZxid(reader)
   const timeMs = readTime(reader)
   const opcode = reader.int()
-  // Since 3.6 the end of a session lists its ephemerals, unless that is turned off. No list has the bytes of a digest.
+  // Since 3.6, `closeSession` may list the session's ephemerals. The list is absent if nothing or only a digest follows
+  // the header; no valid list looks like a digest.
   const isAtEnd =
     reader.remaining === 0 ||
     (reader.remaining === digestBytes &&
@@ -91,7 +94,7 @@ function readTxn(bytes: Buffer): LoggedTxn {
   return { zxid, timeMs, changes, digest }
 }
 
-/** A transaction that was refused has an error among its parts, and changes nothing. */
+/** Reads the changes of a multi. A failed multi contains an error part, and changes nothing. */
 function readMulti(reader: JuteReader, session: Long): LoggedChange[] {
   const parts = Array.from({ length: Math.max(0, reader.count(8)) }, () => {
     return { opcode: reader.int(), bytes: reader.buffer() ?? new Uint8Array() }

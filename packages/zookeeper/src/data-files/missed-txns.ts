@@ -1,18 +1,19 @@
 /**
- * Finds txns that prove that others are missing before them. Zxids cannot: each epoch counts from 1, and does not say where
- * the one before it ended. For ZooKeeper 3.5, which has no digests, this is the only check.
+ * Detects gaps in the transaction logs of Apache ZooKeeper during an import. Zxids cannot reveal every gap: each epoch
+ * restarts at 1, without recording where the previous epoch ended. ZooKeeper 3.5 has no digests, so there this is the
+ * only check.
  *
- * A fuzzy snapshot can be ahead of a txn, but never behind it. So versions may not jump, and a znode that a txn needs may
- * only be absent if a later txn deletes it.
+ * A fuzzy snapshot (one written while txns were applied) can be ahead of the replayed txn, but never behind it. So txns
+ * are missing if a version jumps by more than 1, or if a txn needs an absent znode that no later txn deletes.
  */
 import { ancestorsOf, parentOf, type Zxid } from '@conclave/core/internal'
 import type { Long } from '../jute/long.ts'
 import type { FuzzyTree, LoggedChange } from './fuzzy-tree.ts'
 
-/** A txn that does not fit the tree before it. */
+/** A txn that is inconsistent with the tree it is applied to. */
 export interface Misfit {
   readonly zxid: Zxid
-  /** Continues "the txn". */
+  /** Completes the sentence "the txn …" in an error message. */
   readonly what: string
 }
 
@@ -21,7 +22,7 @@ type Write = LoggedChange & { readonly path: string }
 export class MissedTxns {
   readonly #tree: FuzzyTree
   readonly #isFuzzy: boolean
-  /** Znodes that a txn needed in vain, and that no later txn has deleted. */
+  /** Znodes that were absent when a txn needed them, and that no later txn has deleted. */
   readonly #absent = new Map<string, Misfit & { readonly mayBeEphemeral: boolean }>()
   /** Open sessions that began after the snapshot did. The logs have the creates of all their ephemerals. */
   readonly #newSessions = new Set<Long>()
@@ -39,12 +40,12 @@ export class MissedTxns {
     return first
   }
 
-  /** The first txn that is further ahead of a znode than one write. */
+  /** The first txn that skips a version of a znode, or creates a znode that was never deleted. */
   get jump(): Misfit | undefined {
     return this.#jump
   }
 
-  /** Looks at a change before it is applied. */
+  /** Checks a change. Call this before applying it to the tree. */
   check(change: LoggedChange, zxid: Zxid): void {
     if (change.type === 'begin-session') {
       this.#newSessions.add(change.session)
@@ -70,7 +71,7 @@ export class MissedTxns {
       this.#absent.set(absent, { zxid, what, mayBeEphemeral: absent === path })
       return
     }
-    // It was created later, so its counters say nothing about this txn.
+    // The znode is not older than this txn, so its counters cannot reveal a gap.
     if (znode.czxid >= zxid) return
     const jumps =
       (type === 'set' && change.version > znode.version + 1) ||

@@ -1,4 +1,4 @@
-/** Reads the records of a file of Apache ZooKeeper one after another, with little of the file in memory. */
+/** A streaming record reader for Apache ZooKeeper's snapshots and logs. Only a window of the file is in memory. */
 import { MalformedError } from '../jute/malformed-error.ts'
 import { JuteReader } from '../jute/reader.ts'
 
@@ -56,8 +56,8 @@ export class RecordInput {
   }
 
   /**
-   * Reads the next record. Returns `undefined` if the file ends within it. `parse` runs again if it needs more bytes, so
-   * it must change nothing.
+   * Reads the next record. Returns `undefined` if the file ends within it. `parse` is retried when it runs out of
+   * bytes, so it must have no side effects.
    */
   async read<T>(parse: (reader: JuteReader) => T): Promise<T | undefined> {
     for (;;) {
@@ -92,12 +92,12 @@ export class RecordInput {
     return this.#window.subarray(this.#at)
   }
 
-  /** Reads on until a byte is not zero. Returns true if there is none. */
+  /** Returns true if the rest of the file is all zeros. Consumes the input. */
   async restIsZero(): Promise<boolean> {
     do {
       const { unread } = this
       if (!unread.equals(Buffer.alloc(unread.length))) return false
-      // Zeros belong to no checksum.
+      // No checksum covers the zero padding.
       this.#before.bytes += this.#window.length
       this.#window = Buffer.alloc(0)
       this.#at = 0
@@ -109,7 +109,7 @@ export class RecordInput {
     await this.#chunks.return?.()
   }
 
-  /** Adds at least as many bytes as are unread, so that a long record is not parsed again for each chunk. */
+  /** Reads more input, at least doubling the unread bytes, so that a long record is not reparsed for each chunk. */
   async #extend(): Promise<boolean> {
     const parts: Uint8Array[] = [this.unread]
     for (let missing = this.unread.length; missing >= 0;) {

@@ -51,7 +51,7 @@ export interface DigestAt {
   readonly digest: Long
 }
 
-/** Reads on after `readSnapshot`. Returns `undefined` if the snapshot has no digest. Throws `MalformedError`. */
+/** Reads the digest that follows `readSnapshot`; `undefined` if there is none. Throws `MalformedError`. */
 export async function readSnapshotDigest(input: RecordInput): Promise<DigestAt | undefined> {
   const [zxid = 0, digest] =
     (await input.read((reader) => [reader.long(), readDigest(reader)] as const)) ?? []
@@ -59,7 +59,7 @@ export async function readSnapshotDigest(input: RecordInput): Promise<DigestAt |
   return digest !== undefined && (await readSeal(input)) && zxid > 0 ? { zxid, digest } : undefined
 }
 
-/** Returns false if the file ends within the seal. */
+/** Verifies the checksum trailer. Returns false if it is truncated. */
 async function readSeal(input: RecordInput): Promise<boolean> {
   const { checksum } = input
   const seal = await input.read((reader) => [reader.long(), reader.string()] as const)
@@ -88,7 +88,7 @@ function readZnode(reader: JuteReader, acls: ReadonlyMap<Long, Acl>): StoredZnod
   if (name === '/') return null
   const path = name === '' ? '/' : checkedPath(name)
   const data = reader.buffer()
-  // A list that was first used while the snapshot was written is missing. The log has it.
+  // An ACL that was first used while the snapshot was being written is missing here. Log replay supplies it.
   const acl = acls.get(reader.long())
   const [czxid, mzxid] = [readZxid(reader), readZxid(reader)]
   const [ctime, mtime] = [readTime(reader), readTime(reader)]
@@ -112,7 +112,7 @@ function readZnode(reader: JuteReader, acls: ReadonlyMap<Long, Acl>): StoredZnod
   }
 }
 
-/** ZooKeeper keeps the mode of a znode in the place of its owner. */
+/** Decodes `ephemeralOwner`, which ZooKeeper also uses to mark containers and to store TTLs. */
 function lifeOf(owner: Long): Pick<StoredZnode, 'owner' | 'reap'> {
   if (owner === containerOwner) return { owner: 0, reap: reapedWhenEmptied }
   if (typeof owner === 'bigint' && BigInt.asUintN(64, owner) >> 40n === ttlPrefix) {

@@ -1,4 +1,4 @@
-/** The fields that snapshots and transaction logs of Apache ZooKeeper share, as Conclave keeps them. */
+/** Decodes the fields common to Apache ZooKeeper's snapshots and transaction logs into Conclave's types. */
 import {
   allPermissions,
   epochOf,
@@ -11,7 +11,7 @@ import type { JuteReader } from '../jute/reader.ts'
 import { readAcl } from '../messages/znode-fields.ts'
 import { malformed } from './record-input.ts'
 
-/** The owner of a container, and the first three bytes of that of a znode with a TTL. */
+/** Special values of `ephemeralOwner`: the marker of a container, and the top three bytes for a TTL znode. */
 export const containerOwner = -(2n ** 63n)
 export const ttlPrefix = 0xff_00_00n
 
@@ -26,7 +26,7 @@ export class ZxidTooLarge extends Error {
   }
 }
 
-/** The system znodes of some versions have -1, which becomes 0. */
+/** Reads a zxid. Maps -1, which some versions store for system znodes, to 0. */
 export function readZxid(reader: JuteReader): Zxid {
   const zxid = reader.long()
   if (isZxid(zxid)) return zxid
@@ -47,7 +47,7 @@ export function checkedPath(path: string | null): string {
   return path
 }
 
-/** Keeps schemes that Conclave does not know: their entries match nobody. */
+/** Reads an ACL; `null` means open to all. Entries with unknown schemes are kept, and match no client. */
 export function readStoredAcl(reader: JuteReader): Acl {
   const acl = (readAcl(reader) ?? []).map(({ permissions, scheme, id }) => ({
     permissions: permissions & allPermissions,

@@ -1,14 +1,13 @@
 /**
- * Limits connections: in total, per address, and new ones per second. Every connection counts as soon as
- * it is accepted, even before its handshake. A client only sees a closed connection, so the host is told which
- * limit it was.
+ * Limits client connections: in total, per address, and per second. A connection counts from accept, before its
+ * handshake. A rejected client only sees a closed socket, so the reason is reported to the peer for the operator.
  */
 import type { Socket } from 'node:net'
 import type { EndpointHost } from './host/endpoint-host.ts'
 import { clientAddress, localAddress } from './client-connection.ts'
 import type { EndpointLimits } from './endpoint-limits.ts'
 
-/** Time until the same limit is reported again. Clients that are refused try again at once. */
+/** Minimum interval between identical reports, because rejected clients retry immediately. */
 const quietMs = 60_000
 /** Maximum number of reports in that time. */
 const maxReports = 1_000
@@ -66,7 +65,7 @@ export class Admission {
     for (const socket of this.#sockets) socket.destroy()
   }
 
-  /** Returns the limit for all addresses together that is reached, and what to do; `null` if none is. */
+  /** Returns a message if the total limit or the rate limit is reached; otherwise takes a token and returns `null`. */
   #exceededLimit(): string | null {
     const { maxConnections, maxConnectionsPerSecond } = this.#limits
     if (this.#sockets.size >= maxConnections) {

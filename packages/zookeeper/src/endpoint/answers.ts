@@ -1,4 +1,4 @@
-/** Turns an answer of the peer into the reply to a client. */
+/** Encodes the peer's result for a write, `sync` or watch request as a ZooKeeper protocol reply. */
 import {
   assert,
   statOf,
@@ -27,8 +27,8 @@ export type Answer = Extract<
 const noParts: readonly MultiPart[] = []
 
 /**
- * Writes the reply. Returns false if no true reply is possible: the outcome of the request is unknown, the
- * session has moved to another peer, or its client has miscounted. The caller must then close the connection.
+ * Writes the reply. Returns false if no accurate reply exists: the outcome is unknown, the session has moved to another
+ * peer, or the write's sequence number is wrong. The caller must then close the connection.
  */
 export function writeAnswer(
   connection: ClientConnection,
@@ -60,7 +60,7 @@ export function writeAnswer(
       return true
     }
     case 'failed': {
-      // Without this reply, a client that counts its writes would send the write again on every connection.
+      // A client with numbered writes resends them after a disconnect, so it needs an explicit error to stop.
       const isLost = answer.code === 'RESULT_LOST' && connection.countsWrites
       const error = isLost ? wireErrors.connectionLoss : wireErrorOfFailure(answer.code)
       if (error === undefined) return false

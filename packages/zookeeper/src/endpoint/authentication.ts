@@ -18,12 +18,12 @@ export interface IdentityHolder {
   prove(identity: Identity): boolean
 }
 
-/** The identity that every ACL allows everything. */
+/** The identity that passes every ACL check. */
 const superuser: Identity = { scheme: 'super', id: '' }
 /** The first byte of every first token of GSSAPI (RFC 2743, section 3.1). */
 const gssapiTag = 0x60
 
-/** Adds an identity, and that of the super user if it is one. Returns false if there are too many. */
+/** Adds an identity, plus `superuser` if it is configured as one. Returns false if the identity limit is reached. */
 export function grant(holder: IdentityHolder, identity: Identity): boolean {
   const { superDigest, superUsers } = holder.host.access
   const { scheme, id } = identity
@@ -77,7 +77,7 @@ export function takeSasl(
     reply(null, isRequired ? wireErrors.sessionClosedRequireSaslAuth : wireErrors.authFailed)
     connection.finish()
   }
-  // As a ZooKeeper without SASL. Java's client reports `AuthFailed`.
+  // Reply like a ZooKeeper server without SASL. The Java client then reports `AuthFailed`.
   if (users === null) return reply(null)
   const token = readSaslToken(reader).token ?? new Uint8Array()
   const nonce = connection.saslNonce

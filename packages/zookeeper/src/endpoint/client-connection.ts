@@ -1,9 +1,9 @@
 /**
- * One connection of a client. It reads and writes frames, and stops reading when too much is waiting.
- * endpoint.ts does the handshake; client-session.ts handles the requests.
+ * The server side of one client connection: framing, write batching and backpressure. endpoint.ts does the handshake;
+ * client-session.ts handles the requests.
  *
- * All frames of one tick go to the kernel in one call. If a client does not read its replies, its
- * requests are not read either. If watch events still fill the buffer, the connection is closed.
+ * All frames of one tick go out in one socket write. If the client stops reading replies, the connection stops reading
+ * requests. If watch events then overflow the output buffer, the connection is closed.
  */
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
@@ -24,9 +24,9 @@ const unknownZxid = -1
 
 /** The owner of a connection: the endpoint. */
 export interface ConnectionListener {
-  /** Takes a whole frame. The reader is valid until this returns. */
+  /** Handles a complete frame. The reader is valid only during the call. */
   onFrame(connection: ClientConnection, reader: JuteReader): void
-  /** The connection can take replies again. */
+  /** Called when backpressure ends and replies can be written again. */
   onWritable(connection: ClientConnection): void
   /** Any bytes arrived: the client is alive. */
   onHeard(connection: ClientConnection): void
@@ -40,9 +40,9 @@ export interface ConnectionListener {
 }
 
 /**
- * Why a connection is not read: `handshake` its session does not exist yet, `requests` too many requests
- * are not answered, `output` too many bytes are not written, `turn` other connections go first, `dismissal`
- * the peer is closing.
+ * Why reading is paused. `handshake`: the session does not exist yet. `requests`: too many requests are pending.
+ * `output`: the output buffer is full. `turn`: the connection has used up its time slice. `dismissal`: the peer is
+ * shutting down.
  */
 type Hold = 'handshake' | 'requests' | 'output' | 'turn' | 'dismissal'
 
@@ -60,7 +60,7 @@ export class ClientConnection implements OutputOwner {
   lastZxid = 0
   /** Length of the last frame that arrived. */
   frameBytes = 0
-  /** True if the client counts its writes, and sends unanswered ones again on its next connection: see connect.ts. */
+  /** True if the client numbers its writes, and resends unanswered ones after a reconnect: see messages/connect.ts. */
   countsWrites = false
   /** The nonce of the SASL challenge that the client has not answered yet. */
   saslNonce: string | null = null
@@ -76,7 +76,7 @@ export class ClientConnection implements OutputOwner {
   #piecesBytes = 0
   #isFlushing = false
   readonly #holds = new Set<Hold>()
-  /** When the connection's current turn began. */
+  /** When the connection's current time slice began. */
   #turnMs = 0
   #isReading = false
   #awaitsFinalText = false
@@ -153,7 +153,7 @@ export class ClientConnection implements OutputOwner {
     return !this.#isClosed && this.#holds.size === 0
   }
 
-  /** False while too many bytes are not written, or other connections go first. */
+  /** False while the output buffer is full, or the connection is yielding to others. */
   get takesAnswers(): boolean {
     return !this.#holds.has('output') && !this.#holds.has('turn')
   }
@@ -162,7 +162,9 @@ export class ClientConnection implements OutputOwner {
     this.#turnMs = this.#clock.nowMs()
   }
 
-  /** Call this after each read. Once reads have used up `maxTurnMs`, other connections go first. */
+  /**
+   * Yields to other connections once reads have used up the time slice, `maxTurnMs`. Call this after each read request.
+   */
   pace(): void {
     const servedMs = this.statistics.lastAnsweredMs - this.#turnMs
     if (servedMs < this.#limits.maxTurnMs || this.#holds.has('turn')) return
@@ -189,7 +191,7 @@ export class ClientConnection implements OutputOwner {
   beginReply(xid: number, zxid: Zxid, error: number): JuteWriter {
     if (zxid > this.lastZxid) this.lastZxid = zxid
     const writer = this.begin()
-    // A repeated answer keeps its zxid. Clients that count their writes know that it can be older (W5).
+    // The reply to a resent write keeps its original zxid. Clients with numbered writes expect that (W5).
     const shown = this.countsWrites ? zxid : this.lastZxid
     writeReplyHeader(writer, xid, xid === xids.auth ? 0 : shown, error)
     return writer
@@ -216,7 +218,7 @@ export class ClientConnection implements OutputOwner {
     if (this.unwrittenBytes > this.#limits.maxUnwrittenBytes) this.destroy()
   }
 
-  /** Counts an answer. `receivedMs` is `null` if the request was answered at once. */
+  /** Records a reply in the statistics. `receivedMs` is `null` if the request was answered immediately. */
   noteAnswer(opcode: number, xid: number, receivedMs: number | null): void {
     const nowMs = this.#clock.nowMs()
     const latencyMs = receivedMs === null ? 0 : nowMs - receivedMs
@@ -248,7 +250,7 @@ export class ClientConnection implements OutputOwner {
   end(): void {
     this.#all.sent(this.#output.end())
     this.statistics.sentCount += 1
-    // Flush early if there is much: only a flush can tell whether the client still takes replies.
+    // Flush at the high-water mark, because backpressure is only detected by writing to the socket.
     if (this.#piecesBytes + this.#output.pendingOf(this) < this.#limits.highWaterBytes) {
       this.#flushSoon()
     } else this.#flush()
@@ -304,7 +306,7 @@ export class ClientConnection implements OutputOwner {
   }
 
   #readFrames(): void {
-    // A frame can release a hold, which calls this again: the outer loop reads the next frames.
+    // Guard against reentry: handling a frame can call `release`. The outer loop reads the remaining frames.
     if (this.#isReading) return
     this.#isReading = true
     this.#guard(() => {
@@ -317,7 +319,7 @@ export class ClientConnection implements OutputOwner {
     this.#isReading = false
   }
 
-  /** Keeps errors of one connection away from the others, and from the application's process. */
+  /** Runs `act` and passes its errors to the listener, so that they do not become uncaught exceptions. */
   #guard(act: () => void): void {
     try {
       act()
@@ -360,7 +362,7 @@ export class ClientConnection implements OutputOwner {
   }
 }
 
-/** The address of all clients of a socket file. */
+/** The placeholder address of clients on the peer's local socket. */
 export const localAddress = 'local'
 
 /** Returns the address of a client; an IPv4 address without its IPv6 prefix. */

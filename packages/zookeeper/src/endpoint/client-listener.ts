@@ -1,7 +1,6 @@
 /**
- * A port for client connections, either without TLS or only with TLS. If a client has a certificate that
- * one of our authorities has signed, its subject becomes an identity of the client; any other certificate
- * closes the connection.
+ * Listens for ZooKeeper clients on one port, either plain or TLS. The subject of a client certificate from a trusted CA
+ * becomes the client's `x509` identity. An untrusted certificate closes the connection.
  */
 import { constants, type X509Certificate } from 'node:crypto'
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
@@ -30,7 +29,7 @@ export interface ClientTls {
 export interface ListenerOwner {
   /** Returns false if the connection exceeds a limit. It is called before any byte is read. */
   admits(socket: Socket): boolean
-  /** Takes a new connection, with TLS after the TLS handshake. */
+  /** Receives a new connection. On a TLS port, the TLS handshake is already complete. */
   onSocket(socket: Socket, identity: Identity | null): void
 }
 
@@ -44,7 +43,7 @@ export class ClientListener {
     const { tls } = place
     const remote: ListenerOwner = {
       admits: (socket) => owner.admits(socket),
-      // A connection that is already reset has no address. It must not count as one of a socket file.
+      // A socket that was already reset has no address, and must not be mistaken for a trusted local client.
       onSocket: (socket, identity) =>
         socket.remoteAddress === undefined ? socket.destroy() : owner.onSocket(socket, identity),
     }
@@ -82,7 +81,7 @@ export class ClientListener {
       // Without a host, Node.js takes `::`, or `0.0.0.0` if this machine has no IPv6.
       this.#server.listen({ ...(host === '::' ? {} : { host }), port, exclusive: true }, () => {
         this.#server.off('error', onError)
-        // If one connection cannot be accepted, the others go on.
+        // A failed accept must not stop the server.
         this.#server.on('error', () => undefined)
         resolve()
       })
@@ -102,7 +101,7 @@ export class ClientListener {
 export function clientServer(owner: ListenerOwner, tlsServer: TlsServer | null = null): Server {
   const options = { pauseOnConnect: tlsServer === null, allowHalfOpen: tlsServer === null }
   return createServer(options, (socket) => {
-    // Until the owner listens for errors: without a listener, a reset connection ends the process.
+    // A reset before the owner adds its own error listener would otherwise crash the process.
     socket.on('error', () => undefined)
     if (!owner.admits(socket)) socket.destroy()
     else if (tlsServer === null) owner.onSocket(socket, null)

@@ -1,6 +1,7 @@
 /**
- * The session of a client: its connection, identities, watches and deliveries. open-requests.ts has the order of its
- * requests. A session outlives its connections, and has one at a time.
+ * The server side of a ZooKeeper client's session. It holds the current connection and identities, and forwards the
+ * peer's deliveries (results and watch events) to the client. open-requests.ts orders the requests. A session survives
+ * reconnects, and has at most one connection at a time.
  *
  * Invariants: W4 a watch event arrives before the session can read the change; W5 the zxids that a session receives
  * never decrease.
@@ -25,7 +26,7 @@ export interface SessionListener {
   onEnded(session: ClientSession): void
 }
 
-/** What all sessions of an endpoint use together. */
+/** State shared by all sessions of an endpoint. */
 export interface SharedBySessions {
   readonly outstanding: Outstanding
   readonly lists: WrittenLists
@@ -114,7 +115,7 @@ export class ClientSession implements HostedClient, ReadContext {
     return this.#requests.size
   }
 
-  /** Uses this connection and closes the former one. Its watches and proved identities end with it. */
+  /** Switches to this connection. Closes the previous one, and drops its watches and identities. */
   attach(connection: ClientConnection): void {
     const former = this.#connection
     this.#connection = connection
@@ -128,7 +129,7 @@ export class ClientSession implements HostedClient, ReadContext {
     if (connection.identity !== null) grant(this, connection.identity)
   }
 
-  /** Closes a session whose client has failed to authenticate, unless another connection has had it meanwhile. */
+  /** Closes the session after failed authentication, unless a connection has attached to it in the meantime. */
   abandon(): void {
     if (!this.#wasAttached && !this.#hasEnded) this.#close()
   }
@@ -141,20 +142,20 @@ export class ClientSession implements HostedClient, ReadContext {
       else this.#dropWatches()
     }
     if (connection.countsWrites) this.leaveWaiting(connection)
-    // Requests of the closed connection no longer wait until it takes replies.
+    // Unblock the requests that were held back by the closed connection's backpressure.
     this.answerWaiting()
   }
 
   /**
-   * Closes the present connection. Returns true if all its requests are answered. Only then, `lastRequestId` is final,
-   * and a client that counts its writes can continue from there.
+   * Closes the current connection. Returns true if no request is pending. Only then is `lastRequestId` final, so that a
+   * reconnecting client can continue numbering its writes from it.
    */
   disconnect(): boolean {
     this.#connection?.destroy()
     return this.outstandingCount === 0
   }
 
-  /** Forgets the requests that the peer does not have yet. Their client sends them again. */
+  /** Drops a connection's queued requests that were not yet submitted to the peer. The client resends them. */
   leaveWaiting(from: ClientConnection): void {
     this.#requests.leaveWaiting(from)
   }
@@ -167,7 +168,7 @@ export class ClientSession implements HostedClient, ReadContext {
   heard(): void {
     if (this.isReadOnly) return
     const nowMs = this.#host.clock.nowMs()
-    // The peer sends session heartbeats ten times per timeout, so it needs this at most twice as often.
+    // Throttle to 20 reports per timeout, twice the rate of the peer's session heartbeats.
     if (nowMs - this.#heardMs < this.timeoutMs / 20) return
     this.#heardMs = nowMs
     this.#host.submit({ type: 'session-heard', session: this.sessionId })
@@ -238,7 +239,7 @@ export class ClientSession implements HostedClient, ReadContext {
     this.#end()
   }
 
-  /** Answers or submits the requests whose turn has come. */
+  /** Answers or submits the queued requests that are no longer blocked. */
   answerWaiting(): void {
     this.#requests.proceed()
   }
@@ -275,7 +276,7 @@ function addWatch(
   mode: WireWatchMode,
 ): boolean {
   if (!host.watches.has(session, path, mode) && !host.hasWatchCapacity(session)) return false
-  // Also if it is set already: a queued event may remove it before.
+  // Submit even if the watch exists: an event that is already queued may remove it.
   host.submit({ type: 'wire-watch-added', session, path, mode })
   return true
 }

@@ -1,11 +1,12 @@
 /**
- * Lets the clients of socket files go before a peer closes, so that they lose no write. The peer answers the writes that
- * it has begun, and takes no more. Then it tells the client so, which sends the rest again on its next connection.
+ * Drains the clients on the peer's local socket before shutdown, so that no write has an unknown outcome. The peer
+ * stops reading requests, and answers those in flight. It then sends a "dismissal" message, which tells the client that
+ * all unanswered requests are safe to resend on its next connection.
  *
- * A client that does not read must not delay this. It may miss the message. If it counts its writes, it loses none
- * then, either.
+ * A client that is not reading must not delay shutdown, and may miss the message. If it numbers its writes, resending
+ * is safe anyway, because the peer deduplicates them.
  *
- * Only clients of socket files get this message, because other programs may not know it.
+ * Network clients are not drained, because third-party clients do not understand the message.
  */
 import { zeroZxid } from '@conclave/core/internal'
 import type { Clock } from '@conclave/runtime'
@@ -13,12 +14,12 @@ import { xids } from '../messages/headers.ts'
 import { localAddress, type ClientConnection } from './client-connection.ts'
 import type { ClientSession } from './client-session.ts'
 
-/** How often to look whether all requests are answered. */
+/** Polling interval while draining. */
 const lookAfterMs = 5
-/** Time for a client to leave. One whose event loop is blocked reads the message later. */
+/** How long to wait for the client to disconnect. A client with a blocked event loop reads the message later. */
 const leaveMs = 200
 
-/** Resolves when the clients of socket files have left. The caller accepts no new ones, and limits the wait. */
+/** Resolves when all local clients are drained. The caller must stop accepting connections, and apply a timeout. */
 export async function dismissLocal(
   connections: ReadonlyMap<ClientConnection, ClientSession | null>,
   clock: Clock,
@@ -33,11 +34,11 @@ async function dismiss(
   clock: Clock,
 ): Promise<void> {
   if (session === null) {
-    // Otherwise its handshake could still succeed, and requests would follow that nobody reads. None is sent yet.
+    // Abort the handshake, or the client could go on to send requests that are never read. It has sent none yet.
     connection.destroy()
     return
   }
-  // It is never released again: no later request may be taken. Those that wait are not begun.
+  // Stop reading for good, and drop the requests that have not started.
   connection.hold('dismissal')
   session.leaveWaiting(connection)
   const until = (isOver: () => boolean): Promise<void> =>
@@ -50,7 +51,7 @@ async function dismiss(
     })
   const isDeaf = (): boolean => connection.countsWrites && !connection.takesAnswers
   await until(() => session.outstandingCount === 0 || isDeaf())
-  // The message would be wrong if a write that the peer has begun is not answered.
+  // The message declares unanswered requests unprocessed, so it must not be sent while any is in flight.
   if (connection.isClosed || session.outstandingCount > 0) return
   connection.reply(xids.dismissal, zeroZxid, 0)
   if (connection.countsWrites) return

@@ -1,11 +1,11 @@
-/** All limits of an endpoint, with the reason for each. */
+/** The limits of the endpoint, a peer's server for ZooKeeper clients, with the reason for each. */
 
 export interface EndpointLimits {
   /** Maximum length of a request: ZooKeeper's jute.maxbuffer. A longer one closes its connection. */
   readonly maxFrameBytes: number
   /**
-   * Maximum number of connections from one IP address, as ZooKeeper's maxClientCnxns; 0 for no limit. Clients of a
-   * socket file have no address, so only the other limits count for them.
+   * Maximum number of connections from one IP address, as ZooKeeper's maxClientCnxns; 0 for no limit. Does not apply to
+   * clients on the local socket.
    */
   readonly maxAddressConnections: number
   /** Maximum number of connections in total. */
@@ -24,11 +24,11 @@ export interface EndpointLimits {
    */
   readonly maxAllOutstanding: number
   /**
-   * Time for the reads of one connection until others go first. Some reads are slow, such as counting all
-   * descendants, and the other peers take a peer that is silent for a second for failed.
+   * Time slice for one connection's reads, after which it yields the event loop. Some reads are slow, such as counting
+   * all descendants, and a peer that is blocked for a second is considered failed.
    */
   readonly maxTurnMs: number
-  /** Unwritten bytes of one connection at which it is no longer read. */
+  /** Size of a connection's output buffer at which reading pauses. */
   readonly highWaterBytes: number
   /**
    * Maximum number of unwritten bytes of one connection. If watch events exceed it, the connection is
@@ -39,7 +39,7 @@ export interface EndpointLimits {
   readonly maxStrangerSessions: number
   /** The same for the clients from one IP address. */
   readonly maxAddressStrangerSessions: number
-  /** Time for which such a session still counts after its client has failed. */
+  /** How long an unauthenticated session still counts toward these limits after its connection has closed. */
   readonly strangerPauseMs: number
   /** Time for the handshake, including SASL where it is required. */
   readonly handshakeMs: number

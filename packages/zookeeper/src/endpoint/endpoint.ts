@@ -1,10 +1,10 @@
 /**
- * A peer's port for ZooKeeper clients. The endpoint listens, does the handshakes, and keeps the
- * connections and sessions of its clients. Each session is an ordinary session of the ensemble: it
- * survives a change of leader, and expires if its client is silent.
+ * The endpoint: a peer's server for ZooKeeper clients. It listens, performs handshakes, and tracks connections and
+ * sessions. Each session is an ordinary session of the ensemble: it survives a leader change, and expires if its client
+ * is silent.
  *
- * client-session.ts orders the requests, replies and watch events of a session; requests.ts reads the
- * requests. If clients must authenticate, gate.ts has their connections until they have.
+ * requests.ts parses requests; client-session.ts orders requests, replies and watch events. If authentication is
+ * required, gate.ts handles a connection until its client has authenticated.
  */
 import { timingSafeEqual } from 'node:crypto'
 import type { Socket } from 'node:net'
@@ -59,11 +59,11 @@ export interface EndpointOptions {
   readonly settings: EndpointSettings
 }
 
-/** The session that the response to a handshake names. */
+/** The session fields of a handshake response. */
 type Offer = Pick<ClientSession, 'wireId' | 'timeoutMs' | 'password'> &
   Partial<Pick<ClientSession, 'isReadOnly' | 'lastRequestId'>>
 
-/** An id that no ensemble reaches. */
+/** A session id too high to ever be assigned. */
 const noSuchSession = Number.MAX_SAFE_INTEGER as SessionId
 
 /** Opens a peer's port for ZooKeeper clients. Resolves once it listens; rejects with `LISTEN_FAILED`. */
@@ -93,7 +93,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
   /** Every open connection and its session; `null` until the handshake is done, and the client is admitted. */
   readonly #connections = new Map<ClientConnection, ClientSession | null>()
   readonly #sessions = new Map<SessionId, ClientSession>()
-  /** Cancels the timer that closes a connection without a handshake, or of a stranger. */
+  /** Cancel functions of the timers that close connections which do not complete handshake and authentication. */
   readonly #handshakeTimers = new Map<ClientConnection, () => void>()
   #leaderlessSinceMs: number | null = null
   #isReadOnly = false
@@ -138,7 +138,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     this.#secure?.renew(credentials)
   }
 
-  /** Lets the clients of socket files go without a lost write: see dismissal.ts. */
+  /** Drains the clients on the local socket before shutdown: see dismissal.ts. */
   dismissLocal(): Promise<void> {
     return dismissLocal(this.#connections, this.#host.clock)
   }
@@ -280,7 +280,10 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     }
   }
 
-  /** Responds with a session that does not exist: only a reply to a request can say why the client is refused. */
+  /**
+   * Rejects a client that cannot authenticate. A handshake cannot carry an error, so this offers a fake session and
+   * lets the first request fail.
+   */
   #turnAway(connection: ClientConnection, { timeoutMs, readOnly }: ConnectRequest): void {
     const password = this.#host.password()
     const offer = { wireId: noSuchSession, timeoutMs: this.#granted(timeoutMs), password }
@@ -359,7 +362,10 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     })
   }
 
-  /** Gets a session for a new connection. It moves here if another peer hosts it, or this one before a restart. */
+  /**
+   * Acquires an existing session for a new connection. Requests a move if another peer hosts it, or this peer did
+   * before a restart.
+   */
   #takeOver(
     { id, timeoutMs, password, hostedSince }: SessionRecord,
     connection: ClientConnection,
@@ -409,7 +415,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     connection.finish()
   }
 
-  /** Responds to the handshake. A stranger gets the session only once it has authenticated. */
+  /** Responds to the handshake and attaches the session. If authentication is required, attaching waits for it. */
   #welcome(
     connection: ClientConnection,
     session: ClientSession,
@@ -429,7 +435,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     respond(connection, session, readOnly)
   }
 
-  /** Responds to the handshake of a stranger, and leaves its requests to the gate. */
+  /** Responds to the handshake of an unauthenticated client, and routes its requests to the gate. */
   #examine(
     connection: ClientConnection,
     offer: Offer,
@@ -441,7 +447,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     respond(connection, offer, readOnly)
   }
 
-  /** Gives a former stranger its session. */
+  /** Attaches the session once its client has authenticated. */
   #admit(
     connection: ClientConnection,
     session: ClientSession,
@@ -489,7 +495,9 @@ function isSame(one: Uint8Array, other: Uint8Array | null): boolean {
   return other?.length === one.length && timingSafeEqual(one, other)
 }
 
-/** Returns true if this client counts its writes. Other programs could only do so by mistake. */
+/**
+ * Returns true if the client numbers its writes. Only local clients may: others would send this version by accident.
+ */
 function isCounting({ address }: ClientConnection, { protocolVersion }: ConnectRequest): boolean {
   return protocolVersion === countingVersion && address === localAddress
 }

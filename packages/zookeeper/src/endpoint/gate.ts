@@ -1,12 +1,13 @@
 /**
- * Keeps clients without known credentials out, if the endpoint requires them. A client is a stranger until it has shown
- * a certificate or completed SASL. A stranger's connection belongs to no session, so none of its requests reaches the
- * tree or a watch. It cannot keep a session alive or take one from another connection, even with the session's password.
+ * Enforces client authentication, if the endpoint requires it. Until a client presents a certificate or completes SASL,
+ * its connection is not attached to a session. It cannot access znodes or watches, keep a session alive, or take one
+ * over, even with the session's password.
  *
- * SASL begins after the handshake, whose response must have the session's id. So a stranger that asks for a new session
- * gets one, which is closed as soon as the stranger fails or leaves. The number of such sessions is limited.
+ * SASL runs after the handshake, whose response must contain a session id. So an unauthenticated client does get a new
+ * session, which is closed as soon as the client fails or disconnects. Each such session takes one of a limited number
+ * of slots.
  *
- * Clients of a socket file are never strangers: they can read the peer's directory anyway.
+ * Clients on the local socket are exempt, because they can read the peer's directory anyway.
  */
 import { zeroZxid, type Identity } from '@conclave/core/internal'
 import type { JuteReader } from '../jute/reader.ts'
@@ -16,7 +17,7 @@ import { localAddress, type ClientConnection } from './client-connection.ts'
 import type { EndpointLimits } from './endpoint-limits.ts'
 import type { EndpointHost } from './host/endpoint-host.ts'
 
-/** What follows for a stranger that has got the response to its handshake. Exactly one of them is called. */
+/** Callbacks for the result of authentication. Exactly one is called. */
 export interface Outcomes {
   /** `confirm` sends the last SASL reply. Call it once the connection has its session. */
   onAdmitted(identities: readonly Identity[], confirm: () => void): void
@@ -35,7 +36,7 @@ class Stranger implements IdentityHolder {
   }
 
   prove(identity: Identity): boolean {
-    // Its session also needs room for the address, the certificate, and the super user with that certificate.
+    // Reserve three identities for the session: `ip`, `x509`, and the superuser that a certificate may grant.
     return this.identities.push(identity) <= this.host.limits.maxSessionIdentities - 3
   }
 }
@@ -44,9 +45,9 @@ export class Gate {
   readonly #host: EndpointHost
   readonly #limits: EndpointLimits
   readonly #strangers = new Map<ClientConnection, Stranger>()
-  /** Strangers that wait until they may have a new session, in the order of their arrival. */
+  /** Connections that wait for a session slot, in arrival order. */
   readonly #waiting = new Map<ClientConnection, () => void>()
-  /** Strangers that have a new session, or had one a moment ago. */
+  /** Connections that hold a session slot, including recently closed ones. */
   readonly #served = new Set<ClientConnection>()
   readonly #servedByAddress = new Map<string, number>()
 
@@ -55,30 +56,30 @@ export class Gate {
     this.#limits = limits
   }
 
-  /** False if only a certificate admits a client. Then no stranger can ever be admitted. */
+  /** False if only certificates are accepted, so that a client without one can never be admitted. */
   get admitsBySasl(): boolean {
     return this.#host.access.required.includes('sasl')
   }
 
-  /** Returns true if this new connection has not shown what the endpoint requires. */
+  /** Returns true if this new connection still has to authenticate. */
   isStranger({ address, identity }: ClientConnection): boolean {
     const { required } = this.#host.access
     if (required.length === 0 || address === localAddress) return false
     return identity === null || !required.includes('x509')
   }
 
-  /** Calls `begin` once this stranger may have a new session. */
+  /** Calls `begin` once a session slot is free for this connection. */
   enqueue(connection: ClientConnection, begin: () => void): void {
     this.#waiting.set(connection, begin)
     this.#beginIfRoom(connection, begin)
   }
 
-  /** Takes the next requests of a stranger, until it has authenticated or left. */
+  /** Intercepts the connection's requests until it authenticates or closes. */
   examine(connection: ClientConnection, outcomes: Outcomes): void {
     this.#strangers.set(connection, new Stranger(this.#host, outcomes))
   }
 
-  /** Handles a request. Returns false if the connection is not examined. */
+  /** Handles a request. Returns false if the gate is not intercepting this connection. */
   take(connection: ClientConnection, reader: JuteReader): boolean {
     const stranger = this.#strangers.get(connection)
     if (stranger === undefined) return false
@@ -107,7 +108,7 @@ export class Gate {
     this.#waiting.delete(connection)
     stranger?.outcomes.onLeft?.()
     if (!this.#served.has(connection)) return
-    // Later, so that clients which fail at once cannot fill the log with sessions.
+    // Delay freeing the slot, so that clients that fail quickly cannot flood the log with sessions.
     this.#host.clock.after(this.#limits.strangerPauseMs, () => this.#release(connection))
   }
 
@@ -129,7 +130,7 @@ export class Gate {
     return true
   }
 
-  /** Gives the place of a former stranger to the next one. */
+  /** Frees the connection's slot, and passes it to the next eligible waiter. */
   #release(connection: ClientConnection): void {
     if (!this.#served.delete(connection)) return
     const left = (this.#servedByAddress.get(connection.address) ?? 1) - 1

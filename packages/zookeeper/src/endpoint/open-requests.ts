@@ -1,19 +1,19 @@
 /**
- * The open requests of a client's session, and the order of their replies.
+ * The request pipeline of one client session: submits requests to the peer, and sends replies in request order.
  *
- * Writes go to the ensemble at once. A read sees every request before it, and none after it: it is answered from
- * the present state if all earlier requests are answered. Meanwhile later writes are sent, too. The peer does the
- * open reads right before it applies the next write of the session.
+ * Writes are submitted immediately. A read must see all earlier requests and no later ones, so it is answered from the
+ * current state once the earlier requests are answered. A pending read need not block a later write: the read is
+ * attached to that write (`readsBefore`), and the peer executes it just before applying the write.
  *
- * That is so for reads of one znode, and for `addWatch` and `removeWatches`. These two must happen exactly once, so once a
- * later write carries them, they wait for it. All other reads, other requests about watches and refused ones wait until no
- * earlier request is open, and all later requests wait for them.
+ * Only single-znode reads, `addWatch` and `removeWatches` can be attached. The last two must run exactly once, so once
+ * attached they wait for their write. All other reads, other watch requests and rejected requests are barriers: they
+ * wait for all earlier requests, and block all later ones.
  *
- * A `sync` that waits behind a read needs no quorum round of its own if one has begun and ended since it was received. So a
- * client that sends a `sync` before each of a hundred reads waits for two rounds, not for a hundred.
+ * A queued `sync` needs no quorum round of its own if a round has started and succeeded since it arrived. So 100
+ * pipelined pairs of `sync` and read take two rounds, not 100.
  *
- * Invariants: C5 replies come in the order of requests; C6 a session reads its own writes, and none that it sent
- * later; C7 after a `sync`, it reads all that was committed when it sent that.
+ * Invariants: C5 replies come in the order of requests; C6 a session reads its own writes, and none that it sent later;
+ * C7 after a `sync`, it reads everything that was committed when the `sync` was sent.
  */
 import {
   Fifo,
@@ -42,14 +42,14 @@ import {
 } from './read-requests.ts'
 import type { ClientEvent, EndpointHost } from './host/endpoint-host.ts'
 
-/** A request that the peer answers later, with a delivery. */
+/** A request that is submitted to the peer and answered asynchronously. */
 export type PeerRequest =
   | { readonly type: 'write'; readonly request: WriteRequest; readonly parts: readonly MultiPart[] }
   | { readonly type: 'sync'; readonly path: string | null }
   | {
       readonly type: 'watches'
       readonly event: (call: CallId) => ClientEvent
-      /** What it does, if it only removes watches. */
+      /** The watches to remove, for `removeWatches`; otherwise `null`. */
       readonly removal: WireWatchChange | null
     }
 
@@ -59,25 +59,25 @@ export interface OpenRequest {
   readonly xid: number
   readonly opcode: number
   readonly receivedMs: number
-  /** Its position among the open requests that the session has received, from 1. */
+  /** The arrival order within the session, starting at 1. */
   readonly position: number
-  /** For a `sync` that the peer has: the position of the last request that was received before its round began. */
+  /** For a submitted `sync`: the position of the last request that arrived before its quorum round began. */
   coversUpTo: number
   readonly weight: number
   /** A request for the peer, a read, or the error code of a request that is already refused. */
   readonly what: PeerRequest | WireRead | number
-  /** What the peer can do for it right before a later write, if anything. */
+  /** The operation to attach to a later write; `null` if this request cannot be attached. */
   readonly read: ReadBefore | null
-  /** True once that is done, or the peer has it. */
+  /** True once the request is submitted, attached to a write, or answered. */
   isTaken: boolean
   /** 0 unless it was submitted to the peer. */
   call: CallId
   answer: Answer | null
-  /** Maximum zxid of the reply. It is below that of a later write that was answered first. */
+  /** Upper bound for the reply's zxid, to keep it below the zxid of a later write that completed first. */
   upTo: number
-  /** The reads that the peer does right before this write. */
+  /** The reads attached to this write. */
   readsBefore: readonly OpenRequest[]
-  /** What the peer has read for this request; `null` if it has not. */
+  /** The result of an attached read; `null` until the peer has executed it. */
   reading: { readonly znode: ReadingBefore } | null
 }
 
@@ -98,7 +98,7 @@ export class OpenRequests {
   readonly #host: EndpointHost
   readonly #session: RequestingSession
   readonly #outstanding: Outstanding
-  /** Requests that the peer has, and the reads between them. */
+  /** Requests submitted to the peer, and the reads between them. */
   readonly #asked = new Fifo<OpenRequest>()
   /** The reads in `#asked` after its last write. */
   #lastReads: OpenRequest[] = []
@@ -107,11 +107,11 @@ export class OpenRequests {
   #receivedCount = 0
   /** The requests up to this position were received before a quorum round began that has succeeded. */
   #syncedUpTo = 0
-  /** Later requests. The first one waits until `#asked` is empty. */
+  /** Requests not yet started. The first is blocked by the requests in `#asked`. */
   readonly #waiting = new Fifo<OpenRequest>()
-  /** The weight of all. */
+  /** Total weight of both queues, for backpressure: see outstanding.ts. */
   #weight = 0
-  /** Bytes that the peer has read for a client that does not take replies. */
+  /** Bytes of read results that are buffered because of backpressure. */
   #untakenBytes = 0
 
   constructor(host: EndpointHost, session: RequestingSession, outstanding: Outstanding) {
@@ -124,10 +124,7 @@ export class OpenRequests {
     return this.#asked.size + this.#waiting.size
   }
 
-  /**
-   * Answers a read or a refused request, at once or after the earlier requests. Passes a request to
-   * the peer.
-   */
+  /** Adds a request to the pipeline. A read or a rejected request is answered immediately if nothing is pending. */
   add(connection: ClientConnection, xid: number, opcode: number, what: OpenRequest['what']): void {
     if (this.size === 0 && !isPeerRequest(what)) {
       this.#replyFromState(connection, xid, opcode, what, null)
@@ -169,7 +166,7 @@ export class OpenRequests {
     this.#sendReplies(false)
   }
 
-  /** Stores what the peer has read right before it applied a write. */
+  /** Stores the results of the reads attached to a write. */
   onReadings({ call, zxid, readings }: Readings): void {
     const reads = this.#asking(call)?.readsBefore ?? noRequests
     let hasWatch = false
@@ -181,7 +178,7 @@ export class OpenRequests {
       if (read.connection.takesAnswers || typeof znode !== 'object') continue
       this.#untakenBytes += znode.stat.dataLength
     }
-    // A client drops the events that come before the reply of their watch. So that cannot wait until it takes replies.
+    // Clients drop events that arrive before the reply to `addWatch`, so send that reply despite backpressure.
     this.#sendReplies(false, hasWatch)
     const { connection, maxAnswerBytes } = this.#session
     const unwrittenBytes = hasWatch ? (connection?.unwrittenBytes ?? 0) : 0
@@ -189,15 +186,15 @@ export class OpenRequests {
   }
 
   /**
-   * Answers and submits the requests whose turn has come. Reads see the present state, so call this only after all
-   * deliveries of a step: before that, a read could see a later write.
+   * Answers or submits the requests that are no longer blocked. Call this only after handling the peer's whole batch of
+   * results: reads use the current state, and could otherwise see a later write.
    */
   proceed(): void {
     if (this.size > 0) this.#session.connection?.beginTurn()
     this.#sendReplies(true)
     for (let next = this.#waiting.first; next !== undefined; next = this.#waiting.first) {
       if (!this.#mayEnter(next)) break
-      // Only what the peer can do before a write may wait in `#asked`.
+      // A barrier read must not wait in `#asked`, where a later write could overtake it.
       if (this.#asked.size === 0 && !isPeerRequest(next.what) && !isReady(next, true)) break
       this.#waiting.shift()
       this.#enter(next)
@@ -206,7 +203,7 @@ export class OpenRequests {
     if (this.#outstanding.mayContinue(this.#weight)) this.#session.connection?.release('requests')
   }
 
-  /** Forgets the requests of a connection that the peer does not have yet. */
+  /** Drops a connection's requests that have not started. */
   leaveWaiting(from: ClientConnection): void {
     for (const { connection, weight } of this.#waiting) {
       if (connection === from) this.#weigh(-weight)
@@ -258,7 +255,8 @@ export class OpenRequests {
       }
       case 'sync':
         this.#syncCount += 1
-        // Behind a write it must ask the peer, because its reply needs a zxid from after that write.
+        // Reuse a finished round only at the head of the queue. Behind a write, the reply needs a zxid after that
+        // write.
         if (request.position <= this.#syncedUpTo && request === this.#asked.first) {
           request.answer = { type: 'synced', call, zxid: this.#session.replica.lastApplied }
         } else {
@@ -281,14 +279,14 @@ export class OpenRequests {
     return reads
   }
 
-  /** Returns the number of a write; `undefined` if its client does not count. */
+  /** Returns a write's sequence number for deduplication; `undefined` if the client does not number its writes. */
   #numberOf({ connection, xid }: OpenRequest, { type }: WriteRequest): number | undefined {
     // The end of a session needs no number, because nothing follows it.
     if (!connection.countsWrites || type === 'close-session') return undefined
     return numberOfWrite(xid, this.#session.lastRequestId)
   }
 
-  /** Returns the request with this call. It is nearly always one of the first. */
+  /** Finds an in-flight request by call id. The scan is short, because results mostly arrive in order. */
   #asking(call: CallId): OpenRequest | undefined {
     for (let index = 0; index < this.#asked.size; index += 1) {
       const request = this.#asked.at(index)
@@ -302,7 +300,7 @@ export class OpenRequests {
     for (let next = this.#asked.first; next !== undefined; next = this.#asked.first) {
       const { what } = next
       if (!isReady(next, isStateCurrent, isUrgent)) {
-        // No later write has come to carry this removal of watches.
+        // This `removeWatches` was not attached to a write, so submit it on its own.
         if (isStateCurrent && isPeerRequest(what) && !next.isTaken) this.#submit(next, what)
         return
       }
@@ -320,7 +318,7 @@ export class OpenRequests {
     if (answer !== null) {
       connection.noteAnswer(opcode, xid, receivedMs)
       if (writeAnswer(connection, request, answer, this.#session.replica)) return
-      // A client that counts its writes needs the answers before this one, or it would send their requests again.
+      // Flush the earlier replies to a client with numbered writes, or it would resend those requests.
       if (connection.countsWrites) connection.finish()
       else connection.destroy()
     } else if (reading === null) {
@@ -356,14 +354,14 @@ export class OpenRequests {
     }
   }
 
-  /** A write has failed, so the peer did not do the reads before it. Now they come before the next write. */
+  /** Handles a failed write, whose attached reads were not executed, by making them available to the next write. */
   #onFailed(write: OpenRequest): void {
     const unread = write.readsBefore.filter(({ reading }) => reading === null)
     if (unread.length === 0) return
     let last = this.#asked.size - 1
     while (!isWrite(this.#asked.at(last)?.what)) last -= 1
     if (this.#asked.at(last) !== write) {
-      // The next write is under way already, and may be applied before these reads.
+      // The next write is already in flight, and could be applied before these reads.
       write.connection.destroy()
       return
     }
@@ -402,7 +400,7 @@ function isWrite(what: OpenRequest['what'] | undefined): boolean {
   return what !== undefined && isPeerRequest(what) && what.type === 'write'
 }
 
-/** Returns true if a request can be answered. A read needs the present state, unless the peer has done it. */
+/** Returns true if a request can be answered now. A read needs the current state, unless its result is stored. */
 function isReady(request: OpenRequest, isStateCurrent: boolean, isUrgent = false): boolean {
   const { connection, what, call, answer, read, reading, isTaken } = request
   if (call !== 0) return answer !== null

@@ -1,6 +1,6 @@
 /**
- * The output of all connections of an endpoint. They share one writer, so the frames that a connection
- * writes in a row form one buffer. Each connection is flushed once per tick.
+ * A frame writer shared by all client connections. Consecutive frames for one connection, the current owner, form one
+ * contiguous buffer. The owner receives that buffer when it flushes, or when another connection starts writing.
  */
 import { JuteWriter } from '../jute/writer.ts'
 

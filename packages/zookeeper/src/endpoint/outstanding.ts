@@ -1,7 +1,7 @@
 /**
- * Limits the requests that are not answered yet. A connection is not read while it has too many, or while
- * all connections together have too many and it has at least one. A connection with none may always send
- * one, so no client has to wait only for others.
+ * Backpressure on pending client requests. Reading from a connection pauses when it reaches its own limit, or when all
+ * connections together reach the global limit. A connection with nothing pending may always send one request, so other
+ * clients cannot starve it.
  */
 import type { EndpointLimits } from './endpoint-limits.ts'
 

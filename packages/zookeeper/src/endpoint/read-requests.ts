@@ -68,7 +68,7 @@ export interface ReadContext {
   readonly identities: readonly Identity[]
   /** Maximum size of the answer to a `multiRead`, whose parts may all read the same large znode. */
   readonly maxAnswerBytes: number
-  /** The lists of children that any client has read. */
+  /** Cache of encoded child lists, shared by all sessions. */
   readonly lists: WrittenLists
   /** Sets a watch, before the next change is applied. Returns false if there are too many. */
   watch(path: string, mode: WireWatchMode): boolean
@@ -104,8 +104,8 @@ export function readWireRead(opcode: number, reader: JuteReader): WireRead | und
 }
 
 /**
- * Returns what the peer can do for this read right before a later write: read one znode, or add a persistent watch.
- * Returns `null` for all other reads.
+ * Converts a read into an operation that the peer can execute just before the session's next write, so that the write
+ * can be pipelined. Returns `null` unless it reads one znode without a watch, or adds a persistent watch.
  */
 export function readBeforeOf({ opcode, path, watch }: WireRead): ReadBefore | null {
   if (watch !== null) return opcode === opcodes.addWatch ? { path, adds: watch } : null
@@ -113,14 +113,14 @@ export function readBeforeOf({ opcode, path, watch }: WireRead): ReadBefore | nu
   return isOfZnode && !path.includes('\0') ? rooted(path) : null
 }
 
-/** Returns the error code of a request that the peer has done before a write. */
+/** Returns the error code for the result of a `readBeforeOf` operation or a watch removal. */
 export function errorOfReading(opcode: number, reading: ReadingBefore): number {
   if (reading === undefined) return wireErrors.noNode
   if (reading === false) return opcode === opcodes.addWatch ? limitError : wireErrors.noWatcher
   return reading === 'forbidden' ? wireErrors.noAuth : wireErrors.ok
 }
 
-/** Writes the result of such a request, which has no error. */
+/** Encodes the successful result of an operation that the peer executed before a write. */
 export function writeEarlierReading(
   writer: JuteWriter,
   opcode: number,
@@ -154,7 +154,7 @@ function addingWatch({ path: given, mode }: AddWatchRequest): WireRead {
   }
 }
 
-/** Checks now that a part has a path: later the reply has begun, and an error would come too late. */
+/** Validates a part's path at parse time, because an error cannot be sent once the reply has started. */
 function readable(part: MultiReadPart): MultiReadPart {
   pathOf(part.request.path)
   return part
@@ -168,7 +168,7 @@ function rooted(path: string): string {
   return path === '' ? '/' : path
 }
 
-/** Returns the error code of a read, or 0, and sets its watch. `exists` sets one without a znode, too. */
+/** Returns a read's error code, or 0, and sets its watch. `exists` sets a watch even on a missing znode. */
 export function errorOfRead(read: WireRead, context: ReadContext): number {
   const { opcode, path } = read
   switch (opcode) {
@@ -180,7 +180,7 @@ export function errorOfRead(read: WireRead, context: ReadContext): number {
     case opcodes.addWatch:
       return errorOfWatch(read, context, wireErrors.ok)
     case opcodes.exists:
-      // ZooKeeper checks the path of no other read.
+      // ZooKeeper validates the path only for `exists`.
       if (path.includes('\0')) return wireErrors.badArguments
       break
     default:
@@ -197,7 +197,7 @@ export function errorOfRead(read: WireRead, context: ReadContext): number {
   return errorOfWatch(read, context, wireErrors.ok)
 }
 
-/** Sets the watch of a read, if it has one. Returns `error`, or that of a limit if the watch is not set. */
+/** Sets the read's watch, if any. Returns `error`, or `limitError` if there are too many watches. */
 function errorOfWatch({ path, watch }: WireRead, context: ReadContext, error: number): number {
   return watch === null || context.watch(path, watch) ? error : limitError
 }

@@ -42,8 +42,8 @@ export function reconfigurationOf(
       ? changedMembers(configuration.members, request)
       : membersIn(request.newMembers)
   if (members?.some(({ role }) => role === 'voter') !== true) return wireErrors.badArguments
-  // Messages between peers cannot encode invalid members, so they are refused here. ZooKeeper accepts some of
-  // them, such as server.999, and then checks the permission. So this is checked first here, too.
+  // Reject invalid members here, because peer messages cannot encode them. ZooKeeper accepts some of them, such as
+  // server.999, and then checks the ACL. To match it, `noAuth` takes precedence over `badArguments`.
   if (flawOf(members) !== null || !accepts(members)) {
     const mayWrite = isAllowed(znode?.acl ?? [], permissions.write, identities)
     return mayWrite ? wireErrors.badArguments : wireErrors.noAuth

@@ -1,7 +1,6 @@
 /**
- * Reads the requests of a client that has a session, and passes them to it. A request that cannot be
- * parsed gets an error reply in the order of requests. As in ZooKeeper, an unknown opcode gets a reply,
- * then the connection is closed.
+ * Parses client requests and dispatches them to the client's session. A malformed request gets an error reply, in
+ * request order. As in ZooKeeper, an unknown opcode gets a reply and then closes the connection.
  */
 import type {
   CreateOperation,
@@ -126,7 +125,7 @@ function refuseReadOnly(
   if (isClose) connection.finish()
 }
 
-/** No object spread: V8 gives each such object a hidden class of its own, and all reads of it are slow. */
+/** Builds a create request. Avoids object spread, which gives each object its own V8 hidden class and slows access. */
 function createOf({ type, path, data, mode, sequential, acl }: CreateOperation): WriteRequest {
   return { type, path, data, mode, sequential, acl, parents: false }
 }
@@ -202,7 +201,7 @@ function write(
 
 function watchesAsked(session: SessionId, removes: boolean, reader: JuteReader): PeerRequest {
   const { path: given, watcherType } = readRemoveWatchesRequest(reader)
-  // As in ZooKeeper, a request may have no path. No watch has the empty one.
+  // As in ZooKeeper, the path may be null. It is treated as the empty path.
   const path = given ?? ''
   const watches = watchesOf(watcherType)
   return {

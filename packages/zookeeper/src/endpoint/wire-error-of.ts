@@ -3,8 +3,8 @@ import { errorCodes, type ErrorCode } from '@conclave/core/internal'
 import { wireErrors } from '../messages/headers.ts'
 
 /**
- * The code for a request above one of our limits. ZooKeeper 3.7 added an error for quotas, but clients of
- * earlier versions throw on unknown codes, which ends their connection. So our limits use one that all know.
+ * The code for a request that exceeds a limit. ZooKeeper 3.7 added `quotaExceeded`, but older clients throw and
+ * disconnect on unknown codes, so this is a code that every client knows.
  */
 export const limitError = wireErrors.badArguments
 
@@ -22,7 +22,7 @@ export function wireErrorOfFailure(code: ErrorCode): number | undefined {
     case 'SESSION_EXPIRED':
       return wireErrors.sessionExpired
     case 'BUSY':
-      // Not `throttledOp`, which clients before ZooKeeper 3.6 do not know, and which none tries again.
+      // Avoid `throttledOp`: clients before ZooKeeper 3.6 do not know it, and no client retries it.
       return wireErrors.operationTimeout
     case 'LIMIT_EXCEEDED':
       return limitError

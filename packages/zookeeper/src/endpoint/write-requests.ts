@@ -24,7 +24,7 @@ import { opcodes, wireErrors } from '../messages/headers.ts'
 import type { MultiPart, MultiResult } from '../messages/multi.ts'
 import { MalformedError } from '../jute/malformed-error.ts'
 
-/** An invalid TTL for invalid flags: the leader refuses both. */
+/** Represents invalid create flags as an invalid TTL, so that the leader rejects the request. */
 const noMode: CreateMode = { ttlMs: -1 }
 
 /** Returns the path of a request. As in ZooKeeper, a request without one cannot be parsed. */
@@ -33,14 +33,14 @@ export function pathOf(path: string | null): string {
   throw new MalformedError('RECORD', 'the path of a request is null')
 }
 
-/** Returns the path of a request for which ZooKeeper reports a missing path as an invalid one. */
+/** Maps a null path to the invalid empty path, for the requests where ZooKeeper treats both alike. */
 function validatedPath(path: string | null): string {
   return path ?? ''
 }
 
 /**
- * Converts an ACL. A missing one becomes empty, which the leader refuses. So is an empty id, which
- * replaces an id with half a surrogate pair: encoded for the leader, that would become another id.
+ * Converts an ACL. A null ACL becomes empty, and so does an id with a lone surrogate, which encoding would otherwise
+ * turn into a different id. The leader rejects both empty values.
  */
 function aclOf(acl: WireAcl): readonly AclEntry[] {
   return (acl ?? []).map(({ permissions, scheme, id }) => {

@@ -1,13 +1,13 @@
 /**
- * Keeps the lists of children that clients have read, as written bytes. When a group changes, all clients that watch it
- * read its new list at once. With a thousand names, writing them again for each client would take most of the time.
+ * Caches encoded child lists. When a znode's children change, all watching clients read the new list at once. With a
+ * thousand names, encoding it for each client would dominate the cost.
  *
- * A list is valid as long as its znode has the same pzxid, the zxid of the last change of its children.
+ * An entry is valid while the znode's pzxid, the zxid of the last change to its children, stays the same.
  */
 import type { Znode, Zxid } from '@conclave/core/internal'
 import { JuteWriter } from '../jute/writer.ts'
 
-/** Shorter lists are written each time. */
+/** Shorter lists are not cached. */
 const minCount = 16
 
 const maxKeptBytes = 4 * 1024 * 1024
@@ -22,7 +22,7 @@ interface WrittenList {
 
 export class WrittenLists {
   readonly #maxBytes: number
-  /** The list of each path, least recently written first. */
+  /** Entries by path, oldest first. */
   readonly #lists = new Map<string, WrittenList>()
   #bytes = 0
 
@@ -30,7 +30,7 @@ export class WrittenLists {
     this.#maxBytes = maxBytes
   }
 
-  /** The size of all kept lists. */
+  /** Total size of the cached lists. */
   get bytes(): number {
     return this.#bytes
   }

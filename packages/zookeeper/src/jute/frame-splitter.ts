@@ -14,7 +14,7 @@ const firstHeldBytes = 4 * 1024
 
 export class FrameSplitter {
   readonly #maxBytes: number
-  /** The current read, and how many of its bytes are used. */
+  /** The current chunk from the socket, and how many of its bytes are consumed. */
   #chunk: Buffer = Buffer.alloc(0)
   #taken = 0
   /** The first part of a frame that spans several reads, with its length prefix. */
@@ -31,7 +31,7 @@ export class FrameSplitter {
     return this.#heldBytes > 0 || this.#taken < this.#chunk.length
   }
 
-  /** Adds a read. Call `next` until it returns false before the next `push`. */
+  /** Adds a chunk. Call `next` until it returns false before the next `push`. */
   push(chunk: Buffer): void {
     assert(
       this.#taken === this.#chunk.length,
@@ -76,7 +76,7 @@ export class FrameSplitter {
     return true
   }
 
-  /** Moves up to `count` bytes from the current read to the end of the held bytes. */
+  /** Appends up to `count` bytes of the current chunk to the partial frame. */
   #hold(count: number): void {
     const part = Math.min(count, this.#chunk.length - this.#taken)
     if (part <= 0) return
@@ -96,7 +96,7 @@ export class FrameSplitter {
     if (this.#taken === this.#chunk.length) this.#letGo()
   }
 
-  /** Releases a read that is used up, so that its memory can be freed. */
+  /** Drops the consumed chunk, so that its memory can be freed. */
   #letGo(): void {
     this.#chunk = nothing
     this.#taken = 0

@@ -1,4 +1,4 @@
-/** The messages that begin a connection, and that prove who its client is. */
+/** Codecs for the handshake and authentication messages of ZooKeeper's client protocol. */
 import type { Long } from '../jute/long.ts'
 import type { JuteReader } from '../jute/reader.ts'
 import type { JuteWriter } from '../jute/writer.ts'
@@ -10,10 +10,10 @@ import type { JuteWriter } from '../jute/writer.ts'
 //   response  int protocolVersion (0) | int timeoutMs | long sessionId | buffer password | bool readOnly,
 //             if and only if the request had it
 //
-// Clients of a socket file send the version 1, which ZooKeeper does not have: they count their writes. A peer that knows
-// it responds with 1, and appends a long: the number of the session's last write that is in the log. From then on, the
-// xid of a write is the low 31 bits of its number. A write with a number that the log has was sent before: the peer
-// repeats its answer.
+// Numbered writes are a Conclave extension that makes resending safe. A client on the local socket requests it with
+// protocolVersion 1. A peer that supports it responds with 1, and appends a long: the sequence number of the last
+// logged write of the session. The xid of each write is then the low 31 bits of its sequence number. If that number is
+// already in the log, the write is a duplicate, and the peer only repeats its reply.
 //
 // If the session has expired, the server responds with zeros and a password of 16 zero bytes, then closes
 // the connection. The C client always reads 41 bytes: that is the length of a response with readOnly and a
@@ -62,7 +62,7 @@ export interface ConnectResponse {
   readonly password: Uint8Array | null
   /** `undefined` if the request did not have this byte. */
   readonly readOnly: boolean | undefined
-  /** The number of the session's last write in the log, if both sides count them. */
+  /** The sequence number of the session's last logged write. Only present with numbered writes. */
   readonly lastRequestId?: Long | undefined
 }
 

@@ -1,4 +1,4 @@
-/** What all requests and replies share: their headers, opcodes, error codes and xids. */
+/** The headers, opcodes, error codes and reserved xids (request ids) of ZooKeeper's client protocol. */
 import type { Long } from '../jute/long.ts'
 import type { JuteReader } from '../jute/reader.ts'
 import type { JuteWriter } from '../jute/writer.ts'
@@ -19,8 +19,8 @@ export const xids = {
   /** `setWatches` of the C client. The Java client gives it an ordinary xid. */
   setWatches: -8,
   /**
-   * The last message to a client of a socket file: the peer is closing, and has taken none of the requests that it has
-   * not answered. ZooKeeper has no such message.
+   * A Conclave extension, sent last to clients on the local socket: the peer is shutting down, and has not processed
+   * any unanswered request.
    */
   dismissal: -100,
   /**
@@ -171,8 +171,7 @@ export function wireErrorName(code: number): WireErrorName | undefined {
   return errorNames.get(code)
 }
 
-// Converts between the number of a write and its xid, which has only the low 31 bits. Both sides of a connection with
-// numbered writes count them: see connect.ts.
+// An xid holds only the low 31 bits of a write's sequence number. connect.ts describes numbered writes.
 
 const xidCount = 2 ** 31
 
@@ -181,7 +180,7 @@ export function xidOfWrite(number: number): number {
   return number % xidCount
 }
 
-/** Returns the number of the write with this xid. Of all numbers that fit, it is the one closest to `near`. */
+/** Recovers a write's sequence number: the number closest to `near` whose low 31 bits equal `xid`. */
 export function numberOfWrite(xid: number, near: number): number {
   const number = near - (near % xidCount) + xid
   if (number - near > xidCount / 2) return number - xidCount

@@ -1,4 +1,4 @@
-/** The requests that contain other requests, and their responses. */
+/** Codecs for ZooKeeper's batch requests, `multi` and `multiRead`, and their responses. */
 import { MalformedError } from '../jute/malformed-error.ts'
 import type { JuteReader } from '../jute/reader.ts'
 import type { JuteWriter } from '../jute/writer.ts'

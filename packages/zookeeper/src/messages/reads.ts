@@ -1,4 +1,4 @@
-/** The requests that read, and their responses. */
+/** Codecs for the read requests of ZooKeeper's client protocol, and their responses. */
 import type { JuteReader } from '../jute/reader.ts'
 import type { JuteWriter } from '../jute/writer.ts'
 import {

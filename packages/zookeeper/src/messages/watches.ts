@@ -1,4 +1,4 @@
-/** The requests that set and remove watches, and the event of a watch. */
+/** Codecs for the watch requests and watch events of ZooKeeper's client protocol. */
 import type { Long } from '../jute/long.ts'
 import type { JuteReader } from '../jute/reader.ts'
 import type { JuteWriter } from '../jute/writer.ts'

@@ -1,4 +1,4 @@
-/** The requests that write, and their responses. */
+/** Codecs for the write requests of ZooKeeper's client protocol, and their responses. */
 import type { Long } from '../jute/long.ts'
 import type { JuteReader } from '../jute/reader.ts'
 import type { JuteWriter } from '../jute/writer.ts'

@@ -1,4 +1,4 @@
-/** The records that several messages contain. */
+/** Codecs for the stat and ACL records, which several ZooKeeper messages contain. */
 import type { Long } from '../jute/long.ts'
 import type { JuteReader } from '../jute/reader.ts'
 import type { JuteWriter } from '../jute/writer.ts'

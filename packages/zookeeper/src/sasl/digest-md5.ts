@@ -35,7 +35,7 @@ export class SaslUsers {
   /** The hashes of each user's name, realm and passwords. */
   readonly #secrets = new Map<string, readonly string[]>()
 
-  /** A user has several passwords while it changes from one to the next. */
+  /** A user may have several passwords, to allow rotation. */
   constructor(users: Iterable<readonly [name: string, passwords: readonly string[]]>) {
     for (const [name, passwords] of users) {
       // Java hashes text as the RFC demands; kazoo and others always hash UTF-8.
@@ -73,11 +73,11 @@ export class SaslUsers {
     }
     const user = this.#userNamed(name)
     const exchange = { nonce, cnonce, uri, authzid }
-    // An unknown user takes as long as a wrong password.
+    // Hash for unknown users too, so that timing does not reveal which users exist.
     const secret = (this.#secrets.get(user) ?? [nobodysSecret]).find((one) =>
       isSame(hashOf(one, exchange, 'AUTHENTICATE'), response),
     )
-    // Not its name: people type passwords into the wrong field.
+    // Keep the name out of the log: it may be a password typed into the wrong field.
     if (!this.#secrets.has(user)) return { type: 'refused', reason: 'its SASL user is unknown' }
     if (secret === undefined) {
       return { type: 'refused', reason: `the password of the SASL user ${user} is wrong` }

@@ -3,7 +3,7 @@
 /** The limit of RFC 2831 for a client's response. Challenges are shorter. */
 const maxTokenBytes = 4_096
 
-/** Without `(?!\s)`, blanks would be tried on both sides of an empty value, in quadratic time. */
+/** Matches one directive. `(?!\s)` prevents quadratic backtracking over whitespace around an empty value. */
 const directive = /([\w-]+)\s*=\s*(?!\s)(?:"((?:[^"\\]|\\.)*)"|([^\s",]*))\s*(?:,[\s,]*|$)/sy
 
 /**

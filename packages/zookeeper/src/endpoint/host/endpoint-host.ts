@@ -1,6 +1,7 @@
 /**
- * The interface between an endpoint and its peer. The peer treats the sessions of ZooKeeper clients as it
- * treats those of its own application: with the same events, deliveries and guarantees.
+ * The interface between the endpoint (the server for ZooKeeper clients) and the peer that hosts it. The endpoint
+ * submits events; the peer processes them in batches, called steps, and returns deliveries: results and watch events.
+ * ZooKeeper sessions get the same guarantees as the sessions of the embedding application.
  */
 import type {
   CallId,
@@ -71,7 +72,7 @@ export interface DiskUse {
   readonly logBytes: number
 }
 
-/** Which clients a peer knows. */
+/** The settings for client authentication. */
 export interface ClientAccess {
   /** The users of SASL; `null` for no SASL. */
   readonly users: SaslUsers | null
@@ -84,7 +85,9 @@ export interface ClientAccess {
 }
 
 export interface EndpointHost {
-  /** Returns the answer to the word `ensm`: what the peer knows of its ensemble, as JSON. A stranger gets only figures. */
+  /**
+   * Returns the ensemble status as JSON, for the four-letter word `ensm`. Unauthenticated clients get only a summary.
+   */
   ensembleText?(isStranger: boolean): string
   readonly limits: Limits
   readonly clock: Clock

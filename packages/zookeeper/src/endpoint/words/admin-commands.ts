@@ -166,7 +166,7 @@ function connection(one: ConnectionView): Fields {
   }
 }
 
-/** Like a follower of ZooKeeper: it does not know when sessions expire. */
+/** Lists ephemeral znodes by session. Expiry times are empty, as on a ZooKeeper follower. */
 function sessions({ host }: EndpointView): Fields {
   const all = host.replica.sessions
   const owners = [...all.sessions()].map(({ id }) => [id, [...all.ephemeralsOf(id)]] as const)
@@ -228,7 +228,7 @@ async function serverStatistics(view: EndpointView): Promise<Fields> {
 function votingView(_view: EndpointView, { members }: EnsembleView): Fields {
   const voters = members.filter(({ role, host }) => role === 'voter' && host !== undefined)
   const shown = voters.map(({ id, host, port, clientAddress }) => {
-    // One port has both jobs.
+    // A peer uses the same port for replication and elections.
     const addresses = [`${String(host)}:${String(port)}`]
     const view = {
       server_addresses: addresses,

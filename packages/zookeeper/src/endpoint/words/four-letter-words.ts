@@ -40,8 +40,8 @@ export type FourLetterWord = (typeof fourLetterWords)[number]
 const maskWords = ['gtmk', 'stmk']
 
 /**
- * Not a word of ZooKeeper: the command line asks it, because the texts of the others must stay as ZooKeeper has them.
- * It continues `srvr`, and is allowed with it.
+ * A Conclave extension that gives the CLI the ensemble status, since the standard words must keep ZooKeeper's output.
+ * It is enabled whenever `srvr` is.
  */
 const ensembleWord = 'ensm'
 
@@ -60,7 +60,7 @@ export function fourLetterWordOf(prefix: number): string | undefined {
   return isKnown ? word : undefined
 }
 
-/** Returns the answer to a word; a refusal if the word is not `allowed`, or not for a stranger (gate.ts). */
+/** Returns the answer to a word, or a refusal if the word is not in `allowed` or requires authentication. */
 export function answerWord(
   word: string,
   allowed: readonly string[],
