@@ -1,4 +1,7 @@
-/** The log of a replica with discovery: what it waits for, when it joins, and why the members change. Each fact comes once. */
+/**
+ * Turns the status of a replica with discovery into log lines: readiness, joining an ensemble, membership changes and
+ * discovery problems. Compares each status with the previous one, so that every change is logged once.
+ */
 import type { Status } from 'conclave'
 import type { Severity } from './log.ts'
 import { otherEnsembleText } from './text/discovery-text.ts'
@@ -33,7 +36,7 @@ export class FormationLog {
 }
 
 function restartLines({ lastRestart }: FormationStatus, last: FormationStatus | undefined): Line[] {
-  // A restart that the first status already shows has happened in an earlier process.
+  // `lastRestart` is the last automatic recovery. One in the first status predates this process, and is not logged.
   const isNew = last !== undefined && lastRestart?.atMs !== last.lastRestart?.atMs
   return isNew && lastRestart !== undefined ? [['warning', lastRestart.message]] : []
 }
@@ -73,7 +76,9 @@ function waitLines({ waitsFor }: FormationStatus, last: FormationStatus | undefi
   return [['info', waitsFor === undefined ? 'ready' : `not ready: ${waitsFor}`]]
 }
 
-/** Rounds and votes of an election change all the time, and so does its cause, which is in brackets. */
+/**
+ * Strips numbers and parenthesized details, which change constantly during an election, so that reasons compare equal.
+ */
 function keyOf(reason: string | undefined): string | undefined {
   return reason?.replace(/\(.*|[\d, ]+/gs, '')
 }

@@ -1,6 +1,6 @@
 /**
- * The port of `conclave serve` for HTTP: the dashboard, probes, metrics and commands, which change nothing. It opens before the peer,
- * because loading a large snapshot can take longer than a liveness probe waits.
+ * The HTTP server of `conclave serve`: dashboard, health probes, metrics and read-only admin commands. It starts before
+ * the peer, because loading a large snapshot can outlast a liveness probe.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { isIP, type AddressInfo } from 'node:net'
@@ -18,7 +18,7 @@ export class HttpPort {
   constructor(place: HttpPlace) {
     this.#place = place
     this.#server = createServer((request, response) => {
-      request.url = this.#withUsualPath(request.url ?? '/')
+      request.url = this.#normalizeCommandPath(request.url ?? '/')
       this.#handler(request, response)
     })
   }
@@ -41,7 +41,7 @@ export class HttpPort {
     })
   }
 
-  /** Answers for this peer from now on. */
+  /** Starts routing requests to the opened peer. */
   serve(peer: Peer): void {
     const pages = dashboard(peer)
     const routes = httpHandler(peer)
@@ -49,7 +49,7 @@ export class HttpPort {
       if (!/^\/(\?|$)/.test(request.url ?? '/')) routes(request, response)
       else if (isOwnBrowser(request.socket.remoteAddress, request.headers.host)) {
         pages(request, response)
-      } else answerOthers(response)
+      } else refuseRemote(response)
     }
   }
 
@@ -59,7 +59,7 @@ export class HttpPort {
     this.#server.closeAllConnections()
   }
 
-  #withUsualPath(url: string): string {
+  #normalizeCommandPath(url: string): string {
     const { commandPath } = this.#place
     const rest = url.slice(commandPath.length)
     const isCommand = url.startsWith(commandPath) && /^([/?]|$)/.test(rest)
@@ -68,17 +68,17 @@ export class HttpPort {
 }
 
 /**
- * Returns true if a browser on this machine asks, or one at the other end of a tunnel. The pages show all znodes that need no
- * identity, and the port may be open to a whole network for its metrics. Another name than `localhost` can belong to a site
- * whose owner has pointed it at this machine.
+ * Returns true for a loopback request, direct or tunnelled. Only those get the dashboard, because it shows all
+ * world-readable znodes, and the port may be exposed for metrics. The Host header must be `localhost` or an IP address,
+ * to prevent DNS rebinding.
  */
 export function isOwnBrowser(address = '', host = 'localhost'): boolean {
   const name = host.replace(/:\d+$/, '').replace(/^\[|\]$/g, '')
-  const isNear = /^(::ffff:)?127\.|^::1$/.test(address)
-  return isNear && (name === 'localhost' || isIP(name) !== 0)
+  const isLoopback = /^(::ffff:)?127\.|^::1$/.test(address)
+  return isLoopback && (name === 'localhost' || isIP(name) !== 0)
 }
 
-function answerOthers(response: ServerResponse): void {
+function refuseRemote(response: ServerResponse): void {
   response.writeHead(403, { 'content-type': 'text/plain; charset=utf-8' })
   response.end(
     'The dashboard has no login, so it answers only browsers on this machine. From others, use a tunnel\n' +

@@ -1,6 +1,6 @@
 /**
- * Reports voters without a link to this peer: once when the link is missing, and once when it is there again,
- * however often the peers try to connect.
+ * Produces log lines about unreachable voters: one when the connection is lost and one when it is restored, regardless
+ * of the number of reconnect attempts.
  */
 import type { Member, Status } from 'conclave'
 import type { Severity } from './log.ts'
@@ -17,7 +17,9 @@ export class MissingVoters {
   #silent: readonly number[] = []
   readonly #reported = new Set<number>()
 
-  /** Returns what to log. A voter is missing if it is silent at two checks in a row: links may be made anew. */
+  /**
+   * Returns the lines to log. A voter must be silent in two consecutive checks, so that brief reconnects are ignored.
+   */
   check({ silentVoters, members, refusals }: LinkStatus): [Severity, string][] {
     const lines: [Severity, string][] = []
     const nameOf = (id: number): string => {
@@ -27,14 +29,14 @@ export class MissingVoters {
     for (const id of silentVoters) {
       if (!this.#silent.includes(id) || this.#reported.has(id)) continue
       this.#reported.add(id)
-      // A refusal names the peer so, and says what to do.
+      // Prefer the reason for a refused connection, which includes advice. Such messages contain "peer <id> (".
       const refusal = refusals.find((reason) => reason.includes(`peer ${String(id)} (`))
       lines.push(['warning', `no link to ${nameOf(id)}: ${refusal ?? unreachable}`])
     }
     for (const id of this.#reported) {
       if (silentVoters.includes(id)) continue
       this.#reported.delete(id)
-      // A voter that was removed from the ensemble is not missing either, but has no link.
+      // A removed voter also leaves the silent list, but must not be logged as reconnected.
       const isMember = members.some((member) => member.id === id)
       if (isMember) lines.push(['info', `linked to ${nameOf(id)}`])
     }

@@ -1,14 +1,14 @@
 /**
- * Finds the address that a server's own name stands for, before the peer opens. In Kubernetes, a pod's name is
- * in DNS only some seconds after the pod has started. On Debian, a machine's own name is 127.0.1.1, which no
- * other machine can reach.
+ * Resolves the server's own host name before the peer listens on it. Retries, because a Kubernetes pod's name appears
+ * in DNS only seconds after the pod starts. Warns about loopback results, because Debian maps the machine's name to
+ * 127.0.1.1, which other machines cannot reach.
  */
 import { lookup } from 'node:dns'
 import { isIP } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { OpenOptions } from 'conclave'
 
-/** How names are resolved, and how the time passes. Tests replace it. */
+/** The resolver and the timer, which tests replace. */
 export interface Dependencies {
   /** Rejects with the `code` of `dns.lookup`. */
   readonly addressOf: (name: string) => Promise<string>
@@ -16,10 +16,10 @@ export interface Dependencies {
 }
 
 const retryMs = 1_000
-/** A DNS server may remember for 30 s that a name did not exist. */
+/** Long enough to outlast 30 s of negative DNS caching. */
 const maxRetryCount = 60
 /** The errors of `dns.lookup` for a name that may exist later. */
-const passing = ['ENOTFOUND', 'EAI_AGAIN']
+const retryableCodes = ['ENOTFOUND', 'EAI_AGAIN']
 
 /** Resolves a name with the system's resolver. */
 function systemAddressOf(name: string): Promise<string> {
@@ -32,8 +32,8 @@ function systemAddressOf(name: string): Promise<string> {
 }
 
 /**
- * Returns the options with the address to listen on, if the peer would listen on its own name. Waits up to a
- * minute for the name. If it is still unknown, returns the options as they are, and `open` says what is wrong.
+ * Sets `listen.host` to the resolved address of the peer's host name, retrying for up to a minute. If the name does not
+ * resolve, returns the options unchanged, and `open` reports the error.
  */
 export async function withOwnAddress(
   options: OpenOptions,
@@ -52,7 +52,7 @@ export async function withOwnAddress(
       }
       return { ...options, listen: { ...options.listen, host } }
     } catch (error) {
-      if (!passing.includes((error as NodeJS.ErrnoException).code ?? '')) return options
+      if (!retryableCodes.includes((error as NodeJS.ErrnoException).code ?? '')) return options
       if (count === 0) {
         const seconds = String((maxRetryCount * retryMs) / 1_000)
         warn(

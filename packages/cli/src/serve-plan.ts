@@ -1,9 +1,9 @@
-/** What `conclave serve` does with its configuration, for the log and for `--check`. */
+/** Summarizes the configuration of `conclave serve`, for the startup log and for `--check`. */
 import type { EnsembleDiscovery, OpenOptions, ZooKeeperPorts } from 'conclave'
 import type { Configuration } from './configuration/configuration.ts'
 import { discoveryIn, isListed, type ServeOptions } from './configuration/serve-options.ts'
 
-/** Returns the addresses for clients. `ports` are those that are open. */
+/** Formats the client addresses, using the port numbers in `ports`. */
 export function placesOf(
   { zookeeper }: ServeOptions,
   ports: Partial<ZooKeeperPorts> | undefined,
@@ -17,7 +17,7 @@ export function placesOf(
   ]
 }
 
-/** Returns the configuration as a few lines for people. It has no secrets. */
+/** Returns a readable summary of the configuration, without secrets. */
 export function planOf({ options, http, source }: Configuration): string {
   const { dir, ensemble, zookeeper } = options
   const { port, secure } = zookeeper ?? {}
@@ -76,7 +76,7 @@ function protectionOf({ tls, secret }: ServeOptions): string {
   return secret === undefined ? 'not protected' : 'a shared secret'
 }
 
-/** Returns a host as it stands before a port: IPv6 in brackets. */
+/** Formats a host for `host:port`, with IPv6 addresses in brackets. */
 function shown(host: string): string {
   return host.includes(':') && !host.startsWith('[') ? `[${host}]` : host
 }

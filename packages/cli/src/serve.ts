@@ -19,9 +19,9 @@ import { checkZooKeeperData } from './zookeeper-data.ts'
 import { reasonOf, UsageError } from './configuration/usage.ts'
 
 /** Time for the handover to another peer. After it, the process ends anyway. */
-const farewellMs = 10_000
+const shutdownTimeoutMs = 10_000
 /** Time for a peer to open and close again, if a signal arrives while it opens. */
-const openingFarewellMs = 2_000
+const earlyShutdownTimeoutMs = 2_000
 /** Time between two checks for missing voters. */
 const checkMs = 1_000
 
@@ -41,8 +41,8 @@ async function serveUntil(asked: Promise<string>, args: readonly string[]): Prom
   const oldData = flags.ignoresZooKeeperData ? undefined : await checkZooKeeperData(configuration)
   if (oldData !== undefined) log('warning', oldData)
   if (flags.isCheck) {
-    await checked(configuration)
-    // Node.js prints the warnings about the options later.
+    await validateOptions(configuration)
+    // Let Node.js print the option warnings first, which it emits asynchronously.
     await setImmediate()
     process.stdout.write(planOf(configuration))
     return 0
@@ -50,48 +50,48 @@ async function serveUntil(asked: Promise<string>, args: readonly string[]): Prom
   const http = configuration.http && new HttpPort(configuration.http)
   await http?.open()
   try {
-    return await served(asked, configuration, http)
+    return await runPeer(asked, configuration, http)
   } finally {
     http?.close()
   }
 }
 
 /** Opens the peer, and waits for its end. Returns the exit code. */
-async function served(
+async function runPeer(
   asked: Promise<string>,
   configuration: Configuration,
   http: HttpPort | undefined,
 ): Promise<number> {
-  const opening = opened(configuration)
+  const opening = openPeer(configuration)
   onHangUp(opening, configuration)
   const first = await Promise.race([opening, asked])
   if (typeof first === 'string') {
-    await endOpening(opening, first)
+    await stopDuringStartup(opening, first)
     return 0
   }
   http?.serve(first)
-  tell(first, configuration)
+  logPeerEvents(first, configuration)
   // If the peer fails during a check, `closed` gives the reason.
-  tellMissingVoters(first, asked).catch(() => undefined)
+  logMissingVoters(first, asked).catch(() => undefined)
   if (isListed(configuration.options)) {
-    return ended(first, onTermination(first, asked, 'handing over'))
+    return waitForExit(first, onTermination(first, asked, 'handing over'))
   }
-  tellFormation(first, asked).catch(() => undefined)
-  return ended(first, onTermination(first, asked, 'leaving the ensemble'))
+  logFormation(first, asked).catch(() => undefined)
+  return waitForExit(first, onTermination(first, asked, 'leaving the ensemble'))
 }
 
 /**
- * Closes the peer as soon as it is open. A large snapshot can take longer to load than a container may take to
- * end. Then the process ends during that: for the data, it is the same as a crash.
+ * Handles a signal during startup: closes the peer once it has opened, but waits only briefly. Loading a large snapshot
+ * can outlast a container's grace period, and exiting during the load is as safe as a crash.
  */
-async function endOpening(opening: Promise<Peer>, signal: string): Promise<void> {
+async function stopDuringStartup(opening: Promise<Peer>, signal: string): Promise<void> {
   log('info', `${signal}: ending before the peer is open`)
-  const closed = opening.then((peer) => peer.close({ timeoutMs: openingFarewellMs }))
-  await Promise.race([closed, setTimeout(openingFarewellMs)])
+  const closed = opening.then((peer) => peer.close({ timeoutMs: earlyShutdownTimeoutMs }))
+  await Promise.race([closed, setTimeout(earlyShutdownTimeoutMs)])
 }
 
 /** Waits for the end of the peer, after a signal or a failure. Returns the exit code. */
-async function ended(peer: Peer, closing: () => Promise<void>): Promise<number> {
+async function waitForExit(peer: Peer, closing: () => Promise<void>): Promise<number> {
   const failure = await peer.closed
   if (failure !== undefined) {
     log('error', failure.message)
@@ -102,12 +102,12 @@ async function ended(peer: Peer, closing: () => Promise<void>): Promise<number> 
   return 0
 }
 
-async function opened({ options: given, source }: Configuration): Promise<Peer> {
-  // `tell` warns of an unprotected port, in the form of the log.
+async function openPeer({ options: given, source }: Configuration): Promise<Peer> {
+  // An explicit `requireAuth: false` silences the library's warning about an open port. `logPeerEvents` logs it instead.
   const options = { ...given, zookeeper: { requireAuth: false, ...given.zookeeper } }
   try {
     const warn = (text: string): void => log('warning', text)
-    // A recovery that was ordered and is refused says so through `onWait`.
+    // `onWait` reports if a recovery requested with `recover --next-start` is refused.
     return await open(
       isListed(options) ? await withOwnAddress(options, warn) : { ...options, onWait: warn },
     )
@@ -120,7 +120,7 @@ async function opened({ options: given, source }: Configuration): Promise<Peer> 
   }
 }
 
-/** The advice of `open` names its options, which a `zoo.cfg` cannot set. */
+/** Returns a hint with the CLI flags for the options in an error from `open`, which `zoo.cfg` cannot set. */
 function flagsFor(message: string): string {
   if (message.startsWith('option secret is missing')) {
     return '. The flags for these are --secret-file; --tls-cert, --tls-key and --tls-ca; and --insecure'
@@ -128,16 +128,16 @@ function flagsFor(message: string): string {
   return message.includes('users in zookeeper.sasl') ? '. The flag for users is --jaas-file' : ''
 }
 
-/** Checks the options as `open` does, without opening: an aborted signal ends it before it does anything. */
-async function checked({ options, ...rest }: Configuration): Promise<void> {
+/** Validates the options without starting a peer: with an aborted signal, `open` stops after validation. */
+async function validateOptions({ options, ...rest }: Configuration): Promise<void> {
   try {
-    await opened({ ...rest, options: { ...options, signal: AbortSignal.abort() } })
+    await openPeer({ ...rest, options: { ...options, signal: AbortSignal.abort() } })
   } catch (error) {
     if (!(error instanceof CoordinationError && error.code === 'ABORTED')) throw error
   }
 }
 
-function tell(peer: Peer, { options, source }: Configuration): void {
+function logPeerEvents(peer: Peer, { options, source }: Configuration): void {
   const places = placesOf(options, peer.status().zookeeper).join(' and ')
   const name = isListed(options) ? `peer ${String(peer.id)}` : 'this replica'
   log('info', `${name} serves clients at ${places}; data in ${options.dir}; ${source}`)
@@ -155,7 +155,7 @@ function tell(peer: Peer, { options, source }: Configuration): void {
 }
 
 /** Logs which voters are missing, until the peer ends. */
-async function tellMissingVoters(peer: Peer, asked: Promise<string>): Promise<void> {
+async function logMissingVoters(peer: Peer, asked: Promise<string>): Promise<void> {
   const voters = new MissingVoters()
   const over = Promise.race([asked, peer.closed]).then(() => true)
   while (!(await Promise.race([over, setTimeout(checkMs, false)]))) {
@@ -163,8 +163,8 @@ async function tellMissingVoters(peer: Peer, asked: Promise<string>): Promise<vo
   }
 }
 
-/** Logs how the replica finds its ensemble, and how that changes, until the peer ends. */
-async function tellFormation(peer: Peer, asked: Promise<string>): Promise<void> {
+/** Logs discovery and membership changes until shutdown. */
+async function logFormation(peer: Peer, asked: Promise<string>): Promise<void> {
   const formation = new FormationLog()
   const check = (): void => {
     for (const [severity, text] of formation.check(peer.status())) log(severity, text)
@@ -181,9 +181,9 @@ function onTermination(peer: Peer, asked: Promise<string>, step: string): () => 
   let closing: Promise<void> | undefined
   void asked.then((signal) => {
     log('info', `${signal}: ${step}, then ending`)
-    // With discovery the default is as long, and lets the last voters wait for a successor.
+    // With discovery, use the default timeout: it is equally long, but lets the last voters wait for a successor.
     const hasDiscovery = peer.status().directoryId !== undefined
-    closing = peer.close({ timeoutMs: hasDiscovery ? undefined : farewellMs })
+    closing = peer.close({ timeoutMs: hasDiscovery ? undefined : shutdownTimeoutMs })
   })
   return async () => closing
 }

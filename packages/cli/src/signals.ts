@@ -1,6 +1,6 @@
 /**
- * SIGTERM and SIGINT: the first one asks the command to end, a second one ends it at once. The command listens
- * before it loads anything: as process 1 of a container, it would otherwise ignore a signal.
+ * Signal handling for `conclave serve`: the first SIGTERM or SIGINT starts a graceful shutdown, and a second forces an
+ * exit. The handlers are installed before anything loads, because PID 1 in a container ignores unhandled signals.
  */
 
 /** Exit codes after a second signal, as in shells: 128 plus the signal's number. */

@@ -1,4 +1,4 @@
-/** Notices the data of Apache ZooKeeper beside a peer, which would give that server's clients an empty tree. */
+/** Detects Apache ZooKeeper data that was not imported. A peer does not read it, so clients would see an empty tree. */
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -6,8 +6,8 @@ import type { Configuration } from './configuration/configuration.ts'
 import { UsageError } from './configuration/usage.ts'
 
 /**
- * Throws a `UsageError` if the folders of a `zoo.cfg` have data of ZooKeeper, and the peer has none yet. Returns a
- * warning if it has some.
+ * Looks for ZooKeeper data in the directories of a `zoo.cfg`. If there is any, throws a `UsageError` on the peer's
+ * first start, and returns a warning once the peer has its own data.
  */
 export async function checkZooKeeperData({
   zooKeeperDirs = [],

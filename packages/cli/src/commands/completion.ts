@@ -83,7 +83,7 @@ if [[ $zsh_eval_context[-1] == loadautofunc ]]; then _conclave "$@"; else compde
 }
 
 function flagsOf({ name, flags }: Command): readonly string[] {
-  // The flags of a peer are all its own.
+  // `serve` does not take the common flags.
   const all = name === 'serve' ? flags : { ...flags, ...commonFlags }
   return Object.keys(all).map((flag) => `--${flag}`)
 }

@@ -1,4 +1,4 @@
-/** The command `conclave` without its process: finds the command that the arguments name, and runs it. */
+/** Dispatches CLI arguments to a command, or prints help or the version. Stdio and signals are injected. */
 import { UsageError } from '../configuration/usage.ts'
 import { splitCommand } from '../frame/arguments.ts'
 import { exitCodes } from '../frame/exit-codes.ts'

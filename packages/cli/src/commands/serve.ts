@@ -1,4 +1,4 @@
-/** The description of `conclave serve`. main.ts runs it: a server needs nothing of the other commands. */
+/** Describes `conclave serve` for help and completion. main.ts runs it directly, without loading the other commands. */
 import { serveFlags, usage } from '../configuration/serve-options.ts'
 import { UsageError } from '../configuration/usage.ts'
 import { defineCommand } from '../frame/command.ts'

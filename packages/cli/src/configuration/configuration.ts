@@ -31,7 +31,7 @@ export interface Configuration {
 }
 
 /** The configuration without file and flags. */
-const alone: Configuration = {
+const defaultConfiguration: Configuration = {
   options: { dir: 'conclave-data', ensemble: 'standalone', zookeeper: { port: 2181 } },
   notes: [],
   source: 'no configuration file',
@@ -42,7 +42,7 @@ const alone: Configuration = {
 /** Reads the configuration file, if the flags name one. Flags override the file. */
 export async function configurationOf(flags: ServeFlags & AccessFlags): Promise<Configuration> {
   const { config } = flags
-  const read = config === undefined ? alone : await readFileOf(config, flags)
+  const read = config === undefined ? defaultConfiguration : await readFileOf(config, flags)
   const { options } = read
   if (flags.options.ensemble !== undefined && config !== undefined) {
     throw new UsageError(`--ensemble and ${config} both list the ensemble; remove one of them`)
@@ -106,22 +106,22 @@ function readFileOf(file: string, flags: AccessFlags): Promise<Configuration> {
   return file.toLowerCase().endsWith('.json') ? readJsonFile(file) : readZooCfg(file, flags)
 }
 
-type Bag = Record<string, unknown>
+type JsonObject = Record<string, unknown>
 
 /**
- * Reads the options of `open()` from a JSON file, and leaves their check to it. In the file, `cert`, `key`, `ca` and
- * `jaasFile` are names of files, and `secretFile` names the file with the `secret`, or a list of files. The names are
- * relative to the JSON file. Throws a `UsageError` for an unreadable file.
+ * Reads the options of `open()` from a JSON file, leaving validation to `open()`. `cert`, `key`, `ca` and `jaasFile`
+ * are file names, and `secretFile` names one or more files with the `secret`, all relative to the JSON file. Throws a
+ * `UsageError` for an unreadable file.
  */
 export async function readJsonFile(file: string): Promise<Configuration> {
-  const { secretFile, ...bag } = bagOf(parse(file, await readText(file)), file)
+  const { secretFile, ...fields } = requireObject(parse(file, await readText(file)), file)
   const folder = dirname(file)
   if (secretFile !== undefined) {
     const key = `${file}: secretFile`
     const files = [secretFile].flat().map((one) => pathOf(one, folder, key))
-    bag['secret'] = await secretsIn(files, key)
+    fields['secret'] = await secretsIn(files, key)
   }
-  const { tls, zookeeper } = bag
+  const { tls, zookeeper } = fields
   const sasl = isRecord(zookeeper) ? zookeeper['sasl'] : undefined
   if (isRecord(sasl) && sasl['jaasFile'] !== undefined) {
     sasl['jaasFile'] = pathOf(sasl['jaasFile'], folder, `${file}: zookeeper.sasl.jaasFile`)
@@ -134,11 +134,11 @@ export async function readJsonFile(file: string): Promise<Configuration> {
     ...(isRecord(tls) ? { tls: await credentialsIn(tls, folder, `${file}: tls.`) } : {}),
   })
   const read = await renewal()
-  if (isRecord(tls)) bag['tls'] = { ...tls, ...read.tls }
+  if (isRecord(tls)) fields['tls'] = { ...tls, ...read.tls }
   if (isRecord(zookeeper) && isRecord(secure)) {
-    bag['zookeeper'] = { ...zookeeper, secure: { ...secure, ...read.zookeeper } }
+    fields['zookeeper'] = { ...zookeeper, secure: { ...secure, ...read.zookeeper } }
   }
-  const options = { dir: 'conclave-data', ensemble: 'standalone', ...bag } as ServeOptions
+  const options = { dir: 'conclave-data', ensemble: 'standalone', ...fields } as ServeOptions
   return {
     options,
     notes: [],
@@ -154,7 +154,7 @@ function parse(file: string, text: string): unknown {
   } catch (error) {
     const at = /position (\d+)/.exec(reasonOf(error))?.[1]
     const line = at === undefined ? '' : `:${String(text.slice(0, Number(at)).split('\n').length)}`
-    // V8 quotes the text around the mistake, which can be the secret.
+    // Strip V8's excerpt of the invalid text, which could contain the secret.
     const reason = reasonOf(error).replace(
       /^Unexpected token .* is not valid JSON$/s,
       'Unexpected token in JSON',
@@ -163,11 +163,11 @@ function parse(file: string, text: string): unknown {
   }
 }
 
-function bagOf(value: unknown, file: string): Bag {
+function requireObject(value: unknown, file: string): JsonObject {
   if (isRecord(value)) return value
   throw new UsageError(`${file} must contain a JSON object with the options of open()`)
 }
 
-function isRecord(value: unknown): value is Bag {
+function isRecord(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

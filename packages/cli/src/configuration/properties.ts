@@ -1,11 +1,10 @@
 /**
- * Reads Java's properties files, such as `zoo.cfg`: `key=value`, `key: value` or `key value`; comments after `#` or
- * `!`; a backslash at the end of a line continues it, and escapes a character elsewhere.
+ * Parses Java properties files, such as `zoo.cfg`: `key=value`, `key: value` or `key value`, with `#` and `!` comments,
+ * backslash escapes and line continuations.
  *
- * One deviation: a backslash stays where it ends or separates the names in a path of Windows. Java reads
- * `C:\data` as `C:data`, `C:\temp` with a tab, and joins `C:\data\` with the setting in the next line, which
- * nobody means. So a backslash stays before a letter or digit, except in `\u0041`, and before a line that is a
- * setting or a comment of its own.
+ * Unlike Java, it preserves Windows paths. Java reads `C:\data` as `C:data`, finds a tab in `C:\temp`, and joins
+ * `C:\data\` with the next line. Here a backslash is literal before a letter or digit (except in `\u0041`), and at the
+ * end of a line if the next line is a setting or a comment.
  */
 import { readAnyText, type TextFile } from './text-file.ts'
 import { UsageError } from './usage.ts'
@@ -14,7 +13,7 @@ import { UsageError } from './usage.ts'
 export class Properties {
   readonly file: string
   readonly #properties: ReadonlyMap<string, Property>
-  readonly #asked = new Set<string>()
+  readonly #readKeys = new Set<string>()
 
   constructor(file: string, properties: ReadonlyMap<string, Property>) {
     this.file = file
@@ -26,7 +25,7 @@ export class Properties {
   }
 
   text(key: string): string | undefined {
-    this.#asked.add(key)
+    this.#readKeys.add(key)
     const value = this.#properties.get(key)?.value
     return value === '' ? undefined : value
   }
@@ -51,10 +50,10 @@ export class Properties {
     return [...this.#properties.keys()].filter((key) => key.startsWith(prefix))
   }
 
-  /** Returns the error for an invalid value. `fix` says what to do. A doubt about the value is often the cause. */
+  /** Builds the error for an invalid value, with the advice `fix`. Appends any syntax warning, as the likely cause. */
   wrong(key: string, fix: string): UsageError {
-    const { value = '', doubt } = this.#properties.get(key) ?? {}
-    const cause = value === '' || doubt === undefined ? '' : `; the value ${doubt}`
+    const { value = '', warning } = this.#properties.get(key) ?? {}
+    const cause = value === '' || warning === undefined ? '' : `; the value ${warning}`
     return new UsageError(`${this.placeOf(key)}: ${key} is ${value}: ${fix}${cause}`)
   }
 
@@ -65,13 +64,13 @@ export class Properties {
 
   /** The keys that were never read. */
   get unknownKeys(): readonly string[] {
-    return [...this.#properties.keys()].filter((key) => !this.#asked.has(key))
+    return [...this.#properties.keys()].filter((key) => !this.#readKeys.has(key))
   }
 
-  /** Warnings about values that were read, but may mean something else than their author thinks. */
-  get doubts(): readonly string[] {
-    return [...this.#properties].flatMap(([key, { doubt }]) =>
-      doubt === undefined || !this.#asked.has(key) ? [] : [`${this.placeOf(key)}: ${key} ${doubt}`],
+  /** Syntax warnings for the values that were read. */
+  get warnings(): readonly string[] {
+    return [...this.#properties].flatMap(([key, { warning }]) =>
+      warning === undefined || !this.#readKeys.has(key) ? [] : [`${this.placeOf(key)}: ${key} ${warning}`],
     )
   }
 }
@@ -79,8 +78,8 @@ export class Properties {
 export interface Property {
   readonly value: string
   readonly line: number
-  /** Why the value may mean something else than its author thinks. */
-  readonly doubt: string | undefined
+  /** A warning about a likely syntax mistake, such as quotes around the value. */
+  readonly warning: string | undefined
 }
 
 function parseProperties({ text, encoding }: TextFile): ReadonlyMap<string, Property> {
@@ -91,7 +90,7 @@ function parseProperties({ text, encoding }: TextFile): ReadonlyMap<string, Prop
     properties.set(unescaped(key).trim(), {
       value: unescaped(value).trim(),
       line,
-      doubt: doubtAbout(value, encoding),
+      warning: warningFor(value, encoding),
     })
   }
   return properties
@@ -106,7 +105,7 @@ interface LogicalLine {
   readonly line: number
 }
 
-/** The start of a line that does not continue the one before: `key=`, or `#` and a space. */
+/** Matches a line that is never a continuation: a setting (`key=`) or a comment. */
 const ownLine = /^\s*(?:[\w.]+\s*=|[#!]\s)/
 
 /** Joins continued lines, and leaves out comments and empty lines. */
@@ -141,15 +140,15 @@ function unescaped(text: string): string {
   )
 }
 
-/** Returns the warning for a value that people often write in another way than Java reads it. */
-function doubtAbout(value: string, encoding: TextFile['encoding']): string | undefined {
+/** Returns a warning for a common mistake, where Java would not read the value as its author intended. */
+function warningFor(value: string, encoding: TextFile['encoding']): string | undefined {
   if (value === '') return 'is empty: the default counts'
   if (/\\(?:[a-zA-Z\d]|$)/.test(value.replace(escape, ''))) {
     return 'has a backslash, which ZooKeeper drops: write two, which both understand'
   }
   if (/^(["']).*\1\s*$/.test(value)) return 'has quotation marks, which are part of it: remove them'
   if (/\s#/.test(value)) return 'has a #, which is part of it: write a comment on its own line'
-  // ZooKeeper always reads ISO-8859-1. But editors save UTF-8, and people mean the letters that they see.
+  // ZooKeeper always reads ISO-8859-1. We use the file's actual encoding, so warn where the results differ.
   const letter = encoding === 'ISO-8859-1' ? undefined : /\P{ASCII}/u.exec(value)?.[0]
   if (letter === undefined) return undefined
   const units = letter.split('').map((unit) => unit.charCodeAt(0).toString(16).padStart(4, '0'))

@@ -71,9 +71,9 @@ export async function readFlags(args: readonly string[]): Promise<ServeFlags> {
   }
 }
 
-/** Only a list of members has ids. `open` checks the other forms. */
+/** Parses `--ensemble`. Text with `id=` entries is a member list; other forms are left to `open` to validate. */
 function ensembleIn(text: string): ServeOptions['ensemble'] {
-  // Settings of discovery follow a question mark.
+  // An `=` after `?` belongs to the query string of a discovery URL.
   if (/^[^?]*=/.test(text)) return membersIn(text, '--ensemble')
   if (text === 'standalone' || text.includes(':')) return text
   throw new UsageError(
@@ -124,7 +124,7 @@ export function membersIn(list: string, argument: string): Members {
   return list.split(',').map((part) => {
     const [, id, place, port, rest = ''] =
       /^(\d+)=(.+?):(\d+)((?::\w+)?(?:;.+)?)$/.exec(part.trim()) ?? []
-    // The line of a zoo.cfg has two ports. Only the first one is used.
+    // Repeat the port, because the zoo.cfg syntax requires two. Only the first is used.
     const line = parseServer(Number(id), `${place ?? ''}:${port ?? ''}:${port ?? ''}${rest}`)
     if (typeof line !== 'string') {
       const { id: listed, host, port: listens, role, client } = line

@@ -1,6 +1,6 @@
 /**
- * What `conclave serve` can be told: its flags, for parsing, help and completion, and the options that they become. Of the
- * package, only types are imported here, so help is fast.
+ * The flags, usage text and option types of `conclave serve`. Imports only types from `conclave`, so that help and
+ * completion start quickly.
  */
 import type { EnsembleDiscovery, OpenOptions, ReplicaOptions, ZooKeeperPorts } from 'conclave'
 import { flagLines } from './usage.ts'
@@ -111,8 +111,8 @@ export function isListed(options: ServeOptions): options is OpenOptions {
 export const everyAddress = '::'
 
 /**
- * Returns the host on which a `zoo.cfg` makes a server listen. ZooKeeper listens on every address of both families if there is none, and
- * also for `0.0.0.0`. Node.js takes the latter as IPv4 alone.
+ * Converts a `zoo.cfg` host to a listen address. To ZooKeeper, a missing host or `0.0.0.0` means all IPv4 and IPv6
+ * addresses, whereas Node.js would bind `0.0.0.0` for IPv4 only.
  */
 export function listenHostOf(host: string | undefined): string {
   return host === undefined || host === '0.0.0.0' ? everyAddress : host
@@ -127,7 +127,7 @@ export interface HttpPlace {
   readonly commandPath: string
 }
 
-/** The place without any setting. */
+/** The default HTTP address and command path. */
 export const defaultHttpPlace: HttpPlace = {
   host: '127.0.0.1',
   port: 8080,

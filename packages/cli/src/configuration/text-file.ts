@@ -1,7 +1,4 @@
-/**
- * Reads the files that flags and settings name: text, certificates and secrets. They are read as editors save them: in
- * UTF-8 or UTF-16, with or without a byte order mark. The mark is not part of the text.
- */
+/** Reads configuration files, certificates and secrets. Detects UTF-8 and UTF-16, and strips the byte order mark. */
 import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { resolve } from 'node:path'
@@ -25,7 +22,7 @@ interface Messages {
 /** Reads a file in UTF-8 or UTF-16. Throws a `UsageError` if it cannot be read, or is not text. */
 export async function readText(file: string, messages: Messages = {}): Promise<string> {
   const { text, encoding } = await readAnyText(file, messages)
-  // A guess would read other letters than the user wrote, for example in a secret or a path.
+  // Guessing the encoding could silently corrupt a secret or a path.
   if (encoding === 'ISO-8859-1') throw notText(file, messages)
   return text
 }
@@ -33,7 +30,7 @@ export async function readText(file: string, messages: Messages = {}): Promise<s
 /** Reads a file like `readText`. A file that is not in UTF-8 or UTF-16 is read as ISO-8859-1. */
 export async function readAnyText(file: string, messages: Messages = {}): Promise<TextFile> {
   const decoded = decode(await readBytes(file, messages))
-  // UTF-16 without a mark looks like this, and so do binary files.
+  // NUL characters indicate a binary file, or UTF-16 without a byte order mark.
   if (decoded.text.includes('\0')) throw notText(file, messages)
   return decoded
 }
@@ -63,7 +60,7 @@ export async function* decodeStream(
   let bytes = Buffer.alloc(0)
   for await (const chunk of stream) {
     bytes = Buffer.concat([bytes, Buffer.from(chunk)])
-    // Perhaps half a byte order mark.
+    // Wait for more input: this byte may be the first half of a byte order mark.
     if (decoder === undefined && bytes.length === 1 && bytes.readUInt8() >= 0xfe) continue
     decoder ??= new TextDecoder(utf16Of(bytes))
     yield decoder.decode(bytes, { stream: true })
@@ -83,10 +80,10 @@ function notText(file: string, { before = '', fix }: Messages): UsageError {
   return new UsageError(`${before}${file} is not text in UTF-8: save it with this encoding${hint}`)
 }
 
-/** More than any znode or configuration has. A wrong file, such as a disk image, must not fill the memory. */
+/** Exceeds any znode or configuration, but keeps a wrong file, such as a disk image, from exhausting memory. */
 const maxBytes = 2 ** 26
 
-/** Reads a whole stream. Throws a `UsageError`, which names it, as soon as it is too long. */
+/** Reads a stream to its end. Throws a `UsageError` as soon as it exceeds `maxBytes`. */
 export async function readBounded(stream: Readable, name: string): Promise<Buffer> {
   const chunks: Buffer[] = []
   let size = 0
@@ -105,8 +102,8 @@ export async function readBounded(stream: Readable, name: string): Promise<Buffe
 type Credentials = NonNullable<OpenOptions['tls']>
 
 /**
- * Reads the files that `cert`, `key` and `ca` name, relative to `folder`. Missing names are left to
- * `open()`. Throws a `UsageError` that names the key, with `before` in front.
+ * Reads the PEM files named by `cert`, `key` and `ca`, relative to `folder`. `open()` reports missing keys. Throws a
+ * `UsageError` prefixed with `before` and the key.
  */
 export async function credentialsIn(
   names: Readonly<Record<string, unknown>>,
@@ -126,7 +123,7 @@ export async function credentialsIn(
 
 /** Reads a PEM file. Throws a `UsageError` that begins with `before`. */
 export async function pemIn(file: string, before = ''): Promise<string> {
-  // Only the comments in a PEM file can have other characters than ASCII, in any encoding.
+  // Accept any encoding: PEM is ASCII, apart from comments.
   const { text } = await readAnyText(file, { before, fix: 'specify a readable PEM file' })
   return text
 }
@@ -139,7 +136,7 @@ export function pathOf(value: unknown, folder: string, what: string): string {
 
 const minSecretLength = 16
 
-/** Reads one secret from each file. There are two while the secret of an ensemble changes. */
+/** Reads the secrets in these files. Two files are given during a rotation. */
 export async function secretsIn(
   files: readonly string[],
   key: string,
@@ -149,9 +146,8 @@ export async function secretsIn(
 }
 
 /**
- * Reads a secret from a file. Spaces and empty lines around it, and the kind of its line breaks, do not
- * count: nobody sees them in an editor, but the secrets of two peers would differ. Version 0.1 counted them,
- * so a file that has some gives two secrets: that version's first, then the text.
+ * Reads a secret, trimming whitespace and normalizing line breaks, so that invisible differences do not lock a peer
+ * out. Version 0.1 did not normalize. If the two forms differ, returns both, the 0.1 form first.
  */
 async function secretIn(file: string, key: string): Promise<readonly string[]> {
   const bytes = await readBytes(file, { before: `${key}: ` })

@@ -1,4 +1,4 @@
-/** Wrong usage, and the help against it. Nothing is imported here, so help is fast. */
+/** Usage errors, "did you mean" suggestions and flag help. Has no imports, so that help starts quickly. */
 
 /** A flag or a line of a file is invalid. The message says what, where and how to fix it. */
 export class UsageError extends Error {
@@ -19,7 +19,7 @@ export function suggestion(word: string, known: readonly string[], prefix = ''):
   return best === undefined ? '' : `; did you mean ${prefix}${best.one}?`
 }
 
-/** Returns how many letters must be added, removed, replaced or swapped with the next one. */
+/** Returns the edit distance, counting insertions, deletions, substitutions and adjacent transpositions. */
 function distanceOf(a: string, b: string): number {
   let before: number[] = []
   let last = Array.from({ length: b.length + 1 }, (_, index) => index)
@@ -48,7 +48,7 @@ export interface FlagsOf {
   readonly runsProgram?: boolean
 }
 
-/** Returns the error for one of `parseArgs`, whose own messages are for the authors of a program. */
+/** Converts an error from `parseArgs`, worded for developers, into a `UsageError` for users. */
 export function flagFault(error: unknown, { command, ...rest }: FlagsOf): UsageError {
   const message = reasonOf(error)
   const [, extra] = /^Unexpected argument '(.*)'/s.exec(message) ?? []

@@ -3,7 +3,7 @@ import type { Properties } from './properties.ts'
 
 interface Ignored {
   readonly reason: string
-  /** The value that describes what a peer does anyway. It needs no warning. */
+  /** The value that matches Conclave's behaviour, and so needs no warning. */
   readonly same?: string
 }
 
@@ -63,7 +63,7 @@ const ignored: Readonly<Record<string, Ignored>> = {
   'DigestAuthenticationProvider.digestAlg': { reason: 'digests are SHA-1', same: 'sha1' },
 }
 
-/** Reasons for all settings that begin in the same way. */
+/** Ignored settings that are matched by pattern. */
 const ignoredGroups: readonly (readonly [start: RegExp, why: Ignored])[] = [
   [/^ssl\.(quorum\.)?(crl|ocsp)$/, revocation],
   [/^ssl\.(quorum\.)?(protocol|enabledProtocols|ciphersuites)$/, tlsOfNode],

@@ -1,4 +1,4 @@
-/** The settings of `zoo.cfg` that say which clients a peer admits, and the PEM files for clients and for links between peers. */
+/** Converts the security settings of `zoo.cfg`: client authentication, and TLS for clients and between peers. */
 import { dirname, resolve } from 'node:path'
 import type { JaasFile, OpenOptions, ZooKeeperOptions } from 'conclave'
 import type { Properties } from './properties.ts'
@@ -7,21 +7,21 @@ import { pemIn, readText } from './text-file.ts'
 
 type Access = Pick<ZooKeeperOptions, 'requireAuth' | 'sasl' | 'superUsers' | 'superDigest'>
 
-/** ZooKeeper takes it from the command line of Java, which a peer does not have. */
+/** A JVM system property in ZooKeeper. There is no JVM here, so it is read from `zoo.cfg`. */
 const jaasKey = 'java.security.auth.login.config'
 const jaasAdvice = `name a JAAS file with --jaas-file or ${jaasKey}`
 const knownProviders =
   /^org\.apache\.zookeeper\.server\.auth\.(SASL|X509|Digest|IP)AuthenticationProvider$/
 
-/** What decides about the admission of clients, besides the file. */
+/** Command-line inputs that affect client authentication. */
 export interface AccessFlags {
   /** The value of `--jaas-file`. */
   readonly jaasFile?: string | undefined
-  /** True for a command that only needs to know the peer, and serves no client. */
+  /** Skips the client settings, for commands such as `restore` that serve no clients. */
   readonly ignoresClients?: boolean
 }
 
-/** Throws a `UsageError`. */
+/** Returns the client authentication options, and appends warnings to `notes`. Throws a `UsageError`. */
 export async function accessIn(
   cfg: Properties,
   flags: AccessFlags,
@@ -39,7 +39,7 @@ export async function accessIn(
   }
   const requireAuth = requiredIn(cfg, jaasFile !== undefined)
   const sasl = jaasFile === undefined ? undefined : { jaasFile, section }
-  // Such a line is often left from another setup. Earlier versions ignored it, so it must not stop a start.
+  // Unless SASL is required, a bad JAAS file only warns: the setting is often stale, and earlier versions ignored it.
   const isOptional = flags.jaasFile === undefined && ![requireAuth].flat().includes('sasl')
   const fault = sasl !== undefined && isOptional ? await faultOf(sasl) : undefined
   if (fault !== undefined) {
@@ -55,10 +55,10 @@ export async function accessIn(
   })
 }
 
-/** Returns why `open` would refuse a JAAS file. An aborted signal ends it after the check of its options. */
+/** Validates a JAAS file, and returns the error message, if any. With an aborted signal, `open` only checks options. */
 async function faultOf(sasl: JaasFile): Promise<string | undefined> {
   const { CoordinationError, open } = await import('conclave')
-  // The real start warns of the user `super`, if its options call for that.
+  // `superUsers` suppresses the warning about a user named `super`, which is left to the real start.
   const zookeeper = { port: 0, sasl, superUsers: ['sasl:super'] }
   const signal = AbortSignal.abort()
   const error = await open({ id: 1, dir: '.', ensemble: 'standalone', zookeeper, signal }).catch(
@@ -74,7 +74,7 @@ function requiredIn(cfg: Properties, hasUsers: boolean): Access['requireAuth'] {
   const schemesKey = 'enforce.auth.schemes'
   const [isSaslOnly, isEnforced] = [cfg.flag(saslKey), cfg.flag(enforceKey)]
   const listed = cfg.text(schemesKey)?.split(',') ?? []
-  // As in ZooKeeper, it overrides the other two.
+  // As in ZooKeeper, `sessionRequireClientSASLAuth` overrides the `enforce.auth` settings.
   if (isSaslOnly === true) {
     if (hasUsers) return ['sasl']
     throw cfg.wrong(saslKey, `no client could authenticate; ${jaasAdvice}`)
@@ -188,7 +188,7 @@ function storesIn(
   const trustStore = at(`${prefix}.trustStore.location`)
   const passphrase = cfg.text(`${prefix}.keyStore.password`)
   const passphraseFile = at(`${prefix}.keyStore.passwordPath`)
-  // An authority in a PEM file has no passphrase.
+  // Only mark these keys as read: a PEM trust store has no passphrase.
   cfg.text(`${prefix}.trustStore.password`)
   cfg.text(`${prefix}.trustStore.passwordPath`)
   if (keyStore !== undefined) return { keyStore, trustStore, passphrase, passphraseFile }
@@ -214,7 +214,7 @@ async function read({ keyStore, trustStore, ...given }: Stores): Promise<Credent
     given.passphraseFile === undefined
       ? given.passphrase
       : (await readText(given.passphraseFile)).replace(/[\r\n]+$/, '')
-  // The line break after a part can be missing, or have a space before it.
+  // Normalize the line break after each PEM block, which may be missing or follow a space.
   const parts = (own.match(/-----BEGIN ([^-]+)-----[^]+?-----END \1-----/g) ?? []).map(
     (part) => `${part}\n`,
   )

@@ -25,8 +25,8 @@ const defaultTickMs = 3_000
 const longestSessionMs = 60_000
 const maxPeerId = 255
 
-/** A server, and how its vote counts. */
-type ListedServer = ServerLine & Counting
+/** A server with its voting weight and group. */
+type ListedServer = ServerLine & VoteWeight
 
 /** Reads `zoo.cfg` and the files that it names. Throws a `UsageError`. */
 export async function readZooCfg(file: string, flags: AccessFlags = {}): Promise<Configuration> {
@@ -47,7 +47,7 @@ export async function readZooCfg(file: string, flags: AccessFlags = {}): Promise
   checkPeerType(cfg, self, notes)
   const times = timesIn(cfg, notes)
   const secure = flags.ignoresClients === true ? undefined : await securePortIn(cfg)
-  const clientPlace = clientPlaceIn(cfg, self, cfg.text('secureClientPort') !== undefined)
+  const clientPlace = clientAddressIn(cfg, self, cfg.text('secureClientPort') !== undefined)
   const links = await linkTlsIn(cfg)
   const tls = isStandalone ? undefined : links
   const options: OpenOptions = {
@@ -79,13 +79,13 @@ export async function readZooCfg(file: string, flags: AccessFlags = {}): Promise
     ...(secure === undefined ? {} : { zookeeper: await secure.renewal() }),
     ...(tls === undefined ? {} : { tls: await tls.renewal() }),
   })
-  const http = adminPlaceIn(cfg, notes)
+  const http = adminAddressIn(cfg, notes)
   return {
     options,
     http,
-    notes: [...notes, ...cfg.doubts, ...ignoredSettings(cfg)],
+    notes: [...notes, ...cfg.warnings, ...ignoredSettings(cfg)],
     source: file,
-    // After `notes`, which lists dataLogDir as ignored only while it is unread.
+    // Must come after `notes`: reading `dataLogDir` would suppress the warning that it is ignored.
     zooKeeperDirs: [folder, resolve(dirname(file), cfg.text('dataLogDir') ?? dataDir)],
     renewal: secure === undefined && tls === undefined ? undefined : renewal,
   }
@@ -96,7 +96,7 @@ async function serversIn(cfg: Properties, notes: string[]): Promise<readonly Lis
   const dynamic = cfg.text('dynamicConfigFile')
   const file =
     dynamic === undefined ? cfg : await Properties.read(resolve(dirname(cfg.file), dynamic))
-  const counting = countingIn(file)
+  const voteWeights = voteWeightsIn(file)
   const servers = file.keysFrom('server.').map((key) => {
     const id = Number(key.slice('server.'.length))
     if (!Number.isInteger(id) || id < 1 || id > maxPeerId) {
@@ -109,15 +109,15 @@ async function serversIn(cfg: Properties, notes: string[]): Promise<readonly Lis
       const why = 'a peer takes its port for TLS clients from secureClientPort'
       notes.push(`${file.placeOf(key)}: the secure client address ${secure} is ignored: ${why}`)
     }
-    const { weight, group } = counting.get(id) ?? {}
-    // Nobody waits for a vote that counts nothing. Such a server is an observer here.
+    const { weight, group } = voteWeights.get(id) ?? {}
+    // A server with weight 0 never affects a quorum, so it becomes an observer.
     if (weight === 0) return { ...server, role: 'observer' as const }
     return server.role === 'observer' ? server : { ...server, ...without({ weight, group }) }
   })
   return servers.sort((a, b) => a.id - b.id)
 }
 
-/** Reports a `peerType` that contradicts the line of this server. That line decides, as in ZooKeeper. */
+/** Warns if `peerType` contradicts this server's `server.N` line, which takes precedence, as in ZooKeeper. */
 function checkPeerType(cfg: Properties, self: ServerLine | undefined, notes: string[]): void {
   const own = self?.role === 'observer' ? 'observer' : 'participant'
   if ((cfg.text('peerType')?.toLowerCase() ?? own) === own) return
@@ -146,8 +146,9 @@ async function idIn(
 }
 
 /**
- * Returns the options of a member. Clients learn the part after `;` and no `clientPort`, as in ZooKeeper: that
- * would be the address of this server alone, and a client that follows `/zookeeper/config` forgets all others.
+ * Converts a server line to a member. As in ZooKeeper, only the client address after `;` is published, never
+ * `clientPort`. That port is known for this server alone, so clients that track `/zookeeper/config` would drop the
+ * rest.
  */
 function memberOf(server: ListedServer): Exclude<OpenOptions['ensemble'], 'standalone'>[number] {
   const { id, host, port, role, client, weight, group } = server
@@ -156,7 +157,7 @@ function memberOf(server: ListedServer): Exclude<OpenOptions['ensemble'], 'stand
 }
 
 /** Returns the address for clients: `clientPort`, or the part after `;` in the line of this server. */
-function clientPlaceIn(
+function clientAddressIn(
   cfg: Properties,
   self: ServerLine | undefined,
   isSecure: boolean,
@@ -172,9 +173,8 @@ function clientPlaceIn(
 }
 
 /**
- * Returns the timeouts. A leader sends a heartbeat every 100 ms. A peer counts as gone after
- * `syncLimit` ticks of silence, but after a third of the shortest session timeout at the latest:
- * sessions must survive an election.
+ * Derives the timeouts from ZooKeeper's ticks. Heartbeats are at most 100 ms apart. A peer is considered failed after
+ * `syncLimit` ticks of silence, capped at a third of the minimum session timeout, so that sessions survive an election.
  */
 function timesIn(cfg: Properties, notes: string[]) {
   const tickTime = cfg.integer('tickTime', 1) ?? defaultTickMs
@@ -231,15 +231,15 @@ function wordsIn(cfg: Properties, notes: string[]): readonly string[] {
 const maxGroup = 255
 const maxWeight = 65_535
 
-/** How the vote of a server counts. */
-export interface Counting {
+/** A server's weight and group in hierarchical quorums. */
+export interface VoteWeight {
   readonly weight?: number
   readonly group?: number
 }
 
-/** Returns how the vote of each listed server counts, from `group.N` and `weight.N`. Throws a `UsageError`. */
-function countingIn(file: Properties): ReadonlyMap<number, Counting> {
-  const counting = new Map<number, Counting>()
+/** Parses `group.N` and `weight.N` into a map by server id. Throws a `UsageError`. */
+function voteWeightsIn(file: Properties): ReadonlyMap<number, VoteWeight> {
+  const voteWeights = new Map<number, VoteWeight>()
   for (const key of file.keysFrom('group.')) {
     const group = numberIn(file, key, maxGroup, 'groups')
     for (const server of (file.text(key) ?? '').split(':')) {
@@ -247,18 +247,18 @@ function countingIn(file: Properties): ReadonlyMap<number, Counting> {
       if (!/^\d+$/.test(server.trim())) {
         throw file.wrong(key, 'list the numbers of its servers, as 1:2:3')
       }
-      if (counting.get(id)?.group !== undefined) {
+      if (voteWeights.get(id)?.group !== undefined) {
         throw file.wrong(key, `server ${String(id)} is in another group too; remove it from one`)
       }
-      counting.set(id, { group })
+      voteWeights.set(id, { group })
     }
   }
   for (const key of file.keysFrom('weight.')) {
     const id = numberIn(file, key, maxGroup, 'servers')
     const weight = file.integer(key, 0, maxWeight)
-    if (weight !== undefined) counting.set(id, { ...counting.get(id), weight })
+    if (weight !== undefined) voteWeights.set(id, { ...voteWeights.get(id), weight })
   }
-  return counting
+  return voteWeights
 }
 
 /** Returns the number after the dot in a key. */
@@ -270,11 +270,11 @@ function numberIn(file: Properties, key: string, max: number, what: string): num
 }
 
 /**
- * Returns the place of ZooKeeper's AdminServer. A peer opens that port only if the file asks for it, and on this machine
- * only: earlier versions opened none, and ZooKeeper's own defaults show it to everybody. For the same reason a wrong
- * value is a warning: it does not stop a peer that started before.
+ * Returns the HTTP address from the `admin.*` settings. Unlike in ZooKeeper, the port is off unless configured, and
+ * defaults to loopback. Earlier versions ignored these settings, and an upgrade must neither expose a port nor prevent
+ * a start, so an invalid value only warns.
  */
-function adminPlaceIn(cfg: Properties, notes: string[]): HttpPlace | undefined {
+function adminAddressIn(cfg: Properties, notes: string[]): HttpPlace | undefined {
   try {
     const isEnabled = cfg.flag('admin.enableServer')
     const port = cfg.integer('admin.serverPort', 0, 65_535)

@@ -1,6 +1,6 @@
 /**
- * The directory of a peer on this machine, from `--dir`. While the peer runs, it answers HTTP there with all routes of
- * `conclave/http`, and needs no port for it.
+ * Accesses a local peer through its data directory (`--dir`). A running peer is queried over HTTP on its local socket,
+ * which serves all routes of `conclave/http`. A stopped peer's data is read from disk.
  */
 import { existsSync } from 'node:fs'
 import { request, type IncomingMessage } from 'node:http'
@@ -8,7 +8,7 @@ import type { Socket } from 'node:net'
 import { join, resolve } from 'node:path'
 import { StoppedTree } from './stopped-tree.ts'
 
-/** An error that the peer has answered. */
+/** A request to the peer failed or timed out. */
 class Refused extends Error {
   override readonly name = 'Refused'
   readonly code: string | undefined
@@ -27,23 +27,23 @@ class NotRunning extends Error {
   readonly code = 'NOT_RUNNING'
 }
 
-export interface Question {
+export interface PeerRequest {
   readonly path: string
   /** Sent with POST. Without it, the method is GET. */
   readonly body?: object
   readonly signal: AbortSignal
-  /** How long the peer may be silent, before its answer or within it. Default: no limit. */
+  /** Idle timeout, before and during the response. Default: no limit. */
   readonly timeoutMs?: number
 }
 
-/** The peer gets the same limit, and its own error says more. */
+/** Added to the timeout, so that the peer's own, more informative timeout error arrives first. */
 const graceMs = 1_000
 
 export class PeerDirectory {
   readonly dir: string
   #tree: Promise<StoppedTree> | undefined
 
-  /** Also takes the `dataDir` of a `zoo.cfg`, whose peer is in the folder `conclave`. */
+  /** `dir` may also be the `dataDir` of a `zoo.cfg`, which has the peer's data in the subfolder `conclave`. */
   constructor(dir: string) {
     const inner = resolve(dir, 'conclave')
     this.dir = !hasPeer(dir) && hasPeer(inner) ? inner : resolve(dir)
@@ -59,7 +59,7 @@ export class PeerDirectory {
         found(true)
       })
       socket.once('error', (error: NodeJS.ErrnoException) => {
-        // A peer that was killed leaves its file.
+        // A killed peer leaves a stale socket file.
         const isStopped = ['ENOENT', 'ENOTDIR', 'ECONNREFUSED'].includes(error.code ?? '')
         if (isStopped) found(false)
         else reject(error)
@@ -81,25 +81,25 @@ export class PeerDirectory {
   }
 
   /** Asks the running peer, and returns its JSON. */
-  async ask(question: Question): Promise<unknown> {
-    return JSON.parse(await this.text(question))
+  async ask(peerRequest: PeerRequest): Promise<unknown> {
+    return JSON.parse(await this.text(peerRequest))
   }
 
   /** Asks the running peer, and returns its text. */
-  async text(question: Question): Promise<string> {
-    return textOf(await this.open(question))
+  async text(peerRequest: PeerRequest): Promise<string> {
+    return textOf(await this.open(peerRequest))
   }
 
   /** Asks the running peer, and returns the body of its answer. Rejects if the peer has refused. */
-  async open({ path, body, signal, timeoutMs }: Question): Promise<AsyncIterable<Buffer>> {
+  async open({ path, body, signal, timeoutMs }: PeerRequest): Promise<AsyncIterable<Buffer>> {
     await this.assertRunning()
     const { connectToPeer } = await import('conclave/http')
     const createConnection = (): Socket => connectToPeer(this.dir)
     const headers = { host: 'peer', 'content-type': 'application/json' }
     const method = body === undefined ? 'GET' : 'POST'
     const options = { createConnection, path, method, headers, signal }
-    const silentMs = timeoutMs === undefined ? 0 : timeoutMs + graceMs
-    const silence = (): Refused =>
+    const idleMs = timeoutMs === undefined ? 0 : timeoutMs + graceMs
+    const timeoutError = (): Refused =>
       new Refused({
         code: 'TIMEOUT',
         message: `the peer in ${this.dir} has not answered in time`,
@@ -109,11 +109,11 @@ export class PeerDirectory {
       let begun: IncomingMessage | undefined
       const asked = request(options, (one) => answer((begun = one)))
       asked.on('socket', (socket) => {
-        socket.setTimeout(silentMs).on('timeout', () => (begun ?? asked).destroy(silence()))
+        socket.setTimeout(idleMs).on('timeout', () => (begun ?? asked).destroy(timeoutError()))
       })
       asked.on('error', reject).end(body === undefined ? undefined : JSON.stringify(body))
     })
-    if (response.statusCode === 200) return bodyOf(response, silentMs)
+    if (response.statusCode === 200) return bodyOf(response, idleMs)
     throw new Refused(errorIn(await textOf(response)))
   }
 }
@@ -122,13 +122,13 @@ function hasPeer(dir: string): boolean {
   return existsSync(join(dir, 'conclave.json'))
 }
 
-/** Yields the body. The time that the reader takes is no silence of the peer. */
-async function* bodyOf(response: IncomingMessage, silentMs: number): AsyncGenerator<Buffer> {
+/** Yields the response body. Pauses the idle timeout while the consumer handles a chunk. */
+async function* bodyOf(response: IncomingMessage, idleMs: number): AsyncGenerator<Buffer> {
   const { socket } = response
   for await (const part of response as AsyncIterable<Buffer>) {
     socket.setTimeout(0)
     yield part
-    socket.setTimeout(silentMs)
+    socket.setTimeout(idleMs)
   }
 }
 
@@ -144,7 +144,7 @@ function errorIn(text: string): Partial<Refused> {
     const { error } = JSON.parse(text) as { readonly error?: Partial<Refused> }
     if (error !== undefined) return error
   } catch {
-    // A route that this version of the peer does not have.
+    // The body is plain text if the peer's version lacks the route.
   }
   return { message: `the peer has answered: ${text.trim()}` }
 }

@@ -1,9 +1,9 @@
-/** The data of a stopped peer, read from its directory into memory. ACLs do not protect it here. */
+/** A read-only view of a stopped peer's znodes, loaded from its directory into memory. ACLs are not enforced. */
 import type { ReadResult, ScannedZnode, ScanOptions, Stat, ZnodeSource } from 'conclave'
 import type { StoppedPeer, StoredZnode } from 'conclave/backup'
 import { UsageError } from '../configuration/usage.ts'
 
-/** How commands read znodes. A `Session` is one, too. */
+/** The read interface that commands use. Both `Session` and `StoppedTree` implement it. */
 export interface ZnodeReader extends ZnodeSource {
   get(path: string, limits?: object): Promise<ReadResult>
   find(path: string, limits?: object): Promise<ReadResult | undefined>
@@ -11,10 +11,10 @@ export interface ZnodeReader extends ZnodeSource {
 }
 
 export class StoppedTree implements ZnodeReader {
-  /** What the peer knew of itself and its ensemble. */
+  /** The state loaded from the directory. */
   readonly peer: StoppedPeer
 
-  /** For `read`. */
+  /** Use `StoppedTree.read` instead. */
   constructor(peer: StoppedPeer) {
     this.peer = peer
   }

@@ -1,9 +1,9 @@
-/** Parses the arguments of a command by its description. Every error says what is known. */
+/** Parses and validates a command's arguments against its definition. */
 import { parseArgs } from 'node:util'
 import { flagFault, UsageError } from '../configuration/usage.ts'
 import type { Command, Flag, Flags, FlagValues } from './command.ts'
 
-/** The flags of every command that talks to an ensemble. They can also stand before the command. */
+/** The flags of every command that connects to an ensemble. They may also precede the command name. */
 export const commonFlags = {
   to: {
     value: 'HOST:PORT,…/PATH',
@@ -92,7 +92,7 @@ function checkCount(command: Command, { values, program }: Omit<GivenArguments, 
   }
 }
 
-/** Returns how many arguments there must be, and how many there can be. */
+/** Derives the minimum and maximum argument count from a usage string: `PATH [VALUE]` gives 1 and 2. */
 function countIn(form: string): readonly [least: number, most: number] {
   const [places = ''] = form.split('--')
   const optional = places.match(/\[[^\]]*\]/g) ?? []
@@ -106,7 +106,7 @@ export function usageOf({ name, form, program }: Command): string {
   return [name, form, parts[program ?? 'none']].filter((part) => part !== '').join(' ')
 }
 
-/** Parses the value of a flag that counts something. Throws a `UsageError`. */
+/** Parses an integer flag with the minimum `least`. Throws a `UsageError`. */
 export function wholeNumber(text: string | undefined, flag: string, least = 0): number | undefined {
   if (text === undefined) return undefined
   const number = Number(text)

@@ -1,4 +1,4 @@
-/** Runs the program after `--` of `watch`. It uses the terminal of the command. */
+/** Runs the child process of `conclave watch PATH -- PROGRAM`. It inherits stdout and stderr. */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { constants } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
@@ -15,7 +15,7 @@ export interface ChildOptions {
   readonly killAfterMs: number
 }
 
-/** Runs the program, and returns its exit code; after a signal 128 and its number, as shells do. */
+/** Runs the program and returns its exit code, or 128 plus the signal number if it was killed. */
 export async function runChild(options: ChildOptions): Promise<number> {
   const { program, environment, input, signal, killAfterMs } = options
   signal.throwIfAborted()

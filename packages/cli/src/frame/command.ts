@@ -1,6 +1,6 @@
 /**
- * What a command is: its description, from which help, completion and parsing come, and its function. A file with a
- * command imports only types of `conclave`, and loads the rest when it runs.
+ * The types for defining a CLI command. One definition drives help, completion and argument parsing. For a fast start,
+ * command files import only types from `conclave`, and load the rest lazily in `run`.
  */
 import type { Session } from 'conclave'
 import type { ConnectionOptions } from 'node:tls'
@@ -9,7 +9,7 @@ import type { ZnodeReader } from '../directory/stopped-tree.ts'
 import type { Signals } from './process-signals.ts'
 import type { Screen } from './screen.ts'
 
-/** A flag. With `value`, the name of its value in the help, it takes one. */
+/** A flag. `value` is the placeholder for its argument in the help; a flag without `value` is boolean. */
 export interface Flag {
   readonly about: string
   readonly value?: string
@@ -24,7 +24,7 @@ export type FlagValues<F extends Flags> = {
     : boolean
 }
 
-/** The ways into an ensemble. A command asks for what it needs. */
+/** A command's access to the ensemble. Sessions are opened on demand. */
 export interface Ensemble {
   /** The servers from `--to`, or the peer from `--dir`, as `connect` takes them. */
   readonly servers: string
@@ -32,25 +32,25 @@ export interface Ensemble {
   readonly directory: PeerDirectory | undefined
   /** Opens the session, or returns the one that is open. */
   session(): Promise<Session>
-  /** Opens another session, which has not seen anything yet. The command must close it. */
+  /** Opens a separate, fresh session, which the command must close. */
   newSession(): Promise<Session>
   /** For commands that only read znodes: the session, or the data of the stopped peer in `--dir`. */
   reader(): Promise<ZnodeReader>
-  /** The session without the path of `--to`, for what the ensemble stores below `/zookeeper`. */
+  /** Returns a session that ignores the chroot path in `--to`, for reading `/zookeeper`. */
   rootSession(): Promise<Session>
   /** The options for connections to the servers; `undefined` without TLS. */
   tls(): Promise<ConnectionOptions | undefined>
-  /** Returns the same ensemble with the same sessions, for a command of a shell that has other limits. */
+  /** Returns a view with the same sessions and different limits, for one command in `conclave shell`. */
   within(limits: Limits): Ensemble
 }
 
-/** The limits of one call. */
+/** The timeout and abort signal of a call. */
 export interface Limits {
   readonly timeoutMs: number
   readonly signal: AbortSignal
 }
 
-/** One use of a command. */
+/** The parsed arguments and the context of one command run. */
 export interface Invocation<F extends Flags = Flags> {
   /** The arguments that are not flags. */
   readonly values: readonly string[]
@@ -64,7 +64,7 @@ export interface Invocation<F extends Flags = Flags> {
   readonly limits: Limits
   /** True if `--timeout` was given, to this command or to its shell. */
   readonly hasTimeout: boolean
-  /** For a program that the command runs. */
+  /** Lets the command forward process signals to a child program. */
   readonly signals: Signals
   /** True in `conclave shell`, whose session outlives the command. */
   readonly isInShell: boolean
@@ -80,7 +80,7 @@ export interface Command {
    */
   readonly form: string
   readonly flags: Flags
-  /** More about it, for its own help. */
+  /** Additional text for `conclave help COMMAND`. */
   readonly details?: string
   /** Replaces the help that is made from the description. */
   readonly help?: string
@@ -88,9 +88,9 @@ export interface Command {
   readonly examples: readonly string[]
   /** Whether a program can follow after `--`. */
   readonly program?: 'required' | 'optional'
-  /** True if a call that got no answer may have changed something. */
+  /** True if the command writes, so that a timeout can leave the outcome unknown. */
   readonly isWriting?: boolean
-  /** Returns the exit code; nothing means 0, or that of the signal that ended the command. */
+  /** Runs the command and returns its exit code. `undefined` means 0, or the signal's exit code if interrupted. */
   run(invocation: Invocation): Promise<number | undefined>
 }
 
@@ -100,7 +100,7 @@ type Definition<F extends Flags> = Omit<Command, 'form' | 'flags' | 'run'> & {
   run(invocation: Invocation<F>): Promise<number | undefined>
 }
 
-/** Describes a command, by default one without arguments and flags. Its function gets the flags with their types. */
+/** Defines a command, inferring the types of the flags that `run` receives. `form` and `flags` default to empty. */
 export function defineCommand<const F extends Flags>(definition: Definition<F>): Command {
   return { form: '', flags: {}, ...definition }
 }

@@ -1,4 +1,4 @@
-/** The ensemble that `--to` or `--dir` names. The session opens when a command first asks for it. */
+/** Connects commands to the ensemble given by `--to` or `--dir`. Sessions are opened lazily and reused. */
 import type { Session } from 'conclave'
 import { emitWarning } from 'node:process'
 import type { ConnectionOptions } from 'node:tls'
@@ -14,7 +14,7 @@ type CommonValues = FlagValues<typeof commonFlags>
 /** The port of `conclave serve` without flags. */
 const defaultServers = '127.0.0.1:2181'
 
-/** The time between SIGTERM and SIGKILL for a program whose ownership is lost. */
+/** The time between SIGTERM and SIGKILL for a child program after its lock or leadership is lost. */
 export const graceMs = 2_000
 
 export class Connection implements Ensemble {
@@ -68,7 +68,7 @@ export class Connection implements Ensemble {
     }
   }
 
-  /** Closes the sessions. If nobody answers in time, the ensemble ends them later. */
+  /** Closes the sessions. If that times out, they expire later. */
   async close(timeoutMs: number): Promise<void> {
     const closing = [...this.#sessions.values()].map(async (opening) => {
       const session = await opening.catch(() => undefined)
@@ -99,14 +99,15 @@ export class Connection implements Ensemble {
     const sasl = jaasFile === undefined ? undefined : { jaasFile }
     const options = { ...this.#limits, auth, sasl, tls: await this.tls() }
     const { connect } = await import('conclave')
-    // The command says why it has no answer when `--timeout` is over.
+    // Suppress the warnings about waiting: the command reports the cause when `--timeout` expires.
     return connect(servers, { ...options, graceMs, onWait: () => undefined })
   }
 }
 
 function serversFrom(to = process.env['CONCLAVE_TO']): string {
   const servers = to === undefined || to === '' ? defaultServers : to
-  // Commands that open no session would show it. A path may have an @, but no port is a word.
+  // Reject `user:password@host`, which commands could print. An @ is legal in the path, so a password with a slash is
+  // recognized by the non-numeric "port" before it.
   if (/^[^/]*(@|:\d*[^\d\s\]:,/][^\]:,/]*\/.*@)/.test(servers.replace(/^\s*\w+:\/\//, ''))) {
     throw new UsageError('--to has a user and a password before an @: put them into --auth-file')
   }
@@ -116,7 +117,7 @@ function serversFrom(to = process.env['CONCLAVE_TO']): string {
 async function proofIn(file: string): Promise<string> {
   const { text, encoding } = await readAnyText(file, { before: '--auth-file: ' })
   if (encoding !== 'ISO-8859-1') return text.trim()
-  // Earlier versions read such a file in this way, and ACLs may name the identity that it gave.
+  // Keep the lossy decoding of earlier versions, because existing ACLs may contain the resulting identity.
   emitWarning(
     `--auth-file: ${file} is not text in UTF-8, so its letters beyond ASCII are lost, and other clients get another identity from this password`,
     'ConclaveWarning',

@@ -1,9 +1,9 @@
-/** The session of a command that creates znodes, and has the flag `--acl`. */
+/** Applies the `--acl` flag to the session of a command that creates znodes. */
 import type { Session } from 'conclave'
 import { aclIn } from '../text/znode-text.ts'
 import type { Ensemble } from './command.ts'
 
-/** Returns the session, which gives new znodes the ACL of the flag. Throws a `UsageError` before it connects. */
+/** Returns a session with `acl` as its default ACL. An invalid ACL throws a `UsageError` before connecting. */
 export async function creatingSession(
   ensemble: Ensemble,
   acl: string | undefined,

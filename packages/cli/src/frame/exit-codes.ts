@@ -1,4 +1,4 @@
-/** The exit codes of all commands, and the one that an error leads to. */
+/** The CLI's exit codes, and the mapping from errors to them. */
 import { UsageError } from '../configuration/usage.ts'
 
 export const exitCodes = {

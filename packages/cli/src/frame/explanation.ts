@@ -1,4 +1,4 @@
-/** Errors of a session in the words of the command line: they name flags and commands, not options of functions. */
+/** Rewords library errors for CLI users, so that the advice names flags and commands instead of API options. */
 import { reasonOf } from '../configuration/usage.ts'
 
 type Explain = (path: string, command: string) => string
@@ -22,7 +22,7 @@ const explanations: Readonly<Record<string, Explain>> = {
   BAD_VERSION: (path) => `${path} has another version; conclave stat shows it`,
 }
 
-/** Returns what an error of this command means for people. */
+/** Returns the message to print for an error of this command. */
 export function explanationOf(error: unknown, command: string): string {
   const { code, path } = (error ?? {}) as { readonly code?: unknown; readonly path?: unknown }
   const explain = typeof code === 'string' ? explanations[code] : undefined

@@ -1,6 +1,6 @@
 /** The oldest version of Node.js that runs Conclave, as package.json has it. */
 
-/** Versions can be compared as these numbers: 20.19.0 is 20019000. */
+/** Encoded as one number for comparison: 20.19.0 is 20_019_000. */
 export const minNodeVersion = 20_019_000
 
 /** Returns the number of a version such as `v20.19.0`; `null` if the text has none. */
@@ -14,7 +14,7 @@ export function versionText(number: number): string {
   return [number / 1e6, (number / 1e3) % 1e3, number % 1e3].map(Math.floor).join('.')
 }
 
-/** Returns what is wrong with a version that is too old; `undefined` if it is not. */
+/** Returns an error message if the version is too old; otherwise `undefined`. */
 export function nodeFault(text: string): string | undefined {
   if ((versionNumber(text) ?? Infinity) >= minNodeVersion) return undefined
   return `Node.js ${text} is too old: install ${versionText(minNodeVersion)} or a newer one`

@@ -1,6 +1,9 @@
-/** What signals do to a command: the first one ends it, unless it runs a program. That gets them instead. */
+/**
+ * Signal handling for CLI commands. The first SIGINT or SIGTERM aborts the command, and a second forces an exit. While
+ * a child program runs, signals are forwarded to it instead.
+ */
 
-/** The reason of an aborted `ending`. */
+/** The abort reason of `Signals.ending`. */
 export class Interruption extends Error {
   override readonly name = 'Interruption'
   /** The exit code, as in shells: 128 plus the signal's number. */
@@ -17,7 +20,7 @@ export interface Signals {
   readonly ending: AbortSignal
   /** Sends all signals to `receiver`, until the returned function is called. */
   passTo(receiver: (signal: NodeJS.Signals) => void): () => void
-  /** Makes another `ending`, for the next command of a shell. */
+  /** Replaces an aborted `ending`, for the next command in `conclave shell`. */
   renew(): void
 }
 
@@ -25,7 +28,7 @@ const endings = [
   ['SIGINT', 130],
   ['SIGTERM', 143],
 ] as const
-/** Signals that end this process at once, unless a program gets them. */
+/** Signals that keep their default action, except while they are forwarded to a child program. */
 const others = ['SIGHUP', 'SIGQUIT', 'SIGUSR2'] as const
 
 /** The signals of this process. */

@@ -10,7 +10,7 @@ import { helpOf } from './help.ts'
 import { Interruption, type Signals } from './process-signals.ts'
 import type { Screen } from './screen.ts'
 
-/** What surrounds a command. */
+/** The environment in which a command runs. */
 export interface Dependencies {
   readonly screen: Screen
   readonly signals: Signals
@@ -21,7 +21,7 @@ export interface Dependencies {
 }
 
 const defaultTimeoutMs = 10_000
-/** Time for closing the session after a command has waited in vain, so that it does not wait twice. */
+/** A short limit for closing the session after a timeout, so that the user does not wait the full timeout twice. */
 const lastAttemptMs = 250
 
 /** Runs a command, and returns its exit code. */
@@ -50,7 +50,7 @@ export async function runCommand(
     closingMs = timeoutMs
     const limits = {
       timeoutMs,
-      // In a shell, each command has its own.
+      // A getter, because `conclave shell` replaces the signal between commands.
       get signal() {
         return signals.ending
       },
@@ -69,7 +69,7 @@ export async function runCommand(
     return code ?? interruptedCode(signals) ?? exitCodes.done
   } catch (error) {
     const errorCode = (error as { readonly code?: unknown } | null)?.code
-    // The reader of a pipe, such as `head`, has all that it wants.
+    // The reader, such as `head`, closed the pipe. That is not a failure.
     if (errorCode === 'EPIPE') return exitCodes.done
     if (errorCode === 'TIMEOUT') closingMs = Math.min(closingMs, lastAttemptMs)
     const code = interruptedCode(signals)

@@ -1,23 +1,23 @@
-/** Where a command reads and writes: data on stdout, all else on stderr. Tests use another one. */
+/** Abstracts a command's stdio, so that tests can replace it. Data goes to stdout; messages and progress to stderr. */
 import { fstatSync, writeFileSync } from 'node:fs'
 import type { Readable } from 'node:stream'
 
 export interface Screen {
-  /** True if people see stdout at once, so that it must not get control characters. */
+  /** True if stdout is a TTY, where control characters in data must be escaped. */
   readonly isTerminal: boolean
   /** True if stdout may get colours. */
   readonly hasColours: boolean
-  /** Writes data, and waits until the reader has room for more. Rejects if the reader has ended. */
+  /** Writes to stdout, with backpressure. Rejects if the pipe is closed. */
   write(data: string | Uint8Array): Promise<void>
-  /** Writes a message for people. */
+  /** Writes a message to stderr. */
   note(text: string): void
-  /** Shows how far a command is, in place of the last such text; '' removes it. Only on a terminal. */
+  /** Replaces the progress line; '' clears it. Does nothing unless stderr is a TTY. */
   progress(text: string): void
   readonly input: Readable
 }
 
 const stdoutFd = 1
-/** `process.stdout` does not notice that a file has taken only a part, as on a full disk. */
+/** Files are written directly, because `process.stdout` ignores short writes, as on a full disk. */
 const isFile = fstatSync(stdoutFd).isFile()
 
 /** The screen of this process. */
@@ -46,7 +46,7 @@ export function coloured(screen: Screen, colour: keyof typeof colours, text: str
   return screen.hasColours ? `\u001b[${String(colours[colour])}m${text}\u001b[0m` : text
 }
 
-/** Returns the verdict at the beginning of a line, which people and `grep` find. */
+/** Returns a coloured PASS or FAIL label. */
 export function verdict(screen: Screen, ok: boolean): string {
   return ok ? coloured(screen, 'green', 'PASS') : coloured(screen, 'red', 'FAIL')
 }

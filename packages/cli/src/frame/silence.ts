@@ -1,6 +1,6 @@
 /**
- * `--timeout` for work that may take any time, such as a dump or the wait for a lock: it ends when the ensemble has
- * stopped answering, however long the work has taken.
+ * Applies `--timeout` to work of unbounded duration, such as a dump or waiting for a lock. The timeout limits how long
+ * the ensemble may be unresponsive, not the total time.
  */
 import type { Session } from 'conclave'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -18,14 +18,14 @@ type Work<T> = (signal: AbortSignal) => Promise<T>
 const maxProbeIntervalMs = 1_000
 
 /**
- * Runs `work`, and asks the ensemble regularly meanwhile. If an answer takes longer than the timeout, it aborts the
- * signal and rejects, without waiting for `work`. Silence does not count while `isExcused` returns true.
+ * Runs `work` while probing the ensemble with `sync`. If a probe times out, aborts the work's signal and rejects
+ * without waiting for `work`. Timeouts are ignored while `isTimeoutPaused` returns true.
  */
 export async function whileAnswered<T>(
   reader: Session | ZnodeReader,
   { signal, timeoutMs }: Limits,
   work: Work<T>,
-  isExcused: () => boolean = () => false,
+  isTimeoutPaused: () => boolean = () => false,
 ): Promise<T> {
   // The data of a stopped peer is in memory.
   if (!('sync' in reader)) return work(signal)
@@ -33,12 +33,12 @@ export async function whileAnswered<T>(
   const probe = async (): Promise<never> => {
     for (;;) {
       await sleep(Math.min(timeoutMs / 4, maxProbeIntervalMs), undefined, { signal: over.signal })
-      // Other errors, such as the end of the session, reach the work too.
+      // Ignore other errors, such as session expiry: `work` gets those itself.
       const isSilent = await reader.sync({ timeoutMs, signal: over.signal }).then(
         () => false,
         (error: unknown) => (error as { readonly code?: unknown }).code === 'TIMEOUT',
       )
-      if (!isSilent || isExcused()) continue
+      if (!isSilent || isTimeoutPaused()) continue
       throw new Unanswered(
         `no answer for ${String(timeoutMs / 1_000)} s; see conclave status, or raise --timeout`,
       )
@@ -47,7 +47,7 @@ export async function whileAnswered<T>(
   try {
     return await Promise.race([probe(), work(AbortSignal.any([signal, silence.signal]))])
   } catch (error) {
-    // Only now: work that takes an abort for its regular end would win the race.
+    // Abort only after the race has settled. Otherwise work that resolves on abort would hide the timeout.
     if (error instanceof Unanswered) silence.abort(error)
     throw error
   } finally {
@@ -55,12 +55,14 @@ export async function whileAnswered<T>(
   }
 }
 
-/** Like `whileAnswered`, for commands whose job is to wait: they outlast an outage, unless `--timeout` was given. */
+/**
+ * Like `whileAnswered`, but only with an explicit `--timeout`. By default, blocking commands wait through an outage.
+ */
 export function whileWaiting<T>(
   session: Session,
   { limits, hasTimeout }: Pick<Invocation, 'limits' | 'hasTimeout'>,
   work: Work<T>,
-  isExcused?: () => boolean,
+  isTimeoutPaused?: () => boolean,
 ): Promise<T> {
-  return hasTimeout ? whileAnswered(session, limits, work, isExcused) : work(limits.signal)
+  return hasTimeout ? whileAnswered(session, limits, work, isTimeoutPaused) : work(limits.signal)
 }

@@ -3,10 +3,10 @@ import type { Command, Ensemble } from '../frame/command.ts'
 import { onOneLine } from '../text/printable.ts'
 import { quoted } from './line-words.ts'
 
-/** People do not wait longer for a completion. */
+/** Timeout for listing znodes during tab completion. */
 const maxWaitMs = 2_000
 
-/** Returns what the last word of the line can become, and that word. */
+/** Returns the completions of the line's last word, and the word itself, as `readline` expects. */
 export async function completionsOf(
   line: string,
   commands: readonly Command[],

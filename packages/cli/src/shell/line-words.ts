@@ -24,7 +24,7 @@ export function wordsOf(line: string): readonly string[] {
   return word === undefined ? words : [...words, word]
 }
 
-/** Returns a word as it must be typed. */
+/** Escapes whitespace, quotes and backslashes, so that `wordsOf` reads one word. */
 export function quoted(word: string): string {
   return word.replace(/[\s'"\\]/gu, '\\$&')
 }

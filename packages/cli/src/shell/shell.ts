@@ -41,7 +41,7 @@ at the first command that fails, with its exit code. A line that begins with # i
   })
 }
 
-/** Refuses to read: the input has the next lines, not a value. */
+/** The stdin of commands in the shell. Reading it fails, because the real stdin carries the next commands. */
 async function* noInput(): AsyncGenerator<Uint8Array> {
   yield await Promise.reject(
     new UsageError('the shell reads its lines from stdin; write the value itself, or name a file'),

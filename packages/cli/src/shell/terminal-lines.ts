@@ -1,6 +1,6 @@
 /**
- * Reads lines from a terminal, with history and completion. Between the lines the terminal is free, so a command can use
- * it, also for programs that it runs.
+ * Reads lines from a terminal, with history and completion. Closes `readline` after each line, so that commands and
+ * their child programs can use the terminal.
  */
 import { readFile, writeFile } from 'node:fs/promises'
 import { homedir } from 'node:os'

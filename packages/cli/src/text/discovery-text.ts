@@ -1,7 +1,7 @@
-/** What discovery has found, in the same words for the log and for all commands. */
+/** The message about a second ensemble found by discovery (split brain), shared by the server log and the commands. */
 import type { OtherEnsemble } from 'conclave'
 
-/** Returns what another ensemble means, and what to do. */
+/** Describes the other ensemble, and how to resolve the conflict. */
 export function otherEnsembleText({ ensembleId, address, hasLeader }: OtherEnsemble): string {
   const name = `a second ensemble, ${String(ensembleId)},`
   const at = address ?? 'a discovered address'

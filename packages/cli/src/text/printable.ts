@@ -1,6 +1,6 @@
 /**
- * What commands print: lines, JSON and tables. Text from znodes is escaped, because control characters could change a
- * terminal, or hide what is there.
+ * Formats output as lines, JSON and tables. Escapes control characters, so that znode contents cannot inject terminal
+ * sequences or hide text.
  */
 
 /** Control characters, line separators, and marks that change the direction of text. */
@@ -16,7 +16,7 @@ export function onLines(text: string): string {
   return text.replace(unsafe, (one) => (one === '\n' || one === '\t' ? one : escapeOf(one)))
 }
 
-/** Returns a value as one line of JSON. It escapes what `JSON.stringify` leaves, but terminals obey. */
+/** Returns one line of JSON. Also escapes the unsafe characters that `JSON.stringify` leaves as they are. */
 export function jsonLine(value: unknown): string {
   const text = JSON.stringify(value)
   return `${text.replace(unsafe, (one) => `\\u${hex(one, 4)}`)}\n`
@@ -33,7 +33,7 @@ function hex(one: string, digits: number): string {
   return one.charCodeAt(0).toString(16).padStart(digits, '0')
 }
 
-/** Returns the rows as aligned lines. Columns of numbers are aligned to the right; ids have more digits. */
+/** Renders an aligned table. Numeric columns are right-aligned; values of more than 12 digits count as ids. */
 export function tableOf(rows: readonly (readonly string[])[], heading?: readonly string[]): string {
   const shown = rows.map((row) => row.map(onOneLine))
   const all = heading === undefined ? shown : [heading, ...shown]

@@ -1,6 +1,6 @@
 /**
- * The parts of a znode as text and in JSON: value, stat, zxids and ACL. A zxid is `3:17`, the epoch and the counter, in
- * JSON too: `jq` would round a number. An ACL has the notation of ZooKeeper's `zkCli`: `sasl:billing:cdrwa,world:anyone:r`.
+ * Formats and parses znode values, stats, zxids and ACLs. A zxid is written `epoch:counter`, such as `3:17`, even in
+ * JSON, where `jq` would round a large number. ACLs use `zkCli` notation: `sasl:billing:cdrwa,world:anyone:r`.
  */
 import { isUtf8 } from 'node:buffer'
 import type { AclLine, Stat, Zxid } from 'conclave'
@@ -29,7 +29,7 @@ export function znodeJson(path: string, stat: Stat, data?: Uint8Array): object {
 
 const shortLength = 100
 
-/** Returns a value on one line, shortened; of a binary one only the size. */
+/** Returns a one-line preview of a value, or its size if it is binary. */
 export function shortValue(data: Uint8Array): string {
   const value = valueJson(data)
   if ('base64' in value) return `(${String(data.length)} binary bytes)`
@@ -39,7 +39,7 @@ export function shortValue(data: Uint8Array): string {
 
 const counterSpan = 2 ** 32
 
-/** Formats a zxid as `formatZxid` of the package does, which would load all of it. */
+/** Formats a zxid. Duplicates `formatZxid`, to avoid loading the whole `conclave` package. */
 export function zxidText(zxid: Zxid): string {
   return `${String(Math.floor(zxid / counterSpan))}:${String(zxid % counterSpan)}`
 }
@@ -60,11 +60,11 @@ export const aclFlag = {
   about: 'the ACL of the znodes that it creates, as for set-acl; default: world:anyone:all',
 } as const
 
-/** The id may have colons and commas: addresses of IPv6 and subjects of certificates do. */
+/** Matches one ACL entry. The id may contain colons and commas, as IPv6 addresses and certificate subjects do. */
 const entry = /\s*(world|auth|digest|ip|sasl|x509):(?:(.*?):)??([cdrwa]+|all)\s*(?:,(?=\s*\w+:)|$)/y
 const digestId = /^[^:]*:[A-Za-z0-9+/]{27}=$/
 
-/** Parses an ACL. Throws a `UsageError`, which does not show the text: people put passwords into it. */
+/** Parses an ACL. Throws a `UsageError` that does not quote the input, which may contain a password. */
 export function aclIn(text: string): AclLine[] {
   const lines: AclLine[] = []
   entry.lastIndex = 0
@@ -85,7 +85,7 @@ export function aclIn(text: string): AclLine[] {
         `${place} needs user:hash, not a password; or use auth::all with --auth-file`,
       )
     }
-    // `auth` ignores its id, where users of zkCli write `user:password`.
+    // Drop the id of `auth`: the scheme ignores it, and zkCli users often put `user:password` there.
     lines.push({ scheme, id: scheme === 'auth' ? '' : id, permissions })
   } while (entry.lastIndex < text.length)
   return lines

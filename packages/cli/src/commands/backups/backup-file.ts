@@ -1,4 +1,4 @@
-/** The FILE of the commands for backups and dumps: reading it, saving it, and showing its progress and its contents. */
+/** Helpers for the backup and dump commands: open the FILE argument, save a backup atomically, and print progress. */
 import { randomBytes } from 'node:crypto'
 import { constants, type WriteStream } from 'node:fs'
 import { lstat, open, readlink, realpath, rename, rm } from 'node:fs/promises'
@@ -12,12 +12,15 @@ import type { Screen } from '../../frame/screen.ts'
 import { jsonLine, tableOf } from '../../text/printable.ts'
 import { zxidText } from '../../text/znode-text.ts'
 
-/** Returns what the functions of `conclave/backup` read from: a path, or stdin for `-`. */
+/** Returns the input for the functions of `conclave/backup`: the path, or stdin for `-`. */
 export function sourceFrom(file: string, { input }: Screen): ByteStream {
   return file === '-' ? (input as AsyncIterable<Uint8Array>) : file
 }
 
-/** Writes a backup to stdout for `-`. A file appears only when it is complete and was checked; then this shows what it has. */
+/**
+ * Saves a backup: writes a temporary file, verifies it, renames it to `file`, and prints a summary. For `-`, only
+ * streams it to stdout.
+ */
 export async function saveBackup(
   bytes: AsyncIterable<Uint8Array>,
   file: string,
@@ -44,17 +47,17 @@ export async function saveBackup(
   }
 }
 
-/** Unlike text, a backup is worthless if its reader ends early. */
+/** Turns a closed stdout into a failure. Other commands ignore EPIPE, but a truncated backup is useless. */
 function refuseLostOutput(error: unknown): never {
   throw new Error(`the backup is incomplete, because stdout took no more: ${reasonOf(error)}`)
 }
 
-/** As many as Linux follows. */
+/** Linux's limit for a chain of symbolic links. */
 const maxLinks = 40
 
 /**
- * Follows symbolic links, also to a file that does not exist yet, because the rename would replace a link or a device
- * itself. Throws a `UsageError` unless a file can be there.
+ * Resolves symbolic links, including dangling ones, because the final rename would otherwise replace the link itself.
+ * Throws a `UsageError` if the target is not a regular file, such as a device.
  */
 async function targetOf(file: string): Promise<string> {
   let path = file
@@ -82,8 +85,8 @@ async function renameDurably(from: string, to: string): Promise<void> {
 }
 
 /**
- * Creates a file that only this user can read. Rejects if it exists. Its writes go to the disk at once. Otherwise the system
- * collects them, and a peer whose log is on the same disk waits for up to a third of a second when they are written.
+ * Creates a file that only this user can read; rejects if it exists. Syncs each write (`O_DSYNC`), because a large
+ * writeback from the page cache can stall a peer's log on the same disk for a third of a second.
  */
 export async function createSyncedFile(path: string): Promise<WriteStream> {
   const { O_CREAT, O_EXCL, O_WRONLY } = constants

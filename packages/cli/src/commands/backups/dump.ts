@@ -1,4 +1,6 @@
-/** `conclave dump` and `conclave load`: znodes as lines of JSON, which people can edit, also from and to Apache ZooKeeper. */
+/**
+ * `conclave dump` and `conclave load`: export and import znodes as JSON lines. Both work with Apache ZooKeeper, too.
+ */
 import type { Unreadable } from 'conclave/backup'
 import { reasonOf, UsageError } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
@@ -21,7 +23,7 @@ makes load fail too.`,
   async run({ values: [given = '/'], flags, ensemble, limits, screen }) {
     const reader = await ensemble.reader()
     const { dump: dumpFrom } = await import('conclave/backup')
-    // On a terminal, the lines themselves show how far it is.
+    // On a terminal, the output itself shows the progress.
     const progress = screen.isTerminal ? undefined : progressOn(screen)
     const noteUnreadable = ({ path, count }: Unreadable): void =>
       screen.note(
@@ -41,7 +43,7 @@ makes load fail too.`,
         }
       })
     } catch (error) {
-      // A pipe hides the exit code, and whole lines look like a whole dump.
+      // Mark the dump as incomplete: a pipe hides the exit code, and truncated output would look valid.
       const last = jsonLine({ incomplete: reasonOf(error) })
       if (output.isBegun) await screen.write(last).catch(() => undefined)
       throw error
@@ -52,7 +54,7 @@ makes load fail too.`,
   },
 })
 
-const manners = ['fail', 'keep', 'replace'] as const
+const existingPolicies = ['fail', 'keep', 'replace'] as const
 
 export const load = defineCommand({
   name: 'load',
@@ -66,7 +68,7 @@ export const load = defineCommand({
   examples: ['load all.jsonl --dry-run', 'load all.jsonl --existing keep', 'load - < all.jsonl'],
   isWriting: true,
   async run({ values: [file = ''], flags, ensemble, limits, screen, isJson }) {
-    const existing = mannerFrom(flags.existing)
+    const existing = parseExistingPolicy(flags.existing)
     const session = await ensemble.session()
     const { load: loadInto } = await import('conclave/backup')
     const progress = progressOn(screen)
@@ -92,8 +94,8 @@ export const load = defineCommand({
   },
 })
 
-function mannerFrom(text: string | undefined): (typeof manners)[number] | undefined {
-  const manner = manners.find((one) => one === text)
-  if (manner !== undefined || text === undefined) return manner
-  throw new UsageError(`--existing is ${text}: expected ${manners.join(', ')}`)
+function parseExistingPolicy(text: string | undefined): (typeof existingPolicies)[number] | undefined {
+  const policy = existingPolicies.find((one) => one === text)
+  if (policy !== undefined || text === undefined) return policy
+  throw new UsageError(`--existing is ${text}: expected ${existingPolicies.join(', ')}`)
 }

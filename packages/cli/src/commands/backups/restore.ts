@@ -1,4 +1,7 @@
-/** The commands that begin a new ensemble with old data: `restore` from a backup, and `recover` from a survivor. */
+/**
+ * Commands that create a new ensemble from existing data: `restore` uses a backup, and `recover` the directory of a
+ * peer that survived the loss of its quorum.
+ */
 import type { Recovered, RecoverOptions, RestoreOptions } from 'conclave/backup'
 import { isListed, serveFlags, type ServeOptions } from '../../configuration/serve-options.ts'
 import { reasonOf, UsageError } from '../../configuration/usage.ts'
@@ -37,7 +40,7 @@ For an ensemble with discovery, restore one directory without --ensemble, and ru
     'restore monday.backup --config /etc/conclave/zoo.cfg',
   ],
   async run({ values: [file = ''], flags: given, limits: { signal }, screen, isJson }) {
-    const place = await placeFrom(given)
+    const place = await restoreOptionsFrom(given)
     const attempt = wholeNumber(given.attempt, '--attempt', 1)
     const { restore: restoreInto } = await import('conclave/backup')
     const source = sourceFrom(file, screen)
@@ -50,13 +53,13 @@ For an ensemble with discovery, restore one directory without --ensemble, and ru
   },
 })
 
-async function placeFrom(given: FlagValues<typeof restoreFlags>): Promise<RestoreOptions> {
+async function restoreOptionsFrom(given: FlagValues<typeof restoreFlags>): Promise<RestoreOptions> {
   if (given.dir === undefined && given.config === undefined) {
     throw new UsageError('restore needs the directory of the new peer: --dir, or --config')
   }
   const options = await serveOptionsFrom(given, restoreFlags)
   if (!isListed(options)) {
-    // Not done in one step: a script that restores on every replica would make one ensemble of each.
+    // Two steps on purpose: a script that restores on every replica would otherwise create one ensemble per replica.
     throw new UsageError(
       `with discovery, restore on one replica only, without --ensemble and --config:
   conclave restore FILE --dir ${options.dir}
@@ -114,16 +117,16 @@ recovered ensemble answers. It cannot see a quorum that is only cut off: stop th
       return undefined
     }
     const recovered = await backup
-      .recover({ ...order, ensemble: askedIn(options), secret, tls })
-      .catch(withFlags)
+      .recover({ ...order, ensemble: otherReplicasIn(options), secret, tls })
+      .catch(rethrowWithFlagAdvice)
     const shown = { dir, ...recovered, lastZxid: zxidText(recovered.lastZxid), forced: given.force }
     await screen.write(isJson ? jsonLine(shown) : onLines(reportOf(recovered, order)))
     return undefined
   },
 })
 
-/** Returns where the other replicas are. Of a list of members, these are the addresses of the others. */
-function askedIn(options: ServeOptions): RecoverOptions['ensemble'] {
+/** Returns where to look for other replicas: the discovery setting, or the addresses of the other listed members. */
+function otherReplicasIn(options: ServeOptions): RecoverOptions['ensemble'] {
   if (!isListed(options)) return options.ensemble
   const { id, ensemble } = options
   const others = (ensemble === 'standalone' ? [] : ensemble).filter(
@@ -132,8 +135,8 @@ function askedIn(options: ServeOptions): RecoverOptions['ensemble'] {
   return others.length === 0 ? undefined : others.map(addressText)
 }
 
-/** Throws the error again, with a remedy that names flags. */
-function withFlags(error: unknown): never {
+/** Rethrows the error with advice that names CLI flags instead of API options. */
+function rethrowWithFlagAdvice(error: unknown): never {
   const { code } = Object(error) as { readonly code?: unknown }
   const reason = reasonOf(error)
   if (code === 'DIR_LOCKED') {
@@ -185,7 +188,7 @@ Next
 `
 }
 
-/** Returns the options of a server with those of the command's `own` flags that `serve` has too, so that both mean the same peer. */
+/** Builds peer options from the flags that this command shares with `serve`, so that both interpret them alike. */
 async function serveOptionsFrom(
   given: Readonly<Record<string, string | boolean | undefined>>,
   own: Flags,

@@ -1,4 +1,4 @@
-/** `conclave doctor`: measures what an ensemble needs of its machines, and says what is not good enough. */
+/** `conclave doctor`: checks disk, network and process against a peer's requirements, and suggests fixes. */
 import { stat } from 'node:fs/promises'
 import { UsageError } from '../../configuration/usage.ts'
 import type { PeerDirectory } from '../../directory/peer-directory.ts'
@@ -71,7 +71,7 @@ async function findingsOf(invocation: Invocation): Promise<readonly Finding[]> {
   return isRunning ? [...findings, ...(await writesOf(invocation))] : findings
 }
 
-/** Measures the way to the servers in `--to`, and to those that their configuration names. */
+/** Runs the remote checks on the servers in `--to`, and measures round trips to the other configured members. */
 async function serverFindings(invocation: Invocation): Promise<readonly Finding[]> {
   const { ensemble, limits } = invocation
   const given = addressesIn(ensemble.servers)
@@ -96,7 +96,7 @@ function roundTrips(
   addresses: readonly Address[],
   { timeoutMs }: Limits,
 ): Promise<readonly Finding[]> {
-  // All at once, so that the timeouts of silent servers do not add up.
+  // In parallel, so that the timeouts of unreachable servers do not add up.
   return Promise.all(addresses.map((address) => roundTripTo(address, timeoutMs)))
 }
 
@@ -106,7 +106,7 @@ async function otherMembers(directory: PeerDirectory, limits: Limits): Promise<r
     const { ownId, members } = await new PeerSource(directory, limits).members()
     return members.filter(({ id }) => id !== ownId).flatMap(({ address }) => addressesIn(address))
   } catch (error) {
-    // A directory that a peer will have later.
+    // The directory has no peer data yet.
     if (codeOf(error) === 'DIR_FOREIGN') return []
     throw error
   }

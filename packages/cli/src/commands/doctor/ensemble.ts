@@ -1,4 +1,6 @@
-/** What `conclave doctor` checks of a running ensemble: discovery, open ports, round trips, writes and the leader's clock. */
+/**
+ * The ensemble checks of `conclave doctor`: discovery, unprotected ports, round trips, write latency and clock skew.
+ */
 import type { Session } from 'conclave'
 import { randomBytes } from 'node:crypto'
 import { connect } from 'node:net'
@@ -10,7 +12,7 @@ import { rivalIn, type Alarms, type EnsembleFacts } from '../ensemble/ensemble-f
 import { addressText, type Address } from '../ensemble/words.ts'
 import { atMost, tenths, unmeasured, type Finding } from './finding.ts'
 
-/** Returns no findings for a peer without discovery. */
+/** Checks for a second ensemble (split brain) and for failing lookups. Returns nothing without discovery. */
 export function discoveryFindings(alarms: Alarms | undefined): readonly Finding[] {
   if (alarms === undefined) return []
   const { otherEnsembles = [], discoveryFailure, unseen } = alarms
@@ -31,7 +33,7 @@ export function discoveryFindings(alarms: Alarms | undefined): readonly Finding[
   ]
 }
 
-/** Returns a warning if other machines can use a port without credentials. It is no failure: the network may be trusted. */
+/** Warns if other machines can connect without credentials. This is not a failure, as the network may be trusted. */
 export function accessFindings(facts: EnsembleFacts | undefined): readonly Finding[] {
   const remedy = exposureText(facts?.zookeeper)
   if (remedy === undefined) return []
@@ -40,10 +42,10 @@ export function accessFindings(facts: EnsembleFacts | undefined): readonly Findi
 }
 
 const attemptCount = 5
-/** With more, an election may not end before peers seem to be silent. */
+/** With slower round trips, peers may time out before an election completes. */
 const maxTripMs = 100
 
-/** Measures the time to open a TCP connection, which is one round trip. The fastest of a few attempts counts, because other work can only add to it. */
+/** Measures a round trip as the TCP connect time. Takes the best of several attempts, since noise only adds time. */
 export async function roundTripTo(address: Address, timeoutMs: number): Promise<Finding> {
   const times: number[] = []
   try {
@@ -79,14 +81,14 @@ function openMs({ host, port }: Address, timeoutMs: number): Promise<number> {
 const writeCount = 20
 const maxWriteMs = 100
 const writes = { check: 'write, 50 % within', unit: 'ms' } as const
-/** Znodes with a TTL, and jobs with a schedule, depend on it. */
-const maxDifferenceMs = 1_000
+/** Maximum clock skew. TTL znodes and scheduled jobs depend on the wall clock. */
+const maxSkewMs = 1_000
 
-/** Writes to an ephemeral znode, and deletes it. */
+/** Measures write latency and the clock skew to the leader, using a temporary ephemeral znode. */
 export async function writeFindings(session: Session, limits: Limits): Promise<readonly Finding[]> {
   const path = `/conclave-doctor-${randomBytes(4).toString('hex')}`
   const times: number[] = []
-  const differences: number[] = []
+  const skews: number[] = []
   await session.create(path, '', { ...limits, mode: 'ephemeral' })
   try {
     for (let count = 0; count < writeCount; count += 1) {
@@ -94,8 +96,8 @@ export async function writeFindings(session: Session, limits: Limits): Promise<r
       const { mtime } = await session.set(path, '', limits)
       const tookMs = nowMs() - beginMs
       times.push(tookMs)
-      // The leader has read its clock at some time between both.
-      differences.push(Math.max(sentMs - mtime, mtime - sentMs - tookMs, 0))
+      // The leader set `mtime` between request and reply, so any distance from that interval is skew.
+      skews.push(Math.max(sentMs - mtime, mtime - sentMs - tookMs, 0))
     }
   } finally {
     await session.delete(path, limits)
@@ -107,9 +109,9 @@ export async function writeFindings(session: Session, limits: Limits): Promise<r
       value: tenths(times[writeCount / 2] ?? 0),
       remedy: 'see fsync and round trips at each voter: conclave doctor --dir',
     }),
-    atMost(maxDifferenceMs, {
+    atMost(maxSkewMs, {
       check: 'difference from the leader’s clock',
-      value: Math.round(Math.min(...differences)),
+      value: Math.round(Math.min(...skews)),
       unit: 'ms',
       remedy: 'synchronize the clocks of all machines with NTP, for example with chrony',
     }),

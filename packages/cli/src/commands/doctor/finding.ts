@@ -1,9 +1,9 @@
-/** One line of `conclave doctor`: a measured value, its limit, and what to do if it is beyond that. */
+/** The result of one `conclave doctor` check: a measured value, its limit, and a suggested fix. */
 import { versionText } from '../../frame/node-version.ts'
 
-/** Something that was measured. */
+/** A measurement, before it is compared with its limit. */
 export interface Measured {
-  /** What it is, in a few words. */
+  /** A short name for the check. */
   readonly check: string
   /** `null` if there was no answer. */
   readonly value: number | null
@@ -29,7 +29,7 @@ export function atLeast(min: number, measured: Measured): Finding {
   return { ...measured, ok: measured.value !== null && measured.value >= min, min }
 }
 
-/** Returns a warning for what the command could not see. It says nothing against the ensemble. */
+/** Returns a warning for a check that could not run. It does not count as a failure. */
 export function unmeasured(finding: Omit<Finding, 'value' | 'ok'>): Finding {
   return { ...finding, value: null, ok: true, isWarning: true }
 }
@@ -44,7 +44,7 @@ export function findingJson(finding: Finding): object {
   return { check, ok, value: shown(value), unit, ...limits, ...advice }
 }
 
-/** Returns the cells of a finding: what, the value, and the limit. */
+/** Returns the table cells of a finding: name, value and limit. */
 export function findingCells({ check, value, unit, max, min }: Finding): readonly string[] {
   const limit =
     max === undefined ? `at least ${textOf(min ?? 0, unit)}` : `at most ${textOf(max, unit)}`
@@ -65,7 +65,7 @@ function textOf(value: number, unit: Measured['unit']): string {
   }
 }
 
-/** Returns a time with one digit after the point, which is as exact as it is measured. */
+/** Rounds to 0.1 ms, the precision of the measurements. */
 export function tenths(ms: number): number {
   return Math.round(ms * 10) / 10
 }

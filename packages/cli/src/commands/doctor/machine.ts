@@ -1,4 +1,4 @@
-/** What `conclave doctor` checks of a peer's machine: its disk, the version of Node.js, open files, and the event loop. */
+/** The machine checks of `conclave doctor`: disk, Node.js version, open file limit and event loop delay. */
 import { randomBytes } from 'node:crypto'
 import { open, readdir, rm, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -12,10 +12,10 @@ import { atLeast, atMost, tenths, type Finding } from './finding.ts'
 
 const syncCount = 50
 const pageBytes = 4_096
-/** A slow disk has fewer syncs. */
-const enoughMs = 2_000
+/** Time budget for the fsync test. A slow disk yields fewer samples. */
+const syncBudgetMs = 2_000
 const maxSyncMs = 20
-/** The log keeps up to half of it for a peer that is catching up. */
+/** Required spare disk space. The log retains up to half of this for a peer that is catching up. */
 const reserveBytes = 1e9
 
 /** Measures the disk. Rejects if the directory is missing or cannot be written to. */
@@ -42,19 +42,19 @@ export async function diskFindings(dir: string): Promise<readonly Finding[]> {
   ]
 }
 
-/** Writes pages as the log does: one after another into a file that has its length already. */
+/** Measures fsync times with the log's access pattern: sequential writes into a preallocated file. */
 async function syncTimesIn(dir: string): Promise<number[]> {
   const path = join(dir, `doctor-${randomBytes(4).toString('hex')}.tmp`)
   const file = await open(path, 'wx', 0o600)
   const times: number[] = []
   try {
-    // So that nothing stays if the process is killed. Windows needs the name until the end.
+    // Unlink now, so that a kill leaves no file behind. On Windows, removal has to wait until the end.
     await rm(path).catch(() => undefined)
     await file.write(new Uint8Array(syncCount * pageBytes))
     await file.sync()
     const page = new Uint8Array(pageBytes).fill(1)
     const beginMs = nowMs()
-    while (times.length < syncCount && nowMs() - beginMs < enoughMs) {
+    while (times.length < syncCount && nowMs() - beginMs < syncBudgetMs) {
       const writtenMs = nowMs()
       await file.write(page, 0, pageBytes, times.length * pageBytes)
       await file.datasync()
@@ -78,22 +78,19 @@ async function sizeOf(dir: string): Promise<number> {
   return bytes
 }
 
-/** Each client, each other peer and each file of the data needs one. */
+/** Every client, peer connection and data file needs a file descriptor. */
 const minFiles = 4_096
-/** A heartbeat: a peer that is much later seems to be gone. */
+/** One heartbeat interval. A peer that stalls much longer is considered failed. */
 const maxDelayMs = 100
 
-/** What is known of a process. What is `undefined` cannot be measured there. */
+/** Metrics of a process; `undefined` where unavailable. */
 interface ProcessMetrics {
   readonly version: string | undefined
   readonly maxFiles: number | undefined
   readonly delayMs: number | undefined
 }
 
-/**
- * Checks the process of the running peer in `directory`; without one, this process, as a peer that
- * starts here.
- */
+/** Checks the process of the peer that runs in `directory`. Without one, checks this process as a stand-in. */
 export async function processFindings(
   directory: PeerDirectory | undefined,
   limits: Limits,
@@ -133,7 +130,7 @@ async function ownMetrics(): Promise<ProcessMetrics> {
   histogram.enable()
   await setTimeout(samplingMs)
   histogram.disable()
-  // The histogram has the time between two timers, which includes their interval.
+  // The histogram records the time between timer ticks, so subtract their interval.
   const delayMs = Math.max(0, histogram.percentile(99) / 1e6 - resolutionMs)
   return { version: process.version, maxFiles: openFilesLimit(), delayMs: tenths(delayMs) }
 }
@@ -158,12 +155,12 @@ async function metricsOf(directory: PeerDirectory, limits: Limits): Promise<Proc
   return {
     version: environment['node.version'],
     maxFiles: monitor.max_file_descriptor_count,
-    // An idle peer runs one timer a second, so one that has just opened has no sample yet.
+    // An idle peer samples once a second, so retry if it has just started.
     delayMs: (await peerDelay()) ?? (await setTimeout(2 * samplingMs).then(peerDelay)),
   }
 }
 
-/** Returns the delay that 99 % of the timers do not exceed, as far as the buckets of the metric tell. */
+/** Estimates the p99 event loop delay, in ms, from the Prometheus histogram. */
 function delayIn(metrics: string): number | undefined {
   const samples = metrics.matchAll(
     /^conclave_eventloop_delay_seconds_bucket\{.*le="(.+)"\} (\d+)$/gm,

@@ -1,4 +1,7 @@
-/** What a peer of Conclave says of its whole ensemble, and how commands show it. Older peers say less, and ZooKeeper nothing. */
+/**
+ * Formats the ensemble-wide part of a peer's status ("facts"): membership changes, fault tolerance and discovery
+ * alarms. Older peers omit some fields, and Apache ZooKeeper reports none.
+ */
 import type { Status } from 'conclave'
 import type { Screen } from '../../frame/screen.ts'
 import { otherEnsembleText } from '../../text/discovery-text.ts'
@@ -31,19 +34,19 @@ export function usesDiscovery(facts: EnsembleFacts | undefined): facts is Ensemb
   return facts?.directoryId !== undefined
 }
 
-/** What a peer with discovery raises an alarm for. A protected port tells this much to everybody. */
+/** Problems that discovery has detected. Peers report these even to unauthenticated clients. */
 export interface Alarms extends Partial<Pick<Status, 'otherEnsembles' | 'discoveryFailure'>> {
   /** Why the peer could not be asked. */
   readonly unseen?: string | undefined
 }
 
-/** Returns the sentence on a second ensemble that works; `undefined` if there is none. */
+/** Returns an error message if a second ensemble has a leader (split brain); otherwise `undefined`. */
 export function rivalIn(alarms: Alarms | undefined): string | undefined {
   const rival = alarms?.otherEnsembles?.find(({ hasLeader }) => hasLeader)
   return rival && otherEnsembleText(rival)
 }
 
-/** Returns what needs attention, although locks and jobs are not known to be unsafe. */
+/** Returns warnings for the alarms that fall short of a confirmed split brain. */
 export function warningsIn(alarms: Alarms | undefined): readonly string[] {
   const { otherEnsembles = [], discoveryFailure, unseen } = alarms ?? {}
   return [
@@ -57,7 +60,7 @@ export function noteWarnings(screen: Screen, alarms: Alarms | undefined): void {
   for (const warning of warningsIn(alarms)) screen.note(`warning: ${onOneLine(warning)}`)
 }
 
-/** Returns the fields for JSON. Those that the peer does not say are missing. */
+/** Returns the fields for `--json`, omitting those that the peer did not report. */
 export function factsJson(facts: EnsembleFacts | undefined): object {
   const { ensembleId, failuresTolerated, waitsFor, discoveryFailure, changes, otherEnsembles } =
     facts ?? {}
@@ -65,7 +68,7 @@ export function factsJson(facts: EnsembleFacts | undefined): object {
   return { ensembleId, failuresTolerated, waitsFor, ...found, exposure: facts?.zookeeper?.exposure }
 }
 
-/** Returns the paragraphs below a table of peers, each after an empty line. A standalone peer has none. */
+/** Returns the summary and change history to print below the peer table. Empty for a standalone peer. */
 export function factsText(facts: EnsembleFacts | undefined): string {
   if (facts?.ensembleId === undefined) return ''
   const { ensembleId, failuresTolerated = 0, waitsFor, changes = [], members } = facts
@@ -83,7 +86,7 @@ export function factsText(facts: EnsembleFacts | undefined): string {
   return `\n${tableOf(rows)}${history}`
 }
 
-/** Returns a moment in UTC, without fractions of a second. */
+/** Formats a timestamp in UTC, to the second. */
 export function secondText(atMs: number): string {
   return `${new Date(atMs).toISOString().slice(0, 19)}Z`
 }

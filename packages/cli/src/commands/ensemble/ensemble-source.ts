@@ -1,6 +1,7 @@
 /**
- * What the commands know of the peers: this interface, over the port for ZooKeeper clients. A server tells less there
- * than a peer in `--dir` does, and only what its list of four-letter words allows.
+ * `EnsembleSource` gives commands the membership and status of an ensemble. This file implements it for `--to`, over
+ * the ZooKeeper client port, limited to the four-letter words that the servers allow. peer-source.ts implements it for
+ * `--dir`, with more detail.
  */
 import type { LostSession } from 'conclave'
 import { without } from '../../configuration/serve-options.ts'
@@ -20,23 +21,23 @@ import { addressesIn, addressText, askWord, clientsOf, type Address } from './wo
 export interface ListedMember {
   readonly id: number
   readonly role: 'voter' | 'observer'
-  /** For the other peers. */
+  /** The address for peer connections. */
   readonly address: string
-  /** For clients, if the configuration has it. */
+  /** The address for clients, if configured. */
   readonly clients: Address | undefined
   readonly zone?: string | undefined
-  /** Only with discovery, and then for every member. */
+  /** Whether the member has left. Defined for all members with discovery, and for none without. */
   readonly hasLeft?: boolean | undefined
 }
 
-/** What one server says of itself. */
+/** The status of one server. */
 export interface PeerReport {
   /** `undefined` if the configuration does not list this address. */
   readonly id: number | undefined
   readonly address: string
   /**
-   * `unreachable`: it does not answer. `looking`: it does not serve, because it has no leader. `unasked`: only the peers
-   * themselves know more, and this one has no known address.
+   * `unreachable`: no response. `looking`: not serving, for lack of a leader. `unasked`: not queried, because its
+   * client address is unknown.
    */
   readonly role:
     | 'leader'
@@ -47,7 +48,7 @@ export interface PeerReport {
     | 'unreachable'
     | 'unknown'
     | 'unasked'
-  /** Why it does not serve, if it says so. */
+  /** Why the server is not serving, if it reports that. */
   readonly reason?: string
   /** Epoch and counter of the last txn that it has applied. */
   readonly epoch: number | undefined
@@ -55,7 +56,7 @@ export interface PeerReport {
   /** Clients that are connected to it. */
   readonly clientCount: number | undefined
   readonly version: string | undefined
-  /** What the peer says itself, to the one in `--dir`: txns behind its leader, and the delay of its event loop. */
+  /** Replication lag in txns, and event loop delay. Only available with `--dir`. */
   readonly behind?: number | undefined
   readonly loopDelayMs?: number | undefined
 }
@@ -67,20 +68,20 @@ export interface KnownMembers {
   readonly members: readonly ListedMember[]
   /** The zxid of the configuration in hex, as in `/zookeeper/config`. */
   readonly version: string
-  /** What else a running peer of Conclave has said. */
+  /** Additional status, if a running Conclave peer answered. */
   readonly facts?: EnsembleFacts | undefined
 }
 
 export interface EnsembleSource {
   /** Reads the configuration. Servers in `--to` need a quorum for it, unless they use discovery. */
   members(): Promise<KnownMembers>
-  /** Returns what one peer says of the ensemble; `undefined` if none says anything. Never rejects. */
+  /** Returns one peer's view of the ensemble; `undefined` if no peer reports one. Never rejects. */
   facts(): Promise<EnsembleFacts | undefined>
   /** Returns the alarms of a peer with discovery, or why they are not known; otherwise `undefined`. Never rejects. */
   alarms(): Promise<Alarms | undefined>
-  /** Asks every server that is known. Never rejects because of one that does not answer. */
+  /** Queries all known servers. A server that does not respond is reported as `unreachable`. */
   peers(members: readonly ListedMember[]): Promise<readonly PeerReport[]>
-  /** Returns the sessions that the ensemble has lost last. Only a peer in `--dir` knows them. */
+  /** Returns the most recently lost sessions. Only available with `--dir`. */
   lostSessions?(): Promise<readonly LostSession[]>
 }
 
@@ -91,38 +92,38 @@ export function sourceOf(ensemble: Ensemble, limits: Limits): EnsembleSource {
   return new ZooKeeperSource(ensemble, limits)
 }
 
-/** The answers of a server that has no leader. In read-only mode it still serves reads. */
+/** Matches the `srvr` reply of a server without a leader, including one in read-only mode. */
 const isWithoutLeader = /not currently serving|^Mode: read-only$/m
 
-/** A command that works without the facts does not wait longer for them. */
+/** A short timeout for `ensm`, because commands also work without its reply. */
 const factsTimeoutMs = 1_000
 
-/** What a server has answered to `ensm`. One that is no peer of Conclave has told nothing. */
-interface Told {
+/** The parsed reply to `ensm`, Conclave's four-letter word for the ensemble status. Empty for other servers. */
+interface EnsmReply {
   readonly facts?: EnsembleFacts | undefined
   readonly alarms?: Alarms | undefined
 }
 
-/** The answer of a protected port to a client without a certificate. */
+/** The reduced `ensm` reply for an unauthenticated client. */
 interface PublicAlarms extends Pick<Alarms, 'otherEnsembles'> {
   readonly usesDiscovery: boolean
   readonly isDiscoveryFailing: boolean
 }
 
-function toldBy(answer: string): Told {
+function parseEnsmReply(answer: string): EnsmReply {
   // An older peer closes the connection without an answer, and has no discovery.
   if (answer === '') return {}
   if (!answer.startsWith('{')) throw new Error(`${answer.trim().replace(/\.$/, '')}; use --dir`)
-  const said = JSON.parse(answer) as EnsembleFacts | PublicAlarms
-  if ('members' in said) return { facts: said, alarms: usesDiscovery(said) ? said : undefined }
-  const discoveryFailure = said.isDiscoveryFailing ? 'conclave status --dir says why' : undefined
-  return { alarms: said.usesDiscovery ? { ...said, discoveryFailure } : undefined }
+  const parsed = JSON.parse(answer) as EnsembleFacts | PublicAlarms
+  if ('members' in parsed) return { facts: parsed, alarms: usesDiscovery(parsed) ? parsed : undefined }
+  const discoveryFailure = parsed.isDiscoveryFailing ? 'conclave status --dir says why' : undefined
+  return { alarms: parsed.usesDiscovery ? { ...parsed, discoveryFailure } : undefined }
 }
 
 class ZooKeeperSource implements EnsembleSource {
   readonly #ensemble: Ensemble
   readonly #limits: Limits
-  readonly #told = new Map<string, Promise<Told>>()
+  readonly #replies = new Map<string, Promise<EnsmReply>>()
 
   constructor(ensemble: Ensemble, limits: Limits) {
     this.#ensemble = ensemble
@@ -133,7 +134,7 @@ class ZooKeeperSource implements EnsembleSource {
     const facts = await this.facts()
     if (usesDiscovery(facts)) return membersOf(facts)
     const stored = await this.#storedMembers()
-    // The znode keeps the addresses of the last change, also after the peers were restarted with others.
+    // Prefer the peer's live addresses: those in the znode are stale if peers were restarted with new ones.
     const used = facts && membersOf(facts)
     return used?.version === stored.version ? used : { ...stored, facts }
   }
@@ -151,10 +152,10 @@ class ZooKeeperSource implements EnsembleSource {
     )
   }
 
-  /** Asks all servers: with partial DNS answers, only some of them have met a second ensemble. */
+  /** Queries all servers, because with partial DNS results only some may have seen a second ensemble. */
   async alarms(): Promise<Alarms | undefined> {
     const places = addressesIn(this.#ensemble.servers)
-    const all = (await Promise.all(places.map((one) => this.#toldAt(one)))).map((one) => one.alarms)
+    const all = (await Promise.all(places.map((one) => this.#replyFrom(one)))).map((one) => one.alarms)
     const seen = all.filter((one) => one?.unseen === undefined)
     if (seen.length === 0) return all[0]
     return (
@@ -165,24 +166,25 @@ class ZooKeeperSource implements EnsembleSource {
   }
 
   async #factsOf(place: Address): Promise<EnsembleFacts | undefined> {
-    return (await this.#toldAt(place)).facts
+    return (await this.#replyFrom(place)).facts
   }
 
-  #toldAt(place: Address): Promise<Told> {
+  #replyFrom(place: Address): Promise<EnsmReply> {
     const key = addressText(place)
-    const failed = (error: unknown): Told => ({ alarms: { unseen: `${key}: ${reasonOf(error)}` } })
-    const told = this.#told.get(key) ?? this.#ask(place).catch(failed)
-    this.#told.set(key, told)
-    return told
+    const failed = (error: unknown): EnsmReply => ({ alarms: { unseen: `${key}: ${reasonOf(error)}` } })
+    const reply = this.#replies.get(key) ?? this.#ask(place).catch(failed)
+    this.#replies.set(key, reply)
+    return reply
   }
 
-  async #ask(place: Address): Promise<Told> {
+  async #ask(place: Address): Promise<EnsmReply> {
     const timeoutMs = Math.min(this.#limits.timeoutMs, factsTimeoutMs)
     const options = { timeoutMs, tls: await this.#ensemble.tls() }
-    // Apache ZooKeeper logs a warning for a word that it does not know. Without a leader, no server says what it is.
+    // Identify the server first, because Apache ZooKeeper logs a warning for an unknown word. A server without a leader
+    // does not report its version, and gets `ensm` anyway.
     const server = await askWord(place, 'srvr', options)
     if (/^Zookeeper version: (?!\S*-conclave)/m.test(server)) return {}
-    return toldBy(
+    return parseEnsmReply(
       server.includes('is not executed') ? server : await askWord(place, 'ensm', options),
     )
   }

@@ -1,4 +1,4 @@
-/** `conclave handover`: lets another peer lead, for example before a restart. */
+/** `conclave handover`: transfers leadership to another peer, for example before a restart. */
 import { UsageError } from '../../configuration/usage.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand } from '../../frame/command.ts'
@@ -34,7 +34,7 @@ changes. The exit code is 1 if no other peer could take over, or if another one 
   },
 })
 
-/** Says what to do if another peer leads than the one that was wanted. */
+/** Returns advice for when the requested peer did not become leader. */
 function adviceFor(to: number, leader: number, hasLed: boolean): string {
   return hasLed
     ? `peer ${String(to)} failed meanwhile, or a voter runs a version that does not know successors: try again after the upgrade`

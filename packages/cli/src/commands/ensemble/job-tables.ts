@@ -8,10 +8,10 @@ import type {
 } from 'conclave/recipes'
 import { tableOf, timeText } from '../../text/printable.ts'
 
-/** A table has the beginning of a message, JSON has all of it. */
+/** Tables truncate error messages to this length. JSON output does not. */
 const maxErrorLength = 100
 
-/** Returns the table of the jobs, and that of the functions with stored schedules; nothing if there are neither. */
+/** Renders one table of jobs and one of `app.schedules` groups. Empty tables are omitted. */
 export function jobsText(
   jobs: readonly (JobState & { readonly condition: string })[],
   schedules: readonly (SchedulesState & { readonly condition: string })[],

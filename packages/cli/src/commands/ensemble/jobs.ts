@@ -1,4 +1,7 @@
-/** `conclave jobs`: lists the jobs of `schedule`, starts and pauses one, and shows its history; lists stored schedules. */
+/**
+ * `conclave jobs`: lists, runs, pauses and removes scheduled jobs, and shows their history. It also handles "plans":
+ * the stored schedules of `app.schedules`, each identified by a key.
+ */
 import type { JobControl, JobState, Overview, Place, PlanControl } from 'conclave/recipes'
 import { suggestion, UsageError } from '../../configuration/usage.ts'
 import { wallMs } from '../../frame/clock.ts'
@@ -71,7 +74,7 @@ plans lists the stored schedules of a function of app.schedules.`,
   },
 })
 
-/** Returns the control of a job, or of a stored schedule. Throws if there is none. */
+/** Returns the handle for operating a job, or a stored schedule if `key` is given. Throws if it does not exist. */
 async function controlOf(
   invocation: Invocation,
   given: string,
@@ -131,7 +134,7 @@ async function listStored(invocation: Invocation, given: string): Promise<undefi
   return undefined
 }
 
-/** Deletes a stored schedule, or the record and the history of a job. A process that still schedules that creates them again. */
+/** Deletes a stored schedule, or a job's record and history. A process that still schedules the job recreates them. */
 async function remove(
   invocation: Invocation,
   control: JobControl | PlanControl,
@@ -139,7 +142,7 @@ async function remove(
   const { ensemble, limits, screen, isJson } = invocation
   const { path } = control
   const session = await ensemble.session()
-  // The version of a job changes when a run begins.
+  // Starting a run bumps the version, so the conditional delete cannot race with a new run.
   const { version } = (await session.get(path, { ...limits, read: 'linearizable' })).stat
   const running = (await control.history(limits)).find(({ state }) => state === 'running')
   if (running !== undefined) {

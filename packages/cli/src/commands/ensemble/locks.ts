@@ -1,4 +1,7 @@
-/** `conclave locks`: who has which lock, leads, runs a job, or has partitions. `conclave unlock` frees a lock. */
+/**
+ * `conclave locks` lists the owners of locks, leaderships, jobs and partitions. `conclave unlock` force-releases a
+ * lock.
+ */
 import type { JobState, LockState, Overview, PartitionsState } from 'conclave/recipes'
 import { UsageError } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
@@ -56,7 +59,7 @@ only the fencing token keeps out a holder that continues. All readers of a read/
 
 function textOf(found: Overview): string {
   const { locks: held, jobs, schedules } = found
-  // Stored schedules divide their buckets as partitions. `conclave jobs` shows them.
+  // Hide the partitions that stored schedules use internally. `conclave jobs` shows the schedules.
   const buckets = new Set(schedules.map(({ path }) => `${path}/buckets`))
   const partitions = found.partitions.filter(({ path }) => !buckets.has(path))
   const tables = [

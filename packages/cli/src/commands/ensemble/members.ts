@@ -1,4 +1,4 @@
-/** `conclave members`: the configuration of the ensemble. */
+/** `conclave members`: lists the members of the ensemble, or adds, changes and removes them. */
 import type { MemberChange } from 'conclave'
 import { UsageError } from '../../configuration/usage.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
@@ -64,7 +64,7 @@ function membersTable(listed: readonly ListedMember[]): string {
   return tableOf(rows, ['ID', 'ROLE', 'ADDRESS', 'CLIENTS', ...(hasZones ? ['ZONE'] : [])])
 }
 
-/** Makes one change of all arguments. */
+/** Applies all arguments as a single reconfiguration. */
 async function change({ values: [verb, ...given], ensemble, limits }: Invocation): Promise<void> {
   if ((verb !== 'add' && verb !== 'change' && verb !== 'remove') || given.length === 0) {
     throw new UsageError(
@@ -75,7 +75,7 @@ async function change({ values: [verb, ...given], ensemble, limits }: Invocation
     verb === 'remove'
       ? given.map((id) => wholeNumber(id, 'members remove', 1))
       : await namedMembers(verb, given)
-  // The peer refuses it too, but only once it has a quorum.
+  // Fail fast: the peer would reject this too, but only once it has a quorum.
   if (usesDiscovery(await sourceOf(ensemble, limits).facts())) {
     throw new UsageError(
       'with discovery the ensemble chooses its members: start or stop replicas, or restart them with another --voters or --address. If a quorum is gone for good, see conclave help recover',
@@ -89,7 +89,7 @@ async function change({ values: [verb, ...given], ensemble, limits }: Invocation
   await directory.ask({ path: '/v1/members', body, ...limits })
 }
 
-/** Parses members. One that is changed keeps its role, unless the text names one. */
+/** Parses member arguments. With `change`, a member keeps its role unless the argument specifies one. */
 async function namedMembers(
   verb: 'add' | 'change',
   given: readonly string[],

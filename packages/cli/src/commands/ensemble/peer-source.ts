@@ -1,6 +1,6 @@
 /**
- * What the peer in `--dir` knows of its ensemble. A running one also answers without a quorum, and says what is missing.
- * Of a stopped one, the members are known.
+ * Reads ensemble membership and status from the local peer in `--dir`. A running peer answers even without a quorum,
+ * and reports why it is not ready. For a stopped peer, only the member list is available, from disk.
  */
 import type { LostSession, Member, Status } from 'conclave'
 import { reasonOf } from '../../configuration/usage.ts'
@@ -112,18 +112,18 @@ function reportOf(member: Member, status: StatusJson, dir: string): PeerReport {
   const { id } = member
   const [listed] = listedMembers([member])
   const known = { ...nothingKnown, id, address: listed?.address ?? dir }
-  const said = status.peers.find((one) => one.id === id)
-  // A replica that is no member has no links.
+  const reported = status.peers.find((one) => one.id === id)
+  // Server id 0 means that this replica has not joined yet, so it has no connections to the members.
   if (status.id === 0) return { ...known, role: 'unasked' }
   if (id !== status.id) {
-    const { linked, role, behind, loopDelayMs } = said ?? {}
+    const { linked, role, behind, loopDelayMs } = reported ?? {}
     if (linked !== true) return { ...known, role: 'unreachable' }
-    // A peer of an older version does not say its role.
+    // Older peers do not report their role.
     const fallback = id === status.leader ? 'leader' : 'unasked'
     return { ...known, role: role ?? fallback, behind, loopDelayMs }
   }
   const { ready, role, epoch, reason, lastApplied } = status
-  const { behind, loopDelayMs } = said ?? {}
+  const { behind, loopDelayMs } = reported ?? {}
   if (!ready) return { ...known, role: 'looking', reason, loopDelayMs }
   const [appliedEpoch, counter] = lastApplied.split(':').map(Number)
   return {

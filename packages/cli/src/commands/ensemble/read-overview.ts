@@ -1,4 +1,7 @@
-/** Reads what the recipes have written, for `jobs`, `locks` and `unlock`, and says what it could not read. */
+/**
+ * Scans the tree for locks, jobs and partitions, and looks them up by name, for `jobs`, `locks` and `unlock`. Warns
+ * about znodes that it could not read.
+ */
 import type { Overview, Place } from 'conclave/recipes'
 import { suggestion, UsageError } from '../../configuration/usage.ts'
 import type { Invocation } from '../../frame/command.ts'
@@ -6,7 +9,7 @@ import { whileAnswered } from '../../frame/silence.ts'
 import { onOneLine } from '../../text/printable.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
 
-/** The most that `overview` takes. It keeps nothing of znodes that no recipe has written. */
+/** The highest limit that `overview` accepts. It retains only the znodes of locks, jobs and other recipes. */
 const maxZnodes = 10_000_000
 const maxNotes = 5
 
@@ -34,21 +37,21 @@ export async function readOverview(
   return found
 }
 
-/** Returns the end of a sentence that says that there is nothing. */
+/** Returns a caveat to append to a "nothing found" message if the scan was incomplete. */
 export function asFarAsRead({ isComplete, unreadable }: Overview): string {
   return isComplete && unreadable.length === 0 ? '' : ' in the znodes that could be read'
 }
 
-/** What people can name, the command that lists it, and where an overview has it. */
+/** A kind of item to look up, such as a job: its label, the command that lists it, and its list in the overview. */
 interface Kind<P extends Place> {
   readonly what: string
   readonly command: string
   readonly listOf: (found: Overview) => readonly P[]
-  /** Returns what to say if the name is that of something else. */
+  /** Returns a hint if the name belongs to a different kind of item. */
   readonly hintFor?: (found: Overview, given: string) => string | undefined
 }
 
-/** Returns the one of this kind with this path or name. Throws unless there is exactly one. */
+/** Finds an item by path or name. Throws a `UsageError` if it is missing or ambiguous. */
 export async function findPlace<P extends Place>(
   invocation: Invocation,
   given: string,

@@ -1,6 +1,6 @@
 /**
- * The sessions of an ensemble, from the four-letter words `dump`, `cons` and `wchc`. Servers often allow none of them.
- * Then the owners of ephemeral znodes are what everybody can see.
+ * Collects the data for `conclave sessions`, from the local peer or with the four-letter words `dump`, `cons` and
+ * `wchc`. Servers often disable these words. The fallback is to scan the tree for the owners of ephemeral znodes.
  */
 import { reasonOf } from '../../configuration/usage.ts'
 import type { PeerDirectory } from '../../directory/peer-directory.ts'
@@ -21,11 +21,11 @@ export interface SessionReport {
   peer: string | undefined
   /** The paths of its ephemeral znodes. */
   readonly holds: string[]
-  /** The paths that it watches; `undefined` if no server says it. */
+  /** The watched paths; `undefined` if no server reports them. */
   watches: string[] | undefined
 }
 
-/** Returns what the peer in `--dir`, or the servers in `--to`, know of the sessions. Notes what is missing. */
+/** Lists the sessions known to the peer in `--dir` or the servers in `--to`. Warns if the list is incomplete. */
 export async function sessionReports(invocation: Invocation): Promise<readonly SessionReport[]> {
   const { ensemble, limits, screen } = invocation
   const { directory } = ensemble
@@ -66,7 +66,7 @@ const words = ['cons', 'dump', 'wchc']
 interface Refusals {
   /** The words that one of the servers does not allow. */
   readonly missing: readonly string[]
-  /** True if one of them wants a client certificate for that. */
+  /** True if a server refused because we have no client certificate. */
   readonly isStranger: boolean
 }
 
@@ -85,7 +85,7 @@ async function askServers(
     peer: addressText(place),
     answering: Promise.all(words.map((word) => askWord(place, word, { timeoutMs, tls }))),
   }))
-  // All at once, so that the timeouts of silent servers do not add up.
+  // In parallel, so that the timeouts of unreachable servers do not add up.
   await Promise.allSettled(asked.map(({ answering }) => answering))
   for (const { peer, answering } of asked) {
     try {
@@ -149,7 +149,7 @@ function readConnections(answer: string | undefined, peer: string, reportOf: Rep
   }
 }
 
-/** Reads the sessions before the heading of the ephemeral znodes, and their owners after it. */
+/** Parses a `dump` reply: first the sessions, then the ephemeral znodes by owner. */
 function readDump(answer: string | undefined, reportOf: ReportOf): void {
   const [sessions = '', ephemerals = ''] = (answer ?? '').split(/^ephemeral nodes dump:$/m)
   for (const [, id = '', timeoutMs] of sessions.matchAll(/^\s*(0x[\da-f]+)(?:\t(\d+)ms)?$/gm)) {
@@ -159,7 +159,7 @@ function readDump(answer: string | undefined, reportOf: ReportOf): void {
   const [owners = ''] = ephemerals.split(/^Connections dump:$/m)
   readPaths(owners, (id, path) => {
     const { holds } = reportOf(id)
-    // Every server lists all of them.
+    // Deduplicate, because every server lists all ephemerals.
     if (!holds.includes(path)) holds.push(path)
   })
 }

@@ -37,9 +37,9 @@ The exit code is 1 if no peer serves or a second ensemble works, and 3 if none a
     const given = await source.peers([])
     const isReached = given.some(({ role }) => role !== 'unreachable')
     const [facts, alarms] = isReached ? [await source.facts(), await source.alarms()] : []
-    // With the facts, they stand below the table.
+    // If the peer sent its full status, `factsText` prints the warnings below the table instead.
     if (facts === undefined) noteWarnings(screen, alarms)
-    // Without a quorum there is no session, and the configuration of a listed ensemble stays unknown.
+    // Without discovery, reading the members takes a session, and therefore a quorum.
     const members =
       given.some(isServing) || usesDiscovery(facts) ? await listedMembers(source, invocation) : []
     const hasMore = members.some(({ clients }) => clients !== undefined)
@@ -49,7 +49,7 @@ The exit code is 1 if no peer serves or a second ensemble works, and 3 if none a
     const rival = rivalIn(alarms)
     const serves = peers.some(isServing)
     const ok = serves && rival === undefined
-    const reason = rival === undefined ? sentenceOf(peers, members, leader) : `Not safe: ${rival}.`
+    const reason = rival === undefined ? summaryLine(peers, members, leader) : `Not safe: ${rival}.`
     const lost = serves ? await source.lostSessions?.() : undefined
     const memberOf = ({ id }: PeerReport): ListedMember | undefined =>
       usesDiscovery(facts) ? members.find((one) => one.id === id) : undefined
@@ -70,7 +70,7 @@ The exit code is 1 if no peer serves or a second ensemble works, and 3 if none a
             peers.map((peer) => rowOf(peer, peers)),
             heading,
           )
-      // Without a leader, the first sentence says what the peer waits for.
+      // Omit `waitsFor` if no peer serves: the summary line already has it.
       await screen.write(
         table + factsText(facts && { ...facts, waitsFor: serves ? facts.waitsFor : undefined }),
       )
@@ -89,7 +89,7 @@ The exit code is 1 if no peer serves or a second ensemble works, and 3 if none a
 
 const heading = ['PEER', 'ROLE', 'EPOCH', 'BEHIND', 'DELAY', 'CLIENTS', 'VERSION']
 
-/** Reads the configuration. Without it, the status is shorter. */
+/** Reads the member list. On failure, warns and returns an empty list. */
 async function listedMembers(
   source: EnsembleSource,
   { screen }: Invocation,
@@ -102,7 +102,7 @@ async function listedMembers(
   }
 }
 
-/** Adds the members that were not asked: discovery knows no addresses for clients. */
+/** Adds placeholders for the members that could not be queried, because discovery has no client addresses. */
 function withUnasked(
   asked: readonly PeerReport[],
   members: readonly ListedMember[],
@@ -123,7 +123,7 @@ export function isServing({ role }: PeerReport): boolean {
   return role === 'leader' || role === 'follower' || role === 'observer' || role === 'standalone'
 }
 
-function sentenceOf(
+function summaryLine(
   peers: readonly PeerReport[],
   members: readonly ListedMember[],
   leader: PeerReport | undefined,
@@ -143,7 +143,7 @@ function sentenceOf(
   return `${leads}; ${String(servingCount)} of ${String(askedCount)} peers asked serve${voters}.`
 }
 
-/** Returns how many txns a peer is behind the most recent one; `undefined` in another epoch. */
+/** Returns a peer's lag in txns behind the most up-to-date peer; `undefined` if their epochs differ. */
 function behind(peer: PeerReport, peers: readonly PeerReport[]): number | undefined {
   if (peer.behind !== undefined) return peer.behind
   const epoch = Math.max(...peers.map((one) => one.epoch ?? -1))

@@ -1,4 +1,4 @@
-/** Asks servers with ZooKeeper's four-letter words, which need no session and no quorum. */
+/** Parses server addresses, and sends ZooKeeper's four-letter words, which need neither a session nor a quorum. */
 import { connect } from 'node:net'
 import { connect as connectTls, type ConnectionOptions } from 'node:tls'
 
@@ -8,7 +8,7 @@ export interface Address {
 }
 
 const defaultPort = 2181
-/** `dump` and `wchc` can be long, but not endless. */
+/** Caps the reply size. `dump` and `wchc` can be large. */
 const maxAnswerLength = 2 ** 26
 
 /** Returns the addresses in `zk://host:port,[::1]:port/path`. `connect` reports invalid ones. */
@@ -28,7 +28,7 @@ export function addressText({ host, port }: Address): string {
   return `${host.includes(':') ? `[${host}]` : host}:${String(port)}`
 }
 
-/** Returns where clients find a member: at its own host, if it listens for them on every address. */
+/** Returns a member's client address, replacing a wildcard host with the member's own. */
 export function clientsOf(host: string, listed: Address | undefined): Address | undefined {
   const isEvery = listed?.host === '0.0.0.0' || listed?.host === '::'
   return isEvery ? { host, port: listed.port } : listed

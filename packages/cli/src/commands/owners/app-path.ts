@@ -1,4 +1,7 @@
-/** Finds the znode that `app.lock`, `app.lead`, `app.once` or `app.topic` of a service uses for a name. */
+/**
+ * Resolves the argument of `lock`, `lead`, `once` and `follow` to a znode path. With `--app`, the argument is a name,
+ * mapped as the service maps it: `backup --app /shop` is `/shop/locks/backup`, as for `app.lock('backup')`.
+ */
 import type { Session } from 'conclave'
 import type { Invocation, Limits } from '../../frame/command.ts'
 import { UsageError } from '../../configuration/usage.ts'
@@ -19,7 +22,7 @@ interface OwnerFlags {
   readonly acl?: string | undefined
 }
 
-/** Returns the path that the command names, and a session that gives new znodes their ACL. */
+/** Returns the resolved path, and a session whose default ACL is that of `--acl` or of the app. */
 export async function ownedZnode(
   invocation: Invocation,
   folder: Folder,
@@ -32,7 +35,7 @@ export async function ownedZnode(
     await checkPath(invocation, session, folder, given)
     return { session, path: given }
   }
-  // A mistyped path or name would give a lock that excludes nobody.
+  // Validate strictly: after a typo, the command would take a different lock than the service.
   const joined = pathFrom(app)
   const parent = childPath(joined, folder)
   if (given.startsWith(`${parent}/`)) {
@@ -54,7 +57,7 @@ export async function ownedZnode(
   return { session: await withAclOf(session, model, limits), path }
 }
 
-/** Refuses a name. Warns of a path that looks like a name of a service, but is another znode. */
+/** Requires an absolute path. Warns if it contains an app's unencoded name, and so differs from the app's znode. */
 async function checkPath(
   { limits, screen }: Invocation,
   session: Session,
@@ -88,7 +91,10 @@ async function hasMembers(session: Session, joined: string, limits: Limits): Pro
   return found !== undefined
 }
 
-/** Children inherit no ACL. With the open one, everybody could delete a lock or a `once` of a protected service. */
+/**
+ * Returns a session that creates znodes with the ACL of `path`. ACLs are not inherited, and the open default would let
+ * anyone delete a protected service's lock or `once` record.
+ */
 async function withAclOf(session: Session, path: string, limits: Limits): Promise<Session> {
   const { acl } = await session.getAcl(path, limits)
   if (acl.some(({ scheme, id }) => scheme === 'digest' && id.endsWith(':x'))) {

@@ -1,4 +1,4 @@
-/** `conclave follow`: the messages of a topic, until somebody interrupts it. */
+/** `conclave follow`: prints the messages of a topic until interrupted. */
 import type { TopicEvent } from 'conclave/recipes'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand } from '../../frame/command.ts'
@@ -43,7 +43,7 @@ function textOf(event: TopicEvent<unknown>): string {
   return `${event.offset}  ${jsonLine(printable(event.message))}`
 }
 
-/** Returns the value with what JSON lacks replaced. */
+/** Converts the values that JSON cannot represent: `undefined`, bigints and bytes. */
 function printable(value: unknown): unknown {
   if (value === undefined) return null
   if (typeof value === 'bigint') return String(value)

@@ -1,4 +1,4 @@
-/** `conclave lead`: runs a program in one process at a time, and in another one when that ends. */
+/** `conclave lead`: joins a leader election, and runs a program while this process is the leader. */
 import type { ElectionOptions } from 'conclave/recipes'
 import { defineCommand } from '../../frame/command.ts'
 import { whileWaiting } from '../../frame/silence.ts'

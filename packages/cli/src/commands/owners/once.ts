@@ -8,7 +8,7 @@ import { onOneLine } from '../../text/printable.ts'
 import { appFlag, ownedZnode } from './app-path.ts'
 import { idFlag, ownerDetails, ownId, runOwned } from './owned-program.ts'
 
-/** Recorded for others, who may run the program again. */
+/** Marks the run as failed, so that a later `once` runs the program again. */
 class FailedProgram extends Error {
   override readonly name = 'FailedProgram'
 }
@@ -40,7 +40,7 @@ export const once = defineCommand({
       if (code !== 0) throw new FailedProgram(`exit code ${String(code)}`)
     }
     try {
-      // While the program runs, the session timeout decides when it must end.
+      // Suspend `--timeout` while the program runs. During an outage, the session timeout stops it instead.
       await whileWaiting(
         session,
         invocation,

@@ -24,7 +24,7 @@ SIGQUIT go to all its processes; SIGHUP, SIGUSR1 and SIGUSR2 to the main one. Th
 If the session is no longer certain to live, they end before somebody else can be the owner, and the exit code is 1.
 Daemons that start a session of their own are not covered.`
 
-/** Returns the name that others see. */
+/** Returns the owner name shown to other clients: `--id`, or `host:pid`. */
 export function ownId(given: string | undefined): string {
   return given ?? `${hostname()}:${String(process.pid)}`
 }
@@ -39,7 +39,7 @@ export async function runOwned(
   const code = await runSupervised(invocation, {
     environment: { CONCLAVE_TOKEN: String(token) },
     lost: signal,
-    // The part of the grace period that the session has.
+    // Match the session's grace period, which is at most a fifth of its timeout.
     killAfterMs: Math.min(graceMs, session.timeoutMs / 5),
   })
   if (!signal.aborted) return code
@@ -67,7 +67,7 @@ export async function runAndRelease(
   }
 }
 
-/** If nobody answers, the expiry of the session releases what it owns. The exit code stays that of the program. */
+/** Gives up on a release that timed out, preserving the program's exit code. Session expiry frees the lock instead. */
 async function abandon(session: Session, error: unknown): Promise<void> {
   if (!(error instanceof Unanswered)) throw error
   await session.close({ timeoutMs: 1 }).catch(() => undefined)

@@ -10,7 +10,7 @@ export interface ListedProcess {
 
 export const hasProcessTable = process.platform === 'linux' && existsSync('/proc/self/stat')
 
-/** Returns the processes that run. Zombies do not count: in a container, nobody may ever reap them. */
+/** Lists the live processes. Skips zombies, which may never be reaped in a container. */
 export function listProcesses(): readonly ListedProcess[] {
   const names = hasProcessTable ? readdirSync('/proc').filter((name) => /^\d+$/.test(name)) : []
   return names.flatMap((name) => {
@@ -30,7 +30,7 @@ export function hasVariable(pid: number, variable: string): boolean {
     .includes(variable)
 }
 
-/** Returns nothing for a process that has ended meanwhile, or belongs to another user. */
+/** Reads a `/proc` file. Returns '' if the process has exited or belongs to another user. */
 function read(path: string): string {
   try {
     return readFileSync(path, 'latin1')

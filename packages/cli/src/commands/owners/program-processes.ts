@@ -1,11 +1,11 @@
 /**
- * Starts a program so that all its processes can be signalled, and waited for.
+ * Spawns a program and tracks its process tree, so that all its processes can be signalled and awaited.
  *
- * Without a terminal, the program gets a session and a process group of its own. Node can make a group only together
- * with a session, and that would cost a program its terminal: no password prompts, no Ctrl-Z. So on a terminal it stays
- * in the group of the command, and its processes are found by their parents and by a variable that they inherit.
+ * Without a terminal, the program gets its own POSIX session and process group. Node cannot create a group without a
+ * session, which detaches the terminal and breaks password prompts and Ctrl-Z. So on a terminal the program stays in
+ * our group, and its descendants are found by parent pid and by an inherited environment variable.
  *
- * A daemon that starts another session belongs to the program in neither case.
+ * Daemons that call `setsid` are not tracked in either case.
  */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { closeSync, constants, openSync } from 'node:fs'
@@ -13,7 +13,7 @@ import { hasProcessTable, hasVariable, listProcesses, type ListedProcess } from 
 
 const marker = 'CONCLAVE_OWNER_PID'
 
-/** Reads whom to kill, and does so if its input then ends without another line: the command was killed. */
+/** Kills the program if the CLI dies. Reads a pid or group, and kills it if stdin closes before a second line. */
 const watchdogScript = 'read target || exit; read done || kill -9 "$target"'
 
 export class ProgramProcesses {
@@ -21,16 +21,16 @@ export class ProgramProcesses {
   /** False if the program is in the process group of the command, and gets the signals of its terminal. */
   readonly hasOwnGroup = process.platform !== 'win32' && !hasTerminal()
   readonly #watchdog: ChildProcess
-  /** The processes of the last search. They still count when their parent has ended. */
+  /** Pids from the last scan, remembered so that orphans are still tracked. */
   #known: ReadonlySet<number>
 
   constructor([name = '', ...args]: readonly string[], environment: NodeJS.ProcessEnv) {
-    // In its own session, so that a signal for the group of the command does not end it.
+    // Detached, so that a signal to our process group does not kill the watchdog.
     this.#watchdog = spawn('/bin/sh', ['-c', watchdogScript], {
       stdio: ['pipe', 'ignore', 'ignore'],
       detached: true,
     })
-    // The program also runs on a machine without a shell.
+    // The watchdog is best effort: the machine may have no shell.
     this.#watchdog.on('error', () => undefined).stdin?.on('error', () => undefined)
     try {
       this.main = spawn(name, args, {
@@ -52,7 +52,7 @@ export class ProgramProcesses {
   signalAll(signal: NodeJS.Signals): void {
     const { pid } = this.main
     if (pid === undefined) return
-    // Before the signal, while the children have their parents.
+    // Scan first, because the signal may orphan the children.
     const others = this.#find().filter((one) => (this.hasOwnGroup ? one.group : one.pid) !== pid)
     if (this.hasOwnGroup) kill(-pid, signal)
     else this.main.kill(signal)
@@ -64,7 +64,7 @@ export class ProgramProcesses {
     const { pid } = this.main
     if (pid === undefined) return false
     if (!hasProcessTable) return this.hasOwnGroup && kill(-pid, 0)
-    // A search misses a child whose parent starts it and ends meanwhile. The next one finds it.
+    // Scan twice: one scan can miss a child whose parent forks and exits during it.
     return this.#find().length > 0 || this.#find().length > 0
   }
 
@@ -75,7 +75,7 @@ export class ProgramProcesses {
 
   #find(): readonly ListedProcess[] {
     const all = listProcesses()
-    // By session, because programs such as `timeout` make groups of their own.
+    // Match by session, because programs such as `timeout` create their own process groups.
     if (this.hasOwnGroup) return all.filter(({ session }) => session === this.main.pid)
     const own = all.find(({ pid }) => pid === process.pid)
     const near = all.filter((one) => one.session === own?.session && one !== own)
@@ -83,7 +83,7 @@ export class ProgramProcesses {
     const found = new Set(
       near.filter(({ pid }) => this.#known.has(pid) || hasVariable(pid, variable)),
     )
-    // The loop also visits what it adds.
+    // Iterating a `Set` visits newly added entries, so this finds all descendants.
     for (const { pid } of found) for (const one of near) if (one.parent === pid) found.add(one)
     this.#known = new Set([...found].map(({ pid }) => pid))
     return [...found]

@@ -1,4 +1,7 @@
-/** Runs a program until none of its processes is left, so that none works on under the next owner. */
+/**
+ * Runs a program under a lock or leadership, and forwards signals to it. Waits for its whole process tree to exit, so
+ * that no process is still running when the next owner starts.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { endOf } from '../../frame/child-process.ts'
 import type { Invocation } from '../../frame/command.ts'
@@ -8,7 +11,7 @@ import { ProgramProcesses } from './program-processes.ts'
 interface Supervision {
   /** Added to the environment. */
   readonly environment: NodeJS.ProcessEnv
-  /** Ends all processes when it aborts: first with SIGTERM, and after `killAfterMs` with SIGKILL. */
+  /** Aborts when ownership is lost. All processes then get SIGTERM, and SIGKILL after `killAfterMs`. */
   readonly lost: AbortSignal
   readonly killAfterMs: number
 }
@@ -16,13 +19,13 @@ interface Supervision {
 /** Time between SIGTERM and SIGKILL for the processes that a failed or interrupted program has left. */
 const leftoverGraceMs = 10_000
 const pollMs = 100
-/** Most processes that a program leaves end before anybody wonders. */
+/** Delays the "waiting" message, because most leftover processes exit quickly. */
 const pollsBeforeNote = 10
 
-/** These ask for the end. Others, such as a request to reopen logs, would kill children that do not expect them. */
+/** Signals for the whole tree. Others, such as SIGHUP, go to the main process only: they could kill its children. */
 const endingSignals: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT']
 
-/** Returns the exit code of the main process, after the end of all. */
+/** Runs the program. Returns the exit code of the main process once all descendants have exited. */
 export async function runSupervised(
   { program, screen, signals }: Pick<Invocation, 'program' | 'screen' | 'signals'>,
   { environment, lost, killAfterMs }: Supervision,
@@ -47,7 +50,7 @@ export async function runSupervised(
   }
   const onLost = (): void => stop(killAfterMs)
   const stopPassing = signals.passTo((signal) => {
-    // Windows cannot send it, and a console that closes tells the program itself.
+    // Windows cannot send SIGHUP, and a closing console notifies the program directly.
     if (signal === 'SIGHUP' && process.platform === 'win32') return
     const isEnding = endingSignals.includes(signal)
     state.isAskedToEnd ||= isEnding
@@ -62,13 +65,13 @@ export async function runSupervised(
   try {
     const code = await endOf(processes.main, name)
     state.hasExited = true
-    // After a success, what runs in the background is part of the work.
+    // Stop leftovers only after a failure or an interrupt. After success, let background processes finish.
     if (code !== 0 || state.isAskedToEnd) stop(leftoverGraceMs)
     for (let polls = 0; processes.areLeft(); polls += 1) {
       if (polls === pollsBeforeNote) {
         screen.note(onOneLine(`conclave: ${name} has ended; waiting for processes that it started`))
       }
-      // Again, for a process that was started during the last search.
+      // Repeat the kill, in case a process was forked during the last scan.
       if (state.isKilled) send('SIGKILL')
       await sleep(pollMs)
     }

@@ -1,4 +1,4 @@
-/** `conclave get-acl` and `conclave set-acl`: who may do what with a znode. */
+/** `conclave get-acl` and `conclave set-acl`: show and replace the ACL of a znode. */
 import { UsageError } from '../../configuration/usage.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand } from '../../frame/command.ts'
@@ -22,8 +22,8 @@ export const getAcl = defineCommand({
   },
 })
 
-/** How many ACLs are set together. */
-const together = 128
+/** Maximum number of `setAcl` calls in flight. */
+const batchSize = 128
 
 export const setAcl = defineCommand({
   name: 'set-acl',
@@ -57,7 +57,7 @@ children, d delete children, r read, w write, a set the ACL.
     }
     const paths: string[] = []
     if (flags.recursive) {
-      // All paths first: the new ACL may forbid this session to read them.
+      // Collect all paths first, because the new ACL may deny this session read access.
       const options = { maxLevel: Infinity, withValues: false, limits, onHidden: leaveOut }
       for await (const { path, level } of walk(session, root, options)) {
         if (level > 0 && !/^\/zookeeper(\/|$)/.test(path)) paths.push(path)
@@ -75,8 +75,8 @@ children, d delete children, r read, w write, a set the ACL.
         else if (code !== 'NO_NODE') throw error
       }
     }
-    for (let start = 0; start < paths.length; start += together) {
-      await Promise.all(paths.slice(start, start + together).map(setBelow))
+    for (let start = 0; start < paths.length; start += batchSize) {
+      await Promise.all(paths.slice(start, start + batchSize).map(setBelow))
     }
     await screen.write(isJson ? jsonLine({ path: root, count }) : `${onOneLine(root)}\n`)
     return leftOutCount === 0 ? undefined : exitCodes.refused

@@ -35,7 +35,7 @@ export const create = defineCommand({
     const { parents, sequential } = flags
     const session = await creatingSession(ensemble, flags.acl)
     const options = { ...limits, mode, parents, sequential }
-    // After a slash at the end, the whole name of a sequential znode is its number.
+    // Keep a trailing slash for a sequential znode: `/queue/` creates `/queue/0000000000`.
     const path = sequential ? given : pathFrom(given)
     const created = await session.create(path, data, options)
     await screen.write(written(created.path, created.stat.czxid, isJson))

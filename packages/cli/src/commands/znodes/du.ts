@@ -26,16 +26,16 @@ export const du = defineCommand({
     const depth = wholeNumber(flags.depth, '--depth') ?? 1
     const top = wholeNumber(flags.top, '--top', 1) ?? 20
     const biggest: Sum[] = []
-    /** The subtrees around the current znode, from the outermost. */
-    const around: Sum[] = []
+    /** A stack of running totals for the subtrees that contain the current znode, outermost first. */
+    const enclosing: Sum[] = []
     const leave = (level: number): void => {
-      while ((around.at(-1)?.level ?? -1) >= level) keep(biggest, around.pop(), top)
+      while ((enclosing.at(-1)?.level ?? -1) >= level) keep(biggest, enclosing.pop(), top)
     }
     const options = { depth: undefined, withValues: false }
     for await (const { path, level, stat } of znodesBelow(invocation, values[0] ?? '/', options)) {
       leave(level)
-      if (level <= depth) around.push({ path, level, bytes: 0, znodes: 0 })
-      for (const sum of around) {
+      if (level <= depth) enclosing.push({ path, level, bytes: 0, znodes: 0 })
+      for (const sum of enclosing) {
         sum.bytes += stat.dataLength
         sum.znodes += 1
       }

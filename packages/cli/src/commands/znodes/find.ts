@@ -27,10 +27,7 @@ export const find = defineCommand({
   },
 })
 
-/**
- * Returns whether the name matches, with `*` for any text and `?` for any character. The time grows with the product of
- * both lengths, never faster.
- */
+/** Matches a name against a glob with `*` and `?`, in O(name × glob) time at worst. */
 function matches(name: string, glob: string): boolean {
   const [letters, signs] = [Array.from(name), Array.from(glob)]
   let [at, sign] = [0, 0]

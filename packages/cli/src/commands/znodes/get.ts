@@ -17,7 +17,7 @@ export const get = defineCommand({
     if (isJson) await screen.write(jsonLine(znodeJson(path, stat, data)))
     else if (!screen.isTerminal) {
       await screen.write(data)
-      // The output of the next command follows.
+      // Separate the value from the next command's output.
       if (isInShell) await screen.write('\n')
     } else if (isUtf8(data)) await screen.write(`${onLines(Buffer.from(data).toString())}\n`)
     else

@@ -13,7 +13,7 @@ export const stat = defineCommand({
   async run({ values: [given = ''], ensemble, screen, limits, isJson }) {
     const path = pathFrom(given)
     const reader = await ensemble.reader()
-    // A read of a missing znode rejects, and says so.
+    // If the znode is missing, `get` throws the standard error.
     const found = (await reader.exists(path, limits)) ?? (await reader.get(path, limits)).stat
     await screen.write(isJson ? jsonLine(znodeJson(path, found)) : tableOf(rowsOf(found)))
     return undefined

@@ -1,4 +1,4 @@
-/** The flags of the commands that read several znodes, and the walk that they ask for. */
+/** The `--depth` and `--values` flags and the traversal shared by `ls`, `tree`, `find` and `du`. */
 import type { Invocation } from '../../frame/command.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { onOneLine } from '../../text/printable.ts'
@@ -7,7 +7,7 @@ import { walk, type FoundZnode } from './walk.ts'
 export const depthFlag = { value: 'N', about: 'show N levels below it; default: all' } as const
 export const valuesFlag = { about: 'show the values, too' } as const
 
-/** Walks over the znodes at and below a path. Reports those that may not be read. */
+/** Yields the znodes at and below a path. Warns about znodes that the session may not read. */
 export async function* znodesBelow(
   { screen, ensemble, limits }: Invocation,
   path: string,
@@ -25,7 +25,7 @@ export async function* znodesBelow(
   return undefined
 }
 
-/** Returns a path as znodes have it: without the slash at its end that completion adds. */
+/** Strips the trailing slash that tab completion adds to a path. */
 export function pathFrom(text: string): string {
   return text.length > 1 && text.endsWith('/') ? text.slice(0, -1) : text
 }

@@ -1,6 +1,6 @@
 /**
- * Walks over a subtree, parents first and siblings in their order. It reads a few znodes at a time, so a tree of any
- * size fits. `Session.scan` shows one moment instead, and for that keeps all of it in memory.
+ * Walks a subtree in pre-order, reading in small batches so that any tree size works. The result is not a consistent
+ * snapshot; `Session.scan` gives one, but holds it all in memory.
  */
 import type { Stat } from 'conclave'
 import type { ZnodeReader } from '../../directory/stopped-tree.ts'
@@ -28,8 +28,8 @@ interface Reading extends FoundZnode {
   readonly names: readonly string[]
 }
 
-/** How many znodes are read together: fewer with values, which can have 1 MB each. */
-const together = { withValues: 16, withoutValues: 128 }
+/** Number of concurrent reads. Lower with values, which can be 1 MB each. */
+const batchSizes = { withValues: 16, withoutValues: 128 }
 
 /** Walks from `root`. Rejects with `NO_NODE` if it does not exist. Skips znodes that are deleted meanwhile. */
 export async function* walk(
@@ -39,7 +39,7 @@ export async function* walk(
 ): AsyncGenerator<FoundZnode, undefined> {
   const { limits } = options
   const first = await read(reader, root, 0, options)
-  // Rejects as every read does.
+  // If the root is missing, `get` throws the standard error.
   if (first === undefined) await reader.get(root, limits)
   else yield* below(reader, first, options)
   return undefined
@@ -52,7 +52,7 @@ async function* below(
 ): AsyncGenerator<FoundZnode, undefined> {
   const { path, names, level } = reading
   yield reading
-  const size = options.withValues ? together.withValues : together.withoutValues
+  const size = options.withValues ? batchSizes.withValues : batchSizes.withoutValues
   for (let start = 0; start < names.length; start += size) {
     const some = names.slice(start, start + size)
     const readings = await Promise.all(

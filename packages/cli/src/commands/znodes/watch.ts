@@ -1,4 +1,4 @@
-/** `conclave watch`: the changes of a znode or a subtree, until somebody interrupts it. */
+/** `conclave watch`: prints the changes of a znode or subtree, or runs a program for each, until interrupted. */
 import type { Change, Session } from 'conclave'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand, type Invocation } from '../../frame/command.ts'
@@ -30,13 +30,13 @@ ended. A line with gap says that changes are missing there: read again what you 
     'watch /app --json',
   ],
   async run(invocation) {
-    // The session of a shell has read older states, and what has changed since then would be a gap.
+    // Use a fresh session. In `conclave shell`, the shared one would report changes since its last read as a gap.
     const session = await invocation.ensemble.newSession()
     try {
       await whileWaiting(session, invocation, (signal) => showChanges(session, invocation, signal))
       return undefined
     } finally {
-      // If nobody answers in time, the ensemble ends it later.
+      // If closing times out, the session expires later.
       await session.close({ timeoutMs: invocation.limits.timeoutMs }).catch(() => undefined)
     }
   },
