@@ -7,15 +7,15 @@ import { isIP, type AddressInfo } from 'node:net'
 import type { Peer } from 'conclave'
 import { dashboard } from 'conclave/dashboard'
 import { httpHandler, type HttpHandler } from 'conclave/http'
-import type { HttpPlace } from './configuration/serve-options.ts'
+import type { HttpAddress } from './configuration/serve-options.ts'
 import { log } from './log.ts'
 
 export class HttpPort {
-  readonly #place: HttpPlace
+  readonly #place: HttpAddress
   readonly #server: Server
   #handler: HttpHandler = answerOpening
 
-  constructor(place: HttpPlace) {
+  constructor(place: HttpAddress) {
     this.#place = place
     this.#server = createServer((request, response) => {
       request.url = this.#normalizeCommandPath(request.url ?? '/')

@@ -4,7 +4,7 @@ import type { Configuration } from './configuration/configuration.ts'
 import { discoveryIn, isListed, type ServeOptions } from './configuration/serve-options.ts'
 
 /** Formats the client addresses, using the port numbers in `ports`. */
-export function placesOf(
+export function clientAddressesOf(
   { zookeeper }: ServeOptions,
   ports: Partial<ZooKeeperPorts> | undefined,
 ): readonly string[] {
@@ -21,7 +21,7 @@ export function placesOf(
 export function planOf({ options, http, source }: Configuration): string {
   const { dir, ensemble, zookeeper } = options
   const { port, secure } = zookeeper ?? {}
-  const places = placesOf(options, { port, securePort: secure?.port })
+  const places = clientAddressesOf(options, { port, securePort: secure?.port })
   const [identity = '', ...others] = isListed(options)
     ? memberLines(options)
     : discoveryLines(discoveryIn(ensemble))

@@ -12,7 +12,7 @@ import { HttpPort } from './http-port.ts'
 import { log } from './log.ts'
 import { withOwnAddress } from './own-address.ts'
 import { readFlags } from './configuration/serve-flags.ts'
-import { placesOf, planOf } from './serve-plan.ts'
+import { clientAddressesOf, planOf } from './serve-plan.ts'
 import { MissingVoters } from './missing-voters.ts'
 import type { Termination } from './signals.ts'
 import { checkZooKeeperData } from './zookeeper-data.ts'
@@ -103,7 +103,7 @@ async function waitForExit(peer: Peer, closing: () => Promise<void>): Promise<nu
 }
 
 async function openPeer({ options: given, source }: Configuration): Promise<Peer> {
-  // An explicit `requireAuth: false` silences the library's warning about an open port. `logPeerEvents` logs it instead.
+  // An explicit `requireAuth: false` silences the library's open-port warning. `logPeerEvents` logs it instead.
   const options = { ...given, zookeeper: { requireAuth: false, ...given.zookeeper } }
   try {
     const warn = (text: string): void => log('warning', text)
@@ -138,7 +138,7 @@ async function validateOptions({ options, ...rest }: Configuration): Promise<voi
 }
 
 function logPeerEvents(peer: Peer, { options, source }: Configuration): void {
-  const places = placesOf(options, peer.status().zookeeper).join(' and ')
+  const places = clientAddressesOf(options, peer.status().zookeeper).join(' and ')
   const name = isListed(options) ? `peer ${String(peer.id)}` : 'this replica'
   log('info', `${name} serves clients at ${places}; data in ${options.dir}; ${source}`)
   const exposure = exposureText(peer.status().zookeeper)

@@ -57,7 +57,7 @@ describe('a properties file', () => {
 
     expect(cfg.integer('tickTime', 1)).toBeUndefined()
     expect(cfg.flag('sslQuorum')).toBeUndefined()
-    expect(cfg.doubts[0]).toMatch(/:1: tickTime is empty: the default counts$/)
+    expect(cfg.warnings[0]).toMatch(/:1: tickTime is empty: the default counts$/)
   })
 })
 

@@ -131,7 +131,7 @@ describe('a port that requires authentication', () => {
 
   test('gives the strangers of one address only so many sessions at a time', async () => {
     const { peer, port } = await served(guarded)
-    const most = defaultEndpointLimits.maxAddressStrangerSessions
+    const most = defaultEndpointLimits.maxAddressUnauthenticatedSessions
     const strangers = await Promise.all(Array.from({ length: most }, () => WireClient.open(port)))
     const late = await WireClient.reach(port)
     const greeted = late.greet()

@@ -3,10 +3,10 @@ import { dirname, resolve } from 'node:path'
 import type { JaasFile, Peer } from 'conclave'
 import type { ServeFlags } from './serve-flags.ts'
 import {
-  defaultHttpPlace,
+  defaultHttpAddress,
   discoveryIn,
   without,
-  type HttpPlace,
+  type HttpAddress,
   type ServeOptions,
 } from './serve-options.ts'
 import { credentialsIn, pathOf, readText, secretsIn } from './text-file.ts'
@@ -25,7 +25,7 @@ export interface Configuration {
   /** Where Apache ZooKeeper keeps its data with the same `zoo.cfg`. */
   readonly zooKeeperDirs?: readonly string[]
   /** Where to answer HTTP requests; `undefined` for nowhere. */
-  readonly http: HttpPlace | undefined
+  readonly http: HttpAddress | undefined
   /** Reads the certificate files again; `undefined` if there are none. */
   readonly renewal: (() => Promise<Renewed>) | undefined
 }
@@ -55,7 +55,7 @@ export async function configurationOf(flags: ServeFlags & AccessFlags): Promise<
   return {
     ...read,
     http:
-      Object.keys(http).length === 0 ? read.http : { ...defaultHttpPlace, ...read.http, ...http },
+      Object.keys(http).length === 0 ? read.http : { ...defaultHttpAddress, ...read.http, ...http },
     renewal:
       tls === undefined
         ? read.renewal

@@ -70,7 +70,9 @@ export class Properties {
   /** Syntax warnings for the values that were read. */
   get warnings(): readonly string[] {
     return [...this.#properties].flatMap(([key, { warning }]) =>
-      warning === undefined || !this.#readKeys.has(key) ? [] : [`${this.placeOf(key)}: ${key} ${warning}`],
+      warning === undefined || !this.#readKeys.has(key)
+        ? []
+        : [`${this.placeOf(key)}: ${key} ${warning}`],
     )
   }
 }

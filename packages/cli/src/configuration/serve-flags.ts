@@ -2,7 +2,7 @@
 import { parseArgs } from 'node:util'
 import type { EnsembleDiscovery, OpenOptions } from 'conclave'
 import { parseServer } from 'conclave/zookeeper'
-import { serveFlags, without, type HttpPlace, type ServeOptions } from './serve-options.ts'
+import { serveFlags, without, type HttpAddress, type ServeOptions } from './serve-options.ts'
 import { credentialsIn, secretsIn } from './text-file.ts'
 import { flagFault, secondsFlag, UsageError } from './usage.ts'
 
@@ -18,7 +18,7 @@ export interface ServeFlags {
   readonly servername: string | undefined
   readonly jaasFile: string | undefined
   readonly zookeeper: NonNullable<OpenOptions['zookeeper']>
-  readonly http: Partial<HttpPlace>
+  readonly http: Partial<HttpAddress>
   /** Reads the certificates for links between peers; `undefined` without such flags. */
   readonly tls: (() => Promise<NonNullable<OpenOptions['tls']>>) | undefined
 }
@@ -119,7 +119,7 @@ function booleanFlag(value: string | undefined, flag: string): boolean | undefin
 
 type Members = Exclude<OpenOptions['ensemble'], 'standalone'>
 
-/** Returns the members in `1=host:port,2=host:port:observer;clientPort`. Throws a `UsageError` that names the argument. */
+/** Parses `1=host:port,2=host:port:observer;clientPort`. Throws a `UsageError` that names the argument. */
 export function membersIn(list: string, argument: string): Members {
   return list.split(',').map((part) => {
     const [, id, place, port, rest = ''] =

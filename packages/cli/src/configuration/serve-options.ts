@@ -119,7 +119,7 @@ export function listenHostOf(host: string | undefined): string {
 }
 
 /** Where `conclave serve` answers HTTP requests. */
-export interface HttpPlace {
+export interface HttpAddress {
   readonly host: string
   /** With 0 the system picks a port. */
   readonly port: number
@@ -128,7 +128,7 @@ export interface HttpPlace {
 }
 
 /** The default HTTP address and command path. */
-export const defaultHttpPlace: HttpPlace = {
+export const defaultHttpAddress: HttpAddress = {
   host: '127.0.0.1',
   port: 8080,
   commandPath: '/commands',

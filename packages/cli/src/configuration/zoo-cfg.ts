@@ -10,11 +10,11 @@ import { fourLetterWords, parseServer, type ServerLine } from 'conclave/zookeepe
 import type { Configuration, Renewed } from './configuration.ts'
 import { Properties } from './properties.ts'
 import {
-  defaultHttpPlace,
+  defaultHttpAddress,
   everyAddress,
   listenHostOf,
   without,
-  type HttpPlace,
+  type HttpAddress,
 } from './serve-options.ts'
 import { readText } from './text-file.ts'
 import { reasonOf, UsageError } from './usage.ts'
@@ -274,16 +274,16 @@ function numberIn(file: Properties, key: string, max: number, what: string): num
  * defaults to loopback. Earlier versions ignored these settings, and an upgrade must neither expose a port nor prevent
  * a start, so an invalid value only warns.
  */
-function adminAddressIn(cfg: Properties, notes: string[]): HttpPlace | undefined {
+function adminAddressIn(cfg: Properties, notes: string[]): HttpAddress | undefined {
   try {
     const isEnabled = cfg.flag('admin.enableServer')
     const port = cfg.integer('admin.serverPort', 0, 65_535)
     const host = cfg.text('admin.serverAddress')
-    const commandPath = cfg.text('admin.commandURL') ?? defaultHttpPlace.commandPath
+    const commandPath = cfg.text('admin.commandURL') ?? defaultHttpAddress.commandPath
     if (!(isEnabled ?? port !== undefined)) return undefined
     return {
-      host: host === undefined ? defaultHttpPlace.host : listenHostOf(host),
-      port: port ?? defaultHttpPlace.port,
+      host: host === undefined ? defaultHttpAddress.host : listenHostOf(host),
+      port: port ?? defaultHttpAddress.port,
       commandPath: `/${commandPath.replace(/^\/+|\/+$/g, '')}`,
     }
   } catch (error) {

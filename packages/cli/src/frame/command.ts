@@ -75,8 +75,8 @@ export interface Command {
   /** What the command does, in a few words. */
   readonly about: string
   /**
-   * The arguments as the help shows them, such as `PATH [VALUE]`. Each word is one argument, and each pair of brackets is
-   * an optional one, or any number of them with `…`.
+   * The usage string, such as `PATH [VALUE]`. Each word is a required argument, each pair of brackets an optional one,
+   * and `…` allows any number.
    */
   readonly form: string
   readonly flags: Flags

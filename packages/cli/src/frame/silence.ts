@@ -21,7 +21,7 @@ const maxProbeIntervalMs = 1_000
  * Runs `work` while probing the ensemble with `sync`. If a probe times out, aborts the work's signal and rejects
  * without waiting for `work`. Timeouts are ignored while `isTimeoutPaused` returns true.
  */
-export async function whileAnswered<T>(
+export async function whileResponsive<T>(
   reader: Session | ZnodeReader,
   { signal, timeoutMs }: Limits,
   work: Work<T>,
@@ -56,7 +56,7 @@ export async function whileAnswered<T>(
 }
 
 /**
- * Like `whileAnswered`, but only with an explicit `--timeout`. By default, blocking commands wait through an outage.
+ * Like `whileResponsive`, but only with an explicit `--timeout`. By default, blocking commands wait through an outage.
  */
 export function whileWaiting<T>(
   session: Session,
@@ -64,5 +64,5 @@ export function whileWaiting<T>(
   work: Work<T>,
   isTimeoutPaused?: () => boolean,
 ): Promise<T> {
-  return hasTimeout ? whileAnswered(session, limits, work, isTimeoutPaused) : work(limits.signal)
+  return hasTimeout ? whileResponsive(session, limits, work, isTimeoutPaused) : work(limits.signal)
 }

@@ -74,7 +74,7 @@ export class ArmedWatches {
   readonly #calls: CallSink
   readonly #byPath = new TransientMap<string, ArmedPath>()
   /** False from a disconnect until the watches are restored. */
-  #areKept = true
+  #areOnServer = true
   /** True once a server has refused persistent watches. */
   #areRefused = false
 
@@ -104,7 +104,7 @@ export class ArmedWatches {
     armed.watchers.set(watcher, { isArmed: isConfirmed })
     if (isConfirmed) {
       watcher.onArmed(undefined)
-      if (!this.#areKept && !isReader) watcher.onBroken()
+      if (!this.#areOnServer && !isReader) watcher.onBroken()
     } else if (!covers(armed.asked, mode)) this.#ask(path, armed, mode)
   }
 
@@ -140,16 +140,16 @@ export class ArmedWatches {
     const isListChange = type === eventTypes.childrenChanged && this.#areRefused
     const event = isListChange ? 'changed' : eventOf.get(type)
     if (event === undefined || path === null || !path.startsWith('/')) return
-    this.#tell(path, path, event, zxid)
+    this.#dispatch(path, path, event, zxid)
     for (let above = path; above.length > 1;) {
       above = parentOf(above)
-      this.#tell(above, path, event, zxid)
+      this.#dispatch(above, path, event, zxid)
     }
   }
 
   /** Notifies the watchers of a disconnect, on which the server drops all watches. */
   onBroken(): void {
-    this.#areKept = false
+    this.#areOnServer = false
     for (const { watchers } of [...this.#byPath.values()]) {
       for (const [watcher, { isArmed }] of [...watchers]) if (isArmed) watcher.onBroken()
     }
@@ -157,7 +157,7 @@ export class ArmedWatches {
 
   /** Sets all confirmed watches again, on a new connection. */
   restore(connection: ServerConnection, relativeZxid: Zxid, maxBytes: number): void {
-    this.#areKept = true
+    this.#areOnServer = true
     const none = { relativeZxid, data: [], exist: [], child: [] }
     let batch = { ...none, persistent: [] as string[], persistentRecursive: [] as string[] }
     let bytes = 0
@@ -234,7 +234,7 @@ export class ArmedWatches {
     for (const watcher of armed.watchers.keys()) watcher.onRefused(why)
   }
 
-  #tell(at: string, path: string, event: ZnodeEvent, zxid: Zxid | undefined): void {
+  #dispatch(at: string, path: string, event: ZnodeEvent, zxid: Zxid | undefined): void {
     const armed = this.#byPath.get(at)
     if (armed === undefined) return
     for (const [watcher, { isArmed }] of [...armed.watchers]) {

@@ -21,7 +21,7 @@ export interface CredentialsReceiver {
 
 interface Authentication extends Credentials {
   /** The pending callbacks. `undefined` once called, and for the session's initial credentials. */
-  taker: CredentialsReceiver | undefined
+  callbacks: CredentialsReceiver | undefined
   wasAccepted: boolean
 }
 
@@ -31,7 +31,7 @@ export class Authentications {
   #sent: Authentication[] = []
 
   constructor(given: readonly Credentials[]) {
-    this.#all = given.map((proof) => ({ ...proof, taker: undefined, wasAccepted: true }))
+    this.#all = given.map((proof) => ({ ...proof, callbacks: undefined, wasAccepted: true }))
   }
 
   get size(): number {
@@ -46,10 +46,10 @@ export class Authentications {
   /** Adds credentials, and sends them at once if there is a connection. */
   add(
     proof: Credentials,
-    taker: CredentialsReceiver,
+    callbacks: CredentialsReceiver,
     connection: ServerConnection | undefined,
   ): void {
-    const authentication = { ...proof, taker, wasAccepted: false }
+    const authentication = { ...proof, callbacks, wasAccepted: false }
     this.#all.push(authentication)
     if (connection !== undefined) this.#send(authentication, connection)
   }
@@ -67,11 +67,11 @@ export class Authentications {
   onAnswer(error: number, connection: ServerConnection | undefined): CoordinationError | undefined {
     const authentication = this.#sent.shift()
     if (authentication === undefined) return undefined
-    const { taker, wasAccepted, scheme } = authentication
-    authentication.taker = undefined
+    const { callbacks, wasAccepted, scheme } = authentication
+    authentication.callbacks = undefined
     if (error === wireErrors.ok) {
       authentication.wasAccepted = true
-      taker?.onProved()
+      callbacks?.onProved()
       return undefined
     }
     const message = `the server refused the credentials with scheme ${scheme}; use a scheme that it supports, and valid credentials`
@@ -79,16 +79,16 @@ export class Authentications {
     if (wasAccepted) return refusal
     this.#all = this.#all.filter((one) => one !== authentication)
     connection?.hangUp('the server refused the credentials')
-    taker?.onRefused(refusal)
+    callbacks?.onRefused(refusal)
     return undefined
   }
 
   /** Notifies all waiting callers that the session has ended. */
   endAll(): void {
-    const takers = this.#all.map(({ taker }) => taker)
+    const pending = this.#all.map(({ callbacks }) => callbacks)
     this.#all = []
     this.#sent = []
-    for (const taker of takers) taker?.onOver()
+    for (const callbacks of pending) callbacks?.onOver()
   }
 
   #send(authentication: Authentication, connection: ServerConnection): void {

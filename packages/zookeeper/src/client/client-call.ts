@@ -22,7 +22,7 @@ export interface Answer {
  */
 export type NoAnswer = 'lost' | 'too-long' | 'damaged' | 'over'
 
-export interface CallTaker {
+export interface CallCallbacks {
   /** May throw `MalformedError` if the body cannot be parsed; `onNoAnswer('damaged')` follows. */
   onAnswer(answer: Answer): void
   /** `wasSent` is false if no server can have seen the request. */
@@ -53,13 +53,13 @@ export class ClientCall {
   number: number | undefined
   /** True while the call is queued, before it is sent or sent again. */
   isWaiting = false
-  #taker: CallTaker | undefined
+  #callbacks: CallCallbacks | undefined
   #wasSent = false
 
-  constructor(request: RequestFrame, taker: CallTaker) {
+  constructor(request: RequestFrame, callbacks: CallCallbacks) {
     this.isWrite = request.isWrite
     this.isRecent = recentOpcodes.has(request.opcode)
-    this.#taker = taker
+    this.#callbacks = callbacks
     // Discard the partial frame that is left if encoding the previous request threw.
     writer.abandon()
     writer.begin()
@@ -80,7 +80,7 @@ export class ClientCall {
 
   /** True once the call has its outcome or was cancelled. */
   get isSettled(): boolean {
-    return this.#taker === undefined
+    return this.#callbacks === undefined
   }
 
   /** Marks the call as sent, and returns its frame with this xid. */
@@ -92,25 +92,25 @@ export class ClientCall {
   }
 
   /** Marks the call as unsent, because the server did not process it. Resending is then safe. */
-  takeBack(): void {
+  markUnsent(): void {
     this.#wasSent = false
     this.number = undefined
   }
 
   answer(answer: Answer): void {
     // Clear the callbacks only afterwards: a malformed body throws here, and `fail` still needs them.
-    this.#taker?.onAnswer(answer)
-    this.#taker = undefined
+    this.#callbacks?.onAnswer(answer)
+    this.#callbacks = undefined
   }
 
   fail(why: NoAnswer): void {
-    const taker = this.#taker
-    this.#taker = undefined
-    taker?.onNoAnswer(why, this.#wasSent)
+    const callbacks = this.#callbacks
+    this.#callbacks = undefined
+    callbacks?.onNoAnswer(why, this.#wasSent)
   }
 
   /** Ignores the outcome. */
   cancel(): void {
-    this.#taker = undefined
+    this.#callbacks = undefined
   }
 }

@@ -4,7 +4,7 @@
  *
  * After a disconnect, in-flight reads and queued requests are sent on the next connection. An in-flight write may have
  * been applied, so it is resent only if both the old and the new server deduplicate writes by sequence number
- * (`countsWrites`). Otherwise the write fails, and the next connection starts with a `sync`, so that the application
+ * (`hasNumberedWrites`). Otherwise the write fails, and the next connection starts with a `sync`, so the application
  * does not check the write's outcome against stale state.
  *
  * Invariants: C1 a failed write is reported as not applied or as unknown; C5 replies come in the order of requests; W4
@@ -38,14 +38,14 @@ const silentShare = 2 / 3
  * A silent session has expired after 1.5 timeouts: servers are up to one tick late, and a tick is at most half a
  * timeout.
  */
-const keptShare = 3 / 2
+const expiryShare = 3 / 2
 const ticksPerTimeout = 30
 const leastTickMs = 20
 const leastAttemptMs = 500
 /** Maximum number of times a write is sent, in case the write itself causes the disconnects. */
 const maxSends = 10
 /** A connection that breaks sooner counts as a failed attempt. */
-const lastingMs = 1_000
+const stableConnectionMs = 1_000
 
 /** Why a server replies with the error -124, and what to do. */
 export const authenticationRequired =
@@ -73,7 +73,7 @@ export class Client implements ConnectionListener {
   /** Number of times that SASL has failed since it last succeeded. */
   #saslRefusalCount = 0
   /** True if the last connection was closed because the client has not authenticated. */
-  #wasTurnedAway = false
+  #wasAuthRequired = false
   #isOpen = false
   #isOver = false
   /** Number of connections that broke after their server had accepted the session. */
@@ -153,8 +153,8 @@ export class Client implements ConnectionListener {
   }
 
   /** Sends credentials now, and again on each new connection. */
-  authenticate(proof: Credentials, taker: CredentialsReceiver): void {
-    this.#proofs.add(proof, taker, this.isConnected ? this.#connection : undefined)
+  authenticate(proof: Credentials, callbacks: CredentialsReceiver): void {
+    this.#proofs.add(proof, callbacks, this.isConnected ? this.#connection : undefined)
   }
 
   /** Number of credentials that are sent on each new connection. */
@@ -211,7 +211,7 @@ export class Client implements ConnectionListener {
     const isNew = this.#sessionId === 0
     if (timeoutMs <= 0 || sessionId === 0 || (!isNew && sessionId !== this.#sessionId)) {
       // No session, or another one: ours has expired.
-      if (this.#wasTurnedAway) this.#endRefused(connection, authenticationRequired)
+      if (this.#wasAuthRequired) this.#endRefused(connection, authenticationRequired)
       else if (this.#isOpen) this.end({ reason: 'expired' })
       else this.#requestNewSession(connection)
       return false
@@ -231,12 +231,12 @@ export class Client implements ConnectionListener {
   onUp(connection: ServerConnection): void {
     this.trouble = undefined
     this.#saslRefusalCount = 0
-    this.#wasTurnedAway = false
-    if (!connection.countsWrites) this.#retry(this.#unsent.takeAll(), false)
+    this.#wasAuthRequired = false
+    if (!connection.hasNumberedWrites) this.#retry(this.#unsent.takeAll(), false)
     this.#proofs.sendAll(connection)
     this.watches.restore(connection, this.#lastZxid, this.#options.limits.maxRestoredBytes)
     if (this.#hasLostWrites) this.#syncAfterLostWrites(connection)
-    this.#openOnceProved()
+    this.#openIfAuthenticated()
     this.#listener.onTime()
     this.sendNext()
   }
@@ -252,7 +252,7 @@ export class Client implements ConnectionListener {
   onAuthenticated(error: number): void {
     const refusal = this.#proofs.onAnswer(error, this.#connection)
     if (refusal !== undefined) this.end({ reason: 'refused', cause: refusal })
-    else this.#openOnceProved()
+    else this.#openIfAuthenticated()
   }
 
   /** Tries every server before giving up, because new credentials are rolled out one server at a time. */
@@ -263,8 +263,8 @@ export class Client implements ConnectionListener {
       this.#endRefused(connection, `${why}; compare the client's SASL settings with the server's`)
   }
 
-  onTurnedAway(): void {
-    this.#wasTurnedAway = true
+  onAuthRequired(): void {
+    this.#wasAuthRequired = true
   }
 
   onRestored(error: number): void {
@@ -290,7 +290,7 @@ export class Client implements ConnectionListener {
       connection.sentBytes < maxSentBytes
     ) {
       const call = this.#unsent.first
-      if (call === undefined || !connection.mayTake(call)) return
+      if (call === undefined || !connection.canSend(call)) return
       this.#unsent.shift()
       connection.send(call)
     }
@@ -304,12 +304,12 @@ export class Client implements ConnectionListener {
     if (connection.isGreeted) {
       this.breakCount += 1
       this.#heardMs = Math.max(this.#heardMs, connection.heardMs)
-      if (clock.nowMs() - connection.openedMs >= lastingMs) this.#servers.onLasted()
+      if (clock.nowMs() - connection.openedMs >= stableConnectionMs) this.#servers.onStable()
       else this.#servers.onFailed()
       this.watches.onBroken()
     } else this.#servers.onFailed()
     this.#lease.onBroken()
-    this.#retry(connection.takeUnanswered(), connection.countsWrites)
+    this.#retry(connection.takeUnanswered(), connection.hasNumberedWrites)
     this.#dialLater()
   }
 
@@ -323,7 +323,7 @@ export class Client implements ConnectionListener {
   }
 
   /** Reports the session as open once its first credentials are accepted. */
-  #openOnceProved(): void {
+  #openIfAuthenticated(): void {
     if (this.#isOpen || this.#proofs.areUnanswered) return
     this.#isOpen = true
     this.#listener.onOpened()
@@ -338,11 +338,11 @@ export class Client implements ConnectionListener {
 
   /**
    * Puts unanswered calls back at the front of the queue. Writes that were already sent fail as `lost` instead, unless
-   * the server deduplicates them (`areCounted`).
+   * the server deduplicates them (`areNumbered`).
    */
-  #retry(unanswered: readonly ClientCall[], areCounted: boolean): void {
+  #retry(unanswered: readonly ClientCall[], areNumbered: boolean): void {
     const isLost = (call: ClientCall): boolean =>
-      call.isWrite && call.wasSent && (!areCounted || call.sentCount >= maxSends)
+      call.isWrite && call.wasSent && (!areNumbered || call.sentCount >= maxSends)
     const lost = unanswered.filter(isLost)
     this.#unsent.putFirst(unanswered.filter((call) => !isLost(call) && !call.isSettled))
     if (lost.length > 0) this.#hasLostWrites = true
@@ -416,14 +416,14 @@ export class Client implements ConnectionListener {
    * Sends a write ahead of the queue. Returns false if it must wait, for example behind the resend of a numbered write.
    */
   #sendFirst(connection: ServerConnection, call: ClientCall): boolean {
-    if (!connection.mayTake(call) || this.#unsent.first?.number !== undefined) return false
+    if (!connection.canSend(call) || this.#unsent.first?.number !== undefined) return false
     connection.send(call)
     return true
   }
 
   /** Ends the session once every server must have expired it, even if none can be reached. */
   #expireWhenSilent(nowMs: number): void {
-    if (this.#isOpen && nowMs - this.#heardMs >= this.#timeoutMs * keptShare)
+    if (this.#isOpen && nowMs - this.#heardMs >= this.#timeoutMs * expiryShare)
       this.end({ reason: 'silent' })
   }
 }

@@ -19,7 +19,7 @@ import { MalformedError } from '../jute/malformed-error.ts'
 import { JuteReader } from '../jute/reader.ts'
 import { JuteWriter } from '../jute/writer.ts'
 import {
-  countingVersion,
+  numberedWritesVersion,
   readConnectResponse,
   writeConnectRequest,
   writeSaslToken,
@@ -59,7 +59,7 @@ export interface ConnectionListener {
   /** SASL has failed. The listener must close the connection. */
   onSaslRefused(connection: ServerConnection, why: string): void
   /** The server serves only authenticated clients, and is about to close the connection. */
-  onTurnedAway(): void
+  onAuthRequired(): void
   onRestored(error: number): void
   /** A ping was answered. A Conclave peer says how long the session is certain to live. */
   onPong(leaseMs: number | undefined): void
@@ -116,7 +116,7 @@ export class ServerConnection implements WireListener {
   }
 
   /** True if the server deduplicates writes by sequence number, so that resending them is safe. */
-  get countsWrites(): boolean {
+  get hasNumberedWrites(): boolean {
     return this.#numbers !== undefined
   }
 
@@ -136,7 +136,7 @@ export class ServerConnection implements WireListener {
   }
 
   /** Returns false if the call must wait until all earlier ones are answered. */
-  mayTake(call: ClientCall): boolean {
+  canSend(call: ClientCall): boolean {
     if (this.#isRecent) return true
     if (call.isWrite && this.#restoringCount > 0) return false
     const isTrial = call.isRecent || this.#sent.first?.call.isRecent === true
@@ -195,7 +195,7 @@ export class ServerConnection implements WireListener {
     if (this.#isOver) return
     const writer = new JuteWriter()
     writer.begin()
-    const protocolVersion = 'name' in this.server ? countingVersion : 0
+    const protocolVersion = 'name' in this.server ? numberedWritesVersion : 0
     writeConnectRequest(writer, { ...this.#listener.greeting(), protocolVersion })
     writer.end()
     this.#wire.write(writer.take())
@@ -274,7 +274,7 @@ export class ServerConnection implements WireListener {
     }
     const header = readReplyHeader(reader)
     if (header.error === wireErrors.sessionClosedRequireSaslAuth) {
-      this.#onTurnedAway(header.error, reader)
+      this.#onAuthRequired(header.error, reader)
       return
     }
     const zxid = zxidOf(header.zxid)
@@ -300,7 +300,7 @@ export class ServerConnection implements WireListener {
         this.#listener.sendNext()
         break
       case xids.dismissal:
-        for (const { call } of this.#sent) call.takeBack()
+        for (const { call } of this.#sent) call.markUnsent()
         this.hangUp('the peer is closing')
         return
       default:
@@ -311,9 +311,9 @@ export class ServerConnection implements WireListener {
   }
 
   /** Fails all in-flight calls with "authentication required". The server replies only once, but has processed none. */
-  #onTurnedAway(error: number, body: JuteReader): void {
+  #onAuthRequired(error: number, body: JuteReader): void {
     const calls = this.takeUnanswered()
-    this.#listener.onTurnedAway()
+    this.#listener.onAuthRequired()
     this.hangUp('the server admits only authenticated clients')
     for (const call of calls) call.answer({ zxid: 0 as Zxid, error, body })
   }
@@ -329,7 +329,7 @@ export class ServerConnection implements WireListener {
     this.#sent.shift()
     this.#sentBytes -= call.frame.length
     if (zxid !== undefined) this.#listener.onZxid(zxid)
-    if (this.countsWrites && error === wireErrors.connectionLoss) {
+    if (this.hasNumberedWrites && error === wireErrors.connectionLoss) {
       // The write is in the log, but the server no longer has its result.
       call.fail('lost')
       return

@@ -57,7 +57,7 @@ export class ServerList {
   }
 
   /** Resets the backoff after a stable connection. */
-  onLasted(): void {
+  onStable(): void {
     this.#failureCount = 0
   }
 

@@ -11,7 +11,7 @@ import type { Long } from '../jute/long.ts'
 import type { FuzzyTree, LoggedChange } from './fuzzy-tree.ts'
 
 /** A txn that is inconsistent with the tree it is applied to. */
-export interface Misfit {
+export interface Inconsistency {
   readonly zxid: Zxid
   /** Completes the sentence "the txn …" in an error message. */
   readonly what: string
@@ -23,10 +23,10 @@ export class MissedTxns {
   readonly #tree: FuzzyTree
   readonly #isFuzzy: boolean
   /** Znodes that were absent when a txn needed them, and that no later txn has deleted. */
-  readonly #absent = new Map<string, Misfit & { readonly mayBeEphemeral: boolean }>()
+  readonly #absent = new Map<string, Inconsistency & { readonly mayBeEphemeral: boolean }>()
   /** Open sessions that began after the snapshot did. The logs have the creates of all their ephemerals. */
   readonly #newSessions = new Set<Long>()
-  #jump: Misfit | undefined
+  #jump: Inconsistency | undefined
 
   /** Only the snapshot that a server writes before its first txn is not fuzzy. */
   constructor(tree: FuzzyTree, isFuzzy: boolean) {
@@ -35,13 +35,13 @@ export class MissedTxns {
   }
 
   /** The first txn that needed a znode which is absent, and which no txn so far has deleted. */
-  get absence(): Misfit | undefined {
+  get absence(): Inconsistency | undefined {
     const [first] = this.#absent.values()
     return first
   }
 
   /** The first txn that skips a version of a znode, or creates a znode that was never deleted. */
-  get jump(): Misfit | undefined {
+  get jump(): Inconsistency | undefined {
     return this.#jump
   }
 

@@ -1,6 +1,6 @@
 /**
- * Uncompresses a snapshot that ZooKeeper wrote with `snapshot.compression.method=snappy`. The stream is that of snappy-java,
- * not Snappy's own framing: a header of 16 bytes, then blocks, each after its length. The snapshot's checksum covers the result.
+ * Decompresses a snapshot that ZooKeeper wrote with `snapshot.compression.method=snappy`. The framing is snappy-java's,
+ * not the standard one: a 16-byte header, then length-prefixed blocks. The snapshot's checksum covers the result.
  */
 import { malformed, RecordInput, type Chunks } from './record-input.ts'
 

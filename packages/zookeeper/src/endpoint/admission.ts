@@ -8,7 +8,7 @@ import { clientAddress, localAddress } from './client-connection.ts'
 import type { EndpointLimits } from './endpoint-limits.ts'
 
 /** Minimum interval between identical reports, because rejected clients retry immediately. */
-const quietMs = 60_000
+const reportIntervalMs = 60_000
 /** Maximum number of reports in that time. */
 const maxReports = 1_000
 
@@ -79,7 +79,7 @@ export class Admission {
     const nowMs = this.#host.clock.nowMs()
     // The oldest entries are first, because a key is only added again after its removal.
     for (const [old, reportedMs] of this.#reportedMs) {
-      if (nowMs - reportedMs < quietMs) break
+      if (nowMs - reportedMs < reportIntervalMs) break
       this.#reportedMs.delete(old)
     }
     if (this.#reportedMs.has(key) || this.#reportedMs.size >= maxReports) return

@@ -61,7 +61,7 @@ export function writeAnswer(
     }
     case 'failed': {
       // A client with numbered writes resends them after a disconnect, so it needs an explicit error to stop.
-      const isLost = answer.code === 'RESULT_LOST' && connection.countsWrites
+      const isLost = answer.code === 'RESULT_LOST' && connection.hasNumberedWrites
       const error = isLost ? wireErrors.connectionLoss : wireErrorOfFailure(answer.code)
       if (error === undefined) return false
       connection.reply(xid, lastApplied, error)

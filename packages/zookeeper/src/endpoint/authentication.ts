@@ -35,7 +35,7 @@ export function grant(holder: IdentityHolder, identity: Identity): boolean {
 }
 
 /** Answers the request `auth`. Closes the connection if it fails. */
-export function takeAuth(
+export function handleAuth(
   holder: IdentityHolder,
   connection: ClientConnection,
   reader: JuteReader,
@@ -57,7 +57,7 @@ export function takeAuth(
  * Answers one step of a SASL exchange, and closes the connection if it fails. After the last step, `onProved` decides
  * when to tell the client, by calling `confirm`.
  */
-export function takeSasl(
+export function handleSasl(
   holder: IdentityHolder,
   connection: ClientConnection,
   reader: JuteReader,

@@ -61,7 +61,7 @@ export class ClientConnection implements OutputOwner {
   /** Length of the last frame that arrived. */
   frameBytes = 0
   /** True if the client numbers its writes, and resends unanswered ones after a reconnect: see messages/connect.ts. */
-  countsWrites = false
+  hasNumberedWrites = false
   /** The nonce of the SASL challenge that the client has not answered yet. */
   saslNonce: string | null = null
   readonly #socket: Socket
@@ -118,7 +118,7 @@ export class ClientConnection implements OutputOwner {
       if (!this.#awaitsFinalText) socket.end()
     })
     socket.on('drain', () => {
-      if (this.#holds.has('output')) this.#takeAnswersAgain('output')
+      if (this.#holds.has('output')) this.#resumeReplies('output')
     })
     socket.once('close', () => {
       this.#close()
@@ -154,7 +154,7 @@ export class ClientConnection implements OutputOwner {
   }
 
   /** False while the output buffer is full, or the connection is yielding to others. */
-  get takesAnswers(): boolean {
+  get isWritable(): boolean {
     return !this.#holds.has('output') && !this.#holds.has('turn')
   }
 
@@ -171,7 +171,7 @@ export class ClientConnection implements OutputOwner {
     this.hold('turn')
     this.#clock.after(0, () => {
       this.beginTurn()
-      this.#takeAnswersAgain('turn')
+      this.#resumeReplies('turn')
     })
   }
 
@@ -192,7 +192,7 @@ export class ClientConnection implements OutputOwner {
     if (zxid > this.lastZxid) this.lastZxid = zxid
     const writer = this.begin()
     // The reply to a resent write keeps its original zxid. Clients with numbered writes expect that (W5).
-    const shown = this.countsWrites ? zxid : this.lastZxid
+    const shown = this.hasNumberedWrites ? zxid : this.lastZxid
     writeReplyHeader(writer, xid, xid === xids.auth ? 0 : shown, error)
     return writer
   }
@@ -268,11 +268,11 @@ export class ClientConnection implements OutputOwner {
     this.hold('handshake')
   }
 
-  /** Closes the connection once all output is written, or after `farewellMs`. */
+  /** Closes the connection once all output is written, or after `lingerMs`. */
   finish(finalText?: string): void {
     this.hold('requests')
     this.#flush()
-    const cancel = this.#clock.after(this.#limits.farewellMs, () => {
+    const cancel = this.#clock.after(this.#limits.lingerMs, () => {
       this.#socket.destroy()
     })
     this.#socket.once('close', cancel)
@@ -298,10 +298,10 @@ export class ClientConnection implements OutputOwner {
     this.#readFrames()
   }
 
-  #takeAnswersAgain(reason: 'output' | 'turn'): void {
+  #resumeReplies(reason: 'output' | 'turn'): void {
     this.release(reason)
     this.#guard(() => {
-      if (this.takesAnswers) this.#listener.onWritable(this)
+      if (this.isWritable) this.#listener.onWritable(this)
     })
   }
 
@@ -344,7 +344,7 @@ export class ClientConnection implements OutputOwner {
 
   #flush(): void {
     this.#isFlushing = false
-    if (this.#output.pendingOf(this) > 0) this.#output.hand()
+    if (this.#output.pendingOf(this) > 0) this.#output.flushToOwner()
     const pieces = this.#pieces
     if (pieces.length === 0 || this.#isClosed) return
     this.#pieces = []

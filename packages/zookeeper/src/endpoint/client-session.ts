@@ -141,7 +141,7 @@ export class ClientSession implements HostedClient, ReadContext {
       if (this.isReadOnly) this.#close()
       else this.#dropWatches()
     }
-    if (connection.countsWrites) this.leaveWaiting(connection)
+    if (connection.hasNumberedWrites) this.dropQueued(connection)
     // Unblock the requests that were held back by the closed connection's backpressure.
     this.answerWaiting()
   }
@@ -156,8 +156,8 @@ export class ClientSession implements HostedClient, ReadContext {
   }
 
   /** Drops a connection's queued requests that were not yet submitted to the peer. The client resends them. */
-  leaveWaiting(from: ClientConnection): void {
-    this.#requests.leaveWaiting(from)
+  dropQueued(from: ClientConnection): void {
+    this.#requests.dropQueued(from)
   }
 
   /** Returns the number of the session's last write in the log. */

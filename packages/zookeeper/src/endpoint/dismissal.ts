@@ -15,7 +15,7 @@ import { localAddress, type ClientConnection } from './client-connection.ts'
 import type { ClientSession } from './client-session.ts'
 
 /** Polling interval while draining. */
-const lookAfterMs = 5
+const pollMs = 5
 /** How long to wait for the client to disconnect. A client with a blocked event loop reads the message later. */
 const leaveMs = 200
 
@@ -40,21 +40,21 @@ async function dismiss(
   }
   // Stop reading for good, and drop the requests that have not started.
   connection.hold('dismissal')
-  session.leaveWaiting(connection)
+  session.dropQueued(connection)
   const until = (isOver: () => boolean): Promise<void> =>
     new Promise((resolve) => {
       const look = (): void => {
         if (connection.isClosed || isOver()) resolve()
-        else clock.after(lookAfterMs, look)
+        else clock.after(pollMs, look)
       }
       look()
     })
-  const isDeaf = (): boolean => connection.countsWrites && !connection.takesAnswers
-  await until(() => session.outstandingCount === 0 || isDeaf())
+  const isStalled = (): boolean => connection.hasNumberedWrites && !connection.isWritable
+  await until(() => session.outstandingCount === 0 || isStalled())
   // The message declares unanswered requests unprocessed, so it must not be sent while any is in flight.
   if (connection.isClosed || session.outstandingCount > 0) return
   connection.reply(xids.dismissal, zeroZxid, 0)
-  if (connection.countsWrites) return
+  if (connection.hasNumberedWrites) return
   const fromMs = clock.nowMs()
   await until(() => clock.nowMs() - fromMs >= leaveMs)
 }

@@ -36,15 +36,15 @@ export interface EndpointLimits {
    */
   readonly maxUnwrittenBytes: number
   /** Maximum number of new sessions whose clients must still authenticate. Further such clients wait. */
-  readonly maxStrangerSessions: number
+  readonly maxUnauthenticatedSessions: number
   /** The same for the clients from one IP address. */
-  readonly maxAddressStrangerSessions: number
+  readonly maxAddressUnauthenticatedSessions: number
   /** How long an unauthenticated session still counts toward these limits after its connection has closed. */
-  readonly strangerPauseMs: number
+  readonly authFailureDelayMs: number
   /** Time for the handshake, including SASL where it is required. */
   readonly handshakeMs: number
   /** Time to write the last bytes when a connection is closed. */
-  readonly farewellMs: number
+  readonly lingerMs: number
 }
 
 const kib = 1024
@@ -60,9 +60,9 @@ export const defaultEndpointLimits: EndpointLimits = {
   maxTurnMs: 10,
   highWaterBytes: mib,
   maxUnwrittenBytes: 32 * mib,
-  maxStrangerSessions: 512,
-  maxAddressStrangerSessions: 16,
-  strangerPauseMs: 1_000,
+  maxUnauthenticatedSessions: 512,
+  maxAddressUnauthenticatedSessions: 16,
+  authFailureDelayMs: 1_000,
   handshakeMs: 10_000,
-  farewellMs: 1_000,
+  lingerMs: 1_000,
 }

@@ -19,7 +19,7 @@ import {
 import type { MalformedError } from '../jute/malformed-error.ts'
 import { JuteReader } from '../jute/reader.ts'
 import {
-  countingVersion,
+  numberedWritesVersion,
   expiredResponse,
   readConnectRequest,
   writeConnectResponse,
@@ -32,14 +32,14 @@ import { ClientSession, type SessionListener, type SharedBySessions } from './cl
 import { dismissLocal } from './dismissal.ts'
 import type { EndpointHost } from './host/endpoint-host.ts'
 import type { EndpointLimits } from './endpoint-limits.ts'
-import { Gate, type Outcomes } from './gate.ts'
+import { Gate, type AuthCallbacks } from './gate.ts'
 import type { Long } from '../jute/long.ts'
 import type { EndpointSettings, EndpointView } from './words/endpoint-view.ts'
 import { answerWord, fourLetterWordOf } from './words/four-letter-words.ts'
 import { Output } from './output.ts'
 import { Outstanding } from './outstanding.ts'
 import { Statistics } from './words/statistics.ts'
-import { takeRequest } from './requests.ts'
+import { handleRequest } from './requests.ts'
 import { WrittenLists } from './written-lists.ts'
 
 export interface EndpointOptions {
@@ -197,7 +197,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
   onFrame(connection: ClientConnection, reader: JuteReader): void {
     const session = this.#connections.get(connection)
     if (session === undefined) return
-    if (session !== null) takeRequest(session, connection, reader)
+    if (session !== null) handleRequest(session, connection, reader)
     else if (!this.#gate.take(connection, reader)) {
       this.#handshake(connection, readConnectRequest(reader))
     }
@@ -248,8 +248,8 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
       connection.finish(text)
       this.#shared.statistics.sentCount += 1
     }
-    const isStranger = this.#gate.isStranger(connection)
-    const answer = answerWord(word, this.#options.words, this.view(), isStranger)
+    const needsAuth = this.#gate.needsAuth(connection)
+    const answer = answerWord(word, this.#options.words, this.view(), needsAuth)
     if (typeof answer === 'string') finish(answer)
     else answer.then(finish, (error: unknown) => this.onDefect(error))
   }
@@ -260,9 +260,9 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
   }
 
   #handshake(connection: ClientConnection, request: ConnectRequest): void {
-    const isStranger = this.#gate.isStranger(connection)
-    if (!isStranger) this.#cancelHandshakeTimer(connection)
-    connection.countsWrites = isCounting(connection, request)
+    const needsAuth = this.#gate.needsAuth(connection)
+    if (!needsAuth) this.#cancelHandshakeTimer(connection)
+    connection.hasNumberedWrites = wantsNumberedWrites(connection, request)
     const { replica, status } = this.#host
     // A client never goes back to an older state: if it has seen more than this peer, it must try another.
     const { isServing } = status
@@ -270,12 +270,12 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     if (!isServed || request.lastZxidSeen > replica.lastApplied) connection.destroy()
     else if (!isServing) this.#beginReadOnly(connection, request)
     else if (request.sessionId !== 0) this.#resume(connection, request)
-    else if (isStranger && !this.#gate.admitsBySasl) this.#turnAway(connection, request)
+    else if (needsAuth && !this.#gate.admitsBySasl) this.#rejectUnauthenticated(connection, request)
     else {
       // The client's next requests wait until the session exists.
       connection.hold('handshake')
       const begin = (): void => this.#begin(connection, request)
-      if (isStranger) this.#gate.enqueue(connection, begin)
+      if (needsAuth) this.#gate.enqueue(connection, begin)
       else begin()
     }
   }
@@ -284,10 +284,13 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
    * Rejects a client that cannot authenticate. A handshake cannot carry an error, so this offers a fake session and
    * lets the first request fail.
    */
-  #turnAway(connection: ClientConnection, { timeoutMs, readOnly }: ConnectRequest): void {
+  #rejectUnauthenticated(
+    connection: ClientConnection,
+    { timeoutMs, readOnly }: ConnectRequest,
+  ): void {
     const password = this.#host.password()
     const offer = { wireId: noSuchSession, timeoutMs: this.#granted(timeoutMs), password }
-    this.#examine(connection, offer, readOnly, { onAdmitted: () => connection.destroy() })
+    this.#awaitAuth(connection, offer, readOnly, { onAdmitted: () => connection.destroy() })
   }
 
   #granted(timeoutMs: number): number {
@@ -311,7 +314,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
         timeoutMs: record?.timeoutMs ?? this.#granted(request.timeoutMs),
         password: record?.password ?? this.#host.password(),
       })
-      this.#welcome(connection, session, request.readOnly)
+      this.#completeHandshake(connection, session, request.readOnly)
       return session
     })
   }
@@ -322,7 +325,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
     this.#host.requestSession(granted, password, {
       onOpened: (id) => {
         const session = this.#adopt({ id, timeoutMs: granted, password })
-        this.#welcome(connection, session, readOnly)
+        this.#completeHandshake(connection, session, readOnly)
         return session
       },
       onFailed: () => connection.destroy(),
@@ -341,15 +344,15 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
       return
     }
     const { readOnly } = request
-    if (!this.#gate.isStranger(connection)) {
+    if (!this.#gate.needsAuth(connection)) {
       this.#takeOver(record, connection, {
-        onTaken: (session) => this.#welcome(connection, session, readOnly),
+        onTaken: (session) => this.#completeHandshake(connection, session, readOnly),
         onExpired: () => this.#refuse(connection, readOnly),
       })
       return
     }
     const { timeoutMs, password } = record
-    this.#examine(connection, { wireId: record.id, timeoutMs, password }, readOnly, {
+    this.#awaitAuth(connection, { wireId: record.id, timeoutMs, password }, readOnly, {
       onAdmitted: (identities, confirm) => {
         // The session can have ended or moved meanwhile. The client learns that from its next handshake.
         const present = replica.sessions.get(record.id)
@@ -373,7 +376,7 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
   ): void {
     const hosted = this.#sessions.get(id)
     if (hosted !== undefined) {
-      if (connection.countsWrites && !hosted.disconnect()) connection.destroy()
+      if (connection.hasNumberedWrites && !hosted.disconnect()) connection.destroy()
       else onTaken(hosted)
       return
     }
@@ -416,13 +419,13 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
   }
 
   /** Responds to the handshake and attaches the session. If authentication is required, attaching waits for it. */
-  #welcome(
+  #completeHandshake(
     connection: ClientConnection,
     session: ClientSession,
     readOnly: boolean | undefined,
   ): void {
-    if (this.#gate.isStranger(connection)) {
-      this.#examine(connection, session, readOnly, {
+    if (this.#gate.needsAuth(connection)) {
+      this.#awaitAuth(connection, session, readOnly, {
         onAdmitted: (identities, confirm) => this.#admit(connection, session, identities, confirm),
         onLeft: () => session.abandon(),
       })
@@ -436,14 +439,14 @@ export class Endpoint implements ConnectionListener, SessionListener, ListenerOw
   }
 
   /** Responds to the handshake of an unauthenticated client, and routes its requests to the gate. */
-  #examine(
+  #awaitAuth(
     connection: ClientConnection,
     offer: Offer,
     readOnly: boolean | undefined,
-    outcomes: Outcomes,
+    outcomes: AuthCallbacks,
   ): void {
     if (connection.isClosed) return outcomes.onLeft?.()
-    this.#gate.examine(connection, outcomes)
+    this.#gate.intercept(connection, outcomes)
     respond(connection, offer, readOnly)
   }
 
@@ -498,20 +501,23 @@ function isSame(one: Uint8Array, other: Uint8Array | null): boolean {
 /**
  * Returns true if the client numbers its writes. Only local clients may: others would send this version by accident.
  */
-function isCounting({ address }: ClientConnection, { protocolVersion }: ConnectRequest): boolean {
-  return protocolVersion === countingVersion && address === localAddress
+function wantsNumberedWrites(
+  { address }: ClientConnection,
+  { protocolVersion }: ConnectRequest,
+): boolean {
+  return protocolVersion === numberedWritesVersion && address === localAddress
 }
 
 /** Sends the response to a handshake, and reads the next requests. `readOnly` is from the request. */
 function respond(connection: ClientConnection, offer: Offer, readOnly: boolean | undefined): void {
-  const { countsWrites } = connection
+  const { hasNumberedWrites } = connection
   writeConnectResponse(connection.begin(), {
-    protocolVersion: countsWrites ? countingVersion : 0,
+    protocolVersion: hasNumberedWrites ? numberedWritesVersion : 0,
     timeoutMs: offer.timeoutMs,
     sessionId: offer.wireId,
     password: offer.password,
     readOnly: readOnly === undefined ? undefined : offer.isReadOnly === true,
-    lastRequestId: countsWrites ? offer.lastRequestId : undefined,
+    lastRequestId: hasNumberedWrites ? offer.lastRequestId : undefined,
   })
   connection.end()
   connection.release('handshake')

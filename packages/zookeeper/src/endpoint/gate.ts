@@ -12,25 +12,25 @@
 import { zeroZxid, type Identity } from '@conclave/core/internal'
 import type { JuteReader } from '../jute/reader.ts'
 import { opcodes, wireErrors } from '../messages/headers.ts'
-import { takeAuth, takeSasl, type IdentityHolder } from './authentication.ts'
+import { handleAuth, handleSasl, type IdentityHolder } from './authentication.ts'
 import { localAddress, type ClientConnection } from './client-connection.ts'
 import type { EndpointLimits } from './endpoint-limits.ts'
 import type { EndpointHost } from './host/endpoint-host.ts'
 
 /** Callbacks for the result of authentication. Exactly one is called. */
-export interface Outcomes {
+export interface AuthCallbacks {
   /** `confirm` sends the last SASL reply. Call it once the connection has its session. */
   onAdmitted(identities: readonly Identity[], confirm: () => void): void
   onLeft?(): void
 }
 
 /** A client that has not authenticated yet. */
-class Stranger implements IdentityHolder {
+class PendingClient implements IdentityHolder {
   readonly host: EndpointHost
-  readonly outcomes: Outcomes
+  readonly outcomes: AuthCallbacks
   readonly identities: Identity[] = []
 
-  constructor(host: EndpointHost, outcomes: Outcomes) {
+  constructor(host: EndpointHost, outcomes: AuthCallbacks) {
     this.host = host
     this.outcomes = outcomes
   }
@@ -44,12 +44,12 @@ class Stranger implements IdentityHolder {
 export class Gate {
   readonly #host: EndpointHost
   readonly #limits: EndpointLimits
-  readonly #strangers = new Map<ClientConnection, Stranger>()
+  readonly #pendingClients = new Map<ClientConnection, PendingClient>()
   /** Connections that wait for a session slot, in arrival order. */
   readonly #waiting = new Map<ClientConnection, () => void>()
   /** Connections that hold a session slot, including recently closed ones. */
-  readonly #served = new Set<ClientConnection>()
-  readonly #servedByAddress = new Map<string, number>()
+  readonly #slotHolders = new Set<ClientConnection>()
+  readonly #slotsByAddress = new Map<string, number>()
 
   constructor(host: EndpointHost, limits: EndpointLimits) {
     this.#host = host
@@ -62,7 +62,7 @@ export class Gate {
   }
 
   /** Returns true if this new connection still has to authenticate. */
-  isStranger({ address, identity }: ClientConnection): boolean {
+  needsAuth({ address, identity }: ClientConnection): boolean {
     const { required } = this.#host.access
     if (required.length === 0 || address === localAddress) return false
     return identity === null || !required.includes('x509')
@@ -75,20 +75,20 @@ export class Gate {
   }
 
   /** Intercepts the connection's requests until it authenticates or closes. */
-  examine(connection: ClientConnection, outcomes: Outcomes): void {
-    this.#strangers.set(connection, new Stranger(this.#host, outcomes))
+  intercept(connection: ClientConnection, outcomes: AuthCallbacks): void {
+    this.#pendingClients.set(connection, new PendingClient(this.#host, outcomes))
   }
 
   /** Handles a request. Returns false if the gate is not intercepting this connection. */
   take(connection: ClientConnection, reader: JuteReader): boolean {
-    const stranger = this.#strangers.get(connection)
-    if (stranger === undefined) return false
+    const client = this.#pendingClients.get(connection)
+    if (client === undefined) return false
     const xid = reader.int()
     const opcode = reader.int()
-    if (opcode === opcodes.auth) takeAuth(stranger, connection, reader, xid)
+    if (opcode === opcodes.auth) handleAuth(client, connection, reader, xid)
     else if (opcode === opcodes.sasl) {
-      takeSasl(stranger, connection, reader, xid, (confirm) => {
-        if (this.admitsBySasl) this.#admit(connection, stranger, confirm)
+      handleSasl(client, connection, reader, xid, (confirm) => {
+        if (this.admitsBySasl) this.#admit(connection, client, confirm)
         else confirm()
       })
     } else {
@@ -103,39 +103,42 @@ export class Gate {
   }
 
   onClosed(connection: ClientConnection): void {
-    const stranger = this.#strangers.get(connection)
-    this.#strangers.delete(connection)
+    const client = this.#pendingClients.get(connection)
+    this.#pendingClients.delete(connection)
     this.#waiting.delete(connection)
-    stranger?.outcomes.onLeft?.()
-    if (!this.#served.has(connection)) return
+    client?.outcomes.onLeft?.()
+    if (!this.#slotHolders.has(connection)) return
     // Delay freeing the slot, so that clients that fail quickly cannot flood the log with sessions.
-    this.#host.clock.after(this.#limits.strangerPauseMs, () => this.#release(connection))
+    this.#host.clock.after(this.#limits.authFailureDelayMs, () => this.#release(connection))
   }
 
-  #admit(connection: ClientConnection, stranger: Stranger, confirm: () => void): void {
-    this.#strangers.delete(connection)
-    stranger.outcomes.onAdmitted(stranger.identities, confirm)
+  #admit(connection: ClientConnection, client: PendingClient, confirm: () => void): void {
+    this.#pendingClients.delete(connection)
+    client.outcomes.onAdmitted(client.identities, confirm)
     this.#release(connection)
   }
 
   #beginIfRoom(connection: ClientConnection, begin: () => void): boolean {
-    const { maxStrangerSessions, maxAddressStrangerSessions } = this.#limits
-    const count = this.#servedByAddress.get(connection.address) ?? 0
-    if (count >= maxAddressStrangerSessions || this.#served.size >= maxStrangerSessions)
+    const { maxUnauthenticatedSessions, maxAddressUnauthenticatedSessions } = this.#limits
+    const count = this.#slotsByAddress.get(connection.address) ?? 0
+    if (
+      count >= maxAddressUnauthenticatedSessions ||
+      this.#slotHolders.size >= maxUnauthenticatedSessions
+    )
       return false
     this.#waiting.delete(connection)
-    this.#served.add(connection)
-    this.#servedByAddress.set(connection.address, count + 1)
+    this.#slotHolders.add(connection)
+    this.#slotsByAddress.set(connection.address, count + 1)
     begin()
     return true
   }
 
   /** Frees the connection's slot, and passes it to the next eligible waiter. */
   #release(connection: ClientConnection): void {
-    if (!this.#served.delete(connection)) return
-    const left = (this.#servedByAddress.get(connection.address) ?? 1) - 1
-    if (left === 0) this.#servedByAddress.delete(connection.address)
-    else this.#servedByAddress.set(connection.address, left)
+    if (!this.#slotHolders.delete(connection)) return
+    const left = (this.#slotsByAddress.get(connection.address) ?? 1) - 1
+    if (left === 0) this.#slotsByAddress.delete(connection.address)
+    else this.#slotsByAddress.set(connection.address, left)
     for (const [next, begin] of this.#waiting) if (this.#beginIfRoom(next, begin)) return
   }
 }

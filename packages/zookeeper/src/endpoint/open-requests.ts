@@ -99,20 +99,20 @@ export class OpenRequests {
   readonly #session: RequestingSession
   readonly #outstanding: Outstanding
   /** Requests submitted to the peer, and the reads between them. */
-  readonly #asked = new Fifo<OpenRequest>()
-  /** The reads in `#asked` after its last write. */
+  readonly #inFlight = new Fifo<OpenRequest>()
+  /** The reads in `#inFlight` after its last write. */
   #lastReads: OpenRequest[] = []
-  /** Number of `sync` requests in `#asked`. */
+  /** Number of `sync` requests in `#inFlight`. */
   #syncCount = 0
   #receivedCount = 0
   /** The requests up to this position were received before a quorum round began that has succeeded. */
   #syncedUpTo = 0
-  /** Requests not yet started. The first is blocked by the requests in `#asked`. */
+  /** Requests not yet started. The first is blocked by the requests in `#inFlight`. */
   readonly #waiting = new Fifo<OpenRequest>()
   /** Total weight of both queues, for backpressure: see outstanding.ts. */
   #weight = 0
   /** Bytes of read results that are buffered because of backpressure. */
-  #untakenBytes = 0
+  #bufferedReadBytes = 0
 
   constructor(host: EndpointHost, session: RequestingSession, outstanding: Outstanding) {
     this.#host = host
@@ -121,7 +121,7 @@ export class OpenRequests {
   }
 
   get size(): number {
-    return this.#asked.size + this.#waiting.size
+    return this.#inFlight.size + this.#waiting.size
   }
 
   /** Adds a request to the pipeline. A read or a rejected request is answered immediately if nothing is pending. */
@@ -147,7 +147,7 @@ export class OpenRequests {
       readsBefore: noRequests,
       reading: null,
     }
-    this.#weigh(request.weight)
+    this.#addWeight(request.weight)
     if (this.#waiting.size > 0 || !this.#mayEnter(request)) this.#waiting.push(request)
     else this.#enter(request)
     if (this.#outstanding.isOverLimit(this.#weight)) connection.hold('requests')
@@ -155,34 +155,34 @@ export class OpenRequests {
 
   /** Stores an answer and sends all replies that are now next in order. */
   onAnswer(answer: Answer): void {
-    const request = this.#asking(answer.call)
+    const request = this.#findInFlight(answer.call)
     if (request === undefined) return
     request.answer = answer
     const { type } = answer
     if (type === 'failed') this.#onFailed(request)
     if (type === 'synced') this.#syncedUpTo = Math.max(this.#syncedUpTo, request.coversUpTo)
     const isWrite = type === 'reply' || type === 'refused'
-    if (isWrite && request !== this.#asked.first) this.#limitZxidBefore(request, answer.zxid - 1)
+    if (isWrite && request !== this.#inFlight.first) this.#limitZxidBefore(request, answer.zxid - 1)
     this.#sendReplies(false)
   }
 
   /** Stores the results of the reads attached to a write. */
   onReadings({ call, zxid, readings }: Readings): void {
-    const reads = this.#asking(call)?.readsBefore ?? noRequests
+    const reads = this.#findInFlight(call)?.readsBefore ?? noRequests
     let hasWatch = false
     for (const [index, read] of reads.entries()) {
       const znode = readings[index]
       hasWatch ||= znode === true
       read.reading = { znode }
       read.upTo = zxid - 1
-      if (read.connection.takesAnswers || typeof znode !== 'object') continue
-      this.#untakenBytes += znode.stat.dataLength
+      if (read.connection.isWritable || typeof znode !== 'object') continue
+      this.#bufferedReadBytes += znode.stat.dataLength
     }
     // Clients drop events that arrive before the reply to `addWatch`, so send that reply despite backpressure.
     this.#sendReplies(false, hasWatch)
     const { connection, maxAnswerBytes } = this.#session
     const unwrittenBytes = hasWatch ? (connection?.unwrittenBytes ?? 0) : 0
-    if (Math.max(this.#untakenBytes, unwrittenBytes) > maxAnswerBytes) connection?.destroy()
+    if (Math.max(this.#bufferedReadBytes, unwrittenBytes) > maxAnswerBytes) connection?.destroy()
   }
 
   /**
@@ -194,8 +194,8 @@ export class OpenRequests {
     this.#sendReplies(true)
     for (let next = this.#waiting.first; next !== undefined; next = this.#waiting.first) {
       if (!this.#mayEnter(next)) break
-      // A barrier read must not wait in `#asked`, where a later write could overtake it.
-      if (this.#asked.size === 0 && !isPeerRequest(next.what) && !isReady(next, true)) break
+      // A barrier read must not wait in `#inFlight`, where a later write could overtake it.
+      if (this.#inFlight.size === 0 && !isPeerRequest(next.what) && !isReady(next, true)) break
       this.#waiting.shift()
       this.#enter(next)
       this.#sendReplies(true)
@@ -204,23 +204,23 @@ export class OpenRequests {
   }
 
   /** Drops a connection's requests that have not started. */
-  leaveWaiting(from: ClientConnection): void {
+  dropQueued(from: ClientConnection): void {
     for (const { connection, weight } of this.#waiting) {
-      if (connection === from) this.#weigh(-weight)
+      if (connection === from) this.#addWeight(-weight)
     }
     this.#waiting.keep(({ connection }) => connection !== from)
   }
 
   /** Forgets all requests, because the session has ended. */
   clear(): void {
-    this.#asked.clear()
+    this.#inFlight.clear()
     this.#waiting.clear()
     this.#onIdle()
-    this.#weigh(-this.#weight)
+    this.#addWeight(-this.#weight)
   }
 
   #mayEnter({ what, read }: OpenRequest): boolean {
-    if (this.#asked.size === 0) return true
+    if (this.#inFlight.size === 0) return true
     if (read !== null) return this.#syncCount === 0
     // A request about watches waits for earlier writes, as a read does: they may trigger watches.
     return isPeerRequest(what) && what.type !== 'watches'
@@ -228,8 +228,8 @@ export class OpenRequests {
 
   #enter(request: OpenRequest): void {
     const { what, read } = request
-    const isFirst = this.#asked.size === 0
-    this.#asked.push(request)
+    const isFirst = this.#inFlight.size === 0
+    this.#inFlight.push(request)
     if (isPeerRequest(what) && (read === null || isFirst)) this.#submit(request, what)
     else if (read !== null) this.#lastReads.push(request)
   }
@@ -257,7 +257,7 @@ export class OpenRequests {
         this.#syncCount += 1
         // Reuse a finished round only at the head of the queue. Behind a write, the reply needs a zxid after that
         // write.
-        if (request.position <= this.#syncedUpTo && request === this.#asked.first) {
+        if (request.position <= this.#syncedUpTo && request === this.#inFlight.first) {
           request.answer = { type: 'synced', call, zxid: this.#session.replica.lastApplied }
         } else {
           request.coversUpTo = this.#receivedCount
@@ -282,14 +282,14 @@ export class OpenRequests {
   /** Returns a write's sequence number for deduplication; `undefined` if the client does not number its writes. */
   #numberOf({ connection, xid }: OpenRequest, { type }: WriteRequest): number | undefined {
     // The end of a session needs no number, because nothing follows it.
-    if (!connection.countsWrites || type === 'close-session') return undefined
+    if (!connection.hasNumberedWrites || type === 'close-session') return undefined
     return numberOfWrite(xid, this.#session.lastRequestId)
   }
 
   /** Finds an in-flight request by call id. The scan is short, because results mostly arrive in order. */
-  #asking(call: CallId): OpenRequest | undefined {
-    for (let index = 0; index < this.#asked.size; index += 1) {
-      const request = this.#asked.at(index)
+  #findInFlight(call: CallId): OpenRequest | undefined {
+    for (let index = 0; index < this.#inFlight.size; index += 1) {
+      const request = this.#inFlight.at(index)
       if (request?.call === call) return request
     }
     return undefined
@@ -297,15 +297,15 @@ export class OpenRequests {
 
   /** Sends the replies that are next in order. Removes each request first, because a reply can end the connection. */
   #sendReplies(isStateCurrent: boolean, isUrgent = false): void {
-    for (let next = this.#asked.first; next !== undefined; next = this.#asked.first) {
+    for (let next = this.#inFlight.first; next !== undefined; next = this.#inFlight.first) {
       const { what } = next
       if (!isReady(next, isStateCurrent, isUrgent)) {
         // This `removeWatches` was not attached to a write, so submit it on its own.
         if (isStateCurrent && isPeerRequest(what) && !next.isTaken) this.#submit(next, what)
         return
       }
-      this.#asked.shift()
-      this.#weigh(-next.weight)
+      this.#inFlight.shift()
+      this.#addWeight(-next.weight)
       next.isTaken = true
       if (isPeerRequest(what) && what.type === 'sync') this.#syncCount -= 1
       if (!next.connection.isClosed) this.#reply(next)
@@ -319,7 +319,7 @@ export class OpenRequests {
       connection.noteAnswer(opcode, xid, receivedMs)
       if (writeAnswer(connection, request, answer, this.#session.replica)) return
       // Flush the earlier replies to a client with numbered writes, or it would resend those requests.
-      if (connection.countsWrites) connection.finish()
+      if (connection.hasNumberedWrites) connection.finish()
       else connection.destroy()
     } else if (reading === null) {
       this.#replyFromState(connection, xid, opcode, what, receivedMs)
@@ -358,9 +358,9 @@ export class OpenRequests {
   #onFailed(write: OpenRequest): void {
     const unread = write.readsBefore.filter(({ reading }) => reading === null)
     if (unread.length === 0) return
-    let last = this.#asked.size - 1
-    while (!isWrite(this.#asked.at(last)?.what)) last -= 1
-    if (this.#asked.at(last) !== write) {
+    let last = this.#inFlight.size - 1
+    while (!isWrite(this.#inFlight.at(last)?.what)) last -= 1
+    if (this.#inFlight.at(last) !== write) {
       // The next write is already in flight, and could be applied before these reads.
       write.connection.destroy()
       return
@@ -374,7 +374,7 @@ export class OpenRequests {
    * first, would have a higher zxid than the write's.
    */
   #limitZxidBefore(write: OpenRequest, upTo: number): void {
-    for (const request of this.#asked) {
+    for (const request of this.#inFlight) {
       if (request === write) return
       request.upTo = Math.min(request.upTo, upTo)
     }
@@ -383,10 +383,10 @@ export class OpenRequests {
   #onIdle(): void {
     if (this.#lastReads.length > 0) this.#lastReads = []
     this.#syncCount = 0
-    this.#untakenBytes = 0
+    this.#bufferedReadBytes = 0
   }
 
-  #weigh(weight: number): void {
+  #addWeight(weight: number): void {
     this.#weight += weight
     this.#outstanding.add(weight)
   }
@@ -405,9 +405,9 @@ function isReady(request: OpenRequest, isStateCurrent: boolean, isUrgent = false
   const { connection, what, call, answer, read, reading, isTaken } = request
   if (call !== 0) return answer !== null
   if (connection.isClosed) return true
-  if (reading !== null) return isUrgent || connection.takesAnswers
+  if (reading !== null) return isUrgent || connection.isWritable
   const isWithWrite = isTaken && typeof read === 'object'
-  return isStateCurrent && connection.takesAnswers && !isWithWrite && !isPeerRequest(what)
+  return isStateCurrent && connection.isWritable && !isWithWrite && !isPeerRequest(what)
 }
 
 function readOf(what: OpenRequest['what']): ReadBefore | null {

@@ -16,7 +16,7 @@ export class Output {
   /** Begins a frame for this owner. The caller writes it, then calls `end`. */
   begin(owner: OutputOwner): JuteWriter {
     if (this.#owner !== owner) {
-      this.hand()
+      this.flushToOwner()
       this.#owner = owner
     }
     this.#writer.begin()
@@ -39,7 +39,7 @@ export class Output {
   }
 
   /** Gives the written bytes to their owner. */
-  hand(): void {
+  flushToOwner(): void {
     const owner = this.#owner
     this.#owner = null
     if (owner !== null && this.#writer.pendingBytes > 0) owner.addPiece(this.#writer.take())

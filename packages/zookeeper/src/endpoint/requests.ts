@@ -30,7 +30,7 @@ import {
   type SetWatchesRequest,
 } from '../messages/watches.ts'
 import { readSyncRequest } from '../messages/reads.ts'
-import { takeAuth, takeSasl } from './authentication.ts'
+import { handleAuth, handleSasl } from './authentication.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { ClientSession } from './client-session.ts'
 import type { PeerRequest } from './open-requests.ts'
@@ -50,7 +50,7 @@ const lastZxid = Number.MAX_SAFE_INTEGER
 const noParts: readonly MultiPart[] = []
 
 /** Handles one request. Throws `MalformedError` if its header cannot be read. */
-export function takeRequest(
+export function handleRequest(
   session: ClientSession,
   connection: ClientConnection,
   reader: JuteReader,
@@ -62,8 +62,8 @@ export function takeRequest(
     return
   }
   try {
-    if (opcode === opcodes.auth) takeAuth(session, connection, reader, xid)
-    else if (opcode === opcodes.sasl) takeSasl(session, connection, reader, xid)
+    if (opcode === opcodes.auth) handleAuth(session, connection, reader, xid)
+    else if (opcode === opcodes.sasl) handleSasl(session, connection, reader, xid)
     else dispatch(session, connection, reader, xid, opcode)
   } catch (error) {
     if (!(error instanceof MalformedError)) throw error

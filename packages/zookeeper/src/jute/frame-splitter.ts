@@ -93,11 +93,11 @@ export class FrameSplitter {
     this.#chunk.copy(held, this.#heldBytes, this.#taken, this.#taken + part)
     this.#heldBytes = needed
     this.#taken += part
-    if (this.#taken === this.#chunk.length) this.#letGo()
+    if (this.#taken === this.#chunk.length) this.#releaseChunk()
   }
 
   /** Drops the consumed chunk, so that its memory can be freed. */
-  #letGo(): void {
+  #releaseChunk(): void {
     this.#chunk = nothing
     this.#taken = 0
   }

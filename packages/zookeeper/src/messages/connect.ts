@@ -23,7 +23,7 @@ import type { JuteWriter } from '../jute/writer.ts'
 export const passwordBytes = 16
 
 /** The protocol version with numbered writes. */
-export const countingVersion = 1
+export const numberedWritesVersion = 1
 
 export interface ConnectRequest {
   readonly protocolVersion: number
@@ -83,7 +83,7 @@ export function readConnectResponse(reader: JuteReader): ConnectResponse {
     password: reader.buffer(),
     readOnly: reader.remaining > 0 ? reader.bool() : undefined,
   }
-  const isCounting = response.protocolVersion === countingVersion && reader.remaining > 0
+  const isCounting = response.protocolVersion === numberedWritesVersion && reader.remaining > 0
   return isCounting ? { ...response, lastRequestId: reader.long() } : response
 }
 

@@ -67,7 +67,7 @@ function readMultiHeader(reader: JuteReader): number | undefined {
 }
 
 /** Returns the error for an opcode that is not allowed in this place. */
-function strangePart(where: string, opcode: number): MalformedError {
+function unexpectedPart(where: string, opcode: number): MalformedError {
   return new MalformedError('RECORD', `a ${where} cannot have a part with opcode ${String(opcode)}`)
 }
 
@@ -148,7 +148,7 @@ function readPart(reader: JuteReader, opcode: number): MultiPart {
     case opcodes.check:
       return { opcode, request: readCheckRequest(reader) }
     default:
-      throw strangePart('multi', opcode)
+      throw unexpectedPart('multi', opcode)
   }
 }
 
@@ -212,7 +212,7 @@ function readResult(reader: JuteReader, opcode: number): MultiResult {
     case opcodes.error:
       return { opcode, error: reader.int() }
     default:
-      throw strangePart('response to a multi', opcode)
+      throw unexpectedPart('response to a multi', opcode)
   }
 }
 
@@ -248,7 +248,7 @@ export function readMultiReadRequest(reader: JuteReader): readonly MultiReadPart
     if (opcode === opcodes.getData) parts.push({ opcode, request: readGetDataRequest(reader) })
     else if (opcode === opcodes.getChildren) {
       parts.push({ opcode, request: readGetChildrenRequest(reader) })
-    } else throw strangePart('multiRead', opcode)
+    } else throw unexpectedPart('multiRead', opcode)
   }
   return parts
 }
@@ -287,7 +287,7 @@ export function readMultiReadResponse(reader: JuteReader): readonly MultiReadRes
       const names = readGetChildrenResponse(reader) ?? []
       results.push({ opcode, names: names.map((name) => name ?? '') })
     } else if (opcode === opcodes.error) results.push({ opcode, error: reader.int() })
-    else throw strangePart('response to a multiRead', opcode)
+    else throw unexpectedPart('response to a multiRead', opcode)
   }
   return results
 }

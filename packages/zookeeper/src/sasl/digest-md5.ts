@@ -6,8 +6,8 @@
  *   client   its name, a nonce of its own, and a hash of both nonces and its password
  *   server   another such hash, which shows that it knows the password, too
  *
- * Strings that go into a message or a hash have one character for each byte. Passwords are only in private fields, where
- * `util.inspect` does not see them.
+ * Messages and hash inputs are latin1 strings, with one character per byte. Passwords are kept in private fields,
+ * hidden from `util.inspect`.
  */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
 import { parseDirectives, quote } from './directives.ts'

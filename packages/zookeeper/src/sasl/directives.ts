@@ -1,4 +1,4 @@
-/** The syntax of DIGEST-MD5's messages (RFC 2831, section 7): `name=value` or `name="value"`, with commas between them. */
+/** Parses DIGEST-MD5 messages (RFC 2831, section 7): comma-separated `name=value` or `name="value"` directives. */
 
 /** The limit of RFC 2831 for a client's response. Challenges are shorter. */
 const maxTokenBytes = 4_096
@@ -7,8 +7,8 @@ const maxTokenBytes = 4_096
 const directive = /([\w-]+)\s*=\s*(?!\s)(?:"((?:[^"\\]|\\.)*)"|([^\s",]*))\s*(?:,[\s,]*|$)/sy
 
 /**
- * Returns the values of a message by their names in lower case, with one character for each byte. Returns `undefined` if
- * the message is invalid or too long, or has a name twice. Of several realms, which a server may offer, the first counts.
+ * Returns a message's values, as latin1 strings, by lower-case name. Returns `undefined` if the message is invalid or
+ * too long, or repeats a name. Only `realm` may repeat; the first one is used.
  */
 export function parseDirectives(token: Uint8Array): ReadonlyMap<string, string> | undefined {
   if (token.length > maxTokenBytes) return undefined

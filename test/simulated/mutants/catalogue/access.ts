@@ -28,7 +28,7 @@ export const accessMutants: readonly Mutant[] = [
     'the password of a session is enough to take it from its peer',
     {
       file: `${endpoint}/endpoint.ts`,
-      from: 'if (!this.#gate.isStranger(connection)) {',
+      from: 'if (!this.#gate.needsAuth(connection)) {',
       to: 'if (record.id > 0) {',
     },
     atPort('moves a session only after SASL'),
@@ -38,8 +38,8 @@ export const accessMutants: readonly Mutant[] = [
     'read-only sessions need no authentication',
     {
       file: `${endpoint}/endpoint.ts`,
-      from: 'if (this.#gate.isStranger(connection)) {',
-      to: 'if (!session.isReadOnly && this.#gate.isStranger(connection)) {',
+      from: 'if (this.#gate.needsAuth(connection)) {',
+      to: 'if (!session.isReadOnly && this.#gate.needsAuth(connection)) {',
     },
     atPort('guards read-only mode too'),
   ),
@@ -52,7 +52,7 @@ export const accessMutants: readonly Mutant[] = [
   mutant(
     'X214',
     'one address gets any number of sessions without authentication',
-    { file: `${endpoint}/gate.ts`, from: 'count >= maxAddressStrangerSessions || ', to: '' },
+    { file: `${endpoint}/gate.ts`, from: 'count >= maxAddressUnauthenticatedSessions ||', to: '' },
     atPort('only so many sessions at a time'),
   ),
   mutant(
@@ -60,7 +60,7 @@ export const accessMutants: readonly Mutant[] = [
     'strangers get every enabled four-letter word',
     {
       file: `${endpoint}/endpoint.ts`,
-      from: 'this.view(), isStranger)',
+      from: 'this.view(), needsAuth)',
       to: 'this.view(), false)',
     },
     atPort('answers strangers only the words that have figures'),

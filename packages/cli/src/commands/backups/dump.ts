@@ -4,7 +4,7 @@
 import type { Unreadable } from 'conclave/backup'
 import { reasonOf, UsageError } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
-import { whileAnswered } from '../../frame/silence.ts'
+import { whileResponsive } from '../../frame/silence.ts'
 import { jsonLine, onOneLine } from '../../text/printable.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
 import { progressOn, sourceFrom } from './backup-file.ts'
@@ -35,7 +35,7 @@ makes load fail too.`,
     }
     const output = { isBegun: false }
     try {
-      await whileAnswered(reader, limits, async (signal) => {
+      await whileResponsive(reader, limits, async (signal) => {
         for await (const lines of dumpFrom(reader, pathFrom(given), { ...options, signal })) {
           signal.throwIfAborted()
           output.isBegun = true
@@ -94,7 +94,9 @@ export const load = defineCommand({
   },
 })
 
-function parseExistingPolicy(text: string | undefined): (typeof existingPolicies)[number] | undefined {
+function parseExistingPolicy(
+  text: string | undefined,
+): (typeof existingPolicies)[number] | undefined {
   const policy = existingPolicies.find((one) => one === text)
   if (policy !== undefined || text === undefined) return policy
   throw new UsageError(`--existing is ${text}: expected ${existingPolicies.join(', ')}`)

@@ -8,7 +8,7 @@ import { exposureText } from '../../configuration/serve-options.ts'
 import { nowMs, wallMs } from '../../frame/clock.ts'
 import type { Limits } from '../../frame/command.ts'
 import { otherEnsembleText } from '../../text/discovery-text.ts'
-import { rivalIn, type Alarms, type EnsembleFacts } from '../ensemble/ensemble-facts.ts'
+import { splitBrainText, type Alarms, type EnsembleFacts } from '../ensemble/ensemble-facts.ts'
 import { addressText, type Address } from '../ensemble/words.ts'
 import { atMost, tenths, unmeasured, type Finding } from './finding.ts'
 
@@ -22,7 +22,7 @@ export function discoveryFindings(alarms: Alarms | undefined): readonly Finding[
     atMost(0, {
       ...others,
       value: otherEnsembles.length,
-      remedy: rivalIn(alarms) ?? otherEnsembles.map(otherEnsembleText).join('; '),
+      remedy: splitBrainText(alarms) ?? otherEnsembles.map(otherEnsembleText).join('; '),
     }),
     atMost(0, {
       check: 'failing discovery',

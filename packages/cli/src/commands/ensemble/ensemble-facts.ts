@@ -41,9 +41,9 @@ export interface Alarms extends Partial<Pick<Status, 'otherEnsembles' | 'discove
 }
 
 /** Returns an error message if a second ensemble has a leader (split brain); otherwise `undefined`. */
-export function rivalIn(alarms: Alarms | undefined): string | undefined {
-  const rival = alarms?.otherEnsembles?.find(({ hasLeader }) => hasLeader)
-  return rival && otherEnsembleText(rival)
+export function splitBrainText(alarms: Alarms | undefined): string | undefined {
+  const splitBrain = alarms?.otherEnsembles?.find(({ hasLeader }) => hasLeader)
+  return splitBrain && otherEnsembleText(splitBrain)
 }
 
 /** Returns warnings for the alarms that fall short of a confirmed split brain. */

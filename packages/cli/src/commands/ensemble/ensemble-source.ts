@@ -8,7 +8,7 @@ import { without } from '../../configuration/serve-options.ts'
 import type { Ensemble, Limits } from '../../frame/command.ts'
 import { reasonOf } from '../../configuration/usage.ts'
 import {
-  rivalIn,
+  splitBrainText,
   usesDiscovery,
   warningsIn,
   type Alarms,
@@ -115,7 +115,8 @@ function parseEnsmReply(answer: string): EnsmReply {
   if (answer === '') return {}
   if (!answer.startsWith('{')) throw new Error(`${answer.trim().replace(/\.$/, '')}; use --dir`)
   const parsed = JSON.parse(answer) as EnsembleFacts | PublicAlarms
-  if ('members' in parsed) return { facts: parsed, alarms: usesDiscovery(parsed) ? parsed : undefined }
+  if ('members' in parsed)
+    return { facts: parsed, alarms: usesDiscovery(parsed) ? parsed : undefined }
   const discoveryFailure = parsed.isDiscoveryFailing ? 'conclave status --dir says why' : undefined
   return { alarms: parsed.usesDiscovery ? { ...parsed, discoveryFailure } : undefined }
 }
@@ -155,11 +156,13 @@ class ZooKeeperSource implements EnsembleSource {
   /** Queries all servers, because with partial DNS results only some may have seen a second ensemble. */
   async alarms(): Promise<Alarms | undefined> {
     const places = addressesIn(this.#ensemble.servers)
-    const all = (await Promise.all(places.map((one) => this.#replyFrom(one)))).map((one) => one.alarms)
+    const all = (await Promise.all(places.map((one) => this.#replyFrom(one)))).map(
+      (one) => one.alarms,
+    )
     const seen = all.filter((one) => one?.unseen === undefined)
     if (seen.length === 0) return all[0]
     return (
-      seen.find((one) => rivalIn(one) !== undefined) ??
+      seen.find((one) => splitBrainText(one) !== undefined) ??
       seen.find((one) => warningsIn(one).length > 0) ??
       seen.find((one) => one !== undefined)
     )
@@ -171,7 +174,9 @@ class ZooKeeperSource implements EnsembleSource {
 
   #replyFrom(place: Address): Promise<EnsmReply> {
     const key = addressText(place)
-    const failed = (error: unknown): EnsmReply => ({ alarms: { unseen: `${key}: ${reasonOf(error)}` } })
+    const failed = (error: unknown): EnsmReply => ({
+      alarms: { unseen: `${key}: ${reasonOf(error)}` },
+    })
     const reply = this.#replies.get(key) ?? this.#ask(place).catch(failed)
     this.#replies.set(key, reply)
     return reply

@@ -5,7 +5,7 @@ import { explanationOf } from '../../frame/explanation.ts'
 import { exitCodeOf, exitCodes } from '../../frame/exit-codes.ts'
 import { coloured } from '../../frame/screen.ts'
 import { jsonLine, onOneLine } from '../../text/printable.ts'
-import { noteWarnings, rivalIn, warningsIn } from './ensemble-facts.ts'
+import { noteWarnings, splitBrainText, warningsIn } from './ensemble-facts.ts'
 import { sourceOf } from './ensemble-source.ts'
 
 export const health = defineCommand({
@@ -32,8 +32,8 @@ and 3 if none answers. With discovery it is also 1 if a second ensemble works, a
     }
     const tookMs = Math.round(nowMs() - beginMs)
     const alarms = code === exitCodes.unreached ? undefined : await source.alarms()
-    const rival = rivalIn(alarms)
-    if (rival !== undefined) [code, reason] = [exitCodes.refused, rival]
+    const splitBrain = splitBrainText(alarms)
+    if (splitBrain !== undefined) [code, reason] = [exitCodes.refused, splitBrain]
     const ok = code === exitCodes.done
     const warnings = warningsIn(alarms)
     if (!isJson) noteWarnings(screen, alarms)

@@ -10,7 +10,7 @@ import { exitCodes } from '../../frame/exit-codes.ts'
 import { jsonLine, onOneLine } from '../../text/printable.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
 import { historyText, jobsText, plansText } from './job-tables.ts'
-import { asFarAsRead, findPlace, readOverview } from './read-overview.ts'
+import { incompleteScanSuffix, findItem, readOverview } from './read-overview.ts'
 
 const operations = {
   run: { method: 'runNow', done: 'requested' },
@@ -82,7 +82,7 @@ async function controlOf(
 ): Promise<JobControl | PlanControl> {
   const recipes = await import('conclave/recipes')
   if (key === undefined) {
-    const { path } = await findPlace(invocation, given, jobKind)
+    const { path } = await findItem(invocation, given, jobKind)
     return new recipes.JobControl(await invocation.ensemble.session(), path)
   }
   const { path } = await findPlans(invocation, given)
@@ -95,7 +95,7 @@ async function controlOf(
 
 function findPlans(invocation: Invocation, given: string): Promise<Place> {
   const what = 'function with stored schedules'
-  return findPlace(invocation, given, { what, command: 'jobs', listOf: (one) => one.schedules })
+  return findItem(invocation, given, { what, command: 'jobs', listOf: (one) => one.schedules })
 }
 
 async function list(invocation: Invocation, path: string): Promise<undefined> {
@@ -109,7 +109,7 @@ async function list(invocation: Invocation, path: string): Promise<undefined> {
   const stored = found.schedules.map((one) => {
     return { ...one, kind: 'schedules', condition: jobCondition(one, nowMs) }
   })
-  const text = jobsText(listed, stored) || `there are no jobs${asFarAsRead(found)}\n`
+  const text = jobsText(listed, stored) || `there are no jobs${incompleteScanSuffix(found)}\n`
   await screen.write(isJson ? [...listed, ...stored].map(jsonLine).join('') : text)
   return undefined
 }

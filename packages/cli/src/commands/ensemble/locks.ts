@@ -8,7 +8,7 @@ import { defineCommand } from '../../frame/command.ts'
 import { jsonLine, onOneLine, tableOf, timeText } from '../../text/printable.ts'
 import { zxidText } from '../../text/znode-text.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
-import { asFarAsRead, findPlace, readOverview } from './read-overview.ts'
+import { incompleteScanSuffix, findItem, readOverview } from './read-overview.ts'
 
 export const locks = defineCommand({
   name: 'locks',
@@ -39,7 +39,7 @@ only the fencing token keeps out a holder that continues. All readers of a read/
   async run(invocation) {
     const { values, ensemble, limits, screen, isJson } = invocation
     const held = { what: 'held lock', command: 'locks', listOf: (found: Overview) => found.locks }
-    const { path, layout, kind } = await findPlace(invocation, values[0] ?? '', held)
+    const { path, layout, kind } = await findItem(invocation, values[0] ?? '', held)
     if (kind === 'semaphore' || kind === 'leadership') {
       throw new UsageError(
         onOneLine(
@@ -70,7 +70,7 @@ function textOf(found: Overview): string {
   const shown = tables.filter(([, rows]) => rows.length > 0)
   if (shown.length === 0) {
     const rest = schedules.length > 0 ? '; `conclave jobs` shows the stored schedules' : ''
-    return `nobody has a lock, and there are no jobs and partitions${asFarAsRead(found)}${rest}\n`
+    return `nobody has a lock, and there are no jobs and partitions${incompleteScanSuffix(found)}${rest}\n`
   }
   return shown.map(([heading, rows]) => tableOf(rows, heading)).join('\n')
 }

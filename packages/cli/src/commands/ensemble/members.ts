@@ -4,7 +4,7 @@ import { UsageError } from '../../configuration/usage.ts'
 import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand, type Invocation } from '../../frame/command.ts'
 import { jsonLine, onOneLine, tableOf } from '../../text/printable.ts'
-import { factsJson, factsText, rivalIn, usesDiscovery } from './ensemble-facts.ts'
+import { factsJson, factsText, splitBrainText, usesDiscovery } from './ensemble-facts.ts'
 import { sourceOf, type ListedMember } from './ensemble-source.ts'
 import { addressText } from './words.ts'
 
@@ -37,8 +37,8 @@ its role unless you write :observer or :participant. With discovery the ensemble
       await screen.write(jsonLine({ members: shown, version, ...more }))
       return undefined
     }
-    const rival = rivalIn(facts ?? (await source.alarms()))
-    if (rival !== undefined) screen.note(`not safe: ${onOneLine(rival)}`)
+    const splitBrain = splitBrainText(facts ?? (await source.alarms()))
+    if (splitBrain !== undefined) screen.note(`not safe: ${onOneLine(splitBrain)}`)
     if (shown.length > 0) await screen.write(membersTable(found.members))
     else if (usesDiscovery(facts)) await screen.write('This replica knows no members yet.\n')
     else screen.note('the peer is alone: it has no list of members')

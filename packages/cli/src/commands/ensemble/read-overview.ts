@@ -5,7 +5,7 @@
 import type { Overview, Place } from 'conclave/recipes'
 import { suggestion, UsageError } from '../../configuration/usage.ts'
 import type { Invocation } from '../../frame/command.ts'
-import { whileAnswered } from '../../frame/silence.ts'
+import { whileResponsive } from '../../frame/silence.ts'
 import { onOneLine } from '../../text/printable.ts'
 import { pathFrom } from '../znodes/walk-flags.ts'
 
@@ -19,7 +19,7 @@ export async function readOverview(
 ): Promise<Overview> {
   const reader = await ensemble.reader()
   const { overview } = await import('conclave/recipes')
-  const found = await whileAnswered(reader, limits, (signal) =>
+  const found = await whileResponsive(reader, limits, (signal) =>
     overview(reader, { path, maxZnodes, signal }),
   )
   if (!found.isComplete) {
@@ -38,7 +38,7 @@ export async function readOverview(
 }
 
 /** Returns a caveat to append to a "nothing found" message if the scan was incomplete. */
-export function asFarAsRead({ isComplete, unreadable }: Overview): string {
+export function incompleteScanSuffix({ isComplete, unreadable }: Overview): string {
   return isComplete && unreadable.length === 0 ? '' : ' in the znodes that could be read'
 }
 
@@ -52,7 +52,7 @@ interface Kind<P extends Place> {
 }
 
 /** Finds an item by path or name. Throws a `UsageError` if it is missing or ambiguous. */
-export async function findPlace<P extends Place>(
+export async function findItem<P extends Place>(
   invocation: Invocation,
   given: string,
   { what, command, listOf, hintFor }: Kind<P>,
@@ -72,7 +72,7 @@ export async function findPlace<P extends Place>(
     )
     throw new UsageError(
       onOneLine(
-        `there is no ${what} ${given}${asFarAsRead(found)}${similar}; conclave ${command} lists them`,
+        `there is no ${what} ${given}${incompleteScanSuffix(found)}${similar}; conclave ${command} lists them`,
       ),
     )
   }

@@ -43,11 +43,11 @@ export async function sessionReports(invocation: Invocation): Promise<readonly S
     return report
   }
   if (directory === undefined) {
-    const { missing, isStranger } = await askServers(invocation, reports, reportOf)
+    const { missing, needsAuth } = await askServers(invocation, reports, reportOf)
     if (missing.includes('dump')) await readTree(await ensemble.rootSession(), invocation, reportOf)
     if (missing.length > 0) {
       const words = missing.join(',')
-      const remedy = isStranger
+      const remedy = needsAuth
         ? 'with --tls-cert and --tls-key: a four-letter word cannot carry a password'
         : `if the servers allow ${words}: conclave serve --words ${words}, or 4lw.commands.whitelist`
       screen.note(
@@ -67,7 +67,7 @@ interface Refusals {
   /** The words that one of the servers does not allow. */
   readonly missing: readonly string[]
   /** True if a server refused because we have no client certificate. */
-  readonly isStranger: boolean
+  readonly needsAuth: boolean
 }
 
 /** Asks the servers in `--to`. Rejects if none answers. */
@@ -78,7 +78,7 @@ async function askServers(
 ): Promise<Refusals> {
   const tls = await ensemble.tls()
   const missing = new Set<string>()
-  let isStranger = false
+  let needsAuth = false
   const failures: string[] = []
   const places = addressesIn(ensemble.servers)
   const asked = places.map((place) => ({
@@ -90,7 +90,7 @@ async function askServers(
   for (const { peer, answering } of asked) {
     try {
       const answers = await answering
-      isStranger ||= answers.some((answer) => answer.endsWith('has not authenticated.\n'))
+      needsAuth ||= answers.some((answer) => answer.endsWith('has not authenticated.\n'))
       const [connections, dump, watches] = answers.map((answer, index) => {
         if (!answer.includes('is not executed')) return answer
         missing.add(words[index] ?? '')
@@ -107,7 +107,7 @@ async function askServers(
   }
   if (failures.length === places.length) throw new Unanswered(failures.join('; '))
   for (const failure of failures) screen.note(onOneLine(failure))
-  return { missing: [...missing].sort(), isStranger }
+  return { missing: [...missing].sort(), needsAuth }
 }
 
 interface SessionJson {

@@ -9,7 +9,7 @@ import {
   factsJson,
   factsText,
   noteWarnings,
-  rivalIn,
+  splitBrainText,
   secondText,
   usesDiscovery,
 } from './ensemble-facts.ts'
@@ -46,10 +46,11 @@ The exit code is 1 if no peer serves or a second ensemble works, and 3 if none a
     const asked = hasMore ? await source.peers(members) : given
     const peers = usesDiscovery(facts) ? withUnasked(asked, members) : asked
     const leader = peers.find(({ role }) => role === 'leader' || role === 'standalone')
-    const rival = rivalIn(alarms)
+    const splitBrain = splitBrainText(alarms)
     const serves = peers.some(isServing)
-    const ok = serves && rival === undefined
-    const reason = rival === undefined ? summaryLine(peers, members, leader) : `Not safe: ${rival}.`
+    const ok = serves && splitBrain === undefined
+    const reason =
+      splitBrain === undefined ? summaryLine(peers, members, leader) : `Not safe: ${splitBrain}.`
     const lost = serves ? await source.lostSessions?.() : undefined
     const memberOf = ({ id }: PeerReport): ListedMember | undefined =>
       usesDiscovery(facts) ? members.find((one) => one.id === id) : undefined

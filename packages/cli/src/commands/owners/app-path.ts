@@ -23,7 +23,7 @@ interface OwnerFlags {
 }
 
 /** Returns the resolved path, and a session whose default ACL is that of `--acl` or of the app. */
-export async function ownedZnode(
+export async function resolveZnode(
   invocation: Invocation,
   folder: Folder,
   { app, acl }: OwnerFlags,

@@ -4,7 +4,7 @@ import { wholeNumber } from '../../frame/arguments.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { whileWaiting } from '../../frame/silence.ts'
 import { jsonLine } from '../../text/printable.ts'
-import { appFlag, ownedZnode } from './app-path.ts'
+import { appFlag, resolveZnode } from './app-path.ts'
 
 export const follow = defineCommand({
   name: 'follow',
@@ -24,7 +24,7 @@ missing there.`,
   async run(invocation) {
     const { flags, screen, isJson } = invocation
     let leftCount = wholeNumber(flags.count, '--count', 1) ?? Infinity
-    const { session, path } = await ownedZnode(invocation, 'topics', flags)
+    const { session, path } = await resolveZnode(invocation, 'topics', flags)
     const { followTopic } = await import('conclave/recipes')
     await whileWaiting(session, invocation, async (signal) => {
       for await (const event of await followTopic(session, path, { since: flags.since, signal })) {

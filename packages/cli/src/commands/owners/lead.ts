@@ -3,7 +3,7 @@ import type { ElectionOptions } from 'conclave/recipes'
 import { defineCommand } from '../../frame/command.ts'
 import { whileWaiting } from '../../frame/silence.ts'
 import { aclFlag } from '../../text/znode-text.ts'
-import { appFlag, ownedZnode } from './app-path.ts'
+import { appFlag, resolveZnode } from './app-path.ts'
 import { idFlag, layoutFlag, ownerDetails, ownId, runAndRelease } from './owned-program.ts'
 
 export const lead = defineCommand({
@@ -19,7 +19,7 @@ export const lead = defineCommand({
   ],
   async run(invocation) {
     const { flags } = invocation
-    const { session, path } = await ownedZnode(invocation, 'leaders', flags)
+    const { session, path } = await resolveZnode(invocation, 'leaders', flags)
     const { Election } = await import('conclave/recipes')
     const options = { id: ownId(flags.id), layout: flags.layout as ElectionOptions['layout'] }
     const election = new Election(session, path, options)

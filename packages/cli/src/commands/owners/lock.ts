@@ -3,10 +3,10 @@ import type { HeldLock, LockOptions } from 'conclave/recipes'
 import { secondsFlag } from '../../configuration/usage.ts'
 import { defineCommand } from '../../frame/command.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
-import { whileAnswered, whileWaiting } from '../../frame/silence.ts'
+import { whileResponsive, whileWaiting } from '../../frame/silence.ts'
 import { aclFlag } from '../../text/znode-text.ts'
 import { onOneLine } from '../../text/printable.ts'
-import { appFlag, ownedZnode } from './app-path.ts'
+import { appFlag, resolveZnode } from './app-path.ts'
 import { idFlag, layoutFlag, ownerDetails, ownId, runAndRelease } from './owned-program.ts'
 
 export const lock = defineCommand({
@@ -30,7 +30,7 @@ export const lock = defineCommand({
   async run(invocation) {
     const { flags, limits, screen } = invocation
     const waitMs = flags.wait === undefined ? undefined : waitOf(flags.wait)
-    const { session, path } = await ownedZnode(invocation, 'locks', flags)
+    const { session, path } = await resolveZnode(invocation, 'locks', flags)
     const { Lock } = await import('conclave/recipes')
     const options = { id: ownId(flags.id), layout: flags.layout as LockOptions['layout'] }
     const one = new Lock(session, path, options)
@@ -41,10 +41,10 @@ export const lock = defineCommand({
       })
     const held =
       waitMs === 0
-        ? await whileAnswered(session, limits, (signal) => one.tryAcquire({ ...limits, signal }))
+        ? await whileResponsive(session, limits, (signal) => one.tryAcquire({ ...limits, signal }))
         : await whileWaiting(session, invocation, acquire)
     if (held === undefined) {
-      const holder = await whileAnswered(session, limits, (signal) => one.holder({ signal }))
+      const holder = await whileResponsive(session, limits, (signal) => one.holder({ signal }))
       screen.note(onOneLine(`conclave: ${holder?.id ?? 'somebody else'} has the lock ${path}`))
       return exitCodes.refused
     }

@@ -5,7 +5,7 @@ import { defineCommand } from '../../frame/command.ts'
 import { whileWaiting } from '../../frame/silence.ts'
 import { aclFlag } from '../../text/znode-text.ts'
 import { onOneLine } from '../../text/printable.ts'
-import { appFlag, ownedZnode } from './app-path.ts'
+import { appFlag, resolveZnode } from './app-path.ts'
 import { idFlag, ownerDetails, ownId, runOwned } from './owned-program.ts'
 
 /** Marks the run as failed, so that a later `once` runs the program again. */
@@ -29,7 +29,7 @@ export const once = defineCommand({
   async run(invocation) {
     const { flags, screen } = invocation
     const keepMs = flags.keep === undefined ? undefined : secondsFlag(flags.keep, '--keep')
-    const { session, path } = await ownedZnode(invocation, 'once', flags)
+    const { session, path } = await resolveZnode(invocation, 'once', flags)
     const { Once } = await import('conclave/recipes')
     const one = new Once(session, path, { id: ownId(flags.id) })
     let code: number | undefined

@@ -6,7 +6,7 @@ import { graceMs } from '../../frame/connection.ts'
 import { exitCodes } from '../../frame/exit-codes.ts'
 import type { Invocation } from '../../frame/command.ts'
 import { onOneLine } from '../../text/printable.ts'
-import { Unanswered, whileAnswered } from '../../frame/silence.ts'
+import { Unanswered, whileResponsive } from '../../frame/silence.ts'
 import { runSupervised } from './supervised-program.ts'
 
 export const idFlag = {
@@ -60,7 +60,7 @@ export async function runAndRelease(
     return await runOwned(invocation, session, held)
   } finally {
     try {
-      await whileAnswered(session, invocation.limits, () => held.release())
+      await whileResponsive(session, invocation.limits, () => held.release())
     } catch (error) {
       await abandon(session, error)
     }

@@ -88,7 +88,7 @@ export interface EndpointHost {
   /**
    * Returns the ensemble status as JSON, for the four-letter word `ensm`. Unauthenticated clients get only a summary.
    */
-  ensembleText?(isStranger: boolean): string
+  ensembleText?(needsAuth: boolean): string
   readonly limits: Limits
   readonly clock: Clock
   readonly access: ClientAccess

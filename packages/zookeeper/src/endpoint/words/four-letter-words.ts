@@ -65,13 +65,13 @@ export function answerWord(
   word: string,
   allowed: readonly string[],
   view: EndpointView,
-  isStranger: boolean,
+  needsAuth: boolean,
 ): string | Promise<string> {
-  if (isStranger && !publicWords.includes(word)) {
+  if (needsAuth && !publicWords.includes(word)) {
     return `${word} is not executed because the client has not authenticated.\n`
   }
   if (word === ensembleWord && allowed.includes('srvr')) {
-    return view.host.ensembleText?.(isStranger) ?? ''
+    return view.host.ensembleText?.(needsAuth) ?? ''
   }
   const known = fourLetterWords.find((one) => one === word)
   if (known === undefined || !allowed.includes(known)) {
