@@ -122,9 +122,9 @@ export class Healing {
     const staying = discovered.introduced.filter(
       ({ isLeaving, atMs }) => !isLeaving && state.nowMs - atMs < leaderlessMs,
     )
-    // Survivors that are stopped together must not rely on each other.
-    const keepsData = ({ hasData, leader, atMs }: Heard): boolean =>
-      leader !== 0 || (hasData && atMs > closingMs + fullStopMs)
+    // Survivors that are stopped together must not rely on each other, nor on a corrupt store.
+    const keepsData = ({ hasData, leader, atMs, healing }: Heard): boolean =>
+      leader !== 0 || (hasData && atMs > closingMs + fullStopMs && healing?.isDamaged !== true)
     if (staying.some(keepsData)) return false
     return this.#hold.isRunning || staying.some(({ hasData }) => !hasData)
   }

@@ -19,6 +19,8 @@ export type Order = Reopening & { readonly isManual?: boolean }
 export class Disk {
   /** What the next start does first. To drop it is a crash before the switch of the stores. */
   order: Order | null = null
+  /** Makes the next start find a corrupt store, which it quarantines. */
+  isCorrupt = false
   readonly #scheduleSync: (sync: () => void) => void
   #store: MemoryStore<Replica>
   #kept: MemoryStore<Replica> | null = null
@@ -37,6 +39,7 @@ export class Disk {
   }
 
   async open(listener: LogListener, newId: DirectoryId): Promise<Store<Replica>> {
+    if (this.isCorrupt) return this.#quarantine(listener)
     const { order } = this
     this.order = null
     if (order?.type === 'recover') {
@@ -52,6 +55,18 @@ export class Disk {
     }
     const store = await this.#store.open(listener, newId)
     return { ...store, identity: { ...store.identity!, hasSetAside: this.hasSetAside } }
+  }
+
+  async #quarantine(listener: LogListener): Promise<Store<Replica>> {
+    const { identity, recovered } = await this.#store.open(deaf)
+    const { ensembleId, configuration } = recovered
+    this.isCorrupt = false
+    this.#store = this.#newStore()
+    const store = await this.#store.open(listener, identity!.directoryId)
+    return {
+      ...store,
+      recovered: { ...store.recovered, ensembleId, configuration, damaged: 'a bad checksum' },
+    }
   }
 
   async #seed(

@@ -30,6 +30,28 @@ describe('a manual recovery', () => {
     await service.world.settle()
   })
 
+  test('F16: after a long stop, the seed waits for silent replicas again', async () => {
+    const service = await deployed()
+    const [seed, other, lost] = three(service)
+    service.lose(lost)
+    service.crash(other)
+    await service.world.advance(4_000)
+    expect(await service.recover(seed)).toBe(true)
+    await service.timeToWrite(5_000)
+    await service.world.advance(1_000)
+    service.crash(seed)
+    service.unlist(seed)
+    await service.start(other)
+    await service.addMany(2)
+    await service.timeToWrite(45_000)
+
+    service.world.cutOff([seed.replica])
+    await service.start(seed)
+    await service.world.advance(6_000)
+
+    expect(waitOf(seed)).toContain('does not vote until')
+  })
+
   test('F16: the seed of an automatic recovery has no such right', async () => {
     const service = await deployed()
     service.onReopening = () => false
@@ -213,6 +235,26 @@ describe('the last copy', () => {
       expect(has(service.running[0]!, '/kept')).toBe(true)
     },
   )
+
+  test('F19: it does not rely on a replica whose store is corrupt', async () => {
+    const service = await deployed()
+    const [survivor, corrupt, lost] = three(service)
+    await create(survivor, '/kept')
+    service.lose(lost)
+    service.crash(corrupt)
+    corrupt.disk.isCorrupt = true
+    await service.world.advance(3_000)
+    await service.start(corrupt)
+    const empty = await service.add()
+    await service.world.advance(10_000)
+
+    await service.close(survivor)
+    service.lose(survivor)
+
+    await service.timeToWrite(5_000)
+    await service.world.until('the empty replica has synced', () => empty.replica.isReady)
+    expect(has(empty, '/kept')).toBe(true)
+  })
 
   test('F19: two survivors that are stopped together do not rely on each other', async () => {
     const service = await deployed(5)

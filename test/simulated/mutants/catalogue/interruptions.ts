@@ -296,4 +296,12 @@ export const interruptionMutants: readonly Mutant[] = [
     ],
     found: failing(interruptions, 'their probes prevent a bootstrap after the hold'),
   },
+  {
+    id: 'X824',
+    bug: 'the last copy relies on a corrupt store',
+    origin: '',
+    expects: [],
+    edits: [{ file: `${formation}/healing.ts`, from: ' && healing?.isDamaged !== true', to: '' }],
+    found: failing(interruptions, 'does not rely on a replica whose store is corrupt'),
+  },
 ]
