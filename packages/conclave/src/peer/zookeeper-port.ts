@@ -126,7 +126,7 @@ function hostOf(
     },
     hasWatchCapacity: (session) => core.hasWatchCapacity(session, driver.events.watches),
     deadlineMs: (session) => driver.deadlineMs(session),
-    ensembleText: (isStranger) => (isStranger ? alarmsText : ensembleText)(peer.status()),
+    ensembleText: (needsAuth) => (needsAuth ? alarmsText : ensembleText)(peer.status()),
     diskUse: () => diskUse(dir),
     leaderFigures: () => {
       const isLeader = network !== null && backend.coreStatus?.role === 'leader'

@@ -161,13 +161,15 @@ async function metricsOf(directory: PeerDirectory, limits: Limits): Promise<Proc
 }
 
 /** Estimates the p99 event loop delay, in ms, from the Prometheus histogram. */
-function delayIn(metrics: string): number | undefined {
+export function delayIn(metrics: string): number | undefined {
   const samples = metrics.matchAll(
     /^conclave_eventloop_delay_seconds_bucket\{.*le="(.+)"\} (\d+)$/gm,
   )
   const buckets = Array.from(samples, ([, bound, count]) => [Number(bound), Number(count)] as const)
   const total = buckets.at(-1)?.[1] ?? 0
   if (total === 0) return undefined
-  const [seconds = 0] = buckets.find(([, count]) => count >= 0.99 * total) ?? []
+  // If the p99 is in the bucket `+Inf`, report the highest bound, as Prometheus does.
+  const bounded = buckets.slice(0, -1)
+  const [seconds = 0] = bounded.find(([, count]) => count >= 0.99 * total) ?? bounded.at(-1) ?? []
   return seconds * 1_000
 }
