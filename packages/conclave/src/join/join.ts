@@ -105,12 +105,17 @@ export async function join(
   const limits = signalLimitsOf(options.closeOnSignals, source)
   if (limits === undefined) return start(source, path, options)
   const stopping = new AbortController()
+  let joined: App | undefined
   const forget = onStopSignal(async () => {
     stopping.abort()
-    await (await starting.catch(() => undefined))?.close(limits)
+    // Close synchronously if possible, before the application's own listener can call `close()` without these limits.
+    await (joined ?? (await starting.catch(() => undefined)))?.closeOnSignal(limits)
   })
   const starting = start(source, path, options, stopping.signal)
-  starting.then((app) => app.whenClosed(forget), forget)
+  starting.then((app) => {
+    joined = app
+    app.whenClosed(forget)
+  }, forget)
   return starting
 }
 

@@ -106,7 +106,12 @@ export class Reopener implements PeerLifecycle {
       try {
         return await attempt(given)
       } catch (error) {
-        if (!isPeerClosed(error) || this.#isClosing()) throw error
+        if (!isPeerClosed(error)) throw error
+        if (this.#isClosing()) {
+          // The backend's message may promise a reopening.
+          const { code, message } = closedError(backend.id)
+          throw new CoordinationError(code, message, { outcome: error.outcome })
+        }
       }
       await this.#whenReplaced(backend, `${name} of this peer`, remaining())
     }

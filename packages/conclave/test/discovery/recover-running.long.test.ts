@@ -248,9 +248,11 @@ test('without volumes, a peer that is closed during its recovery opens again, an
   const stopped = new Promise((resolve) => session.alive.addEventListener('abort', resolve))
   const recovering = recover({ dir: options.dir, force: true })
   await stopped
+  const waiting = peer.ready().catch(String)
 
   await Promise.all([peer.close(), recovering])
 
+  expect(await waiting).toContain('is closed: open it again')
   expect(await peer.closed).toBeUndefined()
   expect(await textAt(heir, '/a')).toBe('kept')
   expect(await readdir(options.dir)).toContain('led-at')

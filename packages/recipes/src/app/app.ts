@@ -118,6 +118,7 @@ export class App<Peer = any> implements AsyncDisposable {
   readonly #tables: Tables
   readonly #localLimiters: LocalLimiters
   #topics: Topics | undefined
+  #closedOnSignal: Promise<void> | undefined
   #closedWithPeer: Promise<void> | undefined
   #onClosed: (() => void) | undefined
 
@@ -587,7 +588,8 @@ export class App<Peer = any> implements AsyncDisposable {
 
   /**
    * Aborts the signals of all functions and handles, waits until they have ended, frees what they owned, and closes the
-   * session. Calling it again has no effect. With `graceMs`, locks, `once` and runs of jobs may finish first.
+   * session. With `graceMs`, locks, `once` and runs of jobs may finish first. Calling it again is safe; a call without
+   * `graceMs` ends the grace period of an earlier call, unless the app owns its peer.
    *
    * Rejects with `TIMEOUT` if a function still runs after `timeoutMs`. Default: 10,000. Such a function keeps what it
    * owns; the session is closed when it ends. A handle that is not released by then is freed, and reported.
@@ -600,6 +602,8 @@ export class App<Peer = any> implements AsyncDisposable {
     const checked: CloseOptions = checkCallOptions(given, [...callKeys, 'graceMs'])
     const { signal, graceMs = 0, timeoutMs } = checked
     durationOption(graceMs, 'graceMs')
+    if (this.#closedOnSignal !== undefined && Object.keys(given).length === 0)
+      return this.#closedOnSignal
     const { owned } = this.#host
     if (owned !== undefined) return this.closeWith(owned, { signal, graceMs, timeoutMs })
     const workMs = timeoutMs ?? ('timeoutMs' in given ? undefined : defaultWorkMs)
@@ -613,6 +617,11 @@ export class App<Peer = any> implements AsyncDisposable {
     return (this.#closedWithPeer ??= shutDown(this.#reconnecting, options, peer).finally(
       this.#onClosed,
     ))
+  }
+
+  /** @internal Closes for `closeOnSignals`. A later `close()` without options waits for this shutdown. */
+  closeOnSignal(limits: CloseOptions): Promise<void> {
+    return (this.#closedOnSignal = this.close(limits))
   }
 
   /** @internal Calls back when a `close()` has ended. */
