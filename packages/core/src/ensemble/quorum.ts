@@ -2,7 +2,7 @@
  * Quorums: which sets of voters are sufficient, and which position a sufficient set has reached.
  * Only this file counts peers.
  *
- * Z9 and Z11 rely on this: any two quorums of one configuration have a voter in common. That is
+ * Commits survive elections (Z9, Z11) because any two quorums of one configuration have a voter in common. That is
  * true of two majorities. With weights and groups, two majorities of the groups share a group, and
  * within it two majorities of the weight share a voter.
  */
@@ -31,12 +31,14 @@ export function quorumOf(members: readonly Member[]): Quorum {
  * if four of five voters are alive. Returns -1 if there is no quorum now.
  */
 export function failuresTolerated(members: readonly Member[], alive: ReadonlySet<PeerId>): number {
+  // For each group, the fewest failures that cost it its majority.
   const costs = groupsOf(members).map((voters) => {
     const weights = voters.filter(({ id }) => alive.has(id)).map(({ weight }) => weight)
     let spare = sumOf(weights) - sumOf(voters.map(({ weight }) => weight)) / 2
     // The heaviest voters fail first, until the group has no majority.
     return weights.sort((a, b) => b - a).filter((weight) => (spare -= weight) + weight > 0).length
   })
+  // The quorum is lost with half of the groups, so add up the cheapest half.
   return sumOf(costs.sort((a, b) => a - b).slice(0, Math.ceil(costs.length / 2))) - 1
 }
 

@@ -7,6 +7,9 @@
  *   is silent                    as an empty replica       delays the recovery
  *   refuses, or is not probed    never                     delays it; resets the hold if unlisted before it answers
  *   is silent                    never, or with data       resets the hold: a quorum may run there
+ *
+ * A replica that does not answer may still have data, and be part of a working quorum. Recovering without it would
+ * create a second ensemble. A delay lets the hold's timer run on; a reset starts the timer again.
  */
 import { formatAddress, type MemberAddress } from '../ensemble/configuration.ts'
 import type { ProbeSummary } from './bootstrap.ts'
@@ -16,7 +19,9 @@ import type { Gap } from './obstacle.ts'
 export interface Absent {
   /** The addresses of empty replicas that are restarting. */
   readonly restarting: readonly MemberAddress[]
+  /** The first reason to postpone the recovery, if any. */
   readonly delay: Gap | undefined
+  /** The first reason to start the hold again, if any. */
   readonly reset: Gap | undefined
 }
 
@@ -59,6 +64,7 @@ export class Absences {
     let delay: Gap | undefined
     let reset: Gap | undefined = dropped && { type: 'no-answer', address: dropped }
     for (const { address, gap } of gaps) {
+      // Vacant: the connection was refused, so no process listens at the address.
       const isVacant = gap.type === 'probe-failed' && gap.isVacant
       const wasEmpty = this.#wasEmpty(address)
       if (isVacant && (wasEmpty || isOwnEmpty)) restarting.push(address)

@@ -1,6 +1,10 @@
 /**
  * Rules for a peer without data: which ensemble to join, and whether it may bootstrap a new one.
  *
+ * Discovery (DNS, for example) lists addresses. The peer probes each address, and the peer there answers with an
+ * announcement of its state. `own` is this peer's announcement, and `boot` is a random id of one run of a peer. Two
+ * peers are "introduced" once the discovery of either lists the other.
+ *
  * Invariant F3: a bootstrap needs enough empty peers that all answer, all see each other, and know of no ensemble.
  */
 import type { Member, MemberAddress } from '../ensemble/configuration.ts'
@@ -32,6 +36,10 @@ export interface ProbeSummary {
   readonly gaps: readonly { readonly address: MemberAddress; readonly gap: Gap }[]
 }
 
+/**
+ * Sorts the recently listed addresses into answers and gaps. A failed or stale probe is a gap only if the last lookup
+ * still lists the address. Peers without data that have another ensemble name are ignored.
+ */
 export function collectAnswers(
   own: Announcement,
   discovered: DiscoveredPeers,
@@ -87,8 +95,8 @@ export function disagreement(own: Announcement, answers: readonly Answer[]): Sea
   const mismatched = answers.find(({ founderCount }) => founderCount !== own.founderCount)
   if (mismatched !== undefined) return { type: 'other-settings', address: mismatched.address }
   const view = viewOf(answers)
-  const apart = answers.find((answer) => answer.view !== view && answer.boot !== own.boot)
-  return apart === undefined ? null : { type: 'other-view', address: apart.address }
+  const dissenter = answers.find((answer) => answer.view !== view && answer.boot !== own.boot)
+  return dissenter === undefined ? null : { type: 'other-view', address: dissenter.address }
 }
 
 /**
@@ -124,24 +132,26 @@ export function bestEnsembles(
 ): readonly EnsembleId[] {
   const known = [own, ...discovered.introduced]
   // Without volumes, an ensemble only counts as superseded while a member of its successor has data (F17).
-  const heirs = own.healing === undefined ? known : known.filter(({ hasData }) => hasData)
-  const superseded = new Set(heirs.flatMap(({ configuration }) => configuration?.supersedes ?? []))
+  const trusted = own.healing === undefined ? known : known.filter(({ hasData }) => hasData)
+  const superseded = new Set(
+    trusted.flatMap(({ configuration }) => configuration?.supersedes ?? []),
+  )
   const all = known.filter(({ ensembleId }) => ensembleId !== 0 && !superseded.has(ensembleId))
   // Another service's stale discovery may list this peer, so prefer the ensembles that our own discovery lists.
   const listed = all.filter(
     ({ directoryId, hasData }) => hasData && discovered.isListed(directoryId),
   )
-  const live = all.filter(
+  const candidates = all.filter(
     (one) => listed.length === 0 || listed.some(({ ensembleId }) => ensembleId === one.ensembleId),
   )
   const idsOf = (some: readonly Announcement[]): EnsembleId[] =>
     [...new Set(some.map(({ ensembleId }) => ensembleId))].sort((a, b) => a - b)
-  const withLeader = idsOf(live.filter(({ leader }) => leader !== 0))
+  const withLeader = idsOf(candidates.filter(({ leader }) => leader !== 0))
   if (withLeader.length > 0) return withLeader
-  const withData = idsOf(live.filter(({ hasData }) => hasData))
+  const withData = idsOf(candidates.filter(({ hasData }) => hasData))
   if (withData.length > 0) return withData
   // A peer that has seen data joins only a bootstrap that it has already entered, or a renewal.
-  const isOpen = (one: Announcement): boolean =>
+  const mayJoin = (one: Announcement): boolean =>
     one === own || (own.healing !== undefined && one.configuration?.cause === renewalCause)
-  return idsOf(own.hasSeenData ? live.filter(isOpen) : live).slice(0, 1)
+  return idsOf(own.hasSeenData ? candidates.filter(mayJoin) : candidates).slice(0, 1)
 }

@@ -21,13 +21,22 @@ export interface Abstention {
   readonly followsBriefStop: boolean
 }
 
-/** Returns the introduced peers, plus peers first heard so recently that a lookup may still introduce them. */
+/**
+ * Returns the peers that may belong to this service: those that discovery links to this peer (`introduced`), and those
+ * first heard so recently that the next lookup may still list them.
+ */
 export function possibleRivals(discovered: DiscoveredPeers, nowMs: number): readonly Heard[] {
   const { heard, introduced } = discovered
   return heard.filter((one) => introduced.includes(one) || nowMs - one.firstMs < freshProbeMs)
 }
 
-/** Returns why the peer must not vote yet, or `null`. */
+/**
+ * Returns why the peer must not vote yet, or `null` if it may. The first matching case decides:
+ * - A peer of a successor answers, or a peer of a superseded ensemble still votes: wait.
+ * - A voting member of this ensemble has answered since `sinceMs`: vote, because that member has passed this check.
+ * - Otherwise wait for a new lookup and a probe of each address. A silent address could hide a successor; an address at
+ *   which nothing listens (`isVacant`) cannot.
+ */
 export function voteBlockerOf(
   own: Announcement,
   discovered: DiscoveredPeers,
@@ -43,9 +52,9 @@ export function voteBlockerOf(
   )
   if (isVouchedFor) return null
   // The operator has declared that the replicas which do not answer are stopped.
-  const isFinal = isManualSeed(own.configuration)
+  const isManuallyRecovered = isManualSeed(own.configuration)
   const { failure } = discovered
-  if (failure !== null) return isFinal ? null : { type: 'lookup-failed', failure }
+  if (failure !== null) return isManuallyRecovered ? null : { type: 'lookup-failed', failure }
   const members = own.configuration?.members ?? []
   if (discovered.discoveredMs < sinceMs) return { type: 'no-lookup' }
   for (const address of discovered.recent) {
@@ -55,7 +64,7 @@ export function voteBlockerOf(
     if (!('failure' in result) || result.isVacant || !discovered.isDiscovered(address)) continue
     // An operator can run `conclave recover` on a member at any time, so even a brief stop may have missed that.
     const isMember = members.some((one) => sameAddress(one.address, address))
-    const mayHideSuccessor = !isFinal && (isMember || !followsBriefStop)
+    const mayHideSuccessor = !isManuallyRecovered && (isMember || !followsBriefStop)
     if (mayHideSuccessor) return { type: 'probe-failed', ...result }
   }
   return null

@@ -23,13 +23,16 @@ export type DepartureResult = 'released' | 'last' | 'unconfirmed'
 export class Departure {
   readonly sinceMs: number
   readonly #nearDeadlineMs: number
+  /** The deadline without overtime. */
   readonly #regularUntilMs: number
   readonly #overtimeMs: number
+  /** The current deadline, including the overtime granted so far. */
   #untilMs: number
   /** The first known configuration version that removes this member, or marks it as left. */
-  #version = Infinity
+  #departureVersion = Infinity
 
   constructor(nowMs: number, withinMs = defaultCloseMs, overtimeMs = 0) {
+    // With 10 s: the deadline is near after 6 s and reached after 8 s, which leaves 2 s to hand over the leadership.
     const reserveMs = Math.min(withinMs / 5, maxReserveMs)
     this.sinceMs = nowMs
     this.#untilMs = nowMs + withinMs - reserveMs
@@ -40,7 +43,7 @@ export class Departure {
 
   /** True once the departure is committed. A quorum of voters must still confirm that it has persisted this. */
   get isCommitted(): boolean {
-    return this.#version < Infinity
+    return this.#departureVersion < Infinity
   }
 
   /** Returns true once the deadline is so near that the leader should stop waiting for a replacement. */
@@ -72,12 +75,13 @@ export class Departure {
   ): boolean {
     const member = memberWith(newest, own.directoryId)
     const isOut = member === undefined || member.hasLeft === true
-    this.#version = isOut ? Math.min(this.#version, newest.version) : Infinity
+    this.#departureVersion = isOut ? Math.min(this.#departureVersion, newest.version) : Infinity
     const stays = (one: Announcement): boolean =>
       !one.isLeaving && memberWith(newest, one.directoryId)?.role === 'voter'
+    // This member still votes, and no other voter stays: wait for a new replica to take over the data.
     if (!isOut && member.role === 'voter' && !announcements.some(stays)) this.extend(nowMs)
-    const knowing = announcements
-      .filter((one) => one.isDurable && (one.configuration?.version ?? 0) >= this.#version)
+    const confirmedIds = announcements
+      .filter((one) => one.isDurable && (one.configuration?.version ?? 0) >= this.#departureVersion)
       .flatMap(({ directoryId }) => memberWith(newest, directoryId)?.id ?? [])
     // When all replicas shut down together, some exit before this peer has probed them. Count them as confirmed: no
     // election follows that could need this peer's vote.
@@ -86,7 +90,7 @@ export class Departure {
         ? newest.members.filter((one) => one.hasLeft === true && isGone(one)).map(({ id }) => id)
         : []
     return (
-      quorumOf(newest.members).includes([...new Set([...knowing, ...gone])]) ||
+      quorumOf(newest.members).includes([...new Set([...confirmedIds, ...gone])]) ||
       nowMs >= this.#untilMs
     )
   }

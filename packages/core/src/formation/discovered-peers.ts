@@ -3,6 +3,9 @@
  * the last announcement (a peer's description of itself) for each data directory. Issues lookups and probes, with at
  * most one probe in flight for each address. `neighbours.ts` decides whom to probe, and how often.
  *
+ * A peer is identified by the id of its data directory. A *sighting* records that a directory answered at an address at
+ * about the time when a lookup listed that address.
+ *
  * Two peers are *introduced* if the discovery of either lists the other.
  *
  * Invariant F9: a stored address is no introduction. Addresses are reused, so discovery introduces the directory that
@@ -45,6 +48,7 @@ export interface Contact {
 export class DiscoveredPeers {
   /** The result of the last successful lookup. */
   listed: readonly MemberAddress[] = []
+  /** When the lookup that returned `listed` ended. */
   discoveredMs = -Infinity
   /** The start time of the lookup that returned `listed`. */
   listedAsOfMs = -Infinity
@@ -65,7 +69,7 @@ export class DiscoveredPeers {
   /** Second-hand sightings, reported by introduced peers that have no ensemble yet. */
   #indirectSightings = new Map<DirectoryId, Sighting>()
   #nowMs = 0
-  #lookedUpMs = -Infinity
+  #lookupStartedMs = -Infinity
   #isLookingUp = false
 
   constructor(outbox: Outbox, own: DirectoryId) {
@@ -107,7 +111,7 @@ export class DiscoveredPeers {
 
   /** Describes a failed or slow lookup; otherwise `null`. */
   get trouble(): string | null {
-    const isSlow = this.#isLookingUp && this.#nowMs - this.#lookedUpMs > slowLookupMs
+    const isSlow = this.#isLookingUp && this.#nowMs - this.#lookupStartedMs > slowLookupMs
     return this.failure ?? (isSlow ? `no answer within ${String(slowLookupMs)} ms` : null)
   }
 
@@ -136,15 +140,16 @@ export class DiscoveredPeers {
 
   /** Begins a lookup, unless one is running or has begun within `everyMs`. */
   lookUp(nowMs: number, everyMs: number): void {
-    if (this.#isLookingUp || nowMs - this.#lookedUpMs < everyMs) return
+    if (this.#isLookingUp || nowMs - this.#lookupStartedMs < everyMs) return
     this.#isLookingUp = true
-    this.#lookedUpMs = nowMs
+    this.#lookupStartedMs = nowMs
     this.#outbox.add({ type: 'discover' })
   }
 
   /** Begins a probe, unless one of this address is running or has begun within `everyMs`. */
   probe(address: MemberAddress, nowMs: number, everyMs: number): void {
     const contact = this.#contactFor(address)
+    // Probe early after a new lookup: a sighting needs a lookup and a probe that are close in time.
     const followsLookup = contact.listedMs - contact.askedMs > Math.min(everyMs, sightingMs)
     if (contact.isInFlight || (nowMs - contact.askedMs < everyMs && !followsLookup)) return
     contact.isInFlight = true
@@ -159,7 +164,7 @@ export class DiscoveredPeers {
     this.isUnchanged &&= isSame || this.answerCount === 0
     this.listed = addresses
     this.discoveredMs = nowMs
-    this.listedAsOfMs = this.#lookedUpMs
+    this.listedAsOfMs = this.#lookupStartedMs
     this.lookupEndedMs = nowMs
     this.answerCount += 1
     this.failure = null

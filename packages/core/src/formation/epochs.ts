@@ -2,6 +2,9 @@
  * Chooses the first epoch when replicas without volumes bootstrap or recover an ensemble, so that fencing tokens keep
  * rising even if data was lost.
  *
+ * A fencing token is a zxid, whose high bits are the epoch (the leader's term). A new ensemble that started at epoch 1
+ * would hand out tokens that a database rejects as stale.
+ *
  * Invariant F18: the first epoch exceeds every epoch that the replicas have heard of. After a bootstrap, it is also at
  * least the epoch derived from the wall clock.
  */

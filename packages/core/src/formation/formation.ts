@@ -17,6 +17,10 @@
  *   healing.ts           automatic recovery, for replicas without volumes
  *   timing.ts            all intervals and timeouts
  *
+ * Terms: a configuration is "bound" if it ties each server id to a data directory; a static member list is not. Server
+ * id 0 means that the peer takes no part in Zab. An "obstacle" is the reason why the peer is not ready. Two peers are
+ * "introduced" if the discovery of either lists the other.
+ *
  * The committed configuration maps the id of each data directory to a server id.
  * Invariants F1 to F19: docs/internals/PROTOCOL.md.
  */
@@ -105,6 +109,7 @@ export class Formation {
   readonly #discovered: DiscoveredPeers
   readonly #neighbours: Neighbours
   readonly #healing: Healing | null
+  /** A random id of this run of the peer, by which it recognizes its own announcement. */
   readonly #boot: number
   readonly #address: OwnAddress
   /** The flags written to the data directory. A value is `true` once the write is durable. */
@@ -115,7 +120,7 @@ export class Formation {
   #wallMs = 0
   #nextDecisionMs = 0
   /** The committed configuration in the last round of decisions. */
-  #known: Configuration | null
+  #lastConfiguration: Configuration | null
   /**
    * The stored address of this member, until it is probed. A copy of this directory could be running there, so the peer
    * does not use its server id before that probe (F2).
@@ -124,7 +129,7 @@ export class Formation {
   /** The ensemble that this peer belongs to or wants to join, or 0. */
   #chosen: EnsembleId = 0
   /** When the peer was last synced with a leader, or had links to a quorum. */
-  #quorumMs = -Infinity
+  #lastQuorumMs = -Infinity
   /** Whether the peer is synced, and when that last changed. */
   #synced = { is: false, sinceMs: Infinity }
   #reconciler: Reconciler | null = null
@@ -151,7 +156,7 @@ export class Formation {
       : { type: 'searching', search: new Search({ discovered, neighbours, random, voterCount }) }
     this.#healing =
       options.volumes === false ? new Healing({ ...parts, options, discovered, voterCount }) : null
-    this.#known = state.configurations.committed
+    this.#lastConfiguration = state.configurations.committed
     this.#addressToCheck = this.#member?.address
   }
 
@@ -260,7 +265,7 @@ export class Formation {
   /** Runs one round of decisions: every `decideMs`, and after each event or change of the configuration. */
   step(): void {
     const { nowMs, configurations } = this.#state
-    if (nowMs < this.#nextDecisionMs && configurations.committed === this.#known) return
+    if (nowMs < this.#nextDecisionMs && configurations.committed === this.#lastConfiguration) return
     this.#nextDecisionMs = nowMs + decideMs
     this.#discovered.update(nowMs, this.#phase.type === 'searching')
     this.#recordEvidence()
@@ -349,6 +354,7 @@ export class Formation {
     }
   }
 
+  /** Runs automatic recovery, which may bootstrap a new ensemble, or stop the peer so that its store is reopened. */
   #heal(): void {
     const { type } = this.#phase
     if (this.#healing === null || type === 'left' || type === 'stopped') return
@@ -378,7 +384,9 @@ export class Formation {
     this.#chosen = ensembleId
     if (this.#hasData) {
       this.#phase = { type: 'joining' }
-      const isFounder = [bootstrapCause, renewalCause].includes(this.#known?.cause ?? '')
+      const isFounder = [bootstrapCause, renewalCause].includes(
+        this.#lastConfiguration?.cause ?? '',
+      )
       if (isFounder) {
         this.#bootstrappedAtMs = this.#wallMs
         outbox.add(bootstrapWarning(ensembleId, this.#options.volumes))
@@ -404,9 +412,9 @@ export class Formation {
       else if (isOwn || memberWith(newest, this.#options.directoryId)) this.#enter(newest)
     }
     const { committed } = configurations
-    if (committed === this.#known) return
-    const isNew = committed?.version !== this.#known?.version
-    this.#known = committed
+    if (committed === this.#lastConfiguration) return
+    const isNew = committed?.version !== this.#lastConfiguration?.version
+    this.#lastConfiguration = committed
     if (committed?.cause === undefined || !isNew) return
     const change = { version: committed.version, atMs: this.#wallMs, cause: committed.cause }
     this.#changes = [change, ...this.#changes].slice(0, maxChanges)
@@ -419,14 +427,19 @@ export class Formation {
     this.#state.append({ type: 'configuration', configuration })
   }
 
+  /**
+   * Gives Zab the server id to use: the id from the options while the ensemble has a static member list, otherwise the
+   * id bound to this directory. The latter is withheld while a copy of the directory may be running, or while the peer
+   * is switching to another ensemble.
+   */
   #takeServerId(): void {
     const { ensembleId, configurations } = this.#state
     const { committed } = configurations
     if (this.#healing?.mayVote === false) return
-    const isListed = committed !== null && !isBound(committed)
+    const hasStaticList = committed !== null && !isBound(committed)
     const isWithheld = this.#addressToCheck !== undefined || this.#chosen !== ensembleId
     const bound = isWithheld ? 0 : (this.#member?.id ?? 0)
-    this.#parts.zab.renumber(isListed ? this.#options.listedId : bound)
+    this.#parts.zab.renumber(hasStaticList ? this.#options.listedId : bound)
   }
 
   /** Notes whether the peer is synced, and returns its leader if it is. */
@@ -436,10 +449,11 @@ export class Formation {
     if (ready !== this.#synced.is || this.#synced.sinceMs === Infinity) {
       this.#synced = { is: ready, sinceMs: nowMs }
     }
-    if (ready || quorum.includes([id, ...links])) this.#quorumMs = nowMs
+    if (ready || quorum.includes([id, ...links])) this.#lastQuorumMs = nowMs
     return ready ? members.find((one) => one.id === leader) : undefined
   }
 
+  /** Runs the membership reconciler while this peer is an established leader. */
   #lead(): void {
     const learners = this.#parts.zab.servedLearners
     if (learners === null) {
@@ -460,6 +474,7 @@ export class Formation {
   /** Moves a synced peer from `joining` to `serving`. Returns the obstacle if it is not ready yet. */
   #join(leading: Member | undefined): Obstacle | null {
     const { id, members, isBound: areBound } = this.#state
+    // Every member answers probes, and so uses discovery: the leader may now bind server ids to directories.
     if (!areBound) {
       const ids = new Set([id, ...this.#otherMembers.map((one) => one.id)])
       if (members.every((one) => ids.has(one.id))) this.#mark('mayBind')
@@ -501,6 +516,10 @@ export class Formation {
     this.#isInOvertime = departure.isInOvertime(nowMs)
   }
 
+  /**
+   * Closes Zab once this leaving peer may stop. The peer stays while it has the last copy of the data, and then until
+   * the voters have confirmed its departure. It gives up at its deadline, or if it reaches no quorum.
+   */
   #depart(departure: Departure): void {
     const { id, nowMs, silence, outbox } = this.#state
     if (this.#isLastCopy(departure) && departure.extend(nowMs)) return this.#noteOvertime(departure)
@@ -508,7 +527,7 @@ export class Formation {
     const newest = this.#newest
     if (id !== 0 && newest !== null && isBound(newest)) {
       // Links break in every election, and reconnect slowly on a busy machine. Stopping then could cost the quorum.
-      const isAlone = nowMs - this.#quorumMs > 3 * silence.ms
+      const isAlone = nowMs - this.#lastQuorumMs > 3 * silence.ms
       const isGone = (member: Member): boolean => this.#neighbours.reachOf(member) === 'vacant'
       const announcements = [own, ...this.#otherMembers]
       if (!isAlone && !departure.isOver(own, announcements, newest, nowMs, isGone)) {
@@ -544,7 +563,12 @@ export class Formation {
     })
   }
 
-  /** Returns the members to probe urgently, because this peer needs them to admit, update or release it. */
+  /**
+   * Returns the members to probe urgently, because this peer waits for them:
+   * - after its departure is committed, the voters, which must confirm the departure;
+   * - without a server id, the leader, which must admit the peer;
+   * - while it joins or leaves, or its entry in the configuration is out of date, the leader.
+   */
   #urgentTargets(leading: Member | undefined): readonly Member[] {
     const members = this.#newest?.members ?? []
     const { id } = this.#state
@@ -558,10 +582,10 @@ export class Formation {
     }
     const member = this.#member
     if (member === undefined || leading === undefined || leading.id === id) return []
-    const isKnown =
+    const isEntryCurrent =
       sameAddress(member.address, this.#address.value ?? member.address) &&
       member.zone === this.#options.zone &&
       member.hasLeft === undefined
-    return phase.type === 'serving' && isKnown ? [] : [leading]
+    return phase.type === 'serving' && isEntryCurrent ? [] : [leading]
   }
 }

@@ -42,15 +42,15 @@ export type RecoveryAction =
 export class Healing {
   readonly #parts: HealingParts
   readonly #hold: Hold
-  /** `null` while the peer is synced with a leader. */
+  /** The recovery that is counting down, or the reason why none can start. `null` while the peer has a leader. */
   #restart: Pending | RestartBlock | null = null
   /** A replica of an ensemble that takes precedence over this peer's, preferably a replica with a leader. */
   #successor: Heard | undefined
-  /** `null` while the peer may vote. */
+  /** Since when and why the peer does not vote. `null` while it may vote. */
   #abstention: (Abstention & { readonly blocker: VoteBlocker | null }) | null
   /** When a leader was last known. */
-  #ledMs: number | undefined
-  #nextNoteMs = -Infinity
+  #leaderSeenMs: number | undefined
+  #nextPersistMs = -Infinity
   #isFirstStep = true
   #heardEpoch = 0
   #wallMs = 0
@@ -63,6 +63,7 @@ export class Healing {
       : null
   }
 
+  /** Returns the recovery state that this peer announces to other peers. */
   claims(hasData: boolean): HealingClaims {
     const { state, options } = this.#parts
     return {
@@ -93,20 +94,24 @@ export class Healing {
     return this.#hold.addresses
   }
 
+  /**
+   * Advances the hold, and decides whether this peer may vote. `own` is the state that the peer announces. Returns an
+   * action if the peer must set its files aside, restore them, or start the new ensemble.
+   */
   step(own: Announcement, wallMs: number): RecoveryAction | null {
     const { introduced } = this.#parts.discovered
     this.#wallMs = wallMs
-    if (this.#isFirstStep) this.#measureStop()
+    if (this.#isFirstStep) this.#measureDowntime()
     this.#raiseEpochs(own, introduced)
     const successors = introduced.filter((one) => beats(one, own))
-    this.#successor = successors.find((one) => this.#isLed(one)) ?? successors[0]
-    const keepsFiles = this.#parts.options.hasSetAside === true && !own.hasData
-    if (own.leader !== 0 || keepsFiles) this.#hold.end()
-    this.#restart = own.leader !== 0 || keepsFiles ? null : this.#hold.step(own)
+    this.#successor = successors.find((one) => this.#hasLiveLeader(one)) ?? successors[0]
+    const awaitsSuccessorData = this.#parts.options.hasSetAside === true && !own.hasData
+    if (own.leader !== 0 || awaitsSuccessorData) this.#hold.end()
+    this.#restart = own.leader !== 0 || awaitsSuccessorData ? null : this.#hold.step(own)
     this.#decideVote(own)
-    this.#maybeNoteLed(own)
+    this.#maybePersistLeaderTime(own)
     if (own.isLeaving) return this.#maybeRestart(own)
-    if (keepsFiles) return this.#maybeTakeBack(introduced)
+    if (awaitsSuccessorData) return this.#maybeTakeBack(introduced)
     return this.#maybeSetAside(own) ?? this.#maybeRestart(own)
   }
 
@@ -163,25 +168,30 @@ export class Healing {
     }
     const clocks = [own, ...introduced].map(({ healing }) => healing?.clockEpoch ?? 0)
     state.knownEpoch = own.hasData ? this.#heardEpoch : bootstrapEpoch(clocks, this.#heardEpoch) - 1
-    const isOutbid = introduced.some((one) => beats(own, one) && one.epoch >= own.epoch)
-    if (isOutbid && own.leader !== 0) zab.endEpoch()
+    const loserHasReachedEpoch = introduced.some((one) => beats(own, one) && one.epoch >= own.epoch)
+    if (loserHasReachedEpoch && own.leader !== 0) zab.endEpoch()
   }
 
-  #measureStop(): void {
+  #measureDowntime(): void {
     this.#isFirstStep = false
     const stoppedMs = this.#wallMs - (this.#parts.options.ledAtMs ?? -Infinity)
     const followsBriefStop = stoppedMs >= 0 && stoppedMs < briefStopMs
     this.#abstention &&= { ...this.#abstention, followsBriefStop }
   }
 
-  #maybeNoteLed(own: Announcement): void {
+  /** Periodically persists the time while there is a leader, so that the next start can measure its downtime. */
+  #maybePersistLeaderTime(own: Announcement): void {
     const { nowMs, outbox, checksSilence } = this.#parts.state
     // In the first step after a process pause, `own.leader` may be stale.
-    if (own.leader === 0 || !this.mayVote || !checksSilence || nowMs < this.#nextNoteMs) return
-    this.#nextNoteMs = nowMs + noteLedMs
+    if (own.leader === 0 || !this.mayVote || !checksSilence || nowMs < this.#nextPersistMs) return
+    this.#nextPersistMs = nowMs + noteLedMs
     outbox.add({ type: 'note-led', wallMs: this.#wallMs })
   }
 
+  /**
+   * Stops voting if the ensemble is superseded, or the hold has elapsed. Otherwise resumes voting once clearance.ts
+   * allows it.
+   */
   #decideVote(own: Announcement): void {
     const { state, zab, discovered, options } = this.#parts
     const { nowMs } = state
@@ -198,7 +208,7 @@ export class Healing {
     }
   }
 
-  #isLed({ leader, atMs }: Heard): boolean {
+  #hasLiveLeader({ leader, atMs }: Heard): boolean {
     return leader !== 0 && this.#parts.state.nowMs - atMs < leaderlessMs
   }
 
@@ -208,7 +218,7 @@ export class Healing {
    */
   #maybeSetAside(own: Announcement): RecoveryAction | null {
     const successor = this.#successor
-    if (successor === undefined || !this.#isLed(successor)) return null
+    if (successor === undefined || !this.#hasLiveLeader(successor)) return null
     if (successor.healing !== undefined && successor.epoch <= own.epoch) return null
     return { type: 'set-aside', successorId: successor.ensembleId }
   }
@@ -219,10 +229,12 @@ export class Healing {
    */
   #maybeTakeBack(introduced: readonly Heard[]): RecoveryAction | null {
     const { nowMs } = this.#parts.state
-    if (this.#ledMs === undefined || introduced.some((one) => this.#isLed(one))) this.#ledMs = nowMs
-    return nowMs - this.#ledMs >= takeBackMs ? { type: 'take-back' } : null
+    if (this.#leaderSeenMs === undefined || introduced.some((one) => this.#hasLiveLeader(one)))
+      this.#leaderSeenMs = nowMs
+    return nowMs - this.#leaderSeenMs >= takeBackMs ? { type: 'take-back' } : null
   }
 
+  /** Starts the new ensemble if the hold has elapsed on all replicas, and they have chosen this peer (the actor). */
   #maybeRestart(own: Announcement): RecoveryAction | null {
     const { state, random, discovered, voterCount } = this.#parts
     const { pending } = this

@@ -3,6 +3,8 @@
  * that it was recovered from, and then its own id. Both sides compute the same answer, and a further recovery does not
  * change it.
  *
+ * Example: ensemble 5 is recovered twice, as 7 and as 9. [5, 7] beats [5], and [5, 9] beats both [5, 7] and [5, 7, 12].
+ *
  * Invariant F17: a recovered ensemble beats its ancestors. Where two lineages fork, the higher id wins.
  */
 import type { EnsembleId } from '../ids.ts'

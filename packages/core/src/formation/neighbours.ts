@@ -52,7 +52,7 @@ type State = Pick<
 export class Neighbours {
   readonly #state: State
   readonly #discovered: DiscoveredPeers
-  #connected: (FormationEffect & { readonly type: 'connect' }) | null = null
+  #lastConnect: (FormationEffect & { readonly type: 'connect' }) | null = null
 
   constructor(state: State, discovered: DiscoveredPeers) {
     this.#state = state
@@ -67,15 +67,15 @@ export class Neighbours {
     const peers = (id === 0 ? [] : [...others.values()]).flatMap((member) =>
       this.addressesOf([member]).map((address) => ({ id: member.id, ...address })),
     )
-    const last = this.#connected
+    const last = this.#lastConnect
     const isSame =
       last?.id === id &&
       last.configuration === configuration &&
       last.peers.length === peers.length &&
       last.peers.every((one, at) => one.id === peers[at]?.id && sameAddress(one, peers[at]))
     if (isSame) return
-    this.#connected = { type: 'connect', id, ensembleId, configuration, peers }
-    this.#state.outbox.add(this.#connected)
+    this.#lastConnect = { type: 'connect', id, ensembleId, configuration, peers }
+    this.#state.outbox.add(this.#lastConnect)
   }
 
   /**
@@ -93,18 +93,18 @@ export class Neighbours {
   }: ProbeTargets): void {
     const { id, nowMs } = this.#state
     const discovered = this.#discovered
-    const isOften = isSearching || discovered.awaitsFirstChange
-    discovered.lookUp(nowMs, isOften ? lookupMs.searching : lookupMs.settled)
+    const needsFrequentLookups = isSearching || discovered.awaitsFirstChange
+    discovered.lookUp(nowMs, needsFrequentLookups ? lookupMs.searching : lookupMs.settled)
     for (const address of urgent) discovered.probe(address, nowMs, probeMs.urgent)
     for (const address of unverified) discovered.probe(address, nowMs, probeMs.searching)
     const { recent } = discovered
     const slowedMs = Math.min(searchMsPerReplica * recent.length, probeMs.slowestSearch)
     const everyMs = isSearching ? Math.max(probeMs.searching, slowedMs) : probeMs.settled
     if (own !== undefined) discovered.probe(own, nowMs, everyMs)
-    const near = members.filter(
+    const selfAndLinked = members.filter(
       (one) => one.id === id || (!probesLinked && this.#state.isLinked(one.id)),
     )
-    const skipped = isSearching ? [] : this.addressesOf(near)
+    const skipped = isSearching ? [] : this.addressesOf(selfAndLinked)
     for (const address of [...recent, ...watched, ...this.addressesOf(members)]) {
       if (!skipped.some((one) => sameAddress(one, address)))
         discovered.probe(address, nowMs, everyMs)

@@ -37,7 +37,7 @@ export interface Condition {
   readonly syncedMs: number | null
   /** True if it is synced, and has what was committed a moment ago. */
   readonly isCaughtUp: boolean
-  /** For a silent member, only probes since it fell silent count. */
+  /** The result of probing the member's address. For a silent member, only probes since it fell silent count. */
   readonly reach: Reach
   readonly claims: Claims | undefined
   /** Set if the member is leaving: how long this leader has known that, and whether the member's deadline is near. */
@@ -66,9 +66,12 @@ export interface Situation {
 }
 
 /**
- * Who remains after the current departures, as in the table "Leaving" in docs/discovery.md. `a-minority`: the remaining
- * voters are no quorum, or would tolerate more failures after shrinking. Without `shrink`, voters that are no quorum
- * count as nobody.
+ * Who remains after the current departures (see the table "Leaving" in docs/discovery.md):
+ * - `a-quorum`: enough voters stay, such as 2 of 3.
+ * - `a-minority`: the set of voters should shrink, because those that stay are no quorum (1 of 3), or would then
+ *   tolerate more failures (3 of 5). Only with `shrink`.
+ * - `a-successor`, `perhaps-a-successor`: no quorum stays, but another replica will, or may, soon be able to vote.
+ * - `nobody`: no quorum stays, and no replica is expected.
  */
 type WhoStays = 'a-quorum' | 'a-minority' | 'a-successor' | 'perhaps-a-successor' | 'nobody'
 
@@ -119,6 +122,7 @@ function asObserver(voter: Member): Member {
   return placed({ ...voter, role: 'observer' }, voter.address, voter.zone)
 }
 
+/** A draft of the next configuration. Each method edits the members, and records a cause for each change. */
 class Plan {
   readonly #situation: Situation
   readonly #members: Map<PeerId, Member>
@@ -202,6 +206,7 @@ class Plan {
     const staying = others.filter((voter) => conditionOf(voter).syncedMs !== null)
     const whoStays = this.#whoStays(staying, others)
     if (whoStays === 'a-minority') {
+      // Wait briefly before shrinking: the other voters may be about to leave too, if the whole service shuts down.
       const isStaggered = departures.every(({ forMs }) => forMs >= fullStopMs)
       if (isStaggered || isNearDeadline) this.#shrinkTo(staying)
       return

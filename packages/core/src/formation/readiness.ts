@@ -1,6 +1,9 @@
 /**
  * Determines why a peer that has chosen its ensemble is not ready.
  *
+ * Peers describe their state to each other in announcements; `own` is this peer's. A peer has the server id 0 until the
+ * leader admits it. reasons.ts has the status text for each `Obstacle`.
+ *
  * Invariant F6: a newcomer is ready once its leader has reached it, and either it votes or all voters are synced.
  */
 import { isBound, memberWith, votersOf, type Configuration } from '../ensemble/configuration.ts'
@@ -26,7 +29,7 @@ export interface Chosen {
 
 /**
  * Returns why this peer, synced since `syncedMs`, is not ready yet, or `null`. Readiness tells a rolling deploy that it
- * may stop the next replica.
+ * may stop the next replica. `id` and `heard` are the leader's server id and last announcement.
  */
 export function joiningObstacle(
   own: Announcement,
@@ -44,7 +47,11 @@ export function joiningObstacle(
   return votes || heard.isStable ? null : { type: 'unstable' }
 }
 
-/** Returns why the peer has had no leader since `sinceMs`, or `null` if an ordinary election explains that. */
+/**
+ * Returns why the peer has had no leader since `sinceMs`. While another peer has a leader, or an election may still be
+ * running, only a newcomer has an obstacle, and a member gets `null`. After that, the result names the voters that do
+ * not answer.
+ */
 export function leaderObstacle(
   state: ZabState,
   neighbours: Neighbours,

@@ -1,6 +1,9 @@
 /**
  * The leader's reconciliation loop: observes the members, and proposes the reconfigurations that policy.ts plans. Each
  * epoch gets a new `Reconciler`, so a new leader gives each member the full `replaceAfterMs`.
+ *
+ * The leader has two sources: its Zab links to the learners (followers and observers), and the announcements in which
+ * peers describe their state when they are probed. `own` is the leader's own announcement.
  */
 import { isBound, memberWith, sameAddress, votersOf } from '../ensemble/configuration.ts'
 import type { Configuration, Member, MemberAddress } from '../ensemble/configuration.ts'
@@ -65,6 +68,7 @@ export class Reconciler {
   readonly #synced = new SinceTimes()
   readonly #leaving = new SinceTimes()
   readonly #leadsSinceMs: number
+  /** When this leader last moved a vote to another zone. */
   #spreadMs = -Infinity
   /** The last two samples of the committed zxid, taken every `lagMs`. */
   #commits: { readonly older: number; readonly newer: number; readonly atMs: number }
@@ -106,6 +110,9 @@ export class Reconciler {
     this.#commits = { older: this.#commits.newer, newer: lastCommitted, atMs: nowMs }
   }
 
+  /**
+   * Returns the configuration that the policy wants, or `null`. Also updates `reached`, `unverified` and `isStable`.
+   */
   #plan(configuration: Configuration, own: Announcement, learners: Learners): Configuration | null {
     const { state, discovered, replica, shrink, replaceAfterMs, maxId } = this.#parts
     const { members, ensembleId } = configuration
@@ -150,6 +157,8 @@ export class Reconciler {
   #ownCondition(configuration: Configuration, own: Announcement): Condition {
     const { id, nowMs } = this.#parts.state
     const leaving = this.#leavingOf(id, own)
+    // A leaving leader briefly hides its departure from the policy, in case the observer that would replace it is being
+    // stopped too.
     const lingers =
       leaving !== null &&
       leaving.forMs < lingerMs &&
@@ -185,7 +194,12 @@ export class Reconciler {
     return { forMs, isNearDeadline: claims?.isNearDeadline ?? forMs >= olderNearDeadlineMs }
   }
 
-  /** Returns whether a new replica is about to replace a leaving one (F11). Starts extra lookups after a departure. */
+  /**
+   * Returns whether a new replica is about to replace a leaving one, so that leaving voters should wait (F11):
+   * - `coming`: a new replica has answered, or discovery lists an address at which one seems to be starting.
+   * - `unknown`: the extra lookups after a departure are still running, or such an address may be a stale record.
+   * - `none`: no member is leaving, or those lookups have found no new address.
+   */
   #successor(configuration: Configuration): Situation['successor'] {
     const { state, discovered, isListFixed } = this.#parts
     const sinceMs = this.#leaving.latestMs

@@ -2,6 +2,9 @@
  * The hold: the waiting period during which all replicas without volumes must agree before they recover or bootstrap a
  * lost ensemble.
  *
+ * Each replica announces a hash of the replicas that it sees, and replicas agree if their hashes are equal. An "empty"
+ * replica has no data. The "actor" is the replica that will start the new ensemble.
+ *
  * Invariant F14: the same processes with data agree without a break. A failed lookup resets the hold, and so does a
  * silent address that may have data (absences.ts). Empty replicas may come and go: they only delay a recovery until
  * they agree.
@@ -26,6 +29,7 @@ export interface HoldParts {
 
 /** An automatic recovery that all replicas agree on. */
 export interface Pending extends RestartPlan {
+  /** The time left until the hold ends. */
   readonly inMs: number
   readonly listed: readonly Answer[]
   /** True once the hold has also elapsed on all other replicas, and they have stopped voting. */
@@ -33,17 +37,18 @@ export interface Pending extends RestartPlan {
 }
 
 export class Hold {
-  /** See `HealingClaims`. */
+  /** The hash of all replicas, or 0 while some do not answer. Older versions compare only this hash. */
   view = 0
+  /** The hash of the replicas that must agree throughout the hold, or 0. */
   dataView = 0
   holdMs = restartHoldMs
   readonly #parts: HoldParts
   readonly #absences: Absences
   /** The other replicas of the last round. */
   #others: readonly Announcement[] = []
-  #sinceMs = Infinity
-  #steppedMs = -Infinity
-  #sessionsMs = 0
+  #agreedSinceMs = Infinity
+  #lastStepMs = -Infinity
+  #sessionExpiryMs = 0
 
   constructor(parts: HoldParts) {
     this.#parts = parts
@@ -56,7 +61,7 @@ export class Hold {
   }
 
   get isRunning(): boolean {
-    return this.#sinceMs < Infinity
+    return this.#agreedSinceMs < Infinity
   }
 
   /** Ends the hold, because there is a leader. */
@@ -65,12 +70,19 @@ export class Hold {
     this.#others = []
   }
 
+  /**
+   * Advances the hold, and returns the countdown or the reason why there is none. `own` is this peer's announcement.
+   * - The timer starts once a restart is possible, and all replicas agree. It runs for the longest `holdMs` of the
+   *   required replicas.
+   * - The timer is reset if discovery fails, a restart is ruled out, or a required replica changes or disagrees.
+   * - The timer runs on, but the restart is blocked, while only empty replicas are missing or disagree.
+   */
   step(own: Announcement): Pending | RestartBlock {
     const { state, discovered, voterCount } = this.#parts
     const { nowMs, quorum } = state
     // A peer that was paused has not seen what happened meanwhile.
-    if (nowMs - this.#steppedMs > freshProbeMs) this.#reset()
-    this.#steppedMs = nowMs
+    if (nowMs - this.#lastStepMs > freshProbeMs) this.#reset()
+    this.#lastStepMs = nowMs
     const { trouble, answerCount } = discovered
     if (trouble !== null) return this.#resetFor({ type: 'lookup-failed', failure: trouble })
     if (answerCount === 0) return { type: 'no-lookup' }
@@ -90,31 +102,32 @@ export class Hold {
     }
     // Only a change among these replicas resets the hold: the non-empty ones in a recovery, and all in a bootstrap.
     const required = isRecovery ? replicas.filter((one) => !isEmpty(one)) : replicas
-    this.#adopt(viewOf(required), own.isLeaving && isRecovery)
+    this.#setDataView(viewOf(required), own.isLeaving && isRecovery)
     this.view = gaps.length === 0 && 'actor' in plan ? viewOf(replicas) : 0
     const dissenting = others.filter((one) => !this.#agrees(one))
-    if (dissenting.some((one) => required.includes(one))) this.#sinceMs = Infinity
+    if (dissenting.some((one) => required.includes(one))) this.#agreedSinceMs = Infinity
     if (delay !== undefined) return delay
     if (!('actor' in plan)) return plan
     if (dissenting[0] !== undefined) return { type: 'disagrees', address: dissenting[0].address }
-    this.#sinceMs = Math.min(this.#sinceMs, nowMs)
+    this.#agreedSinceMs = Math.min(this.#agreedSinceMs, nowMs)
     const holds = required.map((one) => (one === own ? this : one.healing)?.holdMs ?? 0)
-    const endMs = this.#sinceMs + Math.max(...holds)
+    const endMs = this.#agreedSinceMs + Math.max(...holds)
+    // An empty replica may have started in the middle of the hold, so it uses the actor's countdown.
     const announcedMs = required.includes(own) ? undefined : plan.actor.healing?.leftMs
     if (announcedMs === null)
       return gaps[0]?.gap ?? { type: 'disagrees', address: plan.actor.address }
     const inMs = announcedMs ?? Math.max(0, Math.ceil(endMs - nowMs))
     // A member that returns during the hold relies on being found (F16), so require a lookup from after the hold.
-    const isCurrent = !isRecovery || discovered.listedAsOfMs >= endMs
-    if (inMs === 0 && plan.actor === own && !isCurrent) discovered.lookUp(nowMs, 0)
-    const isConfirmed = isCurrent && others.every(({ healing }) => healing?.hasAgreed === true)
+    const hasFreshLookup = !isRecovery || discovered.listedAsOfMs >= endMs
+    if (inMs === 0 && plan.actor === own && !hasFreshLookup) discovered.lookUp(nowMs, 0)
+    const isConfirmed = hasFreshLookup && others.every(({ healing }) => healing?.hasAgreed === true)
     return { ...plan, inMs, listed, isConfirmed }
   }
 
   #reset(): void {
     this.view = 0
     this.dataView = 0
-    this.#sinceMs = Infinity
+    this.#agreedSinceMs = Infinity
     this.#absences.clear()
   }
 
@@ -123,13 +136,13 @@ export class Hold {
     return block
   }
 
-  #adopt(dataView: number, isClosing: boolean): void {
+  #setDataView(dataView: number, isClosing: boolean): void {
     if (dataView !== this.dataView) {
       this.#reset()
       this.dataView = dataView
-      this.#sessionsMs = this.#sessionsEndMs()
+      this.#sessionExpiryMs = this.#sessionsEndMs()
     }
-    this.holdMs = Math.max(isClosing ? closingHoldMs : restartHoldMs, this.#sessionsMs)
+    this.holdMs = Math.max(isClosing ? closingHoldMs : restartHoldMs, this.#sessionExpiryMs)
     this.#absences.noteEmpty(dataView)
   }
 

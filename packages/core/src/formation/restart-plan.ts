@@ -32,10 +32,12 @@ export interface RestartCandidates {
   readonly voterCount: number
 }
 
+/** Plans a recovery if any replica has data, otherwise a bootstrap. Returns the reason if neither is allowed. */
 export function planRestart(candidates: RestartCandidates): RestartPlan | RestartBlock {
   const { replicas, listed } = candidates
   const withLeader = replicas.find(({ leader }) => leader !== 0)
   if (withLeader !== undefined) return { type: 'led', address: withLeader.address }
+  // Only replicas with `volumes=false` announce `healing`.
   const other = replicas.find(({ healing }) => healing === undefined)
   if (other !== undefined) return { type: 'has-volumes', address: other.address }
   if (listed.length === 0) return { type: 'none-listed' }
@@ -43,6 +45,10 @@ export function planRestart(candidates: RestartCandidates): RestartPlan | Restar
   return holders.length > 0 ? planRecovery(candidates, holders) : planBootstrap(candidates)
 }
 
+/**
+ * Chooses the intact replica with the newest log. Refuses if the replicas belong to unrelated ensembles, still use a
+ * static member list (`not-bound`), could elect a leader normally, or are too few.
+ */
 function planRecovery(
   { own, replicas, restartingCount, quorum, voterCount }: RestartCandidates,
   holders: readonly Announcement[],
@@ -68,6 +74,9 @@ function planRecovery(
   return { type: 'recover', actor }
 }
 
+/**
+ * Chooses the first listed replica, once `founderCount` replicas (the `bootstrap` option) answer and none is closing.
+ */
 function planBootstrap({ own, replicas, listed }: RestartCandidates): RestartPlan | RestartBlock {
   const leaving = replicas.find(({ isLeaving }) => isLeaving)
   if (leaving !== undefined) return { type: 'closing', address: leaving.address }

@@ -20,6 +20,7 @@ import type { SearchObstacle } from './obstacle.ts'
 import type { DiscoveredPeers } from './discovered-peers.ts'
 import { agreementMs } from './timing.ts'
 
+/** `found` (as in "to found") means that this peer bootstraps a new ensemble with the given configuration. */
 export type Choice =
   | { readonly type: 'join'; readonly ensembleId: EnsembleId }
   | { readonly type: 'found'; readonly configuration: Configuration }
@@ -65,18 +66,23 @@ export class Search {
     return waitFor({ type: 'several-ensembles', ensembleIds: best })
   }
 
+  /**
+   * Bootstraps an ensemble, or returns why the peer must wait. Bootstrapping must be enabled (`founderCount` > 0), no
+   * peer may have seen data, and all listed peers must answer with the same view for `agreementMs` and further lookups.
+   * Then only the peer with the lowest directory id bootstraps, and the others join it.
+   */
   #bootstrap(own: Announcement, before: Agreement | null, nowMs: number): Choice {
     const { discovered, neighbours, random, voterCount } = this.#parts
     const answers = survey(own, discovered, nowMs)
-    const isWhole = Array.isArray(answers)
-    if (isWhole) this.view = viewOf(answers)
+    const allAnswered = Array.isArray(answers)
+    if (allAnswered) this.view = viewOf(answers)
     if (own.founderCount === 0) {
-      return waitFor({ type: 'bootstrap-off', gap: isWhole ? null : answers })
+      return waitFor({ type: 'bootstrap-off', gap: allAnswered ? null : answers })
     }
     if ([own, ...discovered.introduced].some(({ hasSeenData }) => hasSeenData)) {
       return waitFor({ type: 'seen-data', networkProblem: neighbours.networkProblemAmong([]) })
     }
-    if (!isWhole) return waitFor(answers)
+    if (!allAnswered) return waitFor(answers)
     const obstacle = disagreement(own, answers)
     if (obstacle !== null) return waitFor(obstacle)
     const { view } = this

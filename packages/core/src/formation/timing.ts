@@ -1,6 +1,10 @@
 /**
  * The intervals and timeouts of formation (finding, joining and leaving an ensemble), in ms. `replaceAfterMs` and Zab's
  * heartbeats are options instead.
+ *
+ * A lookup asks discovery (DNS, for example) for the replicas' addresses. A probe is a short connection to one address,
+ * in which two peers exchange announcements of their state. A peer "searches" while it has no leader. A voter's
+ * "successor" is the new replica that takes over its vote.
  */
 
 // Polling intervals.
@@ -55,8 +59,8 @@ export const lagMs = 500
 /** A voter that leaves waits for a member that has been silent for less than this. */
 export const awaitedMs = 2_000
 /**
- * A voter whose address is vacant counts as dead after this time. A shared peer usually moves to another process
- * sooner.
+ * A silent voter counts as dead after this time if it no longer listens at its address. A peer that the processes of
+ * one machine share usually restarts in another process sooner.
  */
 export const deadMs = 1_000
 /** To move a vote to another zone, the observer must be synced for this long, and the last move at least this old. */
@@ -71,7 +75,10 @@ export const defaultCloseMs = 10_000
  * waiting for a replacement voter another such period earlier: by default, after 6 s of 10 s.
  */
 export const maxReserveMs = defaultCloseMs / 5
-/** With this overtime, the last voters close after 25 s, within the 30 s that Kubernetes gives a pod by default. */
+/**
+ * Overtime extends the close timeout of the last voters, which hold the only data. With this default they close after
+ * 25 s, within the 30 s that Kubernetes gives a pod.
+ */
 export const defaultOvertimeMs = 25_000 - (defaultCloseMs - maxReserveMs)
 /** The time that a voter in overtime still gets once a successor votes, to hand over its own vote. */
 export const afterSuccessorMs = 2 * maxReserveMs

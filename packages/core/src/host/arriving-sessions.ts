@@ -2,6 +2,9 @@
  * Sessions that this peer will host soon: new ones, and ones that move here from another peer or from
  * this peer before its restart. Each is hosted once its create or move txn is applied here.
  *
+ * A session's host is the peer that its client is connected to. `hostedSince` is the zxid of the session's create or
+ * last move. A move names the `hostedSince` that it `replaces`, as in a compare-and-set.
+ *
  * Invariants: R2 a request is sent to every new leader until its txn is applied; S7 a session that moves
  * here continues its request ids from the last one in the log.
  */
@@ -120,7 +123,7 @@ export class ArrivingSessions {
     this.#failMove(requested, 'SESSION_EXPIRED', 'the session ended before it could move')
   }
 
-  /** Checks all requests against a new snapshot. */
+  /** Completes the requests whose txns this peer will never apply, because it has installed a snapshot instead. */
   onReplaced({ sessions }: Replica): void {
     for (const { request } of this.created.all()) {
       const record = sessions.findByPassword(request.password)

@@ -211,7 +211,7 @@ export class ForwardedWrites {
     const write = session.forwarded.first
     if (write === undefined || write.readsBefore.length === 0) return
     if (write.isAbandoned || write.forwarded?.requestId !== requestId) return
-    this.#read(session, write.call, write.readsBefore, zxid, tree)
+    this.#runReads(session, write.call, write.readsBefore, zxid, tree)
   }
 
   /** Drops the `readsBefore` of all pending writes, so that a closed connection sets no more watches. */
@@ -222,7 +222,7 @@ export class ForwardedWrites {
     }
   }
 
-  #read(
+  #runReads(
     session: HostedSession,
     call: CallId,
     reads: readonly ReadBefore[],
@@ -241,7 +241,8 @@ export class ForwardedWrites {
   /** Answers the call of a request whose txn is applied here, unless its caller has cancelled. */
   answer(session: HostedSession, requestId: RequestId, zxid: Zxid, result: WriteResult): void {
     const call = this.#takeAnswered(session, requestId)
-    if (call !== null) this.#answer(session, requestId, { type: 'reply', call, zxid, result })
+    if (call !== null)
+      this.#cacheAndDeliver(session, requestId, { type: 'reply', call, zxid, result })
   }
 
   /** Rejects the call of a request that the leader refused. `version` is that of the refused znode. */
@@ -254,11 +255,11 @@ export class ForwardedWrites {
   ): void {
     const call = this.#takeAnswered(session, requestId)
     if (call !== null) {
-      this.#answer(session, requestId, refusedAnswer(call, zxid, refusal, version))
+      this.#cacheAndDeliver(session, requestId, refusedAnswer(call, zxid, refusal, version))
     }
   }
 
-  #answer(session: HostedSession, requestId: RequestId, answer: KeptAnswer): void {
+  #cacheAndDeliver(session: HostedSession, requestId: RequestId, answer: KeptAnswer): void {
     if (session.isNumbered) this.kept.keep(session.id, requestId, answer)
     this.#outbox.deliver(session.id, answer)
   }
@@ -270,7 +271,10 @@ export class ForwardedWrites {
     return write.isAbandoned ? null : write.call
   }
 
-  /** Fails the writes up to request `upTo`, because a snapshot skipped their txns and answers (C1). */
+  /**
+   * Fails the writes up to request `upTo` with an unknown outcome (C1). This peer has installed a snapshot instead of
+   * applying their txns, so it has no results for them.
+   */
   lose(session: HostedSession, upTo: RequestId): void {
     const detail = 'a snapshot skipped the answer; the write may have been applied'
     while ((session.forwarded.first?.forwarded?.requestId ?? Infinity) <= upTo) {
@@ -283,14 +287,15 @@ export class ForwardedWrites {
    * ones as not applied.
    */
   end(session: HostedSession, code: ErrorCode, outcome: Outcome, detail: string): void {
-    this.#reject(session, code, outcome, detail)
+    this.#failSessionWrites(session, code, outcome, detail)
     this.#sessions.delete(session.id)
     this.kept.forget(session.id)
   }
 
   /** Rejects all unanswered writes. Forwarded ones may have been applied. Keeps the sessions. */
   failAll(code: ErrorCode, detail: string): void {
-    for (const session of this.#sessions.values()) this.#reject(session, code, 'unknown', detail)
+    for (const session of this.#sessions.values())
+      this.#failSessionWrites(session, code, 'unknown', detail)
   }
 
   /**
@@ -311,7 +316,7 @@ export class ForwardedWrites {
     const replica = this.#source?.applied()
     if (requestId < next && readsBefore.length > 0 && replica !== undefined) {
       // The write is already applied, so these reads can only see the current state.
-      this.#read(session, call, readsBefore, advanceZxid(replica.end.last, 1), replica.tree)
+      this.#runReads(session, call, readsBefore, advanceZxid(replica.end.last, 1), replica.tree)
     }
     const kept = this.kept.find(session.id, requestId)
     if (kept !== undefined) {
@@ -363,7 +368,12 @@ export class ForwardedWrites {
     if (write?.isAbandoned === false) this.#fail(session, write.call, code, outcome, detail)
   }
 
-  #reject(session: HostedSession, code: ErrorCode, outcome: Outcome, detail: string): void {
+  #failSessionWrites(
+    session: HostedSession,
+    code: ErrorCode,
+    outcome: Outcome,
+    detail: string,
+  ): void {
     while (session.forwarded.size > 0) this.#failFirst(session, code, outcome, detail)
     // Uses the session's own list: thousands of sessions can end in one page, and `#waiting` is long.
     for (let write = session.firstWaiting; write !== null; write = session.firstWaiting) {
@@ -372,19 +382,19 @@ export class ForwardedWrites {
       this.#skipWaiting(write, false)
       this.#fail(session, write.call, code, 'not-applied', detail)
     }
-    this.#sweep()
+    this.#maybeCompact()
   }
 
-  /** Marks a waiting write as abandoned. It stays in the queue until its turn, or until a sweep. */
-  #skipWaiting(write: Write, sweeps = true): void {
+  /** Stops counting an abandoned write. It stays in `#waiting` until it reaches the head, or the queue is compacted. */
+  #skipWaiting(write: Write, compacts = true): void {
     unlink(write)
     write.session.unansweredCount -= 1
     this.#waitingBytes -= write.bytes
     this.#abandonedCount += 1
-    if (sweeps) this.#sweep()
+    if (compacts) this.#maybeCompact()
   }
 
-  #sweep(): void {
+  #maybeCompact(): void {
     // Rebuild the queue only when more than half of it is abandoned.
     if (this.#abandonedCount * 2 <= this.#waiting.size) return
     this.#waiting.keep((write) => !write.isAbandoned)

@@ -3,6 +3,9 @@
  * replies and watch events, and tracks their leases. `RequestRouter` sends their requests to the leader
  * (peer/request-router.ts). "Wire watches" are the watches of clients that use ZooKeeper's wire protocol.
  *
+ * A peer that is far behind installs a snapshot, and so skips the txns before it. Its watches then get a "gap": a
+ * notice that they may have missed changes.
+ *
  * Invariants: C1 a failed call says whether it may have been applied; W8 nothing remains of a session that has ended;
  * S6 a session that is missing from a snapshot has ended.
  */
@@ -150,7 +153,7 @@ export class Hosting {
         this.deadlines.hear(event.session)
         return
       default:
-        this.#watchOnWire(event)
+        this.#onWireWatchEvent(event)
     }
   }
 
@@ -181,7 +184,7 @@ export class Hosting {
     const session = this.sessions.get(id)
     // W8: a session that has ended gets no new watches.
     if (session === undefined) return true
-    // Far from the limits, the queue need not be counted.
+    // Fast path: each queued event adds at most two watches. If even that many fit, skip the exact count.
     const most = 2 * queued.length
     if (this.#watchLimit(session, { ofSession: most, all: most }) === null) return true
     const more = { ofSession: 0, all: 0 }
@@ -221,7 +224,7 @@ export class Hosting {
     this.arriving.failAll(code, detail)
   }
 
-  #watchOnWire(event: WireWatchesEvent): void {
+  #onWireWatchEvent(event: WireWatchesEvent): void {
     const session = this.sessions.get(event.session)
     // W8: a session that has ended gets no new watches.
     if (session === undefined) return
@@ -263,7 +266,7 @@ export class Hosting {
     return limit
   }
 
-  #endWireWatches(id: SessionId, detail: string): void {
+  #breakWireWatchesIfAny(id: SessionId, detail: string): void {
     if (this.wireWatches.countOf(id) > 0) this.breakWireWatches(id, detail)
   }
 
@@ -273,6 +276,7 @@ export class Hosting {
     this.outbox.deliver(id, { type: 'wire-gap', detail })
   }
 
+  /** Returns the hosted session. If there is none, fails the call and returns `undefined`. */
   #hosted(id: SessionId, call: CallId): HostedSession | undefined {
     const session = this.sessions.get(id)
     if (session !== undefined) return session
@@ -335,9 +339,13 @@ export class Hosting {
     for (const watch of session.watches) {
       this.outbox.deliver(session.id, { type: 'watch-gap', watch })
     }
-    this.#endWireWatches(session.id, 'a snapshot skipped some changes')
+    this.#breakWireWatchesIfAny(session.id, 'a snapshot skipped some changes')
   }
 
+  /**
+   * Returns true if the snapshot still has the session at this peer, and otherwise ends the session here. Also fails
+   * the writes whose txns the snapshot has skipped.
+   */
   #isStillHosted(session: HostedSession, replica: Replica): boolean {
     const record = replica.sessions.get(session.id)
     if (record === undefined) {

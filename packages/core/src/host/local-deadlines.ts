@@ -33,7 +33,7 @@ interface Lease {
   /** True if the session gets no more heartbeats. */
   isAbandoned: boolean
   /** When the session's last heartbeat was sent, and the time at which that heartbeat reported it alive. */
-  listedMs: number
+  lastSentMs: number
   reportedAliveMs: number
   /** A suspended session gets this deadline once `upTo` is applied. */
   resumption: { deadlineMs: number; readonly upTo: Zxid } | null
@@ -52,9 +52,10 @@ export class LocalDeadlines {
   readonly #sent = new Fifo<SentList>()
   readonly #resuming = new Set<SessionId>()
   #nowMs = 0
-  /** When the application was last seen running: on the clock of this class, and on that of `tick`. */
-  #aliveMs = -Infinity
-  #seenMs = -Infinity
+  /** When the application was last seen running, on the clock of this class. */
+  #appAliveMs = -Infinity
+  /** The same moment on the monotonic clock, as passed to `tick`. */
+  #appAliveMonotonicMs = -Infinity
   #sleptMs = 0
   /** How far the wall clock is ahead of the monotonic one. */
   #wallAheadMs: number | null = null
@@ -79,16 +80,17 @@ export class LocalDeadlines {
     return this.#earliestMs - this.#sleptMs
   }
 
+  /** Advances the clock. `appAliveMs` is when the application was last seen running: if it hangs, heartbeats stop. */
   tick(nowMs: number, wallMs: number, appAliveMs: number): void {
     const aheadMs = wallMs - nowMs
     const jumpMs = aheadMs - (this.#wallAheadMs ?? aheadMs)
     this.#wallAheadMs = aheadMs
     const sleptBeforeMs = this.#sleptMs
     if (jumpMs > maxClockNoiseMs) this.#sleptMs += jumpMs
-    if (appAliveMs > this.#seenMs) {
+    if (appAliveMs > this.#appAliveMonotonicMs) {
       // Unless it was seen just now, the application may have run before the machine slept.
-      this.#aliveMs = appAliveMs + (appAliveMs >= nowMs ? this.#sleptMs : sleptBeforeMs)
-      this.#seenMs = appAliveMs
+      this.#appAliveMs = appAliveMs + (appAliveMs >= nowMs ? this.#sleptMs : sleptBeforeMs)
+      this.#appAliveMonotonicMs = appAliveMs
     }
     this.#nowMs = nowMs + this.#sleptMs
   }
@@ -102,7 +104,7 @@ export class LocalDeadlines {
       heardMs: null,
       deadlineMs,
       isAbandoned: false,
-      listedMs: -Infinity,
+      lastSentMs: -Infinity,
       reportedAliveMs: -Infinity,
       resumption: null,
     })
@@ -140,13 +142,13 @@ export class LocalDeadlines {
     for (const [id, lease] of this.#leases) {
       if (lease.isAbandoned) continue
       const pauseMs = lease.timeoutMs / heartbeatsPerTimeout
-      const aliveMs = lease.heardMs ?? this.#aliveMs
-      if (aliveMs > lease.reportedAliveMs && this.#nowMs - lease.listedMs >= pauseMs) {
+      const aliveMs = lease.heardMs ?? this.#appAliveMs
+      if (aliveMs > lease.reportedAliveMs && this.#nowMs - lease.lastSentMs >= pauseMs) {
         listed.push([id, aliveMs])
-        lease.listedMs = this.#nowMs
+        lease.lastSentMs = this.#nowMs
         lease.reportedAliveMs = aliveMs
       }
-      nextMs = Math.min(nextMs, lease.listedMs + pauseMs)
+      nextMs = Math.min(nextMs, lease.lastSentMs + pauseMs)
     }
     this.#nextListMs = Math.max(nextMs, this.#nowMs + minListMs)
     if (listed.length === 0) return null
@@ -194,13 +196,17 @@ export class LocalDeadlines {
     this.#sent.clear()
     this.#nextListMs = 0
     for (const lease of this.#leases.values()) {
-      lease.listedMs = -Infinity
+      lease.lastSentMs = -Infinity
       lease.reportedAliveMs = -Infinity
       lease.resumption = null
     }
     this.#resuming.clear()
   }
 
+  /**
+   * Extends a lease after an acknowledged heartbeat. A valid lease is extended at once. A suspended session resumes
+   * only when the txns up to `proposed` are applied, because its expiry may be among them.
+   */
   #renew(id: SessionId, lease: Lease, reportedAliveMs: number, proposed: Zxid): void {
     const deadlineMs = reportedAliveMs + leaseFraction * lease.timeoutMs
     if (this.#nowMs < lease.deadlineMs) {

@@ -2,6 +2,9 @@
  * Notifies sessions while this peer applies a committed page: watch events, replies, new sessions and
  * ended ones. They are sent in the order of the txns; within one txn, watch events before the reply.
  *
+ * A page is a batch of txns. A "gap" tells a watch that it has missed events. "Wire" watches are those of ZooKeeper
+ * clients.
+ *
  * Invariants: W4 a session receives a watch event before it can see the change in any other way; W5
  * the zxids that a session receives increase; W7 too many changes in one page become a gap; W9 a watch
  * reports only znodes that its session may read; C5 replies come in the order of requests.
@@ -59,6 +62,9 @@ export class SessionNotifier implements ApplyObserver {
     if (this.#skipped.size > 0) this.#skipped = new Set()
   }
 
+  /**
+   * Runs the reads that the client pipelined ahead of this write. Returns true if the write's result is needed here.
+   */
   onApplying(session: SessionId, requestId: RequestId, zxid: Zxid): boolean {
     const { sessions } = this.#hosting
     const hosted = sessions.get(session)
@@ -164,6 +170,10 @@ export class SessionNotifier implements ApplyObserver {
     )
   }
 
+  /**
+   * Replies to the request behind a txn. If the client has not reconnected since this peer's restart, caches the reply
+   * for its retry instead.
+   */
   #answer(txn: Txn, zxid: Zxid, result: WriteResult | null): void {
     // Most txns belong to sessions of other peers, so no result was computed for them.
     if (result === null && txn.type !== 'refuse') return

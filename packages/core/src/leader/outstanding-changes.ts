@@ -48,12 +48,12 @@ export class OutstandingChanges {
   #notInTree: Map<string, Set<string>> | null = null
   #walkedCount = 0
   /** `#znodes` may grow to this size before it is cleaned up again. */
-  #maxCached = maxCached
+  #evictionThreshold = maxCached
   #appliedUpTo: Zxid = zeroZxid
-  /** Number of znodes, and the bytes of their paths and data, with outstanding changes (tree.ts). */
+  /** The number of znodes, and the bytes of their paths and data, once all outstanding changes are applied. */
   #znodeCount: number
   #treeBytes: number
-  /** The quotas with outstanding changes. */
+  /** The quotas and their usage, once all outstanding changes are applied. */
   readonly quotas: Quotas
   /** The zxid of the txn being prepared. */
   #zxid: Zxid = zeroZxid
@@ -158,7 +158,7 @@ export class OutstandingChanges {
 
   /** Changes the data, but not the version. Used for the configuration and the stats of quotas. */
   write(znode: PendingZnode, data: Uint8Array | null, zxid: Zxid): void {
-    this.#change(znode, zxid)
+    this.#beforeChange(znode, zxid)
     const dataLength = data?.byteLength ?? 0
     this.#treeBytes += dataLength - znode.dataLength
     znode.dataLength = dataLength
@@ -166,7 +166,7 @@ export class OutstandingChanges {
 
   /** Sets a znode's ACL and returns the ACL's new version. */
   setAcl(znode: PendingZnode, acl: Acl, zxid: Zxid): number {
-    this.#change(znode, zxid)
+    this.#beforeChange(znode, zxid)
     znode.acl = acl
     znode.aversion = nextVersion(znode.aversion)
     return znode.aversion
@@ -180,7 +180,7 @@ export class OutstandingChanges {
       if (this.#notInTree !== null) addTo(this.#notInTree, path)
     }
     assert(!znode.exists, 'D5: a create finds no znode')
-    this.#change(znode, zxid)
+    this.#beforeChange(znode, zxid)
     znode.exists = true
     znode.version = 0
     znode.createCount = 0
@@ -195,7 +195,7 @@ export class OutstandingChanges {
       owner.addEphemeral(path)
       this.#sessions.noteEphemeral(owner, path, zxid, this.#appliedUpTo)
     }
-    this.#change(parent, zxid)
+    this.#beforeChange(parent, zxid)
     parent.createCount = nextCreateCount(parent.createCount)
     parent.childCount += 1
     this.quotas.onCreated(path, data)
@@ -205,13 +205,13 @@ export class OutstandingChanges {
   /** Deletes a leaf. */
   delete(znode: PendingZnode, parent: PendingZnode, zxid: Zxid): void {
     assert(znode.childCount === 0, 'D5: only a leaf is deleted')
-    this.#change(znode, zxid)
+    this.#beforeChange(znode, zxid)
     znode.exists = false
     this.#adjustTotals(znode, -1)
     if (znode.ephemeralOwner !== noSession) {
       this.#sessions.get(znode.ephemeralOwner)?.removeEphemeral(znode.path)
     }
-    this.#change(parent, zxid)
+    this.#beforeChange(parent, zxid)
     parent.childCount -= 1
     this.quotas.onDeleted(znode.path, znode.dataLength)
   }
@@ -313,14 +313,14 @@ export class OutstandingChanges {
   forget(upTo: Zxid): void {
     this.#appliedUpTo = upTo
     this.#notInTree = null
-    if (this.#znodes.size <= this.#maxCached) return
+    if (this.#znodes.size <= this.#evictionThreshold) return
     const outstanding = new Map<string, PendingZnode>()
     for (const [path, znode] of this.#znodes) {
       if (znode.changedAt > upTo) outstanding.set(path, znode)
     }
     this.#znodes = outstanding
     this.#lastParent = undefined
-    this.#maxCached = maxCached + outstanding.size
+    this.#evictionThreshold = maxCached + outstanding.size
   }
 
   #cache(znode: PendingZnode): PendingZnode {
@@ -329,7 +329,7 @@ export class OutstandingChanges {
   }
 
   /** Saves the old state of a znode that is about to change. */
-  #change(znode: PendingZnode, zxid: Zxid): void {
+  #beforeChange(znode: PendingZnode, zxid: Zxid): void {
     if (this.#undoLog !== null) this.#undoLog.push(beforeOf(znode))
     znode.changedAt = zxid
     this.#zxid = zxid

@@ -2,6 +2,8 @@
  * Packs txns into pages. The txns of an epoch get consecutive zxids, and pages stay within the limits. The
  * txns of a page are kept until it is applied, so that a leader never decodes its own pages.
  *
+ * A page is the batch of txns that the leader proposes and commits as a unit. A zxid is an epoch and a counter.
+ *
  * A txn is made only when a page has capacity for it; until then it waits as a request. There is one
  * exception: a txn that turns out too large for the rest of a page starts the next one.
  *
@@ -56,7 +58,7 @@ export class Pagination {
     const txns: Txn[] = []
     let bytes = 0
     let reconfigures = false
-    // No txn is made for a full page: if it were an expiry, it would have to go into this page anyway.
+    // Stop before preparing a txn for a full page: a session expiry could not be carried over (see `isExpiry`).
     while (txns.length < most && bytes <= this.#limits.maxPageBytes && !reconfigures) {
       const txn = this.#carried ?? this.#nextTxn(advanceZxid(first, txns.length))
       this.#carried = null

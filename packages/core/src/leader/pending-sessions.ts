@@ -3,6 +3,8 @@
  * requests and txns of this leadership. The leader checks requests against this and
  * outstanding-changes.ts.
  *
+ * A txn is outstanding from its creation until it is applied. A session's host is the peer that its client uses.
+ *
  * Invariants: R2 `lastReceived` counts every request that is applied, outstanding or waiting, so none
  * is accepted twice; S3 the ephemerals of a session include those that outstanding txns create; S7
  * after the txn of a move, no request of the former host is accepted.

@@ -2,6 +2,9 @@
  * Checks creates of every mode, sequential or not, with or without missing parents. The checks and
  * their order are ZooKeeper's (docs/internals/zookeeper-parity.md).
  *
+ * The leader checks each create against the tree including outstanding (not yet applied) txns. A valid create is added
+ * to those changes at once, so that the next request sees it.
+ *
  * Invariants: D4 missing parents are created together with the znode, or not at all; Q1 the number of a
  * sequential name is the parent's count of creates, outstanding ones included; S3 an ephemeral is
  * refused if the end of its session would no longer fit into one txn (ZOOKEEPER-4306).
@@ -59,7 +62,7 @@ export class CreatePreparation {
       this.#refuseName(path) ??
       this.#refuseOwner(session, operation, path, parent) ??
       this.#refuseOverCapacity(operation, path, parent)
-    return refusal ?? this.#created(session, operation, path, acl, parent)
+    return refusal ?? this.#recordCreate(session, operation, path, acl, parent)
   }
 
   /** Creates missing ancestors first. If none is missing, this is a plain create. */
@@ -136,14 +139,14 @@ export class CreatePreparation {
         changes.rollBack()
         return this.#validator.answer(session, { ...full, path })
       }
-      txns.push(this.#created(session, shape, one, acl, above))
+      txns.push(this.#recordCreate(session, shape, one, acl, above))
       above = this.#validator.existing(one)
     }
     changes.keep()
     return this.#validator.composed(session, 'create-with-parents', txns)
   }
 
-  #created(
+  #recordCreate(
     session: PendingSession,
     { data, mode }: Shape,
     path: string,

@@ -2,6 +2,9 @@
  * The leader's half of linearizable reads and `sync()` (host/quorum-reads.ts): the requests that wait
  * for a quorum round. A new leadership starts with an empty list; the hosts ask again.
  *
+ * A round is an exchange of pings in which a quorum confirms the leadership. Without it, a deposed leader could serve
+ * stale reads.
+ *
  * Invariant C7: a request is answered only after a round that began after the request arrived.
  */
 import { assert } from '../assert.ts'

@@ -17,14 +17,14 @@ import type { Znode } from '../tree/znode.ts'
 
 const none: readonly string[] = []
 /** How often a new leader checks for other expired znodes while it must defer one (D6). */
-const heldBackMs = 50
+const deferMs = 50
 
 export class Reaper {
   readonly #tree: Tree
   readonly #limits: Limits
   readonly #leadsSinceMs: number
-  #nextMs: number
-  #heldUntilMs = -Infinity
+  #nextScanMs: number
+  #deferredUntilMs = -Infinity
   #scanCount = 0
   /** The result of the last scan if it reached `maxReaped`, so that more znodes may be due. Otherwise empty. */
   #fullBatch: readonly string[] = none
@@ -37,13 +37,13 @@ export class Reaper {
     this.#tree = tree
     this.#limits = limits
     this.#leadsSinceMs = nowMs
-    this.#nextMs = nowMs + limits.reapMs
+    this.#nextScanMs = nowMs + limits.reapMs
   }
 
   /** When `tick` next has work to do. */
   get nextMs(): number {
     const expiresMs = this.#expiresAt + 1 - this.#wallOffsetMs
-    return Math.min(this.#nextMs, Math.max(expiresMs, this.#heldUntilMs))
+    return Math.min(this.#nextScanMs, Math.max(expiresMs, this.#deferredUntilMs))
   }
 
   /** Returns the paths of the znodes to delete now. */
@@ -52,22 +52,26 @@ export class Reaper {
     const { maxReaped, reapMs } = this.#limits
     this.#wallOffsetMs = wallMs - nowMs
     const isBatchApplied = this.#fullBatch.some((path) => this.#tree.get(path) === undefined)
-    if (nowMs < this.#nextMs && !isBatchApplied) return this.#takeExpired(nowMs, wallMs)
-    this.#nextMs = nowMs + reapMs
+    if (nowMs < this.#nextScanMs && !isBatchApplied) return this.#takeExpired(nowMs, wallMs)
+    this.#nextScanMs = nowMs + reapMs
     const paths = this.#take(reapables.due(wallMs, maxReaped, this.#scanCount))
     this.#scanCount += 1
     this.#fullBatch = paths.length === maxReaped ? paths : none
     return paths
   }
 
+  /**
+   * Returns the TTL znodes that expire between two scans. Before the first scan, only those whose TTL (`reap`) is
+   * shorter than this leadership: after 3 s as leader, a TTL of 2 s qualifies, and a TTL of 5 s waits.
+   */
   #takeExpired(nowMs: number, wallMs: number): readonly string[] {
-    if (this.#expiresAt >= wallMs || nowMs < this.#heldUntilMs) return none
+    if (this.#expiresAt >= wallMs || nowMs < this.#deferredUntilMs) return none
     const expired = this.#tree.reapables.expired(wallMs, this.#limits.maxReaped)
-    const ledMs = this.#scanCount === 0 ? nowMs - this.#leadsSinceMs : Infinity
-    const certain = expired.filter(({ reap }) => reap < ledMs)
-    if (certain.length < expired.length)
-      this.#heldUntilMs = Math.min(nowMs + heldBackMs, this.#nextMs)
-    return this.#take(certain)
+    const leaderForMs = this.#scanCount === 0 ? nowMs - this.#leadsSinceMs : Infinity
+    const safeToReap = expired.filter(({ reap }) => reap < leaderForMs)
+    if (safeToReap.length < expired.length)
+      this.#deferredUntilMs = Math.min(nowMs + deferMs, this.#nextScanMs)
+    return this.#take(safeToReap)
   }
 
   /** The wall-clock time of the next TTL expiry. `Infinity` while that znode, or a full batch, is being deleted. */

@@ -62,9 +62,9 @@ type Work =
 const maxSessionTimeoutMs = 24 * 60 * 60 * 1_000
 
 /**
- * Requests of one step may visit this many znodes, and the last of them may visit more. A recursive delete
- * is a small request that can visit many znodes, even if it is refused: a thousand of them in one step
- * would block the leader.
+ * The budget of visited znodes for one step (one batch of events); the last request may exceed it. A recursive delete
+ * is a small request that can visit many znodes, even if it is refused: a thousand of them in one step would block the
+ * leader.
  */
 const maxWalked = 65_536
 
@@ -237,7 +237,7 @@ export class RequestProcessor {
     this.#readIndexes.forget(peer)
   }
 
-  /** See `Agreement`. */
+  /** An upper bound of the zxids that any peer has committed. A linearizable read waits until it is applied. */
   get readIndex(): Zxid {
     return this.#agreement.readIndex
   }
@@ -289,6 +289,9 @@ export class RequestProcessor {
     return null
   }
 
+  /**
+   * Turns queued work into a txn. Returns `null` if the work is obsolete, for example because its session has ended.
+   */
   #validate(work: Work, zxid: Zxid): Txn | null {
     switch (work.type) {
       case 'request': {

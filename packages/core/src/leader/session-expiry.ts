@@ -2,6 +2,10 @@
  * Decides when sessions expire, on the leader's monotonic clock, and which session heartbeats the
  * leader may acknowledge. The expiry itself is a txn.
  *
+ * Each peer sends the heartbeats of the sessions that it hosts in numbered lists, and extends their leases when a list
+ * is acknowledged. A deposed leader must not extend leases, so each list waits for a quorum round: an exchange of pings
+ * in which a quorum confirms the leadership.
+ *
  * The clock for deadlines advances by at most one second per tick. After a pause the leader has not yet
  * read the heartbeats that arrived in the meantime, and its own pause must not expire sessions.
  *

@@ -77,10 +77,12 @@ export class Validator {
     return exceeded === null ? null : this.refusal(exceeded.code, path, exceeded.limit)
   }
 
+  /** Builds one txn from several changes. */
   composed(session: PendingSession, type: Composed, txns: readonly TreeTxn[]): Txn {
     return { timeMs: this.timeMs, session: session.id, requestId: this.requestId, type, txns }
   }
 
+  /** Builds the txn for a single change, or for a refusal. */
   answer(session: PendingSession, outcome: TreeTxn | Refusal): Txn {
     return txnOf(this.timeMs, session.id, this.requestId, outcome)
   }

@@ -2,6 +2,8 @@
  * The deterministic state machine of one peer: `step` takes a batch of events and returns the effects for the driver to
  * perform. It does no I/O: the options, a seed, the recovered state and the batches of events determine the effects. It
  * dispatches each event to consensus (zab/), the request router, or formation (membership by discovery).
+ *
+ * The driver is the code around the core that owns the sockets, the disk and the timers.
  */
 import { assert } from '../assert.ts'
 import type { Effect, CoreStatus } from '../step/effects.ts'

@@ -1,6 +1,6 @@
 /**
  * Connects the sessions of this peer with the current leader, which may be this peer itself. It sends
- * their requests there, and sends unanswered ones again after a change of leader. For agreement (zab/),
+ * their requests there, and sends unanswered ones again after a change of leader. For Zab (`Agreement`),
  * it is the replicated state machine.
  *
  *   host/     the sessions of this peer: hosting.ts
@@ -88,7 +88,7 @@ export class RequestRouter implements StateMachine {
     return this.#hosting.wireWatches
   }
 
-  /** See `PeerCore`. */
+  /** Returns true if a hosted session may have one more watch after the `queued` events. */
   hasWatchCapacity(session: SessionId, queued: readonly Event[]): boolean {
     return this.#hosting.hasWatchCapacity(session, queued)
   }
@@ -135,8 +135,8 @@ export class RequestRouter implements StateMachine {
   }
 
   /**
-   * Sends all requests of this step to the leader. A leader's own requests enter here, so this runs before
-   * agreement asks for pages and rounds.
+   * Sends the queued requests to the leader, after each batch of events. Must run before Zab drafts the next page (a
+   * batch of txns), so that the page includes a leader's own requests.
    */
   flush(): void {
     const upstream = this.#upstream

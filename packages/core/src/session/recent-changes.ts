@@ -52,6 +52,7 @@ export class RecentChanges {
   #types: WatchEvent['type'][] = []
   #paths: string[] = []
   #acls: Acl[] = []
+  /** The ring buffer for the data of all changes. */
   #arena = new Uint8Array(0)
   /**
    * The start of the oldest data and the end of the newest. Modulo the arena's length they are

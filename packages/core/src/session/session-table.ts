@@ -3,6 +3,9 @@
  * their ephemeral znodes. Only txns change this table. The leader decides elsewhere when a session
  * expires.
  *
+ * The digest is a sum of hashes that peers compare to detect divergence. When a session changes, its hash is
+ * subtracted, and the session is "stale" until `settle` hashes it again.
+ *
  * Invariants: S1, a session id is never reused; S2, the owner of an ephemeral is a live session;
  * R2, each request of a session is in the log once, without gaps; R3, the last request id, which
  * tells a repeated request from a new one, is in this table and so in the digest and in every

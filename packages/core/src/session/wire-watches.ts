@@ -156,7 +156,7 @@ export class WireWatches {
     find: (path: string) => WatchedZnode | undefined,
   ): readonly WireWatchEvent[] {
     const missed: WireWatchEvent[] = []
-    const settle = (
+    const setOrFire = (
       path: string,
       mode: WireWatchMode,
       type: WireWatchEvent['type'] | null,
@@ -167,15 +167,19 @@ export class WireWatches {
     for (const path of restoration.data) {
       const znode = find(path)
       const changed = znode !== undefined && znode.mzxid > restoration.after ? 'changed' : null
-      settle(path, 'data', znode === undefined ? 'deleted' : changed)
+      setOrFire(path, 'data', znode === undefined ? 'deleted' : changed)
     }
     for (const path of restoration.exist) {
-      settle(path, 'data', find(path) === undefined ? null : 'created')
+      setOrFire(path, 'data', find(path) === undefined ? null : 'created')
     }
     for (const path of restoration.child) {
       const znode = find(path)
       const changed = znode !== undefined && znode.pzxid > restoration.after
-      settle(path, 'child', znode === undefined ? 'deleted' : changed ? 'children-changed' : null)
+      setOrFire(
+        path,
+        'child',
+        znode === undefined ? 'deleted' : changed ? 'children-changed' : null,
+      )
     }
     for (const path of restoration.persistent) this.add(session, path, 'persistent')
     for (const path of restoration.recursive) this.add(session, path, 'recursive')
@@ -213,7 +217,7 @@ class ModeTable {
       ofPath = new Map<SessionId, number>()
       this.#byPath.set(path, ofPath)
     }
-    this.#write(session, path, ofPath, (ofPath.get(session) ?? 0) | modes)
+    this.#setModes(session, path, ofPath, (ofPath.get(session) ?? 0) | modes)
   }
 
   has(session: SessionId, path: string, modes: number): boolean {
@@ -224,7 +228,7 @@ class ModeTable {
     const ofPath = this.#byPath.get(path)
     const before = ofPath?.get(session) ?? 0
     if (ofPath === undefined || (before & modes) === 0) return false
-    this.#write(session, path, ofPath, before & ~modes)
+    this.#setModes(session, path, ofPath, before & ~modes)
     return true
   }
 
@@ -255,7 +259,7 @@ class ModeTable {
     return fired === undefined ? noEvents : [...fired.values()]
   }
 
-  #write(session: SessionId, path: string, ofPath: Map<SessionId, number>, modes: number): void {
+  #setModes(session: SessionId, path: string, ofPath: Map<SessionId, number>, modes: number): void {
     const before = ofPath.get(session) ?? 0
     const isRecursive = (modes & recursive) !== 0
     const wasRecursive = (before & recursive) !== 0
@@ -263,7 +267,7 @@ class ModeTable {
     if (wasRecursive && !isRecursive) this.#subtrees.delete(path)
     if (modes !== 0) {
       ofPath.set(session, modes)
-      if (before === 0) this.#list(session, path)
+      if (before === 0) this.#indexBySession(session, path)
       return
     }
     this.size -= 1
@@ -274,7 +278,7 @@ class ModeTable {
     if (paths?.size === 0) this.#bySession.delete(session)
   }
 
-  #list(session: SessionId, path: string): void {
+  #indexBySession(session: SessionId, path: string): void {
     this.size += 1
     let paths = this.#bySession.get(session)
     if (paths === undefined) {

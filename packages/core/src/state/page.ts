@@ -2,8 +2,8 @@
  * The page: consecutive txns of one epoch, packed once by the leader. All peers send and store the same
  * bytes. A page is appended, acknowledged, committed, synced and truncated as a whole, and never repacked.
  *
- * Agreement (zab/) only knows where a page starts and ends, and reads a new configuration, which is the last
- * txn of its page. peer/request-router.ts decodes all pages. The driver provides the codec.
+ * Consensus (zab/) only knows where a page starts and ends, and reads a new configuration, which is the last
+ * txn of its page. peer/request-router.ts decodes all pages. The core's caller provides the codec.
  *
  * Invariant Z5: a page names the page before it, by zxid and CRC. So a gap or a fork is found at once, on a
  * link and in a recovered log.

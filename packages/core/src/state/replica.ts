@@ -1,8 +1,8 @@
 /**
- * The replicated state of a peer: the tree, the sessions and the configuration, at the end of a page.
+ * The replicated state of a peer: the tree, the sessions and the configuration, at the end of a page (a batch of txns).
  * It only changes by applying a committed page as a whole.
  *
- * Agreement decides which pages are committed. An `ApplyObserver` (host/notify-sessions.ts) sends the
+ * Zab decides which pages are committed. An `ApplyObserver` (host/notify-sessions.ts) sends the
  * watch events and replies.
  *
  * Invariants: D4 `end` moves after the last txn of a page, never earlier; S2 every ephemeral has a live

@@ -1,6 +1,8 @@
 /**
  * Collects the effects of one step: one `send` per peer, one `deliver` per session, and appends in
  * order. Other modules of the core do not build these effects themselves.
+ *
+ * The core does no I/O. In each step it handles a batch of events, and returns effects for its caller to perform.
  */
 import type { Delivery, Effect } from './effects.ts'
 import type { PeerId, SessionId } from '../ids.ts'

@@ -1,6 +1,6 @@
 /**
  * The ways in which a peer with `volumes=false` replaces its store during the automatic recovery of a lost ensemble.
- * The driver stops the peer, switches the store atomically, and restarts the peer.
+ * The core's caller stops the peer, switches the store atomically, and restarts the peer.
  */
 import type { EnsembleId } from '../ids.ts'
 

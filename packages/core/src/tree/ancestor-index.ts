@@ -3,6 +3,8 @@
  * A lookup reads the path once. Looking up each ancestor in a map would hash the path once per level, which takes 6 ms
  * at a depth of 2,000.
  *
+ * Example: with `/a` and `/a/b/c` in the set, `upwardsFrom('/a/b/c/d')` returns `/a/b/c`, then `/a`.
+ *
  * This is a radix tree. It has a branch only for each added path, and for each point where two paths diverge, so its
  * memory grows with the number of paths, not with their depth.
  */

@@ -25,6 +25,7 @@ const minCompacted = 1_024
 
 export class DirtySet<Item extends Dirtyable> {
   readonly #recordOf: (item: Item) => SnapshotRecord
+  /** Starts at 2, so that an item that has never changed (0) is not mistaken for one of the previous generation. */
   #generation = 2
   /** Changed items, in order of first change. `remove` replaces an item with its tombstone, `drop` with `null`. */
   #changed: (Item | SnapshotRecord | null)[] = []

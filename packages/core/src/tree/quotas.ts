@@ -46,7 +46,10 @@ export function canHaveQuota(path: string): boolean {
   return path.length > 1 && path !== '/zookeeper' && !isAncestor('/zookeeper', path)
 }
 
-/** Returns the quota that a znode belongs to, and which part of it; `null` for other znodes. */
+/**
+ * Parses the path of a quota znode: `/zookeeper/quota/app/zookeeper_stats` is the `usage` part of the quota of `/app`.
+ * Returns `null` for other znodes.
+ */
 function partAt(path: string): { readonly of: string; readonly part: 'limits' | 'usage' } | null {
   if (!path.startsWith('/zookeeper/quota/')) return null
   const name = path.slice(path.lastIndexOf('/'))
@@ -112,30 +115,33 @@ export class Quotas {
   }
 
   onCreated(path: string, data: Uint8Array | null): void {
-    this.#count(path, 1, data?.length ?? 0)
+    this.#addUsage(path, 1, data?.length ?? 0)
     this.#notePart(path, data)
   }
 
   /** `bytes` is the change in the length of the data. */
   onSet(path: string, data: Uint8Array | null, bytes: number): void {
-    if (bytes !== 0) this.#count(path, 0, bytes)
+    if (bytes !== 0) this.#addUsage(path, 0, bytes)
     this.#notePart(path, data)
   }
 
   /** `bytes` is the length of the deleted data. */
   onDeleted(path: string, bytes: number): void {
-    this.#count(path, -1, -bytes)
-    const place = partAt(path)
-    if (place !== null) this.#put(place.of, { [place.part]: null })
+    this.#addUsage(path, -1, -bytes)
+    const quotaPart = partAt(path)
+    if (quotaPart !== null) this.#updateWithUndo(quotaPart.of, { [quotaPart.part]: null })
   }
 
   /** Takes a znode from a snapshot. Its usage is correct and is not counted again. */
   load(znode: { readonly path: string; readonly data: Uint8Array | null }): void {
-    const place = partAt(znode.path)
-    if (place === null) return
+    const quotaPart = partAt(znode.path)
+    if (quotaPart === null) return
     const { count, bytes, ...hard } = parseQuota(znode.data)
     const usage = { count, bytes }
-    this.#put(place.of, place.part === 'usage' ? { usage } : { limits: { ...usage, ...hard } })
+    this.#updateWithUndo(
+      quotaPart.of,
+      quotaPart.part === 'usage' ? { usage } : { limits: { ...usage, ...hard } },
+    )
   }
 
   /** Begins changes that can be rolled back. The tree itself restores the data of stats znodes. */
@@ -159,7 +165,7 @@ export class Quotas {
    * Adds a change to every quota at or above a path. `count` is 1 for a created znode, -1 for a
    * deleted one.
    */
-  #count(path: string, count: number, bytes: number): void {
+  #addUsage(path: string, count: number, bytes: number): void {
     for (const at of this.#paths.upwardsFrom(path)) {
       const usage = this.#byPath.get(at)?.usage ?? null
       if (usage === null) continue
@@ -169,25 +175,25 @@ export class Quotas {
 
   /** Updates a quota after one of its znodes was created or set. */
   #notePart(path: string, data: Uint8Array | null): void {
-    const place = partAt(path)
-    if (place === null) return
-    if (place.part === 'limits') {
-      this.#put(place.of, { limits: parseQuota(data) })
+    const quotaPart = partAt(path)
+    if (quotaPart === null) return
+    if (quotaPart.part === 'limits') {
+      this.#updateWithUndo(quotaPart.of, { limits: parseQuota(data) })
       return
     }
     // Known usage is correct. Only a new stats znode needs a walk over the whole subtree.
-    const usage = this.#byPath.get(place.of)?.usage ?? this.#tree.measure(place.of)
-    this.#setUsage(place.of, usage)
+    const usage = this.#byPath.get(quotaPart.of)?.usage ?? this.#tree.measure(quotaPart.of)
+    this.#setUsage(quotaPart.of, usage)
   }
 
   #setUsage(path: string, usage: QuotaUsage): void {
-    this.#put(path, { usage })
+    this.#updateWithUndo(path, { usage })
     const text = usageText(usage)
     const data = Uint8Array.from(text, (letter) => letter.charCodeAt(0))
     this.#tree.writeStats(quotaPaths(path).stats, data)
   }
 
-  #put(path: string, changed: Partial<Quota>): void {
+  #updateWithUndo(path: string, changed: Partial<Quota>): void {
     const before = this.#byPath.get(path)
     this.#undoLog?.push([path, before])
     const { limits, usage } = { limits: null, usage: null, ...before, ...changed }

@@ -52,7 +52,7 @@ export class TreeDigest {
     znode.addTo(this.#sum)
   }
 
-  /** Removes the hash of a znode that is about to change. */
+  /** Removes the hash of a znode that is about to change. `stale` says what changes: one of `staleness`. */
   remove(znode: Znode, stale: number): void {
     if (znode.stale === staleness.none) {
       znode.subtractFrom(this.#sum)
@@ -63,6 +63,7 @@ export class TreeDigest {
 
   /** Like `remove`, for a znode whose data is about to change. `length` is the length of the new data. */
   removeData(znode: Znode, length: number): void {
+    // If the old data is already counted in `#staleBytes`, replace its length. Otherwise add the path's length too.
     const counted = znode.stale === staleness.data ? znode.dataLength : -znode.path.length
     this.remove(znode, staleness.data)
     this.#staleBytes += length - counted

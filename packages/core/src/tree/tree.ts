@@ -1,6 +1,9 @@
 /**
- * The tree of znodes, and how txns change it. It knows nothing about agreement, sessions or
+ * The tree of znodes, and how txns change it. It knows nothing about consensus, sessions or
  * watches; state/replica.ts combines them.
+ *
+ * Each change also updates the digest (a checksum that peers compare), and marks the znode as dirty for the next
+ * checkpoint (an incremental snapshot). Txns are applied in batches, called pages.
  *
  * Every txn here was checked by the leader and committed. If one does not fit, it is never refused:
  * this replica differs from the others, and an `InvariantError` stops the peer.
@@ -183,6 +186,7 @@ export class Tree {
     const parent = this.#existingParentOf(path, zxid)
     this.#touch(parent, staleness.stat)
     this.#touch(znode, staleness.deleted)
+    // A znode that was created after the last checkpoint is not on disk, and needs no tombstone.
     const { generation, zxid: since } = this.#firstCreate
     if (generation === this.dirty.generation && znode.czxid >= since) this.dirty.drop(znode)
     else this.dirty.remove(znode, { type: 'znode-gone', path })

@@ -265,8 +265,8 @@ export class Znode implements ZnodeRecord, Dirtyable {
     return this.#number(dirtyIndexAt)
   }
 
-  set dirtyIndex(place: number) {
-    this.#put(dirtyIndexAt, place)
+  set dirtyIndex(index: number) {
+    this.#put(dirtyIndexAt, index)
   }
 
   /** Removes the znode's hash from a digest. */
@@ -310,9 +310,9 @@ export class Znode implements ZnodeRecord, Dirtyable {
   removeChild(child: Znode): void {
     const last = this.children?.pop()
     if (this.children === null || last === undefined || last === child) return
-    const place = child.#number(childIndexAt)
-    this.children[place] = last
-    last.#put(childIndexAt, place)
+    const index = child.#number(childIndexAt)
+    this.children[index] = last
+    last.#put(childIndexAt, index)
   }
 
   /** The names of the children, in no particular order. */

@@ -7,6 +7,9 @@
  *   leader     quorum reached       → COMMIT to every synced learner: together with the next
  *                                     PROPOSAL if the next step sends one, otherwise alone
  *
+ * A page is a batch of txns. A learner (follower or observer) is "enrolled" once it has been sent the whole log, and
+ * "synced" once it has been sent UPTODATE. A step is one batch of events that the peer handles.
+ *
  * A follower that forms a quorum with the leader can commit its forwarded writes without that round trip:
  *
  *   leader     log synced up to it  → LEADER-ACK to every such follower
@@ -24,12 +27,12 @@ import type { ZabState } from './state.ts'
 export class Broadcast {
   readonly #state: ZabState
   readonly #learners: ReadonlyMap<PeerId, Learner>
-  /** The end of the durable part of each log, for every voter that counts. */
+  /** The last durable zxid of each peer whose acks count towards a quorum. */
   readonly #positions = new Map<PeerId, number>()
   /** Ends of the pages that are proposed but not committed, oldest first. */
   readonly #outstanding: Zxid[] = []
   /** Whether a COMMIT is pending: `new` if it is from this step, `due` if it is from the previous step. */
-  #unannounced: 'no' | 'new' | 'due' = 'no'
+  #pendingCommit: 'no' | 'new' | 'due' = 'no'
   /** When a commit carries the digest again (D1). */
   #nextDigestMs = 0
   /** True if a learner has forwarded writes since the last proposal. */
@@ -57,7 +60,7 @@ export class Broadcast {
     return Math.max(this.#state.lastCommitted, this.#leaderAckedUpTo) as Zxid
   }
 
-  /** Notes that the log of a voter that counts is durable up to `upTo`. */
+  /** Records that a voter's log is durable up to `upTo`. */
   noteDurable(voter: PeerId, upTo: Zxid): void {
     this.#positions.set(voter, upTo)
   }
@@ -79,7 +82,7 @@ export class Broadcast {
     const refusal = this.#state.commit(reached, '')
     assert(refusal === null, 'Z9: a position is a page end of the history')
     while ((this.#outstanding[0] ?? Infinity) <= reached) this.#outstanding.shift()
-    if (this.#unannounced === 'no') this.#unannounced = 'new'
+    if (this.#pendingCommit === 'no') this.#pendingCommit = 'new'
     if (this.#state.quorum !== quorum) this.advanceCommit()
   }
 
@@ -111,16 +114,16 @@ export class Broadcast {
    * COMMIT and the new PROPOSAL travel together, and each follower wakes up once instead of twice.
    */
   endStep(): void {
-    if (this.#unannounced === 'due') this.announce()
-    if (this.#unannounced === 'no') return
-    this.#unannounced = 'due'
+    if (this.#pendingCommit === 'due') this.announce()
+    if (this.#pendingCommit === 'no') return
+    this.#pendingCommit = 'due'
     this.#state.outbox.stepAgain()
   }
 
   /** Sends the last commit to every synced learner, unless they know it already. */
   announce(): void {
-    if (this.#unannounced === 'no') return
-    this.#unannounced = 'no'
+    if (this.#pendingCommit === 'no') return
+    this.#pendingCommit = 'no'
     const { lastCommitted, machine } = this.#state
     const digest = machine.end.last === lastCommitted ? this.#digestIfDue() : ''
     const commit = { type: 'commit', upTo: lastCommitted, digest } as const
@@ -140,7 +143,7 @@ export class Broadcast {
     return machine.digest
   }
 
-  #voterCatchesUp(): boolean {
+  #isVoterCatchingUp(): boolean {
     for (const { peer, stage, sync } of this.#learners.values()) {
       const catchesUp = stage === 'syncing' && sync?.catchesUp === true
       if (catchesUp && this.#state.quorum.voters.has(peer)) return true
@@ -156,7 +159,7 @@ export class Broadcast {
   propose(): void {
     const { machine, history, options } = this.#state
     while (this.#outstanding.length < options.limits.maxPagesOutstanding) {
-      if (this.#outstanding.length > 0 && this.#voterCatchesUp()) return
+      if (this.#outstanding.length > 0 && this.#isVoterCatchingUp()) return
       const draft = machine.nextDraft(history.end)
       if (draft === null) return
       this.announce()

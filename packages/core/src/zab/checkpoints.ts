@@ -2,6 +2,8 @@
  * Decides when to write a checkpoint (an incremental update of the snapshot on disk), and how much of the log can be
  * purged after it.
  *
+ * The log consists of pages (batches of txns). A `PageEnd` is a position in the log: the last zxid and CRC of a page.
+ *
  * A checkpoint begins after a number of changed records, a number of log bytes, or some time, or when a backup asks for
  * one. Only one runs at a time. It may contain only pages that are committed and durable in this peer's own log, so
  * while a checkpoint is due, only durable pages are applied.
@@ -17,8 +19,10 @@ import type { ZabState } from './state.ts'
 export class Checkpoints {
   readonly #state: ZabState
   #replica: Replica
+  /** The time and the log's byte count when the last checkpoint began. */
   #begunMs = 0
   #begunBytes = 0
+  /** The position of the checkpoint that is being written, or `null`. */
   #writing: PageEnd | null = null
   /** The page end of the snapshot: no page after it may leave the log. */
   #written: PageEnd
@@ -62,6 +66,7 @@ export class Checkpoints {
     state.outbox.add({ type: 'write-checkpoint', checkpoint })
   }
 
+  /** Completes the checkpoint, and purges the log. A synchronizing learner still needs the pages after `pinned`. */
   onWritten(pinned: Zxid | null): void {
     if (this.#writing !== null) this.#written = this.#writing
     this.#writing = null

@@ -5,8 +5,10 @@
  *   FOLLOWERINFO from a quorum → choose the epoch, make it durable here, send LEADERINFO
  *   ACKEPOCH from a quorum     → the history is final for this epoch; write currentEpoch
  *
- * A founding needs all voters instead of a quorum. New epochs are made only here. Invariants: Z1,
- * Z2, Z11, Z16, Z19.
+ * An ensemble's first election, its "founding", needs all voters instead of a quorum. New epochs are made only here.
+ *
+ * Invariants: an epoch has one leader (Z1); a promise is durable before it is sent (Z2); the leader has all committed
+ * txns (Z11); epochs never overflow (Z16); a peer that has lost its store does not count in a quorum (Z19).
  */
 import { assert } from '../assert.ts'
 import type { Configuration } from '../ensemble/configuration.ts'
@@ -29,8 +31,9 @@ export class Discovery {
   readonly #wonWith: { readonly epoch: number; readonly last: Zxid }
   readonly #foundingId: FoundingId
   #epoch = 0
+  /** The sequence number of the log append with this peer's own promise. */
   #promiseSeq = 0
-  #promised = false
+  #isOwnPromiseDurable = false
   #hasQuorum = false
 
   constructor(state: ZabState, learners: ReadonlyMap<number, Learner>, foundingId: FoundingId) {
@@ -64,9 +67,11 @@ export class Discovery {
   }
 
   /**
-   * Returns true if a learner counts in quorums before UPTODATE (Z19). A peer that has promised no epoch since it was
-   * restored may have lost earlier promises, although older versions report `counts`. Its report is only trusted while
-   * an ensemble is first formed, or if server ids are bound to directories (F2).
+   * Returns true if a learner counts in quorums before it is synced, which requires an intact store (Z19).
+   *
+   * The learner reports this as `counts`. But older versions also report it after a restore from a backup, which loses
+   * promises. So a learner without any promise (`acceptedLeader` is 0) is believed only during a founding, or if server
+   * ids are bound to data directories, where a new directory is a new member (F2).
    */
   counts({ counts, acceptedLeader }: Learner['info']): boolean {
     const founds = this.#foundingId !== null && !this.#hasQuorum
@@ -94,8 +99,8 @@ export class Discovery {
   }
 
   onSynced(seq: number): void {
-    if (this.#promised || this.#epoch === 0 || seq < this.#promiseSeq) return
-    this.#promised = true
+    if (this.#isOwnPromiseDurable || this.#epoch === 0 || seq < this.#promiseSeq) return
+    this.#isOwnPromiseDurable = true
     for (const learner of this.#learners.values()) this.inform(learner)
     this.#updateQuorum()
   }
@@ -103,7 +108,7 @@ export class Discovery {
   /** Sends LEADERINFO, but only after this peer's own promise is durable (Z2). */
   inform(learner: Learner): void {
     const configuration = this.#state.configurations.committed
-    if (learner.stage !== 'met' || !this.#promised) return
+    if (learner.stage !== 'met' || !this.#isOwnPromiseDurable) return
     assert(configuration !== null, 'Z2: an epoch belongs to an ensemble')
     learner.stage = 'informed'
     this.#state.send(learner.peer, { type: 'leader-info', epoch: this.#epoch, configuration })
@@ -125,7 +130,8 @@ export class Discovery {
   }
 
   #updateQuorum(): void {
-    if (!this.#hasQuorum && this.#promised) this.#hasQuorum = this.#haveEnoughReached('promised')
+    if (!this.#hasQuorum && this.#isOwnPromiseDurable)
+      this.#hasQuorum = this.#haveEnoughReached('promised')
   }
 
   /**

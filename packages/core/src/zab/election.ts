@@ -60,6 +60,7 @@ export class Election {
   readonly #votedFor = new Set<PeerId>()
   #votedIn = 0
   #nextVoteMs = 0
+  /** When to stop waiting for a better vote, once a quorum agrees. */
   #settledAtMs = Infinity
   #elected: Elected | null = null
 
@@ -119,8 +120,8 @@ export class Election {
     const notification = this.#tally.get(voter)
     if (notification === undefined) return null
     if (!notification.empty) return 'pages of the ensemble'
-    // A restored log has a configuration. So has an empty one after an interrupted founding: then
-    // the best candidate decides.
+    // Both a restored log and an empty log after an interrupted founding have a configuration. Assume a backup only if
+    // the best candidate so far has txns.
     const isRestored =
       notification.configuration !== null && (this.#vote?.last ?? zeroZxid) > zeroZxid
     return isRestored ? 'a restored backup' : 'no page'
@@ -183,6 +184,10 @@ export class Election {
     }
   }
 
+  /**
+   * Handles the vote of a looking peer. A sender in an older round is sent this peer's vote. A newer round replaces
+   * this peer's round and tally. A better vote is adopted and broadcast.
+   */
   #onVote(from: PeerId, message: Notification): void {
     this.#claims.delete(from)
     if (this.#vote === null || !this.#counts(from, message)) return
@@ -225,6 +230,7 @@ export class Election {
     return message.votes || (message.empty && this.#state.mayFound)
   }
 
+  /** Returns true if this peer's store is intact (`remembers`), or the peer may take part in a founding. */
   #votesAtAll(): boolean {
     const state = this.#state
     return state.remembers || (state.isVoter && state.mayFound)
@@ -284,6 +290,7 @@ export class Election {
     for (const peer of links) this.#notify(peer, asks)
   }
 
+  /** Sends this peer's vote. `asks` requests the receiver's vote in reply. */
   #notify(to: PeerId, asks: boolean): void {
     const state = this.#state
     state.send(to, {
@@ -329,14 +336,18 @@ export class Election {
       if (claim.role !== 'leader' || !this.#state.remembers) continue
       const named = [...this.#claims].filter(([, other]) => other.vote.leader === from)
       const supporters = [this.#state.id, ...named.map(([peer]) => peer)]
-      const wanted = this.#votedFor.has(from) && claim.round === this.#votedIn
-      if (wanted || this.#state.quorum.includes(supporters)) {
+      const hasVotedForIt = this.#votedFor.has(from) && claim.round === this.#votedIn
+      if (hasVotedForIt || this.#state.quorum.includes(supporters)) {
         return this.#follow(from, claim.round, false)
       }
     }
     return null
   }
 
+  /**
+   * Returns the result if this peer's candidate has won, otherwise `null`. An ordinary election needs a quorum of peers
+   * with intact stores (`remembers`). A founding needs all voters.
+   */
   #countVotes(): Elected | null {
     const vote = this.#vote
     if (vote === null || vote.leader === 0) return null
@@ -349,7 +360,7 @@ export class Election {
     const isEligible = vote.epoch > 0 || vote.last > zeroZxid || (isBound && mayFound)
     const isElected = isEligible && quorum.includes(remembers ? [...remembering, id] : remembering)
     const ordinary = isElected && remembers
-    const founding = !isElected && this.#founds(agreeing.length)
+    const founding = !isElected && this.#canFound(agreeing.length)
     if (!founding && !ordinary) {
       this.#settledAtMs = Infinity
       return null
@@ -367,7 +378,7 @@ export class Election {
    * Returns true if every listed voter takes part, and no ensemble has written to any of their
    * logs. After a restore, a quorum must have the backup: only a minority may start empty.
    */
-  #founds(agreeingCount: number): boolean {
+  #canFound(agreeingCount: number): boolean {
     const { voters, mayFound, quorum } = this.#state
     if (!mayFound || this.#isFounded || agreeingCount !== voters.length - 1) return false
     const restored = voters.filter((voter) => this.#contentOf(voter) === 'a restored backup')

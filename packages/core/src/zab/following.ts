@@ -5,6 +5,9 @@
  *   SYNCHRONIZATION   ← DIFF | TRUNC | SNAP, ← pages, ← NEWLEADER, history and epoch durable, ACK-LD →
  *   BROADCAST         ← UPTODATE, then ← PROPOSAL, durable, ACK →, ← COMMIT or LEADER-ACK
  *
+ * A learner is a follower or observer, and a page is a batch of txns. ACK-LD acknowledges NEWLEADER. A message that is
+ * out of order violates the protocol (Z14).
+ *
  * The leader's side is in leading.ts. The conversation ends with its link, or with the first
  * message that does not fit. Then the peer goes back to election.
  *
@@ -37,7 +40,7 @@ export class Following {
   /** The peer that the leader has named as the next one, or `null`. */
   successor: PeerId | null = null
   readonly #state: ZabState
-  /** True if this peer's promises and acks count before UPTODATE (Z19). */
+  /** True if this peer counts in quorums before UPTODATE. False if it may have lost its store (Z19). */
   readonly #counts: boolean
   #phase: 'discovery' | 'synchronization' | 'broadcast' = 'discovery'
   #epoch = 0
@@ -50,16 +53,17 @@ export class Following {
   /** The zxid of the last LEADER-ACK. */
   #leaderAckedUpTo = 0
   #lastHeardMs: number
+  /** Counters exchanged in pings and pongs before broadcast. While they rise, a slow sync does not time out. */
   #leaderProgress = 0
   #ownProgress = 0
   #ended: string | null = null
-  /** The reason while in broadcast. It is built once, because every step asks for it. */
-  readonly #follows: string
+  /** The status text in the broadcast phase. Cached, because it is read very often. */
+  readonly #broadcastReason: string
 
   constructor(state: ZabState, elected: Extract<Elected, { type: 'follow' }>) {
     this.#state = state
     this.leader = elected.leader
-    this.#follows = `follows peer ${String(elected.leader)}`
+    this.#broadcastReason = `follows peer ${String(elected.leader)}`
     this.round = elected.round
     this.#counts = state.remembers || elected.founding
     this.#lastHeardMs = state.nowMs
@@ -95,7 +99,7 @@ export class Following {
   }
 
   get reason(): string {
-    if (this.#phase === 'broadcast') return this.#follows
+    if (this.#phase === 'broadcast') return this.#broadcastReason
     const leader = `peer ${String(this.leader)}`
     if (this.#incoming.receivesSnapshot) return `receives a snapshot from ${leader}`
     return this.#phase === 'discovery'
@@ -120,7 +124,7 @@ export class Following {
   }
 
   onSynced(seq: number): void {
-    if (this.#phase !== 'broadcast') this.#progress()
+    if (this.#phase !== 'broadcast') this.#noteProgress()
     while ((this.#waiting[0]?.seq ?? Infinity) <= seq) this.#waiting.shift()?.then()
     this.#ackDurable()
     this.#commitEarly()
@@ -132,7 +136,7 @@ export class Following {
 
   /** Notes that the store is reading or writing for this peer: a slow disk is not a dead one. */
   onStoreProgress(): void {
-    this.#progress()
+    this.#noteProgress()
   }
 
   onMessage(message: Exclude<Message, { type: 'notification' | 'report' }>): void {
@@ -149,11 +153,11 @@ export class Following {
         this.#endIf(this.#onPlan(message))
         return
       case 'snap-chunk':
-        this.#progress()
+        this.#noteProgress()
         this.#endIf(this.#incoming.onChunk(message))
         return
       case 'proposal':
-        if (this.#phase !== 'broadcast') this.#progress()
+        if (this.#phase !== 'broadcast') this.#noteProgress()
         this.#endIf(this.#incoming.onPage(message.page, this.#epoch))
         return
       case 'new-leader':
@@ -196,20 +200,20 @@ export class Following {
   /** Acks a chunk that is written to the new snapshot, so that the leader may send another. */
   onChunkWritten(transfer: number, number: number): void {
     if (!this.#incoming.isReceiving(transfer)) return
-    this.#progress()
+    this.#noteProgress()
     this.#send({ type: 'snap-ack', number })
   }
 
   /** Switches to the new, verified snapshot. Asks for later pages once that is durable. */
   onSnapshotReceived(transfer: number, replica: Replica): void {
     if (!this.#incoming.isReceiving(transfer)) return
-    this.#progress()
+    this.#noteProgress()
     const installed = this.#incoming.install(replica)
     if (typeof installed === 'string') {
       this.#end(installed)
       return
     }
-    this.#wait(installed.seq, () => {
+    this.#whenDurable(installed.seq, () => {
       this.#incoming.onInstalled()
     })
   }
@@ -242,6 +246,7 @@ export class Following {
     this.#send({ type: 'pong', epoch: this.#epoch, round: 0, proofs: null, progress })
   }
 
+  /** Promises the leader's epoch, unless that breaks an earlier promise. Sends ACKEPOCH once the promise is durable. */
   #onLeaderInfo({ epoch, configuration }: Received<'leader-info'>): void {
     const state = this.#state
     if (this.#phase !== 'discovery' || this.#epoch !== 0) {
@@ -257,7 +262,7 @@ export class Following {
       return
     }
     if (this.#refusesConfiguration(configuration)) return
-    this.#progress()
+    this.#noteProgress()
     this.#epoch = epoch
     const records: LogRecord[] = []
     // Z19: record the data loss first. Once the log has a page, a restart could not tell it from an intact log.
@@ -271,7 +276,7 @@ export class Following {
     }
     if (records.length === 0) this.#ackEpoch()
     else
-      this.#wait(state.append(...records), () => {
+      this.#whenDurable(state.append(...records), () => {
         this.#ackEpoch()
       })
   }
@@ -317,7 +322,7 @@ export class Following {
 
   #onPlan(plan: Received<'diff' | 'trunc' | 'snap'>): string | null {
     if (this.#phase !== 'synchronization') return `Z14: ${plan.type} outside synchronization`
-    this.#progress()
+    this.#noteProgress()
     return this.#incoming.onPlan(plan)
   }
 
@@ -331,10 +336,11 @@ export class Following {
       this.#end(`Z13: NEWLEADER ends at ${formatZxid(message.end)}, this log does not`)
       return
     }
-    this.#progress()
-    // History before epoch, in one append; ACK-LD when that is durable (ZOOKEEPER-4643).
+    this.#noteProgress()
+    // The epoch is logged after the history, so a crash cannot leave the new epoch with an old history. ACK-LD waits
+    // until both are durable (ZOOKEEPER-4643).
     const seq = this.#state.append({ type: 'current-epoch', epoch: this.#epoch })
-    this.#wait(seq, () => {
+    this.#whenDurable(seq, () => {
       const upTo = this.#state.history.durable.last
       this.#newLeaderAcked = true
       this.#lastAcked = upTo
@@ -351,7 +357,7 @@ export class Following {
       this.#end('Z14: UPTODATE twice')
       return
     }
-    this.#progress()
+    this.#noteProgress()
     this.#commit(committed, '')
     this.#upToDateAt = committed
     this.#maybeSynced()
@@ -367,7 +373,7 @@ export class Following {
   }
 
   #onCommit({ upTo, digest }: Received<'commit'>): void {
-    if (this.#phase !== 'broadcast') this.#progress()
+    if (this.#phase !== 'broadcast') this.#noteProgress()
     this.#commit(upTo, digest)
   }
 
@@ -405,11 +411,11 @@ export class Following {
     }
   }
 
-  #wait(seq: number, then: () => void): void {
+  #whenDurable(seq: number, then: () => void): void {
     this.#waiting.push({ seq, then })
   }
 
-  #progress(): void {
+  #noteProgress(): void {
     this.#ownProgress += 1
     this.#lastHeardMs = this.#state.nowMs
   }

@@ -2,6 +2,9 @@
  * The leader's heartbeat: pings the learners, runs the quorum rounds (rounds.ts), and checks that a
  * quorum still answers.
  *
+ * A round is a numbered ping. Once a quorum has echoed the number, the leader knows that it still led when the round
+ * began. Pongs also carry `proofs`: the heartbeats of the client sessions that the learner hosts.
+ *
  * An established leader must hear from a quorum of synced learners. Before that, it may continue as
  * long as a quorum makes progress. Its pings carry a counter that rises only while it may continue.
  * A learner that is not synced yet keeps waiting while the counter rises, so a slow disk, its own or
@@ -58,6 +61,7 @@ export class Heartbeat {
       this.#ping(epoch, 0)
       return
     }
+    // The leader hosts sessions too. Deliver and acknowledge their heartbeats directly, as pong and ping would.
     const proofs = machine.takeSessionHeartbeats()
     if (proofs !== null) machine.onSessionHeartbeats(id, proofs)
     machine.onHeartbeatsAcknowledged(machine.proofsAcknowledged(id), history.end.last)
@@ -92,11 +96,11 @@ export class Heartbeat {
     const silentPeerMs = silence.ms
     const alive = countedIn(this.#learners.values(), 'acked', 'synced')
     if (!established) {
-      const isWhole = voters.every((voter) => voter === id || this.#learners.has(voter))
+      const hasAllVoters = voters.every((voter) => voter === id || this.#learners.has(voter))
       for (const { peer, counts, stage, lastProgressMs } of this.#learners.values()) {
         // An ensemble's first epoch needs every voter's promise. Voters that have promised count as alive while they
         // wait.
-        const waits = isWhole && stage === 'promised'
+        const waits = hasAllVoters && stage === 'promised'
         if (counts && (waits || nowMs - lastProgressMs <= silentPeerMs)) alive.push(peer)
       }
     }

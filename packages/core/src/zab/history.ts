@@ -218,7 +218,7 @@ export class History {
     const most = this.totalBytes - keepBytes
     const count = Math.min(
       this.#upperBound(limit),
-      this.#leading(({ totalBytes }) => totalBytes <= most),
+      this.#countWhile(({ totalBytes }) => totalBytes <= most),
     )
     return this.#entries[count - 1] ?? this.start
   }
@@ -238,11 +238,11 @@ export class History {
 
   /** Returns the number of page ends at or before `zxid`. */
   #upperBound(zxid: Zxid): number {
-    return this.#leading(({ last }) => last <= zxid)
+    return this.#countWhile(({ last }) => last <= zxid)
   }
 
   /** Counts the leading entries that satisfy `matches`, by binary search. No later entry may satisfy it. */
-  #leading(matches: (entry: Entry) => boolean): number {
+  #countWhile(matches: (entry: Entry) => boolean): number {
     let low = 0
     let high = this.#entries.length
     while (low < high) {

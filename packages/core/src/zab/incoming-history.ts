@@ -24,7 +24,7 @@ interface IncomingSnapshot {
 
 export class IncomingHistory {
   readonly #state: ZabState
-  #planned = false
+  #hasPlan = false
   #transfer: IncomingSnapshot | null = null
   /** True once the record that switches to the snapshot was handed to the log. */
   #switching = false
@@ -40,17 +40,21 @@ export class IncomingHistory {
 
   /** True once this log is a prefix of the leader's, so that pages may follow. */
   get takesPages(): boolean {
-    return this.#planned && this.#transfer === null
+    return this.#hasPlan && this.#transfer === null
   }
 
+  /**
+   * Handles the leader's first sync message. DIFF: this log is a prefix of the leader's, and the missing pages (batches
+   * of txns) follow. TRUNC: the same, after this log is cut back. SNAP: a snapshot replaces the log.
+   */
   onPlan(plan: Received<'diff' | 'trunc' | 'snap'>): string | null {
-    if (this.#planned) return `Z14: ${plan.type} a second time`
-    this.#planned = true
+    if (this.#hasPlan) return `Z14: ${plan.type} a second time`
+    this.#hasPlan = true
     if (plan.type === 'snap') return this.#beginSnapshot(plan.at)
     const { history } = this.#state
     const common = plan.type === 'diff' ? plan.after : plan.to
     const ours = history.find(common.last)
-    if (ours === undefined) return this.#unknown(common)
+    if (ours === undefined) return this.#refuseUnknownPosition(common)
     if (!samePageEnd(ours, common)) {
       return this.#diverged(
         `the page that ends at ${formatZxid(common.last)} differs from the leader's`,
@@ -139,10 +143,10 @@ export class IncomingHistory {
   }
 
   /**
-   * Refuses a common page end that this log does not have. Before the last commit this means that
-   * the ensemble has diverged; after it, only that the leader is wrong.
+   * Handles a DIFF or TRUNC position that this log does not have. If the position is before the last commit, committed
+   * histories differ, and the peer stops. Otherwise only the conversation ends.
    */
-  #unknown({ last }: PageEnd): string {
+  #refuseUnknownPosition({ last }: PageEnd): string {
     const what = `the histories part at ${formatZxid(last)}, which is no page end of this log`
     const { lastCommitted } = this.#state
     if (last >= lastCommitted) return `Z13: ${what}`

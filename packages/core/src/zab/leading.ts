@@ -6,6 +6,9 @@
  *                     ACK-LD from a quorum, and the own disk → established, UPTODATE
  *   BROADCAST         broadcast.ts: PROPOSAL, ACK, COMMIT
  *
+ * A learner is a follower or observer, and a page is a batch of txns. ACK-LD acknowledges NEWLEADER. A round is a
+ * numbered ping by which a quorum confirms that this peer still leads.
+ *
  * Learners come and go in every phase. The learner's side is in following.ts.
  *
  * Invariants: Z1, an epoch has one leader; Z11, an established leader has all that was committed;
@@ -88,7 +91,7 @@ export class Leading {
     return pinned
   }
 
-  /** See `Agreement`. */
+  /** An upper bound of the zxids that any peer has committed. */
   get readIndex(): Zxid {
     return this.#broadcast.readIndex
   }
@@ -147,6 +150,7 @@ export class Leading {
     else this.#end(lost)
   }
 
+  /** Handles the disk's confirmation of all log appends up to `seq`. */
   onSynced(seq: number): void {
     this.#discovery.onSynced(seq)
     this.#maybeSynchronize()

@@ -114,6 +114,7 @@ export class LearnerSync {
     if (reader === this.#reader) this.#failure = `the log could not be read: ${reason}`
   }
 
+  /** Continues once the learner's log is durable up to `upTo`. After a snapshot, this ack confirms its installation. */
   onDiffAck(upTo: Zxid): void {
     if (this.#transfer !== null) {
       if (!this.#transfer.done || upTo !== this.#transfer.at?.last) return
@@ -175,7 +176,7 @@ export class LearnerSync {
   #continue(): void {
     const { history, options } = this.#state
     const { maxLogReadBytes, maxUnsyncedBytes } = options.limits
-    // A learner leaves at `maxUnsyncedBytes`.
+    // Stay well below `maxUnsyncedBytes`: a learner disconnects if that much waits for its disk.
     const maxUnackedBytes = Math.min(maxPiecesAhead * maxLogReadBytes, maxUnsyncedBytes / 2)
     this.#pagesSinceMs ??= this.#state.nowMs
     while (!this.#enrolled && this.#reader === 0 && this.#unackedBytes < maxUnackedBytes) {

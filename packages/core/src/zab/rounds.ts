@@ -2,7 +2,7 @@
  * Quorum rounds prove that a leader was still the leader at some moment after a request arrived. A round is a number on
  * a ping. A learner that still follows echoes the number, which also confirms every earlier round. Three things wait
  * for a round: linearizable reads, acknowledgements of session heartbeats, and the admission of a peer that has lost
- * its store (C7, C8, S4, Z19).
+ * its store (invariants C7, C8, S4 and Z19 in PROTOCOL.md).
  */
 import type { Quorum } from '../ensemble/quorum.ts'
 import type { PeerId } from '../ids.ts'

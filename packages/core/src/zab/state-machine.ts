@@ -1,7 +1,9 @@
 /**
- * The interface of the state machine that agreement drives: it learns who leads, applies committed
- * pages in order, and drafts the next page. `peer/request-router.ts` implements it. The only txns that
- * agreement reads itself are configurations.
+ * The interface of the state machine that the consensus layer (Zab) drives: it learns who leads, applies committed
+ * pages (batches of txns) in order, and drafts the next page. `peer/request-router.ts` implements it. The only txns
+ * that Zab reads itself are configurations.
+ *
+ * A learner is a follower or observer. A round is a numbered ping by which a quorum confirms the leadership.
  */
 import type { Configuration } from '../ensemble/configuration.ts'
 import type { PeerId } from '../ids.ts'

@@ -1,7 +1,10 @@
 /**
- * The state that agreement keeps in every phase: the promised epochs (TLA+: acceptedEpoch,
+ * The state that Zab keeps in every phase: the promised epochs (TLA+: acceptedEpoch,
  * currentEpoch), the history, the configuration, the links, and the appends that the disk has not
  * confirmed. Everything else belongs to the object of a phase and is dropped with it.
+ *
+ * The history is the log of pages (batches of txns). Each append has a sequence number, `seq`, which the disk confirms
+ * after fsync. A step is one batch of events that the peer handles. An ensemble is "founded" by its first election.
  *
  * Invariants: Z2, promises never decrease, and currentEpoch ≤ acceptedEpoch; Z17, applied ≤
  * committed ≤ logged.
@@ -63,6 +66,7 @@ export class ZabState {
   readonly configurations: Configurations
   /** This peer's server id. With discovery it can change, and is 0 while the peer is not a member. */
   id: PeerId
+  /** Why the store may have lost data, or `null`. Cleared once the peer has synced with a leader. */
   damaged: string | null
   lastCommitted: Zxid
   /** While true, only durable pages are applied, so that a checkpoint can begin. */
@@ -215,6 +219,7 @@ export class ZabState {
   get remembers(): boolean {
     if (this.damaged !== null) return false
     if (this.isBound) return true
+    // Either the peer has joined an epoch after its last txn, or the running ensemble has written to its log.
     return this.#currentEpoch > epochOf(this.history.end.last) || !this.mayFound
   }
 
@@ -229,11 +234,11 @@ export class ZabState {
     if (this.#openAppends.at(-1)?.seq !== seq) {
       this.#openAppends.push({ seq, sinceMs: this.nowMs })
     }
-    for (const record of records) this.#note(record, seq)
+    for (const record of records) this.#applyRecord(record, seq)
     return seq
   }
 
-  #note(record: LogRecord, seq: number): void {
+  #applyRecord(record: LogRecord, seq: number): void {
     switch (record.type) {
       case 'page':
         this.history.append(record.page, seq)

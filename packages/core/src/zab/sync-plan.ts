@@ -1,6 +1,10 @@
 /**
  * Decides how a learner's history becomes the leader's. It is a pure function of page ends.
  *
+ * A learner is a follower or observer. A page is a batch of txns, and its end is its last zxid with its CRC. Example,
+ * with zxids as epoch:counter: the learner ends at 3:9, and the leader has epoch 3 up to 3:7, then epoch 4. The learner
+ * truncates to 3:7, and receives epoch 4.
+ *
  * The pages of one epoch were broadcast by one leader in one order. So if two logs both have pages
  * of an epoch, they agree on that epoch up to the end of the shorter one. The newest such place is
  * where the histories part: the learner's pages after it are cut (TRUNC), the leader's pages after
@@ -20,9 +24,8 @@ export type SyncPlan =
   | { readonly type: 'snap' }
 
 /**
- * Finds the place where the two histories part, and returns how to continue. It also returns a page
- * end that has the same zxid but another CRC: the learner then sees that the ensemble has diverged,
- * and stops.
+ * Finds the last position that both histories share, and returns how to continue. CRCs are not compared here: the
+ * learner does that, and stops if they differ.
  */
 export function planSync(
   leader: History,

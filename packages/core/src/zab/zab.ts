@@ -1,5 +1,5 @@
 /**
- * Agreement: the only place where a phase changes. A peer is in ELECTION, or follows, or leads.
+ * Zab consensus: the only place where a phase changes. A peer is in ELECTION, or follows, or leads.
  * Each of these is one object that holds all its state and is replaced as a whole, so nothing stale
  * survives. DISCOVERY, SYNCHRONIZATION and BROADCAST are phases of following and of leading.
  *
@@ -35,13 +35,13 @@ export class Zab implements Agreement {
   readonly #ensembleId: number
   readonly #rounds: RoundCounter = { round: 0 }
   /** FOLLOWERINFO from linked peers that elected this one before it knew of its election. */
-  readonly #infos = new Map<PeerId, FollowerInfo>()
+  readonly #earlyFollowerInfos = new Map<PeerId, FollowerInfo>()
   #phase: Phase
   #lastReason = 'starts'
   /** When the last election has ended. */
   #electedMs = 0
   /** The configuration in force when the links were last checked against it. */
-  #checked: Configuration | null = null
+  #checkedConfiguration: Configuration | null = null
   /** True if another peer is to lead: this one is no candidate in the next election. */
   #standsAsideNext = false
   #closing = false
@@ -127,7 +127,7 @@ export class Zab implements Agreement {
     if (id === state.id || this.#phase instanceof Leading) return
     const reason = id === 0 ? 'is no member any more' : 'starts'
     for (const peer of [...state.links]) state.disconnect(peer, reason)
-    this.#infos.clear()
+    this.#earlyFollowerInfos.clear()
     state.id = id
     this.#startElection(reason)
     state.machine.renumber(id)
@@ -165,7 +165,7 @@ export class Zab implements Agreement {
   onLinkUp(peer: PeerId, directoryId?: DirectoryId): void {
     const state = this.#state
     state.linkUp(peer, directoryId)
-    this.#infos.delete(peer)
+    this.#earlyFollowerInfos.delete(peer)
     if (state.id === 0 || state.isImpostor(peer)) state.disconnect(peer, impostorReason)
     else if (this.#phase instanceof Election) this.#phase.onLinkUp(peer)
     else this.#notify(peer, false)
@@ -269,12 +269,12 @@ export class Zab implements Agreement {
   }
 
   /** True for a closing peer that only waits for its disk: no peer should vote for it now. */
-  get #standsAside(): boolean {
+  get #isAwaitingClose(): boolean {
     return this.#closing && this.#phase instanceof Election
   }
 
   #tickPhase(): void {
-    if (this.#state.checksSilence && !this.#standsAside) this.#phase.onTick()
+    if (this.#state.checksSilence && !this.#isAwaitingClose) this.#phase.onTick()
   }
 
   #notifySyncs(notify: (sync: LearnerSync) => void): void {
@@ -284,7 +284,7 @@ export class Zab implements Agreement {
 
   /** Forgets what a peer has said on a link that is gone. */
   #forget(peer: PeerId, reason: string): void {
-    this.#infos.delete(peer)
+    this.#earlyFollowerInfos.delete(peer)
     const phase = this.#phase
     if (!(phase instanceof Following)) phase.onLinkDown(peer)
     else if (phase.leader === peer) this.#startElection(`the link to the leader broke: ${reason}`)
@@ -293,8 +293,8 @@ export class Zab implements Agreement {
   /** F1: after a configuration change, disconnects peers whose server id now belongs to another data directory. */
   #dropImpostors(): void {
     const state = this.#state
-    if (state.configuration === this.#checked) return
-    this.#checked = state.configuration
+    if (state.configuration === this.#checkedConfiguration) return
+    this.#checkedConfiguration = state.configuration
     for (const peer of [...state.links].filter((one) => state.isImpostor(one))) {
       state.disconnect(peer, impostorReason)
       this.#forget(peer, impostorReason)
@@ -318,9 +318,9 @@ export class Zab implements Agreement {
   }
 
   /**
-   * Returns false if the expected leader now does something else. It is still the leader if it says
-   * so, or if it was elected but does not know it yet. Notifications from before its election may
-   * arrive late, because votes and epochs use different lanes.
+   * Returns false if a notification from this peer's leader shows that it no longer leads. A `looking` notification
+   * from the round of its election, or earlier, may be harmless: the leader does not know yet that it has won, or the
+   * notification was overtaken by LEADERINFO, which travels on another lane of the link.
    */
   #stillLeads(phase: Following, { role, round, vote }: Notification): boolean {
     if (role === 'leader') return true
@@ -329,7 +329,7 @@ export class Zab implements Agreement {
   }
 
   #onFollowerInfo(from: PeerId, info: FollowerInfo): void {
-    if (this.#phase instanceof Election) this.#infos.set(from, info)
+    if (this.#phase instanceof Election) this.#earlyFollowerInfos.set(from, info)
     else this.#state.disconnect(from, `peer ${String(this.#state.id)} does not lead`)
   }
 
@@ -352,17 +352,19 @@ export class Zab implements Agreement {
   }
 
   #lead(founding: boolean): void {
-    const infos = new Map([...this.#infos].filter(([peer]) => this.#state.isLinked(peer)))
-    this.#infos.clear()
+    const infos = new Map(
+      [...this.#earlyFollowerInfos].filter(([peer]) => this.#state.isLinked(peer)),
+    )
+    this.#earlyFollowerInfos.clear()
     this.#phase = new Leading(this.#state, founding ? this.#ensembleId : null, infos)
   }
 
   #follow(elected: Extract<Elected, { type: 'follow' }>): void {
     const { id } = this.#state
-    for (const peer of this.#infos.keys()) {
+    for (const peer of this.#earlyFollowerInfos.keys()) {
       this.#state.disconnect(peer, `peer ${String(id)} follows ${String(elected.leader)}`)
     }
-    this.#infos.clear()
+    this.#earlyFollowerInfos.clear()
     this.#phase = new Following(this.#state, elected)
   }
 

@@ -96,7 +96,7 @@ export const agreementMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${zab}/following.ts`,
-        from: 'this.#wait(state.append(...records), () => {\n        this.#ackEpoch()\n      })',
+        from: 'this.#whenDurable(state.append(...records), () => {\n        this.#ackEpoch()\n      })',
         to: '{ state.append(...records); this.#ackEpoch() }',
       },
     ],
@@ -124,7 +124,7 @@ export const agreementMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${zab}/following.ts`,
-        from: 'this.#wait(seq, () => {\n      const upTo = this.#state.history.durable.last',
+        from: 'this.#whenDurable(seq, () => {\n      const upTo = this.#state.history.durable.last',
         to: ';((_: number, then: () => void) => then())(seq, () => {\n      const upTo = this.#state.history.end.last',
       },
     ],

@@ -18,8 +18,8 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/formation/bootstrap.ts`,
-        from: 'return apart === undefined ? null',
-        to: 'return apart === undefined || view > 0 ? null',
+        from: 'return dissenter === undefined ? null',
+        to: 'return dissenter === undefined || view > 0 ? null',
       },
     ],
     found: failing(scenarios, 'replicas that find different others wait'),
@@ -117,7 +117,7 @@ export const formationMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/zab/zab.ts`,
-        from: 'if (state.configuration === this.#checked) return',
+        from: 'if (state.configuration === this.#checkedConfiguration) return',
         to: 'if (state.isBound) return',
       },
     ],

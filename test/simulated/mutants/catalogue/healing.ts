@@ -181,8 +181,8 @@ export const healingMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${formation}/healing.ts`,
-        from: 'if (isOutbid && own.leader !== 0)',
-        to: 'if (isOutbid && own.leader < 0)',
+        from: 'if (loserHasReachedEpoch && own.leader !== 0)',
+        to: 'if (loserHasReachedEpoch && own.leader < 0)',
       },
     ],
     found: failing(restarts, 'the recovered one wins'),

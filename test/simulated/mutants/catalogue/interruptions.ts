@@ -18,8 +18,8 @@ export const interruptionMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${formation}/clearance.ts`,
-        from: 'isFinal = isManualSeed(own.configuration)',
-        to: 'isFinal = isManualSeed(null)',
+        from: 'isManuallyRecovered = isManualSeed(own.configuration)',
+        to: 'isManuallyRecovered = isManualSeed(null)',
       },
     ],
     found: failing(interruptions, 'the seed serves although'),
@@ -198,8 +198,8 @@ export const interruptionMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${formation}/restart-hold.ts`,
-        from: 'restartHoldMs, this.#sessionsMs',
-        to: 'restartHoldMs, isClosing ? 0 : this.#sessionsMs',
+        from: 'restartHoldMs, this.#sessionExpiryMs',
+        to: 'restartHoldMs, isClosing ? 0 : this.#sessionExpiryMs',
       },
     ],
     found: failing(interruptions, 'before the longest session'),

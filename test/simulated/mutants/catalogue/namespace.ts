@@ -163,8 +163,8 @@ export const namespaceMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${core}/leader/outstanding-changes.ts`,
-        from: 'if (znode.ephemeralOwner !== noSession) {\n      this.#sessions.get(znode.ephemeralOwner)?.removeEphemeral(znode.path)\n    }\n    this.#change(parent, zxid)',
-        to: 'this.#change(parent, zxid)',
+        from: 'if (znode.ephemeralOwner !== noSession) {\n      this.#sessions.get(znode.ephemeralOwner)?.removeEphemeral(znode.path)\n    }\n    this.#beforeChange(parent, zxid)',
+        to: 'this.#beforeChange(parent, zxid)',
       },
     ],
     found: differential,
