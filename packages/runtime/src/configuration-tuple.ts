@@ -50,31 +50,35 @@ export function readMembers(tuple: Tuple): readonly Member[] {
   return tuple.each('members', (members) => readMember(members.tuple('a member')), maxMembers)
 }
 
+/**
+ * Reads `[id, role, host, port, weight, group, clientHost, clientPort, directoryId, zone, hasLeft]`. The tuple may end
+ * after `role`, `port` or `clientPort`.
+ */
 function readMember(tuple: Tuple): Member {
   const { isStored, roles } = tuple.format
   const id = isStored ? tuple.count('id') : tuple.integer('id', 1, maxPeerId)
   const member = { id, role: tuple.choice('role', roles) }
   const hasAddressFields = tuple.more
   const address = readAddress(tuple)
-  const placed = address === null ? member : { ...member, address }
+  const withAddress = address === null ? member : { ...member, address }
   // An empty address is stored only as a placeholder, so more fields must follow it.
   const needsMore = isStored && hasAddressFields && address === null
-  if (!tuple.more && !needsMore) return placed
+  if (!tuple.more && !needsMore) return withAddress
   const weight = tuple.integer('weight', 0, maxWeight)
   const group = tuple.integer('group', 0, maxPeerId)
   const clientAddress = readAddress(tuple)
-  const binding = readBinding(tuple)
+  const discovery = readDiscoveryFields(tuple)
   tuple.end()
   return {
-    ...placed,
-    ...binding,
+    ...withAddress,
+    ...discovery,
     ...(clientAddress === null ? {} : { clientAddress }),
     ...(weight === 0 ? {} : { weight }),
     ...(group === 0 ? {} : { group }),
   }
 }
 
-function readBinding(tuple: Tuple): Pick<Member, 'directoryId' | 'zone' | 'hasLeft'> {
+function readDiscoveryFields(tuple: Tuple): Pick<Member, 'directoryId' | 'zone' | 'hasLeft'> {
   if (!tuple.more) return {}
   const directoryId = tuple.directoryId('directoryId')
   const zone = tuple.stringOrNull('zone', maxZoneLength)

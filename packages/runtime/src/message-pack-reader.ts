@@ -6,7 +6,7 @@
  * page. It also decodes maps, references and the extensions of the host application. This reader refuses maps,
  * extensions, 32-bit floats, 64-bit integers, deep nesting, and bytes after the value.
  *
- * Invariants: D1, D2 the same bytes give the same text on every peer and after every restart.
+ * Invariant: the same bytes give the same text on every peer and after every restart (D1, D2).
  */
 import { decodeSurrogates, type copyOfData } from '@conclave/core/internal'
 import { shortAscii } from './short-ascii.ts'

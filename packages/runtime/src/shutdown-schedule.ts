@@ -35,13 +35,24 @@ export interface ShutdownFacts {
   readonly peer?: { readonly workMs: number | 'timeoutMs' | undefined } | undefined
 }
 
-/** When each step ends at the latest. Until `lease`, no other process can get what a callback still owns. */
+/**
+ * When each step ends at the latest:
+ * - `grace`: running work may finish undisturbed. Then all signals abort.
+ * - `flush`: writes that were already accepted complete.
+ * - `handles`: the application releases the locks that it got from `acquire`.
+ * - `callbacks`: the aborted callbacks return.
+ * - `peer`: the peer hands its vote over to another peer, and closes.
+ * - `lease`: until then, no other process can get a lock that a callback still holds.
+ */
 export type Schedule = Record<
   'grace' | 'flush' | 'handles' | 'callbacks' | 'peer' | 'lease',
   number
 >
 
-/** Plans the shutdown of an app. */
+/**
+ * Plans the shutdown of an app. `timeoutMs` limits the whole shutdown if a peer closes too. Without a peer, or with
+ * `workMs: 'timeoutMs'`, it limits only the wait for callbacks.
+ */
 export function planShutdown(
   { graceMs = 0, timeoutMs }: Partial<Record<'graceMs' | 'timeoutMs', number | undefined>>,
   { startMs, abortMs, leaveMs, sessionTimeoutMs = 0, peer }: ShutdownFacts,
@@ -56,6 +67,7 @@ export function planShutdown(
     totalMs = timeoutMs ?? Math.max(defaultTotalMs, graceMs + 2 * peerMs)
   }
   const endMs = startMs + totalMs
+  // Caps a deadline, so that `peerMs` (at most half of the total) is left for closing the peer.
   const beforePeer = (ms: number): number => Math.min(ms, endMs - Math.min(peerMs, totalMs / 2))
   const grace = abortMs ?? beforePeer(startMs + graceMs)
   workMs ??= Infinity

@@ -145,7 +145,7 @@ export class AppLocks {
         this.#ownWaits.hold(target, fn, held),
       )
       await held.release()
-      // The callback can end while the event of the deletion is still in flight.
+      // Report a deletion that only the release has noticed: the callback ended before the watch event arrived.
       if (held.wasDeleted && (ending.abort ?? 'asked') === 'asked') {
         const message = `${what} was lost before its release, so another owner may have run at the same time: somebody deleted its znode; stop when the signal aborts, and fence writes with the token`
         this.#reconnecting.onError(
@@ -167,7 +167,8 @@ export class AppLocks {
     const call = checkHoldCall(given)
     return this.#reconnecting.owning(what, async () => {
       const held = await this.#take(target, this.#deadline(what, call, mode), mode)
-      if (held !== undefined) this.#reconnecting.keepOwning(what, this.#keep(what, held, call))
+      if (held !== undefined)
+        this.#reconnecting.keepOwning(what, this.#superviseHandle(what, held, call))
       return held
     })
   }
@@ -192,6 +193,7 @@ export class AppLocks {
     )
   }
 
+  /** Runs `fn` with several locks, or with reentrant ones. Locks that the calling callback holds are re-entered. */
   #runAll<T>(
     names: readonly string[],
     fn: (held: HeldLocks) => T | PromiseLike<T>,
@@ -211,7 +213,7 @@ export class AppLocks {
       const deadline = this.#deadline(what, call, mode)
       const locks = await takeAll(names, (name, lost) => {
         const entry = outer.get(name)
-        if (entry?.isOver === false) return this.#enter(entry, deadline)
+        if (entry?.isOver === false) return this.#reenter(entry, deadline)
         return this.#take(this.named(name), deadline, mode, lost)
       })
       if (locks === undefined) return undefined
@@ -225,6 +227,7 @@ export class AppLocks {
     })
   }
 
+  /** Calls `fn` with self-deadlock detection, and makes reentrant locks visible to its nested calls. */
   #callWith<T>(
     locks: ReadonlyMap<string, Held>,
     signal: LinkedSignal,
@@ -277,7 +280,7 @@ export class AppLocks {
   }
 
   /** Re-enters a held lock, after earlier reentrant calls have left. */
-  async #enter(entry: Entry, deadline: Deadline): Promise<Held> {
+  async #reenter(entry: Entry, deadline: Deadline): Promise<Held> {
     const { clock, longWaits } = this.#reconnecting
     const { what, path } = this.named(entry.name)
     const { id = '' } = this.#options
@@ -298,7 +301,7 @@ export class AppLocks {
   }
 
   /** Supervises a handle until it is released, its session ends, or shutdown stops waiting for it. */
-  async #keep(what: string, held: Holding, call: CheckedHoldCall): Promise<void> {
+  async #superviseHandle(what: string, held: Holding, call: CheckedHoldCall): Promise<void> {
     const { clock, closing, onError } = this.#reconnecting
     const over = link(held.sessionAlive)
     held.onRelease(() => over.abort(undefined))

@@ -47,14 +47,14 @@ export class OwnWaits {
     this.#onError = onError
   }
 
-  /** Calls the function of an owner of the lock. */
+  /** Runs a lock's callback inside the marker frame, and tracks the lock as held meanwhile. */
   hold<T>({ path, isShared }: LockTarget, fn: LockFunction<T>, owner: HeldLock): Promise<T> {
     const held = this.#held.get(path) ?? this.#begin(path, isShared, owner)
     held.latest = owner
     return held.frame(fn, owner)
   }
 
-  /** Calls the function of an owner of several locks. */
+  /** Like `hold`, for several locks: nests one marker frame per lock. */
   async holdAll<T>(
     locks: readonly (readonly [LockTarget, HeldLock])[],
     fn: () => T | PromiseLike<T>,
@@ -70,7 +70,9 @@ export class OwnWaits {
   /** Settles like `call`, a lock acquisition that has just started, and inspects it if it is a suspect. */
   watch<T>({ what: name, path, isShared }: LockTarget, call: Promise<T>): Promise<T> {
     const held = this.#held.get(path)
-    return held === undefined || (held.isShared && isShared) ? call : this.#watch(name, held, call)
+    return held === undefined || (held.isShared && isShared)
+      ? call
+      : this.#inspectSuspect(name, held, call)
   }
 
   #begin(path: string, isShared: boolean, latest: HeldLock): Held {
@@ -102,14 +104,18 @@ export class OwnWaits {
     for (const wake of held.suspects) wake()
   }
 
-  async #watch<T>(name: string, held: Held, asked: Promise<T>): Promise<T> {
+  /**
+   * Waits for the acquisition, and checks its own stack when the timer wakes it. The check must run here, because only
+   * this function's async stack trace shows who awaits the acquisition.
+   */
+  async #inspectSuspect<T>(name: string, held: Held, asked: Promise<T>): Promise<T> {
     const suspects = (held.suspects ??= new Set())
     let wake = (): void => undefined
     const woken = new Promise<void>((resolve) => (wake = resolve))
     suspects.add(wake)
     this.#contended.add(held)
     this.#waitingCount += 1
-    if (this.#timer === undefined) void this.#inspect((this.#timer = new AbortController()).signal)
+    if (this.#timer === undefined) void this.#wakeLoop((this.#timer = new AbortController()).signal)
     // Inspect a call that times out, too. Attach only one handler to each promise: a second one cuts off the async
     // stack trace.
     const call = asked.finally(wake)
@@ -125,7 +131,7 @@ export class OwnWaits {
   }
 
   /** Wakes suspects from time to time, until there are none. */
-  async #inspect(signal: AbortSignal): Promise<void> {
+  async #wakeLoop(signal: AbortSignal): Promise<void> {
     while (this.#contended.size > 0) {
       // The sleep rejects when no call is waiting any more, or when a test clock shuts down.
       const isDue = await this.#clock.sleep(inspectionMs, signal).then(

@@ -66,7 +66,7 @@ export class ReconnectingSession {
   /** Aborts after `closing`, once all work has ended. Until then, callbacks can still use the session. */
   readonly drained = link()
   readonly interruptions = new CloseInterruptions(this.closing)
-  /** How long `close` waits for handles. Set before `closing` aborts. */
+  /** How long `close` waits for the release of *handles*, the locks from `acquire`. Set before `closing` aborts. */
   handleMs = 0
   readonly #options: ReconnectingOptions
   /** Aborts at the flush deadline, which cancels the writes that began before `closing`. */
@@ -94,7 +94,7 @@ export class ReconnectingSession {
       this.#session.catch(() => undefined)
     } else {
       this.#session = Promise.resolve(first)
-      this.#keep(first)
+      this.#adopt(first)
     }
   }
 
@@ -205,6 +205,7 @@ export class ReconnectingSession {
     return this.#run(name, call, this.closing, task)
   }
 
+  /** Like `during`, but a write that began before the shutdown may continue until the flush deadline. */
   readonly writing: Sessions['during'] = (name, call, task) =>
     this.#run(name, call, this.#flushed, task).catch(asWaitTimeout)
 
@@ -237,7 +238,7 @@ export class ReconnectingSession {
     return silenceError(
       wait,
       { outcome: 'not-applied', cause: this.#openingError },
-      this.#whySilent(),
+      this.#outageReason(),
     )
   }
 
@@ -259,8 +260,8 @@ export class ReconnectingSession {
     return (this.#closed ??= this.#close(flushMs))
   }
 
-  /** Ends the wait for the ensemble, and tells `onError` that there was no answer for `awaited`. */
-  leaveUnanswered(awaited: string, why = this.#whySilent()): void {
+  /** Abandons the session at shutdown, and tells `onError` that the ensemble did not reply to `awaited`. */
+  leaveUnanswered(awaited: string, why = this.#outageReason()): void {
     if (this.#isLeftUnanswered) return
     this.#isLeftUnanswered = true
     this.drained.abort(closedError())
@@ -283,7 +284,7 @@ export class ReconnectingSession {
     })
   }
 
-  #whySilent(): string {
+  #outageReason(): string {
     const error = this.#openingError
     if (error !== undefined) return `no session can be opened (${messageOf(error)})`
     return `${this.#currentSession === undefined ? 'there is no session' : 'the session is suspended'}, because ${noQuorum}`
@@ -306,6 +307,7 @@ export class ReconnectingSession {
         `${name} was started more than ${String(leakCount)} times in this process, and each continues until it is closed or stopped; start it once, and keep it`,
       )
     }
+    // Compare only if exactly one other task of this name is running, so that a mismatch is reported once.
     const [first, ...others] =
       named.size < 4 ? [...named].filter(({ isStopped }) => !isStopped) : []
     if (
@@ -360,7 +362,7 @@ export class ReconnectingSession {
     return settled
   }
 
-  #keep(session: Session): void {
+  #adopt(session: Session): void {
     const replace = (): void => {
       this.#currentSession = undefined
       if (this.isClosing) return
@@ -386,7 +388,7 @@ export class ReconnectingSession {
         if (this.isClosing) await session.close()
         signal.throwIfAborted()
         this.#openingError = undefined
-        this.#keep(session)
+        this.#adopt(session)
         return session
       } catch (error) {
         signal.throwIfAborted()

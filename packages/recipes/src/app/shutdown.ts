@@ -55,8 +55,8 @@ export async function shutDown(
   await ended.catch(() => undefined)
   const hasRunningCallbacks = app.callbacks.length > 0
 
-  // 3. The peer gives its vote away, even if a callback still runs: a replica that is killed as a voter can cost the
-  // quorum.
+  // 3. Close the peer, which hands its vote over to another peer. Do so even if a callback still runs: a replica that
+  // is killed while it is a voter can cost the quorum.
   facts = { ...facts, leaveMs: clock.now(), sessionTimeoutMs: app.currentSession?.timeoutMs }
   const last = planShutdown(options, facts)
   await peer.close(until(last.peer))
@@ -88,6 +88,7 @@ async function awaitWork(
   let reason = `${listOf(app.callbacks)} still runs although its signal aborted; let the function end when that happens, and do not await close() in it`
   if (app.callbacks.length === 0) {
     if (codeOf(cause) !== 'TIMEOUT') throw cause
+    // Unreleased locks from `acquire` (handles) are freed at this same deadline, so allow a moment for that.
     if (hasHandles && (await resolves(app, closed, { timeoutMs: briefStepMs }))) return
     // The ensemble frees the rest when the session expires.
     if (app.currentSession?.state !== 'connected') {

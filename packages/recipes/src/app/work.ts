@@ -93,7 +93,10 @@ export interface WorkDependencies {
   readonly onError: (error: unknown, work: string) => void
 }
 
-/** Turns off tracing once a task's `stop` function is garbage collected: no callback can call it any more. */
+/**
+ * Detecting a callback that stops its own task needs async tracing, which slows all promises. Turn it off once the
+ * task's `stop` function is garbage collected.
+ */
 const unreachable = new FinalizationRegistry<Supervisor>((supervisor) => supervisor.trace(false))
 
 export class RepeatedWork {
@@ -162,6 +165,13 @@ export class RepeatedWork {
     return { name, state, error: problem?.error, ...(problem && { problem: problem.type }) }
   }
 
+  /**
+   * Aborts the task, and waits for its end. If the task's own callback awaits this call, that wait would deadlock:
+   * - If the async stack trace shows that the callback awaits it, return at once.
+   * - If the call does not come from the callback's async context, wait without a limit.
+   * - Otherwise it is unclear, so limit the wait: to `ownStopMs` if the callback called directly or the trace is
+   *   unreliable, and else to `stuckMs`.
+   */
   async stop(): Promise<void> {
     const { supervisor } = this
     const own = supervisor.callingAttempt()

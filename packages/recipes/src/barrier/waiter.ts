@@ -71,7 +71,7 @@ export class Waiter {
       try {
         if (this.#enteredIn === undefined && this.#prefix !== '')
           await this.#removeStaleWaiters(session, signal)
-        await this.#stay(session, await this.#enter(session, signal), signal)
+        await this.#waitForRelease(session, await this.#enter(session, signal), signal)
         if (await this.#takeReceipt(session, signal)) return
       } catch (error) {
         await confirmEnding(error, signal, session.alive)
@@ -121,11 +121,11 @@ export class Waiter {
   }
 
   /** Releases any complete group, and then waits until the waiter's znode is deleted. */
-  async #stay(session: Session, name: string, signal: AbortSignal): Promise<void> {
+  async #waitForRelease(session: Session, name: string, signal: AbortSignal): Promise<void> {
     const path = childPath(this.#path, name)
     const watch = session.watch(path, { signal })
     try {
-      await this.#openIfComplete(session, name, signal)
+      await this.#releaseCompleteGroups(session, name, signal)
       while ((await session.exists(path, { signal })) !== undefined) await watch.next()
     } finally {
       await watch.return()
@@ -136,31 +136,33 @@ export class Waiter {
    * Releases complete groups among the waiters up to this one. A waiter's position never grows, so each needs to check
    * only on arrival.
    */
-  async #openIfComplete(session: Session, name: string, signal: AbortSignal): Promise<void> {
+  async #releaseCompleteGroups(session: Session, name: string, signal: AbortSignal): Promise<void> {
     const backoff = new Backoff(afterConflict, this.#context.clock, this.#context.entropy)
-    for (let mayOpen = false; ;) {
+    for (let shouldTryNow = false; ;) {
       const names = await this.#children(session, signal)
       const queue = queueOf(names)
-      const place = queue.findIndex((one) => one.name === name) + 1
-      if (place === 0) return
+      const position = queue.findIndex((one) => one.name === name) + 1
+      if (position === 0) return
       this.#checkSize(queue)
-      const peers = queue.slice(0, place).filter(({ size }) => size === this.#size)
+      const peers = queue.slice(0, position).filter(({ size }) => size === this.#size)
       this.arrivedAs = ((peers.length - 1) % this.#size) + 1
       if (peers.length < this.#size) return
       // To reduce conflicts, the waiter that completes the first group tries at once, and later waiters back off first.
-      mayOpen ||= peers.length === this.#size
+      shouldTryNow ||= peers.length === this.#size
       try {
-        if (mayOpen) await this.#open(session, peers.slice(0, this.#size), names, signal)
+        if (shouldTryNow)
+          await this.#releaseGroup(session, peers.slice(0, this.#size), names, signal)
         else await backoff.wait(signal)
       } catch (error) {
         // Somebody has withdrawn, or another waiter was faster.
         if (codeOf(error) !== 'NO_NODE') throw error
       }
-      mayOpen = !mayOpen
+      shouldTryNow = !shouldTryNow
     }
   }
 
-  async #open(
+  /** Replaces the group's znodes with receipts, and deletes some receipts that dead processes have left. */
+  async #releaseGroup(
     session: Session,
     group: readonly Waiting[],
     names: readonly string[],

@@ -45,6 +45,7 @@ export class PendingChanges {
   note(path?: string): void {
     if (path === undefined) {
       this.#paths.clear()
+      // Deletions come first, in reverse order of delivery, so that children usually precede their parents.
       for (const one of [...this.#seen.keys()].reverse()) {
         if (!this.#znodes().has(one)) this.#paths.add(one)
       }

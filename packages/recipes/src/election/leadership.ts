@@ -55,7 +55,8 @@ export class HeldLeadership implements Leadership {
     const { path } = this.#holding.proof
     for (;;) {
       this.signal.throwIfAborted()
-      // Bump the version before the reply: a guarded transaction that is sent next is ordered after this write.
+      // Bump the version in `proof` before the reply. A `txn().guard(leadership)` that is sent next runs after this
+      // write, and must check the new version.
       this.#version += 1
       try {
         const { version } = await this.#session.set(path, data)

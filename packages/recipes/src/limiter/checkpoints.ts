@@ -40,6 +40,7 @@ export class Checkpoints {
   #included = new Map<string, number>()
   /** The claim as this process has last seen it. */
   #claim = 0
+  /** The size of the messages since the last attempt to save. */
   #bytes = 0
 
   constructor(map: SharedMap) {
@@ -104,6 +105,7 @@ export class Checkpoints {
     await this.#prune(number, call)
   }
 
+  /** Increments `claim` and returns true, unless another process has changed it since this one last looked. */
   async #tryClaim(call: Call): Promise<boolean> {
     let isWon = false
     const claim = (last: unknown = this.#claim): number => {
@@ -127,7 +129,7 @@ function numberOf(head: unknown): number {
   return (head as Head | undefined)?.number ?? 0
 }
 
-/** Leaves out the deltas that do not fit. */
+/** Splits the deltas into parts of about `parts.bytes`. Drops those beyond `parts.maxCount` parts. */
 function partsOf(deltas: readonly Delta[]): Delta[][] {
   const all: Delta[][] = []
   let bytes = Infinity

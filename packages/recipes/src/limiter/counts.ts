@@ -44,7 +44,7 @@ export const maxWindowMs = 2 ** 40 - 1
 
 /** The answer to a take. */
 export interface Admission extends Usage {
-  /** After a refusal: quota that is free, but that this process leaves to other processes until its turn. */
+  /** After a refusal: quota that is free, but that this process briefly leaves to competing processes, for fairness. */
   readonly sharedRoom?: number
 }
 
@@ -80,8 +80,8 @@ export interface Counts {
    * proceed.
    */
   readonly waitQueues: Map<string, Promise<number>>
-  /** For each key, the number of calls of `admit` that wait for their turn. */
-  readonly held: Map<string, number>
+  /** For each key, the number of `Limiter.admit` calls that wait to retry after a refusal with `sharedRoom`. */
+  readonly admitWaiters: Map<string, number>
   take(request: LimiterRequest): Admission | Promise<Admission>
   count(request: LimiterRequest, hit: Hit): WindowCount | Promise<WindowCount>
   peek(request: LimiterRequest): Usage | Promise<Usage>

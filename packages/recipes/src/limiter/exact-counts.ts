@@ -23,7 +23,7 @@ import { Taker, usageOf } from './taker.ts'
 interface Shared {
   readonly taker: Taker
   readonly waitQueues: Counts['waitQueues']
-  readonly held: Counts['held']
+  readonly admitWaiters: Counts['admitWaiters']
 }
 
 const shared = new WeakMap<Table, Shared>()
@@ -54,8 +54,8 @@ export class ExactCounts implements Counts {
     return this.#shared.waitQueues
   }
 
-  get held(): Counts['held'] {
-    return this.#shared.held
+  get admitWaiters(): Counts['admitWaiters'] {
+    return this.#shared.admitWaiters
   }
 
   take(request: LimiterRequest): Promise<Admission> {
@@ -68,6 +68,10 @@ export class ExactCounts implements Counts {
     })
   }
 
+  /**
+   * Counts a hit in a fixed window, which is the lifetime of the entry. A new or extended window is written with
+   * `ttlMs`, which counts from the commit. Other hits keep the entry's expiry.
+   */
   count(request: LimiterRequest, hit: Hit): Promise<WindowCount> {
     const { key, rate } = request
     const apply: Mutation<WindowCount>['apply'] = (entry, time) => {
@@ -114,7 +118,7 @@ export class ExactCounts implements Counts {
     const own = shared.get(table) ?? {
       taker: new Taker(table.reader.context.entropy),
       waitQueues: new Map(),
-      held: new Map(),
+      admitWaiters: new Map(),
     }
     shared.set(table, own)
     return own

@@ -4,6 +4,9 @@
  *
  * Messages carry a timestamp of the leader's clock, so a delayed or replayed message counts only for the rest of its
  * window. To bound its write rate, a process has one message in flight at a time, and pauses after each.
+ *
+ * Three loops run concurrently: one sends, one receives, and one saves *checkpoints*, snapshots of all counts from
+ * which a new process starts.
  */
 import { CoordinationError, type Call, type Session } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -147,9 +150,9 @@ export class Exchange {
     listen(signal, this.#wakeup.wake)
     listen(signal, this.#checkpointDue.wake)
     await Promise.allSettled([
-      this.#repeat(() => this.#saveWhenDue(signal), signal),
-      this.#repeat(() => this.#listen(signal), signal),
-      this.#repeat(() => this.#send(signal), signal),
+      this.#loop(() => this.#saveWhenDue(signal), signal),
+      this.#loop(() => this.#listen(signal), signal),
+      this.#loop(() => this.#sendNext(signal), signal),
     ])
     this.#listener.onClosing()
     const { currentSession } = this.#sessions
@@ -158,7 +161,7 @@ export class Exchange {
   }
 
   /** Runs the step in a loop, with backoff after errors. Rejects when the app closes. */
-  async #repeat(step: () => Promise<unknown>, signal: AbortSignal): Promise<never> {
+  async #loop(step: () => Promise<unknown>, signal: AbortSignal): Promise<never> {
     const backoff = new Backoff(afterFailure, this.#sessions.clock, this.#sessions.entropy)
     for (;;) {
       signal.throwIfAborted()
@@ -175,7 +178,7 @@ export class Exchange {
     }
   }
 
-  async #send(signal: AbortSignal): Promise<void> {
+  async #sendNext(signal: AbortSignal): Promise<void> {
     if (!this.#mustSend && !this.#listener.hasDeltas()) return this.#wakeup.wait(Infinity)
     this.#sentMs = this.nowMs
     this.waitingSinceMs = Math.min(this.waitingSinceMs, this.#sentMs)
@@ -195,7 +198,7 @@ export class Exchange {
     const competingMs = Math.max(0, Math.ceil(this.#competingUntilMs - this.nowMs))
     const message: Message = [this.id, this.#sentCount, sentMs, competingMs, deltas]
     this.#noteWindows(deltas)
-    // Before it has caught up, this process does not know the longest window.
+    // Set `maxAgeMs` only once the longest window is known. Otherwise a new process would shorten the retention.
     const isKnown = this.confirmedUpTo > 0 || this.#maxAgeMs > retention.minAgeMs
     const options = { maxAgeMs: isKnown ? this.#maxAgeMs : undefined, maxBytes: retention.maxBytes }
     const published = this.#location.topic(options).publish(message, { timeoutMs })

@@ -33,8 +33,8 @@ import { ExactCounts } from './exact-counts.ts'
 import type { LocalLimiters } from './local-limiters.ts'
 
 const limitBounds = { min: 1, max: Number.MAX_SAFE_INTEGER, what: 'a number of takes' }
-/** How long `admit` waits for this process's turn, and how often it retries. */
-const hold = { maxMs: 1_000, retryMs: 20 }
+/** How long `admit` waits for quota that is reserved for other processes, and how often it retries. */
+const admitWait = { maxMs: 1_000, retryMs: 20 }
 const takeKeys = ['cost', ...callKeys]
 
 /** Options of a limiter. Use the same options in all processes. */
@@ -120,23 +120,25 @@ export class Limiter {
   }
 
   /**
-   * @internal Takes 1 for an HTTP request. If quota is free but it is another process's turn, the request waits instead
-   * of being refused. No more requests wait than the free quota can serve. `sharedRoom` of the result is above 0 only
-   * if that wait timed out.
+   * @internal Takes 1 for an HTTP request.
+   *
+   * When processes compete for a key, they take turns for fairness, so a take can be refused although quota is free.
+   * The refusal reports that quota as `sharedRoom`. To avoid a needless 429, up to `sharedRoom` requests wait and
+   * retry. `sharedRoom` of the result is above 0 only if that wait timed out.
    */
   async admit(key: string, call?: Call): Promise<Admission> {
     const request = this.#requestOf(key, call)
-    for (let waitedMs = 0; ; waitedMs += hold.retryMs) {
+    for (let waitedMs = 0; ; waitedMs += admitWait.retryMs) {
       const taken = await this.#counts.take(request)
-      if (!taken.sharedRoom || waitedMs >= hold.maxMs) return taken
-      const { held } = this.#counts
-      const heldCount = held.get(key) ?? 0
-      if (heldCount >= taken.sharedRoom) return { ...taken, sharedRoom: 0 }
-      held.set(key, heldCount + 1)
-      await this.#sessions.clock.sleep(hold.retryMs)
-      const leftCount = (held.get(key) ?? 1) - 1
-      if (leftCount > 0) held.set(key, leftCount)
-      else held.delete(key)
+      if (!taken.sharedRoom || waitedMs >= admitWait.maxMs) return taken
+      const { admitWaiters } = this.#counts
+      const waiterCount = admitWaiters.get(key) ?? 0
+      if (waiterCount >= taken.sharedRoom) return { ...taken, sharedRoom: 0 }
+      admitWaiters.set(key, waiterCount + 1)
+      await this.#sessions.clock.sleep(admitWait.retryMs)
+      const leftCount = (admitWaiters.get(key) ?? 1) - 1
+      if (leftCount > 0) admitWaiters.set(key, leftCount)
+      else admitWaiters.delete(key)
     }
   }
 
@@ -168,7 +170,8 @@ export class Limiter {
   async wait(key: string, options?: TakeOptions): Promise<Take> {
     const { cost } = this.#requestOf(key, options)
     const { waitQueues } = this.#counts
-    const ahead = waitQueues.get(key) ?? Promise.resolve(0)
+    // The waiters of a key form a chain of promises. Each resolves with the quota that it expects to leave over.
+    const previousWaiter = waitQueues.get(key) ?? Promise.resolve(0)
     let releaseNext: (remaining: number | Promise<number>) => void = () => undefined
     const own = new Promise<number>((resolve) => (releaseNext = resolve))
     waitQueues.set(key, own)
@@ -176,7 +179,7 @@ export class Limiter {
     const what = `wait of ${this.#name}`
     try {
       return await this.#sessions.during(what, callOf(options), async (signal) => {
-        const remaining = await orAborted(ahead, signal)
+        const remaining = await orAborted(previousWaiter, signal)
         // If enough quota remains, release the next waiter now, so that both takes share a write.
         if (remaining >= cost) releaseNext(remaining - cost)
         const taken = await this.#takeWhenFree(key, cost, signal, options?.timeoutMs)
@@ -186,7 +189,7 @@ export class Limiter {
     } catch (error) {
       // During an outage, release all waiters at once. Otherwise their timeouts would add up.
       const isOutage = codeOf(error) === 'TIMEOUT' && options?.timeoutMs === undefined
-      releaseNext(isOutage ? Infinity : ahead)
+      releaseNext(isOutage ? Infinity : previousWaiter)
       throw error
     }
   }

@@ -39,6 +39,7 @@ const publishParts = { unpublished: 1 / 20, busy: 1 / 2 }
 const times = {
   /** Contention lasts this long beyond a refused caller's retry time. */
   contention: { part: 1 / 10, maxMs: 1_000 },
+  /** How long each contending process has to take free quota before the next one may. */
   turn: { part: 1 / 100, maxMs: 100 },
   /**
    * A process that has not read back its own message within this time assumes that it is isolated, and stops holding
@@ -51,7 +52,7 @@ const maxMessageItems = 2_000
 
 export class LocalCounts implements Counts {
   readonly waitQueues: Counts['waitQueues'] = new Map()
-  readonly held: Counts['held'] = new Map()
+  readonly admitWaiters: Counts['admitWaiters'] = new Map()
   /** Set if a caller has given `hashKeys`. */
   digests: DigestGate | undefined
   readonly #tallies: Tallies
@@ -121,6 +122,12 @@ export class LocalCounts implements Counts {
     return this.#exchange.ready(call)
   }
 
+  /**
+   * Returns true if a take that fits the limit must be refused, to leave quota to contending processes.
+   *
+   * Takes that the others may not have seen (*unconfirmed*) may use half of an equal share: with 60 free and 3
+   * processes, that is 10. Beyond the share, a take needs all earlier takes confirmed, and this process's turn.
+   */
   #mustHoldBack(tally: Tally, cost: number, nowMs: number): boolean {
     const { contention, rate, used } = tally
     if (contention === undefined) return false
@@ -133,6 +140,7 @@ export class LocalCounts implements Counts {
     return unconfirmed > 0 || nowMs < this.#turnMs(contention, rate, nowMs)
   }
 
+  /** Starts or extends the key's contention, and returns a refusal that says to retry at this process's turn. */
   #refuse(tally: Tally, cost: number, nowMs: number): Admission {
     const { rate } = tally
     const freeMs = tally.freeMs(rate.limit - cost)
@@ -156,6 +164,7 @@ export class LocalCounts implements Counts {
     }
   }
 
+  /** Returns when this process's turn begins. Turns go round-robin, starting after the process that took last. */
   #turnMs({ turnsFromMs, lastTaker }: Contention, rate: Rate, nowMs: number): number {
     return (
       turnsFromMs +
@@ -195,6 +204,7 @@ export class LocalCounts implements Counts {
     return all
   }
 
+  /** Merges the takes of another process. Any message, even our own, restarts the turns after its sender. */
   #onMessage(sender: string, sentMs: number, all: readonly Delta[]): void {
     const { nowMs, id } = this.#exchange
     for (const delta of all) {

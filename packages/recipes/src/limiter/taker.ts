@@ -20,6 +20,7 @@ const fairnessDelay = { part: 1 / 20, maxMs: 100 }
 const maxRefusedKeys = 10_000
 
 export class Taker {
+  /** A random id of this process, for the stored list of recently granted processes. */
   readonly #tag: number
   /** When each key was refused last. */
   readonly #refused = new Map<string, number>()
@@ -30,6 +31,11 @@ export class Taker {
     this.#tag = Math.floor(entropy.fraction() * 2 ** 30)
   }
 
+  /**
+   * Decides a take, and returns the result with the entry to store. The take is allowed from `freeMs`, when enough
+   * grants have left the window. A process that was just refused must wait until `turnMs`, which adds its fairness
+   * delay.
+   */
   take(
     key: string,
     cost: number,
@@ -43,16 +49,17 @@ export class Taker {
       this.#last = { entry, grants: readGrants(entry) }
     }
     const { grants } = this.#last
-    // The leader's times are rounded down.
+    // Add 1 ms, because the leader's timestamps are rounded down.
     const windowMs = perMs + 1
     const remaining = Math.max(0, limit - costAfter(grants, nowMs - windowMs))
     const resetMs = resetMsOf(grants, nowMs, perMs)
+    // The time of the grant that must expire first to make room; `Infinity` if that grant is not committed yet.
     const blockedMs = blockingMs(grants, limit - cost)
     const freeMs = (blockedMs === Infinity ? nowMs : blockedMs) + windowMs
-    const maxHoldMs = Math.min(perMs * fairnessDelay.part, fairnessDelay.maxMs)
-    const turnMs = freeMs + maxHoldMs * this.#placeAmong(grants, blockedMs)
-    const isRacing = nowMs - (this.#refused.get(key) ?? -Infinity) <= maxHoldMs
-    if (nowMs >= (isRacing ? turnMs : freeMs) && time.hasPassed(freeMs)) {
+    const maxDelayMs = Math.min(perMs * fairnessDelay.part, fairnessDelay.maxMs)
+    const turnMs = freeMs + maxDelayMs * this.#delayFraction(grants, blockedMs)
+    const wasJustRefused = nowMs - (this.#refused.get(key) ?? -Infinity) <= maxDelayMs
+    if (nowMs >= (wasJustRefused ? turnMs : freeMs) && time.hasPassed(freeMs)) {
       const window = { expiredMs: time.provenMs - windowMs, perMs }
       const payload = withGrant(grants, { cost, taker: this.#tag }, window)
       const result = {
@@ -65,8 +72,9 @@ export class Taker {
     }
     // If neither holds, the quota is free by the local estimate, but the leader's clock has not confirmed it. That does
     // not count as a refusal: the batch fetches the leader's time, and calls `take` again.
-    if (nowMs < freeMs || isRacing) this.#onRefused(key, nowMs)
+    if (nowMs < freeMs || wasJustRefused) this.#onRefused(key, nowMs)
     const retryAfterMs = Math.max(1, Math.ceil(turnMs - nowMs))
+    // If the cost would fit, report the free quota as `sharedRoom` instead of `remaining`.
     const left = remaining < cost ? remaining : 0
     const sharedRoom = remaining - left
     return {
@@ -79,7 +87,7 @@ export class Taker {
    * Returns this process's fraction of the longest delay: 1 if it got the latest grant, and less the older its last
    * grant is.
    */
-  #placeAmong({ takers }: Grants, blockedMs: number): number {
+  #delayFraction({ takers }: Grants, blockedMs: number): number {
     const at = takers.indexOf(this.#tag)
     if (at >= 0) return (at + 1) / takers.length
     // Processes without a recent grant go first, in a pseudo-random order that changes with each grant.

@@ -18,6 +18,7 @@ export class Tallies {
   /** The publish queue. Keys with a single take come last, so that a flood of distinct keys cannot delay a hot key. */
   readonly #due = { first: new Set<Tally>(), later: new Set<Tally>() }
   readonly #maxKeys: number
+  /** The number of keys at which the next sweep runs. */
   #sweepCount: number
   #isHashed = false
 
@@ -91,6 +92,7 @@ export class Tallies {
     }
   }
 
+  /** Drops unused keys, and evicts more if the limiter is full. The next sweep runs when the keys have doubled. */
   #sweep(nowMs: number): void {
     for (const tally of this.#all.values()) {
       tally.expire(nowMs)

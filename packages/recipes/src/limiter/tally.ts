@@ -57,6 +57,7 @@ export class Tally {
     }
   }
 
+  /** Counts a take that leaves the window at `endMs`. `isOwn` marks a take of this process, still to be published. */
   add(endMs: number, cost: number, isOwn: boolean, { perMs }: Rate): void {
     const slots = this.#slots
     const unpublished = isOwn ? cost : 0
@@ -70,7 +71,7 @@ export class Tally {
       slot.endMs = Math.max(slot.endMs, endMs)
       slot.cost += cost
       slot.unpublished += unpublished
-      // An array that has grown reserves 17 elements, and most keys have one.
+      // For the first slot, use a literal: V8 reserves 17 elements when an array grows, and most keys need one.
     } else if (slots.length === 0) this.#slots = [{ endMs, cost, unpublished }]
     else slots.splice(at + 1, 0, { endMs, cost, unpublished })
   }
@@ -92,6 +93,7 @@ export class Tally {
     const isFixed = typeof windowHits === 'number'
     // A refund must not remove takes that came after it.
     if (returned > 0) this.remove(returned, isFixed ? Infinity : sentMs + perMs + perMs / slotCount)
+    // `takes` is a flat list of pairs: the remaining lifetime in ms, and the cost.
     for (let at = 0; at + 1 < takes.length; at += 2) {
       const endMs = sentMs + (takes[at] ?? 0)
       if (endMs <= nowMs) continue

@@ -35,9 +35,9 @@ export interface LockRequest {
   readonly findBlocker: FindBlocker
   /** What the contenders want, for errors: `lock /a`. */
   readonly what: string
-  /** The number of permits of a semaphore. Its contenders watch for the moment in which another becomes an owner. */
+  /** The number of permits, if this is a semaphore. */
   readonly size?: number
-  /** Runs before it enters the queue. Rejects if this contender does not belong there. */
+  /** Runs before the contender enters the queue. A rejection fails the acquisition. */
   readonly onEntering?: () => Promise<void>
   /**
    * Like `onEntering`, but runs after entering, before the wait. Skipped for the contender that has created the queue.
@@ -132,6 +132,7 @@ async function isTaken(
   // Wait for a connection first. Otherwise the requests of timed-out calls would pile up during an outage.
   if (session.state === 'suspended') await certainty(session, signal)
   const { numChildren = 0 } = (await orAborted(session.exists(path), signal)) ?? {}
+  // Local reads are enough to go ahead. Only the answer "taken" needs a linearizable read.
   if (numChildren === 0 || findBlocker(await orAborted(queue.names(), signal)) === undefined)
     return false
   return (

@@ -34,8 +34,8 @@ export async function enter(
 ): Promise<Entered> {
   const prefix = childPath(queue.path, contenderName(queue.layout, kind, queue.entropy.id()))
   for (;;) {
-    // Wait while an earlier local contender is creating the queue. If that write fails, this contender would overtake
-    // it.
+    // Wait while an earlier contender of this session is creating the queue's znode. If the queue exists, that
+    // contender has to retry, and this one would overtake it.
     while (local.isOpening) await local.opened()
     const isOpener = !local.hasZnode
     if (isOpener) local.beginOpening()
@@ -61,8 +61,8 @@ export async function enter(
 }
 
 /**
- * Deletes the znode of a contender. Resolves when it is deleted, or when the session has ended. Returns `gone` for a
- * first contender whose znode somebody else has deleted.
+ * Deletes the znode of a contender. Resolves when it is deleted, or when the session has ended. Returns `gone` if the
+ * contender had created the queue, and somebody else has deleted its znode.
  */
 export async function leave(
   queue: ContenderQueue,
@@ -70,7 +70,7 @@ export async function leave(
   { path, isFirst }: Entered,
 ): Promise<'gone' | undefined> {
   const { session } = queue
-  let mayBeDeleted = false
+  let mayHaveDeletedIt = false
   // Only the creator deletes the queue's znode, since an existing znode might belong to the application.
   if (isFirst && queue.layout === 'native' && local.isAlone) {
     local.hasZnode = false
@@ -79,12 +79,12 @@ export async function leave(
       return undefined
     } catch (error) {
       if (codeOf(error) === 'NOT_EMPTY') local.hasZnode = true
-      mayBeDeleted = isOutcomeUnknown(error)
+      mayHaveDeletedIt = isOutcomeUnknown(error)
     }
   }
   const remove = (): Promise<void> =>
     session.delete(path).catch((error: unknown) => {
-      mayBeDeleted ||= isOutcomeUnknown(error)
+      mayHaveDeletedIt ||= isOutcomeUnknown(error)
       throw error
     })
   const failure = await retry(queue, remove).catch((error: unknown) => {
@@ -92,7 +92,7 @@ export async function leave(
     return codeOf(error)
   })
   local.listing?.remove(path)
-  return isFirst && failure === 'NO_NODE' && !mayBeDeleted ? 'gone' : undefined
+  return isFirst && failure === 'NO_NODE' && !mayHaveDeletedIt ? 'gone' : undefined
 }
 
 /** Creates the queue's znode with its first contender. Returns `undefined` if the queue exists. */

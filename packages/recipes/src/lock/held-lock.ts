@@ -42,7 +42,7 @@ export class Holding implements HeldLock {
     return this.#ownership.proof
   }
 
-  /** `signal` as a `LinkedSignal`. Aborting it does not release the lock. */
+  /** The source of `signal`, which recipes can abort. Aborting it does not release the lock. */
   get ending(): LinkedSignal {
     return this.#ownership.ending
   }

@@ -74,11 +74,12 @@ export class LocalQueue {
     return this.#count === 1
   }
 
+  /** True while a contender of this session is creating the queue's znode (*opening* the queue). */
   get isOpening(): boolean {
     return this.#entering !== undefined
   }
 
-  /** Counts a contender until `release`. */
+  /** Adds a reference for one contender. `release` removes it, and the last release drops this instance. */
   hold(): void {
     this.#count += 1
   }

@@ -5,6 +5,9 @@
  * - A contender identifies its own znode by czxid and session, never by name alone.
  * - Ownership starts only after the session has seen the previous owner's release, and so all earlier writes.
  * - A cancelled contender never stays in the queue: its deletion is retried until it succeeds or the session ends.
+ *
+ * The waiters of one session also line up in memory (`LocalQueue`), and only the first of them reads the queue.
+ * `certain` is always a signal from `session.certain()`, which aborts when the session's lease lapses.
  */
 import { CoordinationError, type Stat } from '@conclave/core'
 import { messageOf } from '@conclave/core/internal'
@@ -103,20 +106,24 @@ export class LockNode {
     try {
       if (onEntered !== undefined && !entered.isFirst) await orAborted(onEntered(), signal)
       if (place === undefined)
-        return await this.#await(entered, acquisition, signal, () => undefined)
+        return await this.#waitUntilUnblocked(entered, acquisition, signal, () => undefined)
       await orAborted(place.reached, signal)
       while (this.#local.listed !== undefined) await orAborted(this.#local.listed, signal)
-      return await this.#await(entered, acquisition, signal, place.pass)
+      return await this.#waitUntilUnblocked(entered, acquisition, signal, place.pass)
     } finally {
       place?.pass()
     }
   }
 
   /**
-   * Rechecks the queue until nothing blocks this contender, and calls `pass` as soon as that is known. The reads of a
-   * check run in parallel, so a hand-over takes one round trip after the watch event.
+   * Rechecks the queue until nothing blocks this contender. Each check ends in one of these ways: the lease has lapsed
+   * (wait, and recheck), the own znode is `gone`, a predecessor blocks (wait, or return `busy`), a semaphore's new
+   * owner must first mark its znode, or the ownership begins.
+   *
+   * `pass` lets the session's next waiter start checking. The reads of a check run in parallel, so a hand-over takes
+   * one round trip after the watch event.
    */
-  async #await(
+  async #waitUntilUnblocked(
     { path, stat: created }: Entered,
     { findBlocker, isMarked, waits }: Acquisition,
     signal: Abortable,
@@ -181,7 +188,10 @@ export class LockNode {
     // A stale list is safe: nobody can enter ahead, so it can only have too many predecessors.
     const isFree = known !== undefined && findBlocker(known) === undefined
     if (isFree) pass()
-    const reads = Promise.all([isFree ? known : this.#ahead(path, known), session.exists(path)])
+    const reads = Promise.all([
+      isFree ? known : this.#readPredecessors(path, known),
+      session.exists(path),
+    ])
     reads.catch(() => undefined)
     return { certain, reads }
   }
@@ -190,7 +200,7 @@ export class LockNode {
    * Reads the predecessors of the contender at `path`; `undefined` if that contender is gone. `known` is the cached
    * list of them.
    */
-  async #ahead(
+  async #readPredecessors(
     path: string,
     known: readonly QueuedName[] | undefined,
   ): Promise<readonly QueuedName[] | undefined> {
@@ -228,18 +238,18 @@ export class LockNode {
       new Deadline({ timeoutMs }, clock, acquisition.what).awaitAtMost(left)
     // A non-blocking call times out only if the ensemble is unresponsive, so do not wait for the deletion.
     const isTimedOutTry = code === 'TIMEOUT' && !acquisition.waits
-    let known = isTimedOutTry ? undefined : await within(briefLeavingMs)
+    let hasLeft = isTimedOutTry ? undefined : await within(briefLeavingMs)
     const isWorthWaiting =
       this.#znode !== undefined && holder === undefined && !session.certain().aborted
-    if (!isTimedOutTry && isWorthWaiting) known ??= await within(leavingMs - briefLeavingMs)
+    if (!isTimedOutTry && isWorthWaiting) hasLeft ??= await within(leavingMs - briefLeavingMs)
     if (code === 'TIMEOUT') {
       const wait = { ...acquisition, path, clock }
-      const outcome = known === undefined ? 'unknown' : 'not-applied'
-      const isAnswering = known !== undefined || !session.certain().aborted
+      const outcome = hasLeft === undefined ? 'unknown' : 'not-applied'
+      const isAnswering = hasLeft !== undefined || !session.certain().aborted
       if (holder !== undefined && isAnswering) return heldError(wait, holder.id, outcome)
       return silenceError(wait, { outcome })
     }
-    if (known !== undefined || code === undefined) return error
+    if (hasLeft !== undefined || code === undefined) return error
     const message = `${messageOf(error)}; its znode could not be deleted yet, so it may still block others until the session ends`
     return new CoordinationError(code, message, { outcome: 'unknown', cause: error })
   }

@@ -40,7 +40,8 @@ export function jobCondition(job: JobState | SchedulesState, nowMs: number): Job
   const dueMs = pausedMs === undefined ? Math.max(nextMs, retryMs ?? nextMs) : Infinity
   const isRunning = state === 'running'
   // A `runNow` request is not overdue while another run is in progress.
-  if (nowMs - Math.min(dueMs, (isRunning ? undefined : requestedMs) ?? Infinity) > overdueMs) {
+  const requestDueMs = (isRunning ? undefined : requestedMs) ?? Infinity
+  if (nowMs - Math.min(dueMs, requestDueMs) > overdueMs) {
     return isRunning ? 'blocked' : 'overdue'
   }
   if (pausedMs !== undefined) return 'paused'

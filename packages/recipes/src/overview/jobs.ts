@@ -75,9 +75,9 @@ export function recordAt(path: string, data: Uint8Array): StoredRun | undefined 
   } catch {
     return undefined
   }
-  const isNamed = stored.run !== undefined && runName.test(stored.run)
-  const isKept = ['jobs', 'once'].includes(lastOf(parentOf(path)))
-  return isNamed || (stored.state === 'idle' && isKept) ? stored : undefined
+  const hasRunName = stored.run !== undefined && runName.test(stored.run)
+  const isInJobFolder = ['jobs', 'once'].includes(lastOf(parentOf(path)))
+  return hasRunName || (stored.state === 'idle' && isInJobFolder) ? stored : undefined
 }
 
 /** Returns the job with this record. `isRunning` tells whether the znode of its run exists. */

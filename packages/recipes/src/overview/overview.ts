@@ -97,7 +97,7 @@ export async function overview(
   const { path = '/', maxZnodes = 200_000, read, signal, timeoutMs } = options
   integerOption(maxZnodes, 'maxZnodes', znodeBounds)
   const call = { signal, timeoutMs }
-  // Later reads of the session are at least as fresh.
+  // Apply the `read` mode only once: all later reads of the session are at least as fresh.
   if (read !== undefined) await session.exists(path, { ...call, read })
   const stores = new FoundStores(session, call)
   await stores.search(path)
@@ -132,6 +132,7 @@ async function overviewOf(
     if (znodeCount === maxZnodes) {
       return { zxid, znodeCount, isComplete: false, unreadable: [], ...found.describe() }
     }
+    // A walk yields only the path of a znode that it may not read.
     if (typeof znode === 'string') {
       count(parentOf(znode), 1)
       continue
@@ -159,8 +160,8 @@ class FoundZnodes {
   /** Numbers in znodes, by path: some are sizes of semaphores. */
   readonly #sizes = new Map<string, number>()
   readonly #records = new Map<string, StoredRun>()
-  /** By the path of the job. */
-  readonly #asked = new Map<string, JobRequests>()
+  /** The pause and `runNow` requests, by the path of their job. */
+  readonly #requests = new Map<string, JobRequests>()
   readonly #plans = new FoundPlans()
   readonly #runs = new Set<string>()
   /** Members by the path of the znode above them. */
@@ -181,7 +182,7 @@ class FoundZnodes {
       if (record !== undefined) this.#records.set(path, record)
     } else if (name === detailsName && data[0] === openingBrace) {
       const { pausedMs, requestedMs, skipped } = parseDetails(data) ?? {}
-      this.#asked.set(parentOf(path), { pausedMs, requestedMs, skipped })
+      this.#requests.set(parentOf(path), { pausedMs, requestedMs, skipped })
     } else if (name === 'assignment' && data[0] === openingBrace) {
       this.#assignments.add(parentOf(path))
     } else if (data.length <= 32) {
@@ -202,10 +203,11 @@ class FoundZnodes {
     }
     const nameOf = (session: string): string | undefined => names.get(session)
     for (const [folder, members] of this.#members) {
-      const isNamed = lastOf(folder) === 'members'
-      const path = isNamed ? parentOf(folder) : folder
+      const isMembersFolder = lastOf(folder) === 'members'
+      const path = isMembersFolder ? parentOf(folder) : folder
       // Skip the members of a partition set. Unlike the members of an app, they have no names.
-      if (isNamed && owners.has(path) && members.every((one) => one.name === undefined)) continue
+      if (isMembersFolder && owners.has(path) && members.every((one) => one.name === undefined))
+        continue
       groups.push({ path, folder, members })
     }
     for (const [path, owned] of owners) {
@@ -216,7 +218,7 @@ class FoundZnodes {
       lockAt(path, found, this.#sizes.get(path), nameOf),
     )
     const jobs = [...this.#records].map(([path, stored]) =>
-      jobAt(path, stored, this.#runs.has(`${path}/${stored.run ?? ''}`), this.#asked.get(path)),
+      jobAt(path, stored, this.#runs.has(`${path}/${stored.run ?? ''}`), this.#requests.get(path)),
     )
     const lists = { locks, jobs, schedules: this.#plans.describe(), partitions, groups }
     for (const list of Object.values(lists)) list.sort(byPath)

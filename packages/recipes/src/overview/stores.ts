@@ -26,8 +26,8 @@ const kinds = new Map<string, StoreState['kind']>([
   ['limiters', 'limiter'],
 ])
 /**
- * The search skips znodes with more than `maxChildren`, and stops after `maxZnodes`. The main scan finds any remaining
- * stores.
+ * Limits of `FoundStores.search`, which runs before the overview's scan: it skips znodes with more than `maxChildren`,
+ * and stops after `maxZnodes`. The scan finds any remaining stores.
  */
 const search = { maxChildren: 256, maxZnodes: 2_000 }
 const maxStores = 5_000
@@ -73,6 +73,7 @@ export class FoundStores {
         if (this.add(child)) continue
         count += 1
         const name = lastOf(child)
+        // Descend into the folders of stores, but not into those of other recipes, such as `locks`.
         const maxChildren = kinds.has(name) ? maxStores : isFolder(name) ? 0 : search.maxChildren
         if (stat.numChildren > 0 && stat.numChildren <= maxChildren) paths.push(child)
       }
@@ -104,6 +105,7 @@ export class FoundStores {
       this.znodeCount += topic.batchCount
       this.#stores.set(path, { ...placeOf(path), kind, keyCount: undefined, bytes: topic.bytes })
     } else if (kind !== undefined) {
+      // The size of a map or limiter is a sharded counter: the sum of `writers` and its children.
       const { writers, keys } = new Layout(path)
       const [receipts, buckets] = await Promise.all([
         this.#children(writers),
@@ -142,6 +144,7 @@ export async function* scanAround(
   const depth = skipped.has(root) ? 'node' : 'children'
   for await (const znode of source.scan(root, { ...call, depth })) level.push(znode)
   for (const znode of level) {
+    // Hide the children of a skipped znode, or the overview would report them as unreadable.
     const leaf = { ...znode, stat: { ...znode.stat, numChildren: 0 } }
     if (skipped.has(znode.path) || znode.stat.numChildren === 0) yield leaf
     else if (znode.path === root) yield znode

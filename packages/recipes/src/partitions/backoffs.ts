@@ -3,7 +3,7 @@ import type { Clock } from '../support/clock.ts'
 import type { Entropy } from '../support/entropy.ts'
 import type { BackoffBounds } from '../support/backoff.ts'
 
-/** Each backoff of a name is longer than the one before. At most one entry for each partition of the options. */
+/** Doubles a name's delay with each backoff. Needs no size limit: the names are the configured partitions. */
 export class Backoffs {
   readonly #bounds: BackoffBounds
   readonly #clock: Clock

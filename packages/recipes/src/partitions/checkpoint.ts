@@ -81,6 +81,7 @@ export class CheckpointZnode {
         const stat = await session.exists(proof.path, { read: 'linearizable' })
         if (stat?.version !== proof.version) throw this.#fencedError(error, wasLost)
       }
+      // This member is still the owner, so the conflict means that the checkpoint's znode does not exist yet.
       await ensureZnode(this.#dependencies, this.#path)
     }
   }

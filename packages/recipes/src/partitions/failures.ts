@@ -16,7 +16,7 @@ interface Failure {
   readonly retriedMs?: number
 }
 
-/** At most one entry for each partition of the options. */
+/** Needs no size limit: there is at most one entry per configured partition. */
 export class Failures {
   readonly #clock: Clock
   readonly #entries = new Map<string, Failure>()

@@ -70,11 +70,11 @@ export class PartitionMember {
   readonly #withdrawals: Backoffs
   /** Why this member has withdrawn; `undefined` while it takes part. */
   #withdrawal: Problem | undefined
-  /** When it joined, or returned last. */
+  /** When this member joined, or last ended a withdrawal. */
   #returnedMs: number
   #isLeaving = false
-  /** When to plan; `undefined` if the assignment is as it should be. */
-  #planAtMs: number | undefined
+  /** When this member will write a new assignment; `undefined` if the current one needs no change. */
+  #reassignAtMs: number | undefined
   #retryAtMs = Infinity
 
   constructor(options: PartitionMemberOptions) {
@@ -148,9 +148,10 @@ export class PartitionMember {
 
   #nextMs(): number {
     const backoffEndMs = Math.min(this.#backoffs.nextEndMs(), this.#withdrawals.nextEndMs())
-    return Math.min(this.#planAtMs ?? Infinity, this.#retryAtMs, backoffEndMs)
+    return Math.min(this.#reassignAtMs ?? Infinity, this.#retryAtMs, backoffEndMs)
   }
 
+  /** Reconciles once: stops and frees partitions that have moved away, and takes the newly assigned ones. */
   async #step(): Promise<void> {
     const { paths, membership, partitions, session } = this.#options
     this.#retryAtMs = Infinity
@@ -173,11 +174,14 @@ export class PartitionMember {
     // Take no partitions without a valid lease. The session's next state change wakes the loop.
     const certain = session.certain()
     await Promise.all([
-      this.#plan(state, own),
-      free.length > 0 && this.#write(async () => this.#note(await this.#writes.free(state, free))),
+      this.#maybeReassign(state, own),
+      free.length > 0 &&
+        this.#write(async () => this.#applyToView(await this.#writes.free(state, free))),
       take.length > 0 &&
         !certain.aborted &&
-        this.#write(async () => this.#begin(certain, await this.#writes.take(state, take))),
+        this.#write(async () =>
+          this.#startCallbacks(certain, await this.#writes.take(state, take)),
+        ),
     ])
   }
 
@@ -205,17 +209,18 @@ export class PartitionMember {
     return true
   }
 
-  async #plan(state: PartitionState, own: OwnState): Promise<void> {
+  /** Writes a new assignment if one is needed, after a delay that lets older members write it first. */
+  async #maybeReassign(state: PartitionState, own: OwnState): Promise<void> {
     const plan = planOf(state, own)
     if (plan === undefined) {
-      this.#planAtMs = undefined
+      this.#reassignAtMs = undefined
       return
     }
     const nowMs = this.#options.clock.now()
     const atMs = nowMs + plan.rank * standInMs + (plan.isUrgent ? 0 : joinPauseMs)
-    this.#planAtMs = Math.min(this.#planAtMs ?? Infinity, atMs)
-    if (this.#planAtMs > nowMs) return
-    this.#planAtMs = undefined
+    this.#reassignAtMs = Math.min(this.#reassignAtMs ?? Infinity, atMs)
+    if (this.#reassignAtMs > nowMs) return
+    this.#reassignAtMs = undefined
     await this.#write(async () => {
       const znode = await this.#writes.assign(state, plan.assignment)
       this.#view.note(this.#options.paths.assignment, znode)
@@ -234,12 +239,12 @@ export class PartitionMember {
     }
   }
 
-  #note(written: readonly WrittenPartition[]): void {
+  #applyToView(written: readonly WrittenPartition[]): void {
     for (const { path, znode } of written) this.#view.note(path, znode)
   }
 
-  #begin(certain: AbortSignal, taken: readonly WrittenPartition[]): void {
-    this.#note(taken)
+  #startCallbacks(certain: AbortSignal, taken: readonly WrittenPartition[]): void {
+    this.#applyToView(taken)
     // The next step releases these partitions, or takes them again.
     if (this.#isLeaving || certain.aborted) return
     const { session, work, supervisor, nameOf, clock } = this.#options

@@ -57,7 +57,10 @@ export class PartitionRun {
   readonly ended: Promise<RunResult>
   readonly #ownership: Ownership
 
-  /** Begins to run. `certain` is from before the write that made this member the owner. */
+  /**
+   * Starts the callback. `certain` aborts when the session's lease lapses; get it before the write that takes the
+   * partition.
+   */
   constructor(
     certain: ReturnType<Session['certain']>,
     { path, stat }: OwnerZnode,

@@ -44,7 +44,7 @@ export class Batch {
   /** The entries that the current plan evicts. Pending mutations of these keys wait for the next batch. */
   #victims: MutationsByPath = new Map()
   #isSynced = false
-  #hasSearched = false
+  #hasSearchedExpired = false
 
   constructor(reader: TableReader, pending: MutationsByPath, lane: SendingLane) {
     this.#reader = reader
@@ -61,10 +61,13 @@ export class Batch {
       for (let hasQueued = false; ;) {
         const beganMs = clock.localMs
         const { writeSet, reading } = await orAborted(this.#plan(session), signal)
-        this.#answer(writeSet.unwritten)
+        this.#settleKeys(writeSet.unwritten)
         if (writeSet.written.length === 0) return
-        if (!hasQueued && turn.isDue(reading.tickets.numChildren)) {
-          await (turn.isDue(0) ? turn.wait(signal) : turn.letPass(reading.tickets.pzxid, signal))
+        if (!hasQueued && turn.mustQueue(reading.tickets.numChildren)) {
+          // Take a ticket only if this batch has lost a race itself. Otherwise just let the ticket holders go first.
+          await (turn.mustQueue(0)
+            ? turn.wait(signal)
+            : turn.waitWithoutTicket(reading.tickets.pzxid, signal))
           hasQueued = true
           continue
         }
@@ -83,11 +86,15 @@ export class Batch {
     }
   }
 
-  /** Reads the keys and plans the writes. Plans again after making room, fetching the leader's time, or syncing. */
+  /**
+   * Reads the keys, and plans the writes. Starts over if the plan shows that it needs: § room, after adding evictions
+   * or removals of expired keys; § to know whether a time has passed, after fetching the leader's time (once); § a
+   * linearizable result without a write, after a sync (once).
+   */
   async #plan(session: Session): Promise<{ writeSet: WriteSet; reading: BatchReading }> {
     const { name, clock } = this.#reader
     this.#victims = new Map()
-    for (let isProven = false; ;) {
+    for (let hasProbedClock = false; ;) {
       const pending = this.#withVictims()
       const reading = await this.#reader.read(
         session,
@@ -108,15 +115,15 @@ export class Batch {
       if (writeSet.shortfall?.spared.length === 1) {
         writeSet = new WriteSet(name, pending, { ...reading, size: noSize }, time)
       }
-      if (writeSet.full !== undefined && (await this.#maybeMakeRoom(session))) continue
+      if (writeSet.full !== undefined && (await this.#maybeRemoveExpired(session))) continue
       this.#reader.fullness.onPlan(writeSet, reading.size)
-      if (uncertainTimes.length > 0 && !isProven) {
+      if (uncertainTimes.length > 0 && !hasProbedClock) {
         await clock.probe(session)
-        isProven = true
+        hasProbedClock = true
       } else if (writeSet.needsSync && !this.#isSynced) await session.sync()
       else return { writeSet, reading }
       this.#isSynced = true
-      this.#onAnswer()
+      this.#onQuorumReply()
     }
   }
 
@@ -138,9 +145,9 @@ export class Batch {
   }
 
   /** Prepends the removal of expired keys to the batch, at most once. Returns false if it has added none. */
-  async #maybeMakeRoom(session: Session): Promise<boolean> {
-    if (this.#hasSearched) return false
-    this.#hasSearched = true
+  async #maybeRemoveExpired(session: Session): Promise<boolean> {
+    if (this.#hasSearchedExpired) return false
+    this.#hasSearchedExpired = true
     const paths = await this.#reader.findExpired(session)
     const removal = { change: removeExpired, call: undefined }
     this.pending = new Map([
@@ -150,7 +157,10 @@ export class Batch {
     return paths.length > 0
   }
 
-  /** Returns false if another attempt is necessary. */
+  /**
+   * Commits the planned writes together with this writer's *receipt*, a znode that shows after a lost reply whether the
+   * batch was applied. Returns false if another attempt is necessary.
+   */
   async #commit(
     session: Session,
     writeSet: WriteSet,
@@ -168,15 +178,15 @@ export class Batch {
     turn.endWith(txn)
     const calls = keys.flatMap(({ answers }) => answers.flatMap(({ call }) => call ?? []))
     this.#lane.onSending(calls, async (later) => {
-      if (await wasApplied(this.#reader.dependenciesOf(later), receipt)) this.#answer(keys)
+      if (await wasApplied(this.#reader.dependenciesOf(later), receipt)) this.#settleKeys(keys)
     })
     const sentMs = clock.localMs
     try {
       const [receiptResult] = (await txn.commit({ signal })).results
       if (receiptResult?.type === 'set') clock.onWritten(session, receiptResult.stat.mtime, sentMs)
       turn.onWrite('none')
-      this.#onAnswer()
-      this.#answer(keys)
+      this.#onQuorumReply()
+      this.#settleKeys(keys)
       return true
     } catch (error) {
       if (isOutcomeUnknown(error) || codeOf(error) === 'NO_NODE') turn.onWrite('unknown')
@@ -186,7 +196,7 @@ export class Batch {
     }
   }
 
-  #answer(keys: readonly KeyPlan[]): void {
+  #settleKeys(keys: readonly KeyPlan[]): void {
     for (const key of keys) {
       if (!this.#victims.has(key.path)) this.pending.delete(key.path)
       this.#reader.evictor.forget(key.path)
@@ -194,7 +204,7 @@ export class Batch {
     }
   }
 
-  #onAnswer(): void {
+  #onQuorumReply(): void {
     this.hasWaited = true
     this.#reader.context.timeouts.onAnswer()
   }

@@ -19,7 +19,11 @@ export interface ExpiryBound {
   readonly expiresMs: number
 }
 
-/** Returns the bounds in a receipt. Up to 0.4.0 a receipt had none, so its entries can expire at any time. */
+/**
+ * Parses the bounds in the fifth field of a receipt: `zxid:expiresMs` pairs with commas between them, or `-` for none.
+ * An empty zxid means the receipt's last write. Up to 0.4.0 the field was missing, so such a writer's entries can
+ * expire at any time.
+ */
 export function parseBounds({ data, stat }: ReadResult): ExpiryBound[] {
   const text = decoder.decode(data).split(' ')[4]
   if (data.length === 0 || text === '-') return []
@@ -32,6 +36,7 @@ export function parseBounds({ data, stat }: ReadResult): ExpiryBound[] {
 /** Serializes the bounds, after merging them conservatively into at most `maxBounds`. */
 export function formatBounds(bounds: readonly ExpiryBound[], nowMs: number): string {
   const kept: ExpiryBound[] = []
+  // A bound is redundant if one with a higher zxid expires no later.
   for (const bound of bounds.toSorted((a, b) => b.zxid - a.zxid)) {
     if (bound.expiresMs < (kept[0]?.expiresMs ?? Infinity)) kept.unshift(bound)
   }

@@ -18,7 +18,10 @@ export class ExpiryIndex {
   /** The scanned entries that are not in `#expiries` expire at this time or later. */
   #horizonMs = Infinity
 
-  /** `ledger` must be read before the scan. Without it, the index is empty, and relies on the expiry bounds alone. */
+  /**
+   * `ledger` has the znodes that writers update with every batch, and must be read before the scan. Without it, the
+   * index is empty, and relies on the expiry bounds alone.
+   */
   constructor(ledger?: Ledger) {
     const znodes = ledger ? znodesOf(ledger) : []
     this.#zxid = znodes.reduce((last, { stat }) => Math.max(last, stat.mzxid), 0)
@@ -30,6 +33,7 @@ export class ExpiryIndex {
     if (expiresMs < this.#horizonMs) this.#expiries.set(path, expiresMs)
     else this.#expiries.delete(path)
     if (this.#expiries.size < 2 * this.#keptCount) return
+    // The index is full: keep the half that expires first.
     this.#horizonMs = Float64Array.from(this.#expiries.values()).sort()[this.#keptCount] ?? 0
     for (const [other, ms] of this.#expiries)
       if (ms >= this.#horizonMs) this.#expiries.delete(other)

@@ -4,8 +4,8 @@
  *
  *     keys/0 … keys/255   buckets. The version of one grows with each deletion in it
  *     keys/7/NAME         an entry
- *     writers/ID          a receipt: see size.ts, receipt.ts and expiry-bounds.ts
- *     turns/turn-ID       a ticket: see support/writes/turns.ts
+ *     writers/ID          a writer's receipt: its last batch number, and its share of the size (receipt.ts)
+ *     turns/turn-ID       the ticket of a writer that queues after a conflict (support/writes/turns.ts)
  *     clock               is set to learn the leader's time
  */
 import { Buffer } from 'node:buffer'
@@ -103,7 +103,10 @@ function bucketOf(name: string): number {
   return ((hash >>> 16) ^ (hash & 0xffff)) % bucketCount
 }
 
-/** The first byte of an entry. Then follow the time in 6 bytes, the size of the key in 2, the key, and the payload. */
+/**
+ * The first byte of an entry says how it expires: never, a duration after its `mtime`, or at a fixed time. Then follow
+ * that duration or time in 6 bytes, the size of the key in 2, the key, and the payload.
+ */
 const kinds = { lasting: 1, afterWrite: 2, atTime: 3 }
 const headerBytes = 9
 

@@ -22,7 +22,10 @@ export async function createReceipt(dependencies: Dependencies, writers: string)
   return path
 }
 
-/** Adds the update of the receipt to a batch's transaction. `nowMs` is the leader's time. */
+/**
+ * Adds the update of the receipt to a batch's transaction. Besides the batch number, a receipt holds the writer's net
+ * contribution to the table's size, and how soon its entries can expire. `nowMs` is the leader's time.
+ */
 export function addReceipt(
   txn: Transaction,
   receipt: Receipt,

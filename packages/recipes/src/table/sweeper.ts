@@ -72,6 +72,7 @@ export class Sweeper {
     }
   }
 
+  /** Reads the table's *ledger* (`writers` and the receipts, which add up to its size), and runs a pass if needed. */
   async #poll(session: Session, signal: AbortSignal): Promise<void> {
     const { layout, clock } = this.#reader
     const ledger = await readLedger(session, layout)
@@ -116,7 +117,8 @@ export class Sweeper {
   }
 
   /**
-   * Claims the pass by setting `writers`, and folds old receipts into it. Returns false if the last pass is too recent.
+   * Claims the pass by setting `writers` (`base`). The same transaction deletes old receipts, and adds their sizes and
+   * expiry bounds to `writers`. Returns false if the last pass is too recent.
    */
   async #beginPass(session: Session, { base, receipts, size }: Ledger): Promise<boolean> {
     const { layout, clock } = this.#reader

@@ -1,6 +1,9 @@
 /**
  * The read side of one table (the storage of a map or limiter): fetches the znodes that a write batch needs, and holds
  * the cached state that batches and the sweeper share.
+ *
+ * A table has one znode per key (*entry*), hashed into parent znodes (*buckets*). Each writing process also has a
+ * *receipt* znode, which it updates with every batch.
  */
 import type { Session, Stat } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
@@ -24,7 +27,7 @@ const search = { keyCount: 128, chunkCount: 8 }
 /** What a batch reads. */
 export interface BatchReading extends Reading {
   readonly receipt: Receipt
-  /** The stat of `turns`. */
+  /** The stat of the znode `turns`, whose children are the tickets of writers that queue after a conflict. */
   readonly tickets: Stat
 }
 
@@ -62,7 +65,7 @@ export class TableReader {
     return { session, clock: this.context.clock, entropy: this.context.entropy }
   }
 
-  /** Returns the index of the session's last complete scan. */
+  /** Returns the expiry index from the session's last complete scan, or an empty index if there was no scan. */
   indexOf(session: Session): ExpiryIndex {
     return this.#indexed?.session === session ? this.#indexed.index : new ExpiryIndex()
   }

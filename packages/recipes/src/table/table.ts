@@ -21,7 +21,7 @@ import { submit } from './writer.ts'
 
 const maxOpenTables = 1_000
 /** Limits of the key-to-path cache. Building a path string and first looking it up would cost a fifth of a read. */
-const keptPaths = { maxCount: 10_000, maxKeyLength: 256 }
+const pathCache = { maxCount: 10_000, maxKeyLength: 256 }
 
 /** The size limits of a map or a limiter. Every peer holds all its data in memory. */
 export interface SizeLimits {
@@ -59,7 +59,7 @@ export class Table {
   /** Reads the entry of a key, unless it may have expired. */
   find(what: string, key: string, options: ReadOptions | undefined): Promise<Entry | undefined> {
     const { context, layout } = this.reader
-    const path = this.#paths.get(key) ?? this.#keepPath(key)
+    const path = this.#paths.get(key) ?? this.#cachePath(key)
     const call = context.timeouts.begin<Entry | undefined>(what, options)
     const read = options?.read
     const inAnySession = (): void =>
@@ -79,7 +79,7 @@ export class Table {
     return call.promise
   }
 
-  /** Lists all entries, including expired ones, and reads those that `mustRead` selects. `options` limit each step. */
+  /** Lists all entries, including expired ones, and reads those that `mustRead` selects. `options` limit each read. */
   async *chunks(
     what: string,
     options: ReadOptions | undefined,
@@ -87,10 +87,10 @@ export class Table {
   ): AsyncGenerator<Chunk> {
     const { context, layout } = this.reader
     if (options?.read === 'linearizable') {
-      await this.#step(what, options, (session, signal) => session.sync({ signal }))
+      await this.#timedRead(what, options, (session, signal) => session.sync({ signal }))
     }
     for (const cursor = new Cursor(layout); ;) {
-      yield await this.#step(what, options, (session) => cursor.nextChunk(session, mustRead))
+      yield await this.#timedRead(what, options, (session) => cursor.nextChunk(session, mustRead))
       if (cursor.isDone) return
       // Yield to the event loop: reads from a peer in this thread never do.
       await context.clock.sleep(0)
@@ -107,13 +107,14 @@ export class Table {
     mustRead: (path: string) => boolean,
   ): AsyncGenerator<Chunk> {
     const { layout, clock } = this.reader
-    const { session, ledger } = await this.#step(what, call, async (current, signal) => {
+    const { session, ledger } = await this.#timedRead(what, call, async (current, signal) => {
       await current.sync({ signal })
       const read = await readLedger(current, layout)
       if (read.size.expiringCount > 0 && !clock.isKnown(current)) await clock.learn(current)
       return { session: current, ledger: read }
     })
     const nowMs = ledger.size.expiringCount > 0 ? clock.latestMs : -Infinity
+    // `due` has the paths that may have expired. If the expiry index cannot tell, read all entries, and rebuild it.
     const due = this.reader.indexOf(session).due(ledger, nowMs)
     const index = due ? undefined : new ExpiryIndex(ledger)
     const isRead = (path: string): boolean => due?.has(path) !== false || mustRead(path)
@@ -130,15 +131,15 @@ export class Table {
     const { clock, context } = this.reader
     const { currentSession } = context.sessions
     if (currentSession === undefined || !clock.isKnown(currentSession)) {
-      await this.#step(what, options, (session) => clock.learn(session))
+      await this.#timedRead(what, options, (session) => clock.learn(session))
     }
     return entry.expiresMs > clock.latestMs
   }
 
-  #keepPath(key: string): string {
+  #cachePath(key: string): string {
     const path = this.reader.layout.pathOf(key)
-    if (this.#paths.size >= keptPaths.maxCount) this.#paths.clear()
-    if (key.length <= keptPaths.maxKeyLength) this.#paths.set(key, path)
+    if (this.#paths.size >= pathCache.maxCount) this.#paths.clear()
+    if (key.length <= pathCache.maxKeyLength) this.#paths.set(key, path)
     return path
   }
 
@@ -150,7 +151,7 @@ export class Table {
     return entry.expiresMs > clock.latestMs ? entry : undefined
   }
 
-  #step<T>(what: string, options: Call | undefined, read: SessionRead<T>): Promise<T> {
+  #timedRead<T>(what: string, options: Call | undefined, read: SessionRead<T>): Promise<T> {
     const call = this.reader.context.timeouts.begin<T>(what, options)
     this.#read(call, read)
     return call.promise

@@ -1,6 +1,8 @@
 /**
  * Plans one batch of mutations to a map or limiter: given the znodes that were read, computes each call's result and
  * the writes to commit. batch.ts does the I/O.
+ *
+ * The storage of a map or limiter is a *table*: one znode per key (*entry*), hashed into parent znodes (*buckets*).
  */
 import { CoordinationError, type ReadResult, type Stat, type Transaction } from '@conclave/core'
 import { parentOf } from '@conclave/core/internal'
@@ -116,6 +118,7 @@ export function unexpired(entry: Entry | undefined, time: Time): Entry | undefin
 export class WriteSet {
   readonly written: KeyPlan[] = []
   readonly unwritten: KeyPlan[] = []
+  /** How the planned writes change the table's size. */
   growth = noSize
   /** No entry that the batch writes expires before this time. */
   earliestExpiryMs = Infinity
@@ -212,7 +215,10 @@ export class WriteSet {
     return bytes
   }
 
-  /** Encodes the new entry, and accounts for its size. Throws if it does not fit. */
+  /**
+   * Encodes the new entry, and accounts for its size. If it exceeds the table's capacity, records a shortfall for an
+   * evicting table, and throws for any other.
+   */
   #replace(
     path: string,
     old: Uint8Array | undefined,

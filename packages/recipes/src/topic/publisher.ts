@@ -34,7 +34,7 @@ import { measureTopic, trimTopic } from './retention.ts'
 import { unlessRepeatable, type Sweeper } from './sweeper.ts'
 import { batchCountOf, openTopic, seal, type OpenTopic, type Retention } from './topic-znodes.ts'
 
-/** The minimum weight of a write in the gate, which limits the writes in flight to 64. */
+/** Each write counts as at least this many bytes against `maxSentBytes`, so at most 64 writes are in flight. */
 export const minWeight = maxSentBytes / 64
 /**
  * Sealing a segment fails other publishers' batches in flight. With fewer batches per segment, a slow publisher could
@@ -126,6 +126,7 @@ export class Publisher implements BatchWriter<Uint8Array, string> {
       .check(segmentPath(this.#path, end), 0)
       .create(batchPrefix(this.#path, end), data, { sequential: true })
     const calls = writes.map(({ call }) => call)
+    // If the reply is lost, the queue calls this callback, possibly in a later session.
     lane.onSending(calls, async (later) => {
       const found = await this.#find(later, id, end)
       if (found !== undefined) resolveAll(calls, found)
@@ -169,6 +170,7 @@ export class Publisher implements BatchWriter<Uint8Array, string> {
     throw new CoordinationError('RESULT_LOST', message)
   }
 
+  /** Seals the full segment, moves to the next, and applies retention in the background. */
   async #roll(session: Session, { header, end }: OpenTopic): Promise<void> {
     // Wait for the last trim, so that publishing cannot outrun retention.
     await this.#trimming

@@ -1,6 +1,10 @@
 /**
  * The catch-up path of a topic's subscriber: reads the next batch from the ensemble when it is not cached, and detects
  * gaps.
+ *
+ * A topic is a sequence of numbered *segments* (znodes), whose children are numbered *batches* of messages. A full
+ * segment is *sealed*, and the next one begins. Retention deletes the oldest segments. A topic that is deleted and
+ * recreated gets a new *incarnation* id.
  */
 import type { Session } from '@conclave/core'
 import {
@@ -13,7 +17,7 @@ import {
   type Position,
 } from './position.ts'
 import type { RecentBatches } from './recent-batches.ts'
-import { isSkip } from './skips.ts'
+import { isNumberingJump } from './skips.ts'
 import { batchCountOf, isSealed, readRoot } from './topic-znodes.ts'
 
 /**
@@ -64,31 +68,46 @@ function isBeyond({ batch, index }: Cursor, count: number): boolean {
   return batch > count || (batch === count && index > 0)
 }
 
+/**
+ * Decides where a subscriber continues if the segment of its cursor `at` does not exist:
+ * - The topic is deleted: wait. If it was recreated, go to its oldest segment.
+ * - Retention has deleted the segment: go to the oldest one. There is no gap if the subscriber had read all deleted
+ *   batches.
+ * - The numbering jumps over the segment, such as from 7 to 3,000,007. Topics do that after a disaster recovery, so
+ *   that the offsets of lost messages are not reused. Go to the next segment. A cursor at the start of 8 has just
+ *   finished 7, and has no gap; any other refers to lost messages.
+ * - A later segment exists, so this one was deleted by hand: go to the later one.
+ * - The cursor is beyond the newest segment, so the ensemble has lost messages: go to the end of the topic.
+ */
 async function afterMissingSegment(session: Session, path: string, at: Cursor): Promise<Step> {
   const { header, segments = [] } = (await readRoot(session, path)) ?? {}
-  // The topic was deleted. Wait until `Tail` recreates it.
+  // The subscribers' shared watch (tail.ts) recreates the topic.
   if (header === undefined) return { type: 'wait' }
   const oldest = startOf(header, header.first)
   if (header.incarnation !== at.incarnation)
     return { type: 'move', to: oldest, gap: 'unknown-offset' }
   if (at.segment < header.first) {
+    // `sweptTo` is the position after the last batch that retention has deleted.
     const [segment, batch] = header.sweptTo
     const hasMissed = isBefore(at, { ...at, segment, batch })
-    if (!hasMissed && isBeyond(at, at.segment === segment ? batch : 0)) {
+    // Any deleted segment after that position was empty.
+    const batchCount = at.segment === segment ? batch : 0
+    const hasNeverExisted = !hasMissed && isBeyond(at, batchCount)
+    if (hasNeverExisted) {
       return { type: 'move', to: oldest, gap: 'unknown-offset' }
     }
     return { type: 'move', to: oldest, gap: hasMissed ? 'expired' : undefined }
   }
-  // The segment was skipped, deleted by hand, or lost by the ensemble.
+  // Retention is not the cause, so look at the neighbouring segments.
   const own = segments.filter(({ incarnation }) => incarnation === at.incarnation)
   const next = own.find(({ segment }) => segment > at.segment)
   const before = own.findLast(({ segment }) => segment < at.segment)?.segment ?? header.first - 1
-  if (next !== undefined && isSkip(before, next.segment)) {
-    const isKnown = at.segment === before + 1 && !isBeyond(at, 0)
+  if (next !== undefined && isNumberingJump(before, next.segment)) {
+    const hasJustFinishedPrevious = at.segment === before + 1 && !isBeyond(at, 0)
     return {
       type: 'move',
       to: startOf(at, next.segment),
-      gap: isKnown ? undefined : 'unknown-offset',
+      gap: hasJustFinishedPrevious ? undefined : 'unknown-offset',
     }
   }
   if (next !== undefined) return { type: 'move', to: startOf(at, next.segment), gap: 'expired' }

@@ -1,6 +1,9 @@
 /**
  * Measures a topic, and deletes segments that exceed its retention. Safe in any process at any time: each deletion is
  * one transaction that removes a whole sealed (read-only) segment, and advances the start in the topic's header.
+ *
+ * A *segment* is a znode whose children are batches of messages. A recreated topic has a new *incarnation* id; segments
+ * left over from another incarnation are always deleted.
  */
 import type { ReadOptions, ReadResult, Session, Stat, ZnodeSource } from '@conclave/core'
 import { childPath } from '@conclave/core/internal'
@@ -8,7 +11,7 @@ import { ignoring } from '../support/error-codes.ts'
 import type { Dependencies } from '../support/writes/retry.ts'
 import { unusedMs, znodeBytes } from './limits.ts'
 import { batchPath, segmentPath, withBatch, type SegmentId } from './position.ts'
-import { isSkip } from './skips.ts'
+import { isNumberingJump } from './skips.ts'
 import { batchCountOf, isSealed, readRoot, seal, type Header } from './topic-znodes.ts'
 
 /** A segment with its size. */
@@ -54,8 +57,8 @@ export async function measureSegment(
   { data, stat }: ReadResult,
   options?: ReadOptions,
 ): Promise<Segment> {
-  const noted = Number.parseInt(Buffer.from(data).toString(), 10)
-  if (noted >= 0) return { ...id, stat, bytes: noted, isMeasured: true }
+  const cachedBytes = Number.parseInt(Buffer.from(data).toString(), 10)
+  if (cachedBytes >= 0) return { ...id, stat, bytes: cachedBytes, isMeasured: true }
   const batches = await Promise.all(
     Array.from({ length: batchCountOf(stat) }, (_, batch) =>
       source.exists(batchPath(path, withBatch(id, batch)), options),
@@ -79,20 +82,22 @@ export async function trimTopic(
   const { path, segments } = topic
   let { header, bytes } = topic
   let { version } = topic.stat
+  // Once one segment is kept, all later ones are kept too, so that the topic has no holes.
   let isKeeping = false
   const newest = segments.findLast((one) => one.incarnation === header.incarnation)
   for (const [at, segment] of segments.entries()) {
-    const isOwn = segment.incarnation === header.incarnation
+    const isCurrentIncarnation = segment.incarnation === header.incarnation
     // Skip only the active segment. An older unsealed segment was loaded from a dump, and receives no writes.
     if (segment === newest && !isSealed(segment.stat)) continue
     // Exempt the last sealed segment from `maxBytes`, so that subscribers have time to read it.
     const isTooLarge = bytes > shareBytes || (bytes > header.maxBytes && at < segments.length - 2)
-    if (isOwn) isKeeping ||= !isTooLarge && nowMs - segment.stat.mtime < header.maxAgeMs
-    if (isOwn && isKeeping) {
+    if (isCurrentIncarnation)
+      isKeeping ||= !isTooLarge && nowMs - segment.stat.mtime < header.maxAgeMs
+    if (isCurrentIncarnation && isKeeping) {
       if (!segment.isMeasured) await session.set(segmentPath(path, segment), String(segment.bytes))
       continue
     }
-    if (isOwn) header = headerWithout(header, segment)
+    if (isCurrentIncarnation) header = headerWithout(header, segment)
     await deleteSegment(session, path, segment, header, version)
     version += 1
     bytes -= segment.bytes
@@ -122,12 +127,18 @@ export async function retireTopic(
   }
 }
 
+/** Returns the header after the oldest segment is deleted. `sweptTo` is the position after the last deleted batch. */
 function headerWithout(header: Header, { segment, stat }: Segment): Header {
   const count = batchCountOf(stat)
   // An empty segment leaves `sweptTo` unchanged, unless an earlier segment was deleted by hand and may have held
   // messages.
-  const isComplete = count === 0 && (segment === header.first || isSkip(header.first - 1, segment))
-  return { ...header, first: segment + 1, sweptTo: isComplete ? header.sweptTo : [segment, count] }
+  const losesNoMessages =
+    count === 0 && (segment === header.first || isNumberingJump(header.first - 1, segment))
+  return {
+    ...header,
+    first: segment + 1,
+    sweptTo: losesNoMessages ? header.sweptTo : [segment, count],
+  }
 }
 
 async function deleteSegment(

@@ -1,12 +1,13 @@
 /**
- * Keeps offsets unique across recoveries and restores. The ensemble may have lost the end of a topic then, so the topic
- * skips the segment numbers that lost messages can have had. Decision record 51 has the reasons.
+ * Keeps a topic's offsets unique after a disaster recovery or a restore from backup. An offset contains the number of
+ * its *segment* (a group of messages). If segments 8 and 9 were lost, reusing these numbers would give old offsets to
+ * new messages. So the numbering jumps far ahead, such as from 7 to 3,000,007. Decision record 51 has the reasons.
  */
 import type { Session, Stat } from '@conclave/core'
 import { epochOf, epochsSkippedByRestart } from '@conclave/core/internal'
 import { retry, type Dependencies } from '../support/writes/retry.ts'
 
-/** A skip spans one to nine times this many segment numbers. Their 12 digits last longer than the epochs do. */
+/** A jump spans one to nine times this many numbers. The ensemble runs out of epochs before 12 digits overflow. */
 const minSkip = 1_000_000
 
 /** Caches the ensemble's epoch per session. One read is enough, because no session survives a recovery. */
@@ -26,6 +27,6 @@ export function drawSkip({ entropy }: Dependencies): number {
 }
 
 /** Returns true if the segments between these two were skipped, not deleted. */
-export function isSkip(before: number, after: number): boolean {
+export function isNumberingJump(before: number, after: number): boolean {
   return after - before >= minSkip
 }

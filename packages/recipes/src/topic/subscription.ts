@@ -1,6 +1,9 @@
 /**
  * One subscriber's iterator over a topic. It holds only its position and the current batch, not a queue. A slow
  * consumer reads its backlog from the ensemble, and delays nobody.
+ *
+ * Messages are stored in *batches*, one znode each. All subscribers of a topic in this process share a `Tail`, which
+ * watches the topic's end and caches new batches.
  */
 import type { Session } from '@conclave/core'
 import { listen, orAborted, type LinkedSignal } from '../support/abort-signals.ts'
@@ -79,8 +82,8 @@ export class Subscriber<T> implements Subscription<T> {
   #skipCount: number
   #batch: { reader: BatchReader; offsetAfter: ReturnType<typeof offsetsIn> } | undefined
   #gap: TopicEvent<T> | undefined
-  #aheadCount = 1
-  /** The `lossCount` of the tail at which `#at` is valid. */
+  #prefetchCount = 1
+  /** The last seen `Tail.lossCount`. If it changes, a recovery has truncated the topic, and `#at` is invalid. */
   #lossCount: number
   #filling: Promise<void> | undefined
   #hasChanged = false
@@ -160,9 +163,10 @@ export class Subscriber<T> implements Subscription<T> {
       this.#at = step.to
       this.#skipCount = 0
       if (step.gap) this.#gap = { type: 'gap', reason: step.gap, offset: offsetOf(step.to) }
-    } else await this.#change()
+    } else await this.#waitForChange()
   }
 
+  /** Finds the next batch in the cache, or else in the ensemble. After a truncation, jumps to the end with a gap. */
   async #nextStep(): Promise<Step> {
     const { path, session, end, lossCount } = this.#tail
     if (lossCount !== this.#lossCount && end !== undefined) {
@@ -186,7 +190,7 @@ export class Subscriber<T> implements Subscription<T> {
   #read(session: Session): Promise<Step> {
     const { reads, recent } = this.#shared
     const { path } = this.#tail
-    const count = this.#aheadCount
+    const count = this.#prefetchCount
     const at = { ...this.#at, index: this.#skipCount }
     return retry({ ...this.#shared, session }, () =>
       reads.pass(count, () => readOn(session, path, at, count, recent)),
@@ -199,10 +203,10 @@ export class Subscriber<T> implements Subscription<T> {
     this.#batch = { reader, offsetAfter: offsetsIn(this.#at) }
     this.#at = withBatch(this.#at, this.#at.batch + 1)
     this.#skipCount = 0
-    this.#aheadCount = Math.min(maxReadCount, Math.ceil((4 * maxBatchBytes) / (data.length + 1)))
+    this.#prefetchCount = Math.min(maxReadCount, Math.ceil((4 * maxBatchBytes) / (data.length + 1)))
   }
 
-  async #change(): Promise<void> {
+  async #waitForChange(): Promise<void> {
     if (!this.#hasChanged) await new Promise<void>((resolve) => (this.#wake = resolve))
   }
 

@@ -1,6 +1,8 @@
 /**
  * Watches the end of one topic on behalf of all subscribers in a process. The watch only fills a cache and wakes
  * subscribers. Each subscriber reads from its own position, so a lost watch event loses no message.
+ *
+ * A topic is a sequence of *segment* znodes, whose children are *batches* of messages.
  */
 import type { Change, Session } from '@conclave/core'
 import { link, orAborted, whenAborted } from '../support/abort-signals.ts'
@@ -57,7 +59,10 @@ export class Tail {
     this.#work = shared.sessions.eachSession(`topic ${path}`, async (session, signal) => {
       const own = link(signal)
       try {
-        await Promise.race([this.#follow(session, own.signal), this.#keep(session, own.signal)])
+        await Promise.race([
+          this.#follow(session, own.signal),
+          this.#keepAlive(session, own.signal),
+        ])
       } catch (error) {
         // A session-ended error can arrive before `session.alive` aborts.
         if (!isEnding(error)) throw error
@@ -84,7 +89,7 @@ export class Tail {
     }
   }
 
-  /** Returns false if the end must be read again. */
+  /** Caches a new batch, and advances `end`. Returns false if the end must be read again. */
   #apply(change: Change): boolean {
     const { end } = this
     if (change.type === 'gap' || end === undefined) return false
@@ -126,7 +131,7 @@ export class Tail {
     if (end.segment < header.first) return false
     const czxid = await this.#czxidBefore(end, session, signal)
     if (czxid !== undefined) return czxid !== this.#endCzxid
-    // Retention deletes the batches of a sealed segment before the segment.
+    // The znode is missing. Retention is the cause only if its segment still exists, and once had that many batches.
     const segment = await session.exists(segmentPath(this.path, end), { signal })
     return segment === undefined || batchCountOf(segment) < end.batch
   }
@@ -143,7 +148,7 @@ export class Tail {
   }
 
   /** Keeps the topic from being deleted as unused. */
-  async #keep(session: Session, signal: AbortSignal): Promise<void> {
+  async #keepAlive(session: Session, signal: AbortSignal): Promise<void> {
     for (;;) {
       await this.#shared.clock.sleep(unusedMs / 4, signal)
       const opening = { initial: this.#retention, isTouching: true }

@@ -111,6 +111,7 @@ export async function seal(
   id: SegmentId,
 ): Promise<Position | undefined> {
   const stat = await retry(dependencies, () => dependencies.session.exists(segmentPath(path, id)))
+  // After a disaster recovery, jump over the segment numbers that lost messages may have used.
   const skips = stat !== undefined && (await mayHaveLostEnd(dependencies, stat))
   const start = startOf(id, id.segment + (skips ? drawSkip(dependencies) : 1))
   const next = segmentPath(path, start)
@@ -125,7 +126,10 @@ export async function seal(
   }
 }
 
-/** Returns `undefined` if the topic must be read again. */
+/**
+ * Makes one attempt to open the topic. Starts a new *incarnation* (a fresh id and an empty segment) if the topic is
+ * missing or damaged. Returns `undefined` if the topic must be read again.
+ */
 async function tryOpen(
   dependencies: Dependencies,
   path: string,
@@ -181,7 +185,7 @@ async function begin(
   retention: Partial<Retention> | undefined,
 ): Promise<OpenTopic> {
   const { session, entropy } = dependencies
-  if (root === undefined) await makeRoom(dependencies, path)
+  if (root === undefined) await prepareParent(dependencies, path)
   const incarnation = entropy.id().slice(-12)
   const header: Header = {
     ...(root?.header ?? defaultRetention),
@@ -198,7 +202,7 @@ async function begin(
   return { header, end }
 }
 
-async function makeRoom(dependencies: Dependencies, path: string): Promise<void> {
+async function prepareParent(dependencies: Dependencies, path: string): Promise<void> {
   const parent = await dependencies.session.exists(parentOf(path))
   if (parent === undefined) await ensureZnode(dependencies, parentOf(path))
   else if (parent.numChildren >= maxTopics) {

@@ -118,9 +118,10 @@ export class ExactWriter {
         // After a conflict, the local peer already has the winning write. Only a lost reply needs a linearizable read.
         const read = change.inDoubt === undefined ? 'local' : 'linearizable'
         let stored = await this.#read(session, { read, signal })
+        // The children of `writers` are tickets: writers that have lost a race queue there, so that none starves.
         const ticketCount =
           change.inDoubt === undefined ? stored.writers?.stat.numChildren : undefined
-        if (ticketCount !== undefined && turn.isDue(ticketCount)) {
+        if (ticketCount !== undefined && turn.mustQueue(ticketCount)) {
           await turn.wait(signal)
           stored = await this.#read(session, { signal })
         }
@@ -139,7 +140,7 @@ export class ExactWriter {
     }
   }
 
-  /** Returns `undefined` if another attempt is necessary. */
+  /** Resolves an earlier write that is in doubt, or else commits the change. Returns `undefined` to try again. */
   async #attempt(
     session: Session,
     change: TextChange,
@@ -147,7 +148,7 @@ export class ExactWriter {
     turn: Turn,
     signal: AbortSignal,
   ): Promise<Written | undefined> {
-    const settled = this.#settle(change, stored)
+    const settled = this.#resolveInDoubt(change, stored)
     if (settled !== undefined) return { text: settled, znode: stored.value }
     const text = change.inDoubt?.text ?? (await change.apply(textOf(stored.value)))
     signal.throwIfAborted()
@@ -170,7 +171,7 @@ export class ExactWriter {
    * Resolves the outcome of the write that is in doubt. Returns its text if it was applied, and clears it if it never
    * will be.
    */
-  #settle(change: TextChange, { value, writers }: Stored): string | undefined {
+  #resolveInDoubt(change: TextChange, { value, writers }: Stored): string | undefined {
     const { inDoubt } = change
     if (inDoubt === undefined) return undefined
     const { text, before } = inDoubt
@@ -182,6 +183,7 @@ export class ExactWriter {
     // The write may still be in flight. Resending is safe: the version check lets only one copy succeed.
     if (isUnchanged) return undefined
     const laterCount = (writers?.stat.version ?? 0) - (before.writers?.stat.version ?? 0)
+    // So many others have written since that this writer's line may have been dropped from `writers`.
     if (!known.has(this.#name.id) && known.size >= maxWriters && laterCount > maxWriters) {
       const message = `the result of a write to ${this.#path} is lost, and too many others have written since to find out; read the value before you repeat the change`
       throw new CoordinationError('RESULT_LOST', message, { outcome: 'unknown', path: this.#path })
@@ -217,12 +219,12 @@ export class ExactWriter {
     turn: Turn,
     signal: AbortSignal,
   ): Promise<Stat | undefined> {
-    const noted = formatWriters(readWriters(writers?.data), this.#name.id, this.#change)
+    const writersText = formatWriters(readWriters(writers?.data), this.#name.id, this.#change)
     const txn = session.txn()
     if (value === undefined) txn.create(this.#path, text)
     else txn.set(this.#path, text, value.stat.version)
-    if (writers === undefined) txn.create(this.#writersPath, noted)
-    else txn.set(this.#writersPath, noted, writers.stat.version)
+    if (writers === undefined) txn.create(this.#writersPath, writersText)
+    else txn.set(this.#writersPath, writersText, writers.stat.version)
     turn.endWith(txn)
     const [set] = (await txn.commit({ signal })).results
     return set !== undefined && 'stat' in set ? set.stat : undefined

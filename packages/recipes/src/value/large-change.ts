@@ -42,7 +42,7 @@ export class LargeChange {
   async write(value: ValueZnode): Promise<string> {
     const { reader } = this.#parts
     try {
-      const { text: stored, znode } = await this.#switch(value)
+      const { text: stored, znode } = await this.#commit(value)
       const text = this.#computed?.text ?? stored
       const isLatest = znode !== undefined && textOf(znode) === stored
       if (isLatest) reader.take({ stat: znode.stat, stored, content: { text } })
@@ -56,7 +56,7 @@ export class LargeChange {
     }
   }
 
-  async #switch(value: ValueZnode): ReturnType<ExactWriter['write']> {
+  async #commit(value: ValueZnode): ReturnType<ExactWriter['write']> {
     const change: TextChange = {
       apply: (stored) => this.#apply(value, stored),
       inDoubt: this.#inDoubt,
@@ -71,7 +71,10 @@ export class LargeChange {
     }
   }
 
-  /** Returns the next text of the znode. It is only called when no earlier attempt can take effect any more. */
+  /**
+   * Computes the new value, uploads it if it is large, and returns what to store in the znode. It is called only when
+   * no earlier attempt can take effect any more, so it can delete that attempt's upload.
+   */
   async #apply(value: ValueZnode, stored: string | undefined): Promise<string> {
     const { chunkBytes, reader } = this.#parts
     const { session, path, signal } = value
@@ -82,6 +85,7 @@ export class LargeChange {
     }
     const text = await this.#textFor(value, stored ?? unset)
     if (Buffer.byteLength(text) <= chunkBytes && !isManifest(text)) return text
+    // Chunks need a parent, so create the znode with a placeholder, and start over.
     if (stored === undefined) {
       await retry(value, () =>
         session.create(path, unset, { parents: true, signal }).catch(ignoring('NODE_EXISTS')),

@@ -73,8 +73,11 @@ export class Value<T> implements AsyncDisposable {
   readonly #large: LargeParts | undefined
   #current: T
   /** The zxid that set the text of `#current`. */
-  #currentAt = 0
-  /** True from the sync of a new session until its first read, which may be older than `#current` after a recovery. */
+  #currentZxid = 0
+  /**
+   * Lets the first read of a new session replace `#current` even with an older state, because a disaster recovery may
+   * have lost writes.
+   */
   #mayGoBack = false
   /** The number of times that `#current` was replaced. */
   #changeCount = 0
@@ -118,7 +121,7 @@ export class Value<T> implements AsyncDisposable {
     await this.#sessions.during(this.#name, call, (signal) =>
       inSession(this.#sessions, signal, async (session) => {
         const znode = await session.find(this.#path, { read: 'linearizable', signal })
-        if (this.#large === undefined) this.#takeZnode(znode)
+        if (this.#large === undefined) this.#onZnode(znode)
         else await this.#large.reader.read(this.#znodeIn(session, signal))
       }),
     )
@@ -135,7 +138,7 @@ export class Value<T> implements AsyncDisposable {
     checkFunction(change, `update of value ${this.#path}`)
     const compute = async (content: Content): Promise<string> =>
       this.#text.format(await change(this.#valueOf(content)))
-    const write = this.#writing(compute)
+    const write = this.#createWrite(compute)
     const text = await this.#sessions.writing(this.#name, call, (signal) =>
       this.#writer.inTurn(signal, () =>
         inSession(this.#sessions, signal, (session) => write(this.#znodeIn(session, signal))),
@@ -189,7 +192,7 @@ export class Value<T> implements AsyncDisposable {
     }
     return {
       writer: this.#writer,
-      reader: new LargeReader((reading) => this.#take(reading), this.#onInvalid),
+      reader: new LargeReader((reading) => this.#adopt(reading), this.#onInvalid),
       chunkBytes: integerOption(chunkBytes ?? defaultChunkBytes, 'chunkBytes', chunkBytesBounds),
     }
   }
@@ -199,7 +202,9 @@ export class Value<T> implements AsyncDisposable {
   }
 
   /** Returns the function that makes one change and returns the new text. It is called again in each new session. */
-  #writing(compute: (content: Content) => Promise<string>): (znode: ValueZnode) => Promise<string> {
+  #createWrite(
+    compute: (content: Content) => Promise<string>,
+  ): (znode: ValueZnode) => Promise<string> {
     if (this.#large !== undefined) {
       const largeChange = new LargeChange(this.#large, compute)
       return (znode) => largeChange.write(znode)
@@ -215,7 +220,7 @@ export class Value<T> implements AsyncDisposable {
     }
     return async ({ session, signal }) => {
       const { text, znode } = await this.#writer.write(session, change, signal)
-      this.#takeZnode(znode)
+      this.#onZnode(znode)
       return text
     }
   }
@@ -224,27 +229,30 @@ export class Value<T> implements AsyncDisposable {
     const reader = this.#large?.reader
     this.#following ??=
       reader === undefined
-        ? followValue(this.#owner, this.#sessions, this.#path, this.#takeZnode)
+        ? followValue(this.#owner, this.#sessions, this.#path, this.#onZnode)
         : this.#sessions.eachSession(this.#name, (session, signal) =>
-            reader.follow(this.#znodeIn(session, signal), () => this.#takeZnode('synced')),
+            reader.follow(this.#znodeIn(session, signal), () => this.#onZnode('synced')),
           )
   }
 
-  /** A field, because `followValue` holds its listeners weakly: this one must live as long as the `Value`. */
-  readonly #takeZnode = (znode: ReadResult | undefined | 'synced'): void => {
+  /**
+   * Receives each state of the znode, or `synced` when a new session has caught up. It is a field, because
+   * `followValue` holds its listeners weakly.
+   */
+  readonly #onZnode = (znode: ReadResult | undefined | 'synced'): void => {
     if (znode === 'synced') return void (this.#mayGoBack = true)
     const stored = new TextDecoder().decode(znode?.data)
-    this.#take(znode && { stat: znode.stat, stored, content: plainContentOf(stored) })
+    this.#adopt(znode && { stat: znode.stat, stored, content: plainContentOf(stored) })
   }
 
   /** Adopts a state that was read, unless a newer one is known. */
-  #take(reading: Reading | undefined): void {
+  #adopt(reading: Reading | undefined): void {
     let value = this.#initial
-    if (this.#mayGoBack && reading?.stat.mzxid !== this.#currentAt) this.#currentAt = 0
+    if (this.#mayGoBack && reading?.stat.mzxid !== this.#currentZxid) this.#currentZxid = 0
     this.#mayGoBack = false
     if (reading !== undefined) {
-      if (reading.stat.mzxid <= this.#currentAt) return
-      this.#currentAt = reading.stat.mzxid
+      if (reading.stat.mzxid <= this.#currentZxid) return
+      this.#currentZxid = reading.stat.mzxid
       try {
         value = this.#parse(reading.content)
       } catch (error) {
@@ -252,6 +260,7 @@ export class Value<T> implements AsyncDisposable {
         return
       }
     }
+    // Do not notify if the value is unset, and `current` is already `initial`.
     if ((reading?.stored ?? unset) === unset && value === this.#current) return
     this.#current = value
     this.#changeCount += 1

@@ -152,8 +152,8 @@ export const planMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/jobs/plans/plan-times.ts`,
-        from: 'retryMsOf(record) !== undefined && isReplaced()',
-        to: "record.state === 'interrupted' || isReplaced()",
+        from: 'retryMsOf(record) !== undefined && isTimingReplaced()',
+        to: "record.state === 'interrupted' || isTimingReplaced()",
       },
     ],
     found: plans,
@@ -306,7 +306,7 @@ export const planMutants: readonly Mutant[] = [
     edits: [
       {
         file: `${sources}/jobs/plans/plan-writes.ts`,
-        from: 'txn.delete(path, only.stat.version)',
+        from: 'txn.delete(path, expected.stat.version)',
         to: 'txn.delete(path)',
       },
     ],

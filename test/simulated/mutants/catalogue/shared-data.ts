@@ -86,7 +86,7 @@ export const sharedDataMutants: readonly Mutant[] = [
   mutant(
     'X193',
     'a cache misses the second change of a znode in one transaction',
-    { file: 'support/ownership/znode-view.ts', from: ' && this.#noted.has(known)', to: '' },
+    { file: 'support/ownership/znode-view.ts', from: ' && this.#ownWrites.has(known)', to: '' },
     workload('cache'),
   ),
   mutant(

@@ -131,7 +131,7 @@ export const tableMutants: readonly Mutant[] = [
   mutant(
     'X344',
     'the process next to the leader wins all room of a limiter',
-    ['limiter/taker.ts', '(isRacing ? turnMs : freeMs)', 'freeMs'],
+    ['limiter/taker.ts', '(wasJustRefused ? turnMs : freeMs)', 'freeMs'],
     limiterTest('by turns'),
   ),
   mutant(

@@ -73,10 +73,11 @@ export class OnceRun<T> {
   /** The member that ran the function when the record was read last. */
   #holder: string | undefined
   /** Settles the caller's promise, possibly before the outcome is stored. */
-  #leave: (outcome: Outcome<T>) => void = () => undefined
-  #hasLeft = false
+  #settleCaller: (outcome: Outcome<T>) => void = () => undefined
+  /** True if the caller got the outcome before it was stored. */
+  #hasReturnedEarly = false
   /** The write time of a record that looks expired by the local clock, but is still valid by the leader's. */
-  #validMs: number | undefined
+  #unexpiredWriteMs: number | undefined
 
   constructor(
     fn: (owner: Owner) => T | PromiseLike<T>,
@@ -100,10 +101,10 @@ export class OnceRun<T> {
     readonly ended: Promise<void>
   } {
     const { name, supervisor } = this.#context
-    const outcome = new Promise<Outcome<T>>((resolve) => (this.#leave = resolve))
-    const ended = this.#inSessions(sessions).then(this.#leave, (error: unknown) => {
-      if (this.#hasLeft) supervisor.onError(this.#unstoredError(messageOf(error)), name)
-      this.#leave({ error: this.#explained(error) })
+    const outcome = new Promise<Outcome<T>>((resolve) => (this.#settleCaller = resolve))
+    const ended = this.#inSessions(sessions).then(this.#settleCaller, (error: unknown) => {
+      if (this.#hasReturnedEarly) supervisor.onError(this.#unstoredError(messageOf(error)), name)
+      this.#settleCaller({ error: this.#explained(error) })
     })
     return { result: outcome.then(valueOf), ended: ended.finally(() => this.#cancelled.release()) }
   }
@@ -117,7 +118,7 @@ export class OnceRun<T> {
       const znode = new RunZnode(session, this.#context.path, this.#context.runner)
       try {
         for (;;) {
-          const outcome = (await this.#store(znode)) ?? (await this.#turn(session, znode))
+          const outcome = (await this.#store(znode)) ?? (await this.#waitAndRun(session, znode))
           if (outcome === undefined) continue
           // Let local values and caches catch up with the function's writes, whichever process ran it.
           await caughtUp(session, this.#cancelled, session.certain())
@@ -137,20 +138,27 @@ export class OnceRun<T> {
     const isStored = await znode.end(run, stored)
     storing.release()
     this.#unstored = undefined
-    if (!isStored && this.#hasLeft) throw new Error('another member has begun to run it again')
+    if (!isStored && this.#hasReturnedEarly)
+      throw new Error('another member has begun to run it again')
     // After an interruption, or if another member has begun, the record decides how the call ends.
     return isStored ? outcome : undefined
   }
 
-  /** Waits for the turn of this call, and runs the function. Returns `undefined` if the record must be read again. */
-  async #turn(session: Session, znode: RunZnode): Promise<Outcome<T> | undefined> {
+  /**
+   * Waits until no other member runs the function, and runs it if needed. Returns the outcome if the record already
+   * decides the call. Otherwise returns `undefined`, and the caller loops to store the result or to read again.
+   */
+  async #waitAndRun(session: Session, znode: RunZnode): Promise<Outcome<T> | undefined> {
     const found = await this.#deadline.during((signal) => this.#begin(session, znode, signal))
     if (found === undefined || !('ownership' in found)) return found
     await this.#perform(session, found)
     return undefined
   }
 
-  /** Waits for the turn of this call, and begins its run. Returns `undefined` if another member was faster. */
+  /**
+   * Waits like `#wait`, and then claims the run. Returns the claimed `Run`, an `Outcome` if the function must not run,
+   * or `undefined` if the record must be read again, for example because another member was faster.
+   */
   async #begin(
     session: Session,
     znode: RunZnode,
@@ -172,7 +180,7 @@ export class OnceRun<T> {
         begin,
         either,
       )
-      if (run === 'early') this.#validMs = found.writtenMs
+      if (run === 'early') this.#unexpiredWriteMs = found.writtenMs
       return run === 'early' ? undefined : run
     } finally {
       either.release()
@@ -197,7 +205,10 @@ export class OnceRun<T> {
     return run
   }
 
-  /** Waits until the function may run here, or must not run any more. Returns `undefined` if there is no record. */
+  /**
+   * Waits while another member runs the function. Returns the record if the function may run here, an `Outcome` if it
+   * must not, and `undefined` if there is no record.
+   */
   async #wait(
     session: Session,
     znode: RunZnode,
@@ -224,6 +235,7 @@ export class OnceRun<T> {
     }
   }
 
+  /** Applies the call's options to the record. Returning `reading` means that the function may run here. */
   #decide(reading: RunReading): RunReading | Outcome<T> | 'wait' {
     const { stored } = reading
     const { others, interrupted, failed } = this.#call
@@ -245,7 +257,8 @@ export class OnceRun<T> {
 
   #looksExpired(reading: RunReading): boolean {
     return (
-      reading.writtenMs !== this.#validMs && hasExpired(reading, this.#context.runner.clock.now())
+      reading.writtenMs !== this.#unexpiredWriteMs &&
+      hasExpired(reading, this.#context.runner.clock.now())
     )
   }
 
@@ -287,15 +300,15 @@ export class OnceRun<T> {
   /** Releases the caller if the outcome cannot be stored in time. */
   #limitStoring(session: Session, outcome: Outcome<T>, storing: LinkedSignal): void {
     const { timeoutMs = Infinity } = this.#call
-    const leave = (): void => {
-      this.#hasLeft = true
-      this.#leave(outcome)
+    const returnEarly = (): void => {
+      this.#hasReturnedEarly = true
+      this.#settleCaller(outcome)
     }
-    if (timeoutMs !== Infinity) after(this.#context.runner.clock, timeoutMs, storing, leave)
+    if (timeoutMs !== Infinity) after(this.#context.runner.clock, timeoutMs, storing, returnEarly)
     if ('value' in outcome && outcome.value !== undefined) return
     const certain = session.certain()
-    if (certain.aborted) leave()
-    else storing.onRelease(listen(certain, leave))
+    if (certain.aborted) returnEarly()
+    else storing.onRelease(listen(certain, returnEarly))
   }
 
   /** Returns the call's outcome after an interrupted run; `undefined` if the call should try again. */

@@ -1,9 +1,13 @@
 /**
- * Tracks since when some process has been available to run a set of stored schedules (*plans*). A plan that became due
- * after that time is merely queued, so it is not skipped as late, however long it waits for a concurrency slot.
+ * Keeps stored schedules (*plans*) from being skipped as late just because they had to queue.
  *
- * A process counts as available since its session last became connected. While it has a backlog, it stores that time in
- * a znode, so that a process that takes the backlog over, as in a deploy, does not skip it.
+ * A run that is more than `maxLateMs` late is skipped. That rule is meant for downtime: if 10,000 plans are due at
+ * 03:00 and the last gets a concurrency slot at 03:20, it must still run. So lateness is counted only up to `sinceMs`,
+ * the end of the last downtime, which this file determines.
+ *
+ * Normally that is when this process's session last became connected. But after a deploy at 03:10, the new process
+ * would skip the whole backlog. So a process with a backlog stores its `sinceMs` in a znode, and its successor adopts
+ * it.
  */
 import { TextDecoder } from 'node:util'
 import type { Session } from '@conclave/core'
@@ -13,23 +17,26 @@ import { ignoring } from '../../support/error-codes.ts'
 import { certainty } from '../../support/ownership/ownership.ts'
 
 /** A backlog is persisted once it is this old, and then refreshed at this interval. */
-const writeMs = 10_000
+const writeIntervalMs = 10_000
 
+/** The JSON in the znode: the writer's `sinceMs`, and the time of the write (`seenMs`). */
 interface Backlog {
   readonly sinceMs: number
   readonly seenMs: number
 }
 
 export class Availability {
+  /** The end of the last downtime. Since then, this process or a predecessor has been running plans. */
   sinceMs: number
   readonly #session: Session
   readonly #path: string
   readonly #clock: Clock
   readonly #maxLateMs: number
-  #certain: AbortSignal | undefined
+  /** Aborts when the session is suspended or ends; `undefined` before the first `update`. */
+  #connection: AbortSignal | undefined
   #writtenMs = -Infinity
 
-  /** `root` is the path of the function's plans. */
+  /** `root` is the path of one `schedules` name, such as `/shop/schedules/report`. */
   constructor(session: Session, root: string, clock: Clock, maxLateMs: number) {
     this.#session = session
     this.#path = childPath(root, 'backlog')
@@ -40,17 +47,22 @@ export class Availability {
 
   /** False at the start and after the session was suspended, until `update` has finished. */
   get isCurrent(): boolean {
-    return this.#certain?.aborted === false
+    return this.#connection?.aborted === false
   }
 
   /** Waits until the session is connected, and brings `sinceMs` up to date. */
   async update(signal: AbortSignal): Promise<void> {
     if (this.isCurrent) return
     const certain = await certainty(this.#session, signal)
-    if (this.#certain !== undefined) this.sinceMs = this.#clock.now()
+    // The session has reconnected, so a downtime ends now.
+    if (this.#connection !== undefined) this.sinceMs = this.#clock.now()
     const backlog = parseBacklog((await this.#session.find(this.#path, { signal }))?.data)
-    this.#certain = certain
-    if (backlog === undefined || this.sinceMs - backlog.seenMs > this.#maxLateMs + 2 * writeMs)
+    this.#connection = certain
+    // Ignore a znode that has not been refreshed for long: there was real downtime after its writer stopped.
+    if (
+      backlog === undefined ||
+      this.sinceMs - backlog.seenMs > this.#maxLateMs + 2 * writeIntervalMs
+    )
       return
     this.sinceMs = Math.min(this.sinceMs, backlog.sinceMs)
   }
@@ -58,7 +70,8 @@ export class Availability {
   /** Persists the backlog if needed. `dueMs` is when the oldest waiting plan became due. */
   onWaiting(dueMs: number): void {
     const seenMs = this.#clock.now()
-    if (seenMs - dueMs < writeMs || Math.abs(seenMs - this.#writtenMs) < writeMs) return
+    if (seenMs - dueMs < writeIntervalMs || Math.abs(seenMs - this.#writtenMs) < writeIntervalMs)
+      return
     this.#writtenMs = seenMs
     const text = JSON.stringify({ sinceMs: this.sinceMs, seenMs } satisfies Backlog)
     // Ignore a failure: the next run would fail the same way, and is reported.

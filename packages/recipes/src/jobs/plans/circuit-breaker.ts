@@ -38,7 +38,7 @@ export class CircuitBreaker {
     this.#trial = { path, startedMs }
   }
 
-  /** Notes the end of a claim. If another process has won it, the next trial need not wait. */
+  /** Ends the trial, if `path` was its plan. If another process took that run, the next trial can start at once. */
   onEnded(path: string): void {
     if (this.#trial?.path === path) this.#trial = undefined
   }

@@ -55,13 +55,13 @@ export class OfferBoard {
   #writing: Promise<void> | undefined
   #cancelPause: (() => void) | undefined
 
-  /** `root` is the path of the function's plans. */
+  /** `root` is the path of one `schedules` name, such as `/shop/schedules/report`. `worker` is this process's id. */
   constructor(dependencies: Dependencies, root: string, worker: string, listener: BoardListener) {
     const folder = childPath(root, 'offers')
     this.#dependencies = dependencies
     this.#worker = worker
     this.#listener = listener
-    // The znode of this worker's previous session can still exist.
+    // Include the session id: the posting of this worker's previous session can still exist.
     this.#path = childPath(folder, `${worker}.${dependencies.session.id}`)
     this.#prefix = `${plansPath(root)}/`
     this.#view = new ZnodeView(dependencies.session, folder, 'children')
@@ -132,6 +132,7 @@ export class OfferBoard {
     })
   }
 
+  /** Reloads one posting, and notifies the listener of each offer that was added, changed or withdrawn. */
   #onPosting(znode: string): void {
     const before = this.#offers.get(znode) ?? new Map<string, number>()
     const read = parsePosting(this.#view.znodes.get(znode)?.data)

@@ -27,8 +27,8 @@ export class PlanControl {
   readonly #dependencies: Dependencies
 
   /**
-   * `path` is that of all plans of the function, such as `/shop/schedules/report`. Throws `BAD_ARGUMENT` or
-   * `BAD_OPTION`.
+   * `path` is that of one `schedules` name, such as `/shop/schedules/report`, and `key` selects the plan. Throws
+   * `BAD_ARGUMENT` or `BAD_OPTION`.
    */
   constructor(session: Session, path: string, key: string, options: JobControlOptions = {}) {
     validatePath(path)

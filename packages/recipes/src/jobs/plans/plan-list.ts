@@ -1,4 +1,7 @@
-/** Reads stored schedules with their last runs, for applications and tools. */
+/**
+ * Reads stored schedules (*plans*) with their last runs, for applications and tools. Plans are hashed into bucket
+ * znodes, so they are listed by bucket, and then by name.
+ */
 import type { ReadOptions, Session } from '@conclave/core'
 import { childPath, validatePath } from '@conclave/core/internal'
 import { callKeys, checkCallOptions, integerOption } from '@conclave/runtime'
@@ -138,6 +141,7 @@ export function storedPlanOf<Data>(
   const { stored, coveredMs, skippedMs } = progressOf(reading, record, times)
   const retryMs = retryMsOf(stored)
   const isPaused = pausedMs !== undefined
+  // The next time follows all times that have run, were skipped, or fell into a pause.
   const afterMs = Math.max(coveredMs, skippedMs ?? -Infinity, excusedMs(times, reading.plan))
   const dueMs = isPaused ? undefined : (retryMs ?? times.after(afterMs))
   return {

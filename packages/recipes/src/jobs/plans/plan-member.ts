@@ -33,7 +33,7 @@ const sliceMs = 10
 /** The longest sleep. The loop must notice clock adjustments, and drive the monitor, which has no timer. */
 const maxSleepMs = 10_000
 /** The retry delay for a plan that could not be read or written. */
-const refusedMs = 5_000
+const retryDelayMs = 5_000
 /** The time between two comparisons of the clock with that of the ensemble's leader. */
 const clockCheckMs = 300_000
 /** The maximum random delay for an offer, so that members claim offers in different orders. */
@@ -45,6 +45,7 @@ export class PlanMember {
   readonly #signal: AbortSignal
   readonly #runs: PlanRuns
   readonly #wakeup: Wakeup
+  /** The paths of the plans that must be read again. */
   readonly #stale = new Set<string>()
   readonly #queue = new PlanQueue()
   readonly #watches: PlanWatches
@@ -120,7 +121,7 @@ export class PlanMember {
     following.catch((error: unknown) => leaving.abort(error))
     try {
       // Leave when the shutdown's grace period starts, so that other members take over the buckets.
-      while (!leaving.aborted && !grace.hasBegun) await this.#step()
+      while (!leaving.aborted && !grace.hasBegun) await this.#iterate()
     } finally {
       this.#hasLeft = true
       const sessionEnd = link(this.#session.alive)
@@ -135,7 +136,8 @@ export class PlanMember {
     await whenAborted(this.#signal)
   }
 
-  async #step(): Promise<void> {
+  /** Runs one iteration: starts due plans, reads stale ones, publishes offers, and sleeps until more is due. */
+  async #iterate(): Promise<void> {
     const { runner, concurrency, monitor, worker } = this.#plans
     const { clock } = runner
     await this.#checkClock()
@@ -172,7 +174,7 @@ export class PlanMember {
       if (lane !== 'first') worker.breaker.onTrial(path, nowMs)
       this.#lastStartMs = nowMs
       worker.slots.add(path)
-      this.#track(path, this.#claim(path, this.#queue.take(path)))
+      this.#markInProgress(path, this.#claim(path, this.#queue.take(path)))
     }
   }
 
@@ -182,13 +184,14 @@ export class PlanMember {
     if (state === undefined || !this.#mayStart) return
     const step = this.#stepOf(state)
     if (step.type !== 'run') return
+    // A retry of a run that has failed here is left to other members for `headStartMs`.
     const isYielded = this.#sharing.laneOf(state, step) === 'yielded'
     if (isYielded && this.#plans.runner.clock.now() < step.dueMs + headStartMs) return
     await this.#runs.perform(path, state, step)
   }
 
   /** Marks the plan as in progress until `step` settles, which can be in a later session. */
-  #track(path: string, step: Promise<void>): void {
+  #markInProgress(path: string, step: Promise<void>): void {
     const { worker } = this.#plans
     const end = (failure?: { readonly error: unknown }): void => {
       worker.inProgress.delete(path)
@@ -231,26 +234,28 @@ export class PlanMember {
     }
   }
 
+  /** Queues a plan that was just read, in the right lane (see plan-queue.ts). `isNext`: it is about to start. */
   #onRead(path: string, state: PlanState | undefined, isNext: boolean): void {
     const { runner, worker } = this.#plans
     if (state === undefined || worker.inProgress.has(path)) return void this.#queue.take(path)
     const step = this.#stepOf(state)
     const lane = this.#sharing.laneOf(state, step)
-    // Only the owner records and reports a loss, so that it is reported once. That needs no slot.
+    // Only the owner records and reports a skipped or interrupted run, so that it is reported once. That needs no
+    // concurrency slot.
     const isLoss = step.type === 'skip' || step.type === 'report'
     if (!this.#watches.owns(path)) {
       const delayMs = (lane === 'yielded' ? headStartMs : 0) + runner.entropy.fraction() * jitterMs
       return this.#enqueue(path, 'foreign', isLoss ? Infinity : step.dueMs + delayMs)
     }
-    this.#followOthers(path, state)
-    if (isLoss && this.#mayStart) this.#track(path, this.#runs.perform(path, state, step))
+    this.#updateRecordWatch(path, state)
+    if (isLoss && this.#mayStart) this.#markInProgress(path, this.#runs.perform(path, state, step))
     this.#enqueue(path, lane, step.dueMs)
     if (step.type === 'run' && !this.#stale.has(path))
       this.#queue.prefetched.keep(path, state, isNext)
   }
 
   /** Watches the record of an owned plan for as long as another process may write it. */
-  #followOthers(path: string, { record }: PlanState): void {
+  #updateRecordWatch(path: string, { record }: PlanState): void {
     const { monitor, worker } = this.#plans
     if (this.#watches.isWatchingRecord(path) && !isRunOf(worker.id, record)) {
       monitor.onEndedElsewhere(path, record)
@@ -265,12 +270,12 @@ export class PlanMember {
   }
 
   #enqueue(path: string, lane: Lane, dueMs: number): void {
-    const isWaiting = this.#tracks(path) && !this.#plans.worker.inProgress.has(path)
+    const isWaiting = this.#isOwnedOrOffered(path) && !this.#plans.worker.inProgress.has(path)
     if (isWaiting && dueMs !== Infinity) this.#queue.set(path, lane, dueMs)
     else this.#queue.take(path)
   }
 
-  #tracks(path: string): boolean {
+  #isOwnedOrOffered(path: string): boolean {
     return this.#watches.owns(path) || this.#board.has(path)
   }
 
@@ -280,18 +285,19 @@ export class PlanMember {
       this.#queue.take(path)
       this.#plans.monitor.forget(path)
     }
-    if (this.#tracks(path)) this.#stale.add(path)
+    if (this.#isOwnedOrOffered(path)) this.#stale.add(path)
     else this.#stale.delete(path)
     this.#wakeup.wake()
   }
 
+  /** Reports that a plan could not be read or written, and queues it for a retry. */
   #onRefused(path: string, error: unknown): void {
     const { runner, monitor } = this.#plans
     const isOwn = this.#watches.owns(path)
     if (!this.#signal.aborted && !isEnding(error)) monitor.onRefused(path, error)
     if (!isOwn) monitor.forget(path)
     this.#stale.delete(path)
-    this.#enqueue(path, isOwn ? 'first' : 'foreign', runner.clock.now() + refusedMs)
+    this.#enqueue(path, isOwn ? 'first' : 'foreign', runner.clock.now() + retryDelayMs)
     this.#wakeup.wake()
   }
 

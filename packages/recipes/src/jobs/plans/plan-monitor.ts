@@ -14,6 +14,10 @@ import { describeFailure, isLost, type StoredRun } from '../runs/run-record.ts'
 import type { DuePlan } from './due-heap.ts'
 import { keyAt } from './plan-znodes.ts'
 
+/**
+ * Why a plan has not run: its time was `skipped`, a read or write was `refused`, it is `waiting` for a concurrency slot
+ * or a healthy process, or it is `blocked` by its own previous run.
+ */
 const overdueKinds = ['skipped', 'refused', 'waiting', 'blocked'] as const
 type Kind = (typeof overdueKinds)[number] | 'interrupted'
 

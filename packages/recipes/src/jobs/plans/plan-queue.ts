@@ -1,6 +1,8 @@
 /**
- * A member's priority queue of stored schedules (*plans*), with one heap per *lane*. An entry is only a hint: a run
- * starts only after a successful claim.
+ * Orders the stored schedules (*plans*) that one process (*member*) may run by their due time. Each member owns some
+ * hash buckets of plans, and can *offer* due plans to other members. The queue has one heap per kind of entry (*lane*).
+ *
+ * An entry is only a hint: a run starts only after the member has *claimed* it with a conditional write.
  */
 import { DueHeap, type DuePlan } from './due-heap.ts'
 import type { PlanState } from './plan-znodes.ts'
@@ -57,6 +59,7 @@ export class PlanQueue {
 
   /** Returns the plan to start now, or else the one that can start soonest. */
   next(lanes: readonly Lane[], nowMs: number): QueueHead | undefined {
+    // The lowest rank wins. The penalty is capped at now, so a due offer still beats a plan that is not due.
     const rankOf = ({ lane, startMs }: QueueHead): number =>
       lane === 'foreign' && startMs <= nowMs ? Math.min(startMs + foreignPenaltyMs, nowMs) : startMs
     let best: QueueHead | undefined

@@ -90,7 +90,10 @@ export class PlanRuns {
     return readWithRecord(this.#session, path, { signal: this.#signal })
   }
 
-  /** Takes a step that is due, unless the plan has changed since `state` was read. */
+  /**
+   * Executes a due step: runs the callback, records skipped times, or reports an interrupted run. The write has no
+   * effect if the record has changed since `state` was read.
+   */
   async perform(path: string, state: PlanState, step: PlanStep): Promise<void> {
     const { rules, runner, monitor, grace } = this.#plans
     const { reading, record, version } = state
@@ -116,6 +119,10 @@ export class PlanRuns {
     }
   }
 
+  /**
+   * Claims the run, and calls the callback if the claim succeeds. The claim also records `missed` times as skipped, and
+   * clears a pending `runNow()` request. `certain` aborts when the session is suspended.
+   */
   async #run(
     path: string,
     { reading, record, version }: PlanState & { readonly version: number },
@@ -189,6 +196,7 @@ export class PlanRuns {
     })
   }
 
+  /** Implements `PlanRun.delete`. */
   async #deleteOwn(
     path: string,
     running: PlanReading,

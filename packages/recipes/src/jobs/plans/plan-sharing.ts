@@ -1,6 +1,9 @@
 /**
- * The work-sharing policy for stored schedules (*plans*): which due plans a member offers to other members (*takers*),
- * and which lanes of its queue (plan-queue.ts) it runs itself. See ADR 0057.
+ * The work-sharing policy for stored schedules (*plans*). Each plan has one owning process (*member*). An owner that is
+ * overloaded or failing *offers* due plans on a shared board, and healthy members (*takers*) run them. See ADR 0057.
+ *
+ * The policy works on the *lanes* of a member's queue: `first` (first attempts), `retry`, `yielded` (retries that
+ * should rather run elsewhere) and `foreign` (offers of other members).
  */
 import { retryMsOf } from '../runs/run-record.ts'
 import type { OfferBoard } from './offer-board.ts'
@@ -27,6 +30,7 @@ export interface SharingParts {
 
 export class PlanSharing {
   readonly #parts: SharingParts
+  /** The revision of each offered plan, by path. */
   #offered = new Map<string, number>()
   #takerIds = ''
 
@@ -56,7 +60,8 @@ export class PlanSharing {
   }
 
   /**
-   * Returns the lanes from which this member starts runs. With an open breaker it retries only if nobody else would.
+   * Returns the lanes from which this member starts runs. While its circuit breaker is open, because all its runs fail,
+   * it takes no offers, and runs retries only if there is no taker.
    */
   servedLanes(nowMs: number): readonly Lane[] {
     const { worker, board } = this.#parts
@@ -72,7 +77,7 @@ export class PlanSharing {
     const { worker, queue, board, watches, onWithdrawn } = this.#parts
     const { openUntilMs } = worker.breaker
     const stalledAtMs = (fullSinceMs ?? Infinity) + stalledMs
-    const times = [openUntilMs]
+    const wakeTimes = [openUntilMs]
     if (board.isWritable) {
       const isFailing = !board.isAlone && openUntilMs > nowMs
       const firstMs = queue.next(ownLanes, nowMs)?.startMs ?? Infinity
@@ -81,16 +86,21 @@ export class PlanSharing {
       const before = this.#offered
       this.#offered = new Map()
       for (const { path, dueMs } of queue.oldest(lanes, maxOfferCount, nowMs)) {
-        if (dueMs > nowMs) times.push(dueMs)
+        if (dueMs > nowMs) wakeTimes.push(dueMs)
         else this.#offered.set(path, watches.watchRecord(path))
       }
       for (const path of before.keys()) if (!this.#offered.has(path)) onWithdrawn(path)
       board.publish({ hasBacklog, isFailing, offers: [...this.#offered] })
-      times.push(firstMs, hasBacklog ? stalledAtMs : Infinity)
+      wakeTimes.push(firstMs, hasBacklog ? stalledAtMs : Infinity)
     }
-    return Math.min(...times.filter((ms) => ms > nowMs))
+    return Math.min(...wakeTimes.filter((ms) => ms > nowMs))
   }
 
+  /**
+   * Returns the lanes to offer. `yielded` is always offered. If there are takers, also:
+   * - everything, if this member has a backlog, and either is stalled or sees a taker without a backlog;
+   * - otherwise all retries, if this member is failing.
+   */
   #offeredLanes(hasBacklog: boolean, isStalled: boolean, isFailing: boolean): readonly Lane[] {
     const { takers } = this.#parts.board
     if (takers.length === 0) return ['yielded']

@@ -24,8 +24,8 @@ export type PlanStep = { readonly isRetry?: boolean } & (
 )
 
 /**
- * Decides the next step. Since `availableMs`, processes have been available to run the plans. Throws if this process
- * cannot evaluate the plan's schedule.
+ * Decides the next step. `availableMs` is the end of the last downtime, in which no process could run plans. Throws if
+ * this process cannot evaluate the plan's schedule.
  */
 export function planStep(
   rules: PlanRules,
@@ -37,11 +37,12 @@ export function planStep(
   const times = timesOf(reading)
   const progress = progressOf(reading, record, times)
   // Retries can also be cancelled by a `set`, or by a lowered `retry` option.
-  const isLast = isLost(progress.stored) || !allowsAnother(rules, record)
-  if (record.state === 'interrupted' && isLast && record.isReported !== true) {
+  const isLastAttempt = isLost(progress.stored) || !allowsAnother(rules, record)
+  if (record.state === 'interrupted' && isLastAttempt && record.isReported !== true) {
     return { type: 'report', dueMs: Math.min(record.startedMs ?? nowMs, nowMs) }
   }
-  // Time after `readyMs` was spent in Conclave's queue, and does not count as lateness.
+  // From `readyMs` on, the plan could have run, and was only queued. Extend `maxLateMs` by that wait, unless the latest
+  // scheduled time is already recorded as skipped.
   const readyMs = Math.max(
     availableMs,
     reading.sinceMs,
@@ -54,6 +55,7 @@ export function planStep(
   if (next.type === 'paused') return { type: 'wait', dueMs: Infinity }
   if (next.type === 'backoff') return { type: 'wait', dueMs: next.untilMs, isRetry: true }
   if (next.type === 'run' && (next.planned.attempt ?? 1) > 1) return { ...next, isRetry: true }
+  // Times that `set` has placed before the last run never run. Record them as skipped first.
   const backdated = backdatedTimes(reading, record, times, progress.skippedMs)
   if (backdated !== undefined) return { type: 'skip', dueMs: nowMs, missed: backdated }
   if (next.type === 'run') return next

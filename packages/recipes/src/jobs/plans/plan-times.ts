@@ -1,4 +1,9 @@
-/** Validates and evaluates the timing of a stored schedule (*plan*), including what happens when `set` changes it. */
+/**
+ * Validates and evaluates the timing of a stored schedule (*plan*), including what happens when `set` changes it.
+ *
+ * `reading` is the plan as it is now, and `record` describes its last run. Each has a `sinceMs`, the time at which its
+ * timing was set. If the two differ, `set` has changed the timing since that run began.
+ */
 import { badOption } from '@conclave/runtime'
 import type { MissedTimes } from '../runs/history.ts'
 import { retryMsOf } from '../runs/run-record.ts'
@@ -43,7 +48,10 @@ function startMs(reading: PlanReading): number {
   return isSingleDate(reading) ? -Infinity : reading.sinceMs
 }
 
-/** Returns the times after `skippedMs` that never run, because `set` has put them before the time of the last run. */
+/**
+ * Returns the scheduled times that will never run because they precede the last run, for example if a plan has run for
+ * 10:00 and is then set to the date 09:00. Omits times up to `skippedMs`, which are already reported.
+ */
 export function backdatedTimes(
   reading: PlanReading,
   { plannedMs: lastRunMs, sinceMs = reading.sinceMs }: PlanRecord,
@@ -68,17 +76,18 @@ export function progressOf(
   times: ScheduledTimes,
 ): Progress {
   const { plannedMs = 0, skippedMs, sinceMs } = record
-  const isOwnTime = (ms: number): boolean => times.upTo(ms) === ms
+  const isScheduledTime = (ms: number): boolean => times.upTo(ms) === ms
   // The run's timing is unknown if an older version wrote the record, or if the plan was loaded from a dump.
-  const isUnknown = sinceMs === undefined || sinceMs < reading.stat.ctime
-  const isReplaced = (): boolean =>
+  const isRunTimingUnknown = sinceMs === undefined || sinceMs < reading.stat.ctime
+  const isTimingReplaced = (): boolean =>
     sinceMs !== reading.sinceMs &&
     record.run !== reading.plan.setBy &&
-    !(isUnknown && isOwnTime(plannedMs))
+    !(isRunTimingUnknown && isScheduledTime(plannedMs))
   return {
-    stored: retryMsOf(record) !== undefined && isReplaced() ? { ...record, attempts: 0 } : record,
+    stored:
+      retryMsOf(record) !== undefined && isTimingReplaced() ? { ...record, attempts: 0 } : record,
     details: reading.plan,
     coveredMs: Math.max(record.plannedMs ?? -Infinity, startMs(reading)),
-    skippedMs: skippedMs !== undefined && isOwnTime(skippedMs) ? skippedMs : undefined,
+    skippedMs: skippedMs !== undefined && isScheduledTime(skippedMs) ? skippedMs : undefined,
   }
 }

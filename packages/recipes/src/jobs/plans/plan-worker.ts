@@ -1,6 +1,6 @@
 /**
- * The per-process state of `schedules` that survives session changes: runs in progress, concurrency slots and the
- * circuit breaker. Also decides whether to leave a retry to another process.
+ * The state that a process keeps across sessions to run stored schedules (*plans*): runs in progress, concurrency slots
+ * and the circuit breaker. Also decides whether to leave a retry to another process.
  */
 import { openRequestMs } from '../runs/requests.ts'
 import type { StoredRun } from '../runs/run-record.ts'
@@ -18,7 +18,10 @@ export class PlanWorker {
   /** Random, because processes can share the `id` of `join`. */
   readonly id: string
   readonly breaker = new CircuitBreaker()
-  /** The plans with a step in progress, until its last write is acknowledged. The promises never reject. */
+  /**
+   * The plans that are being run, skipped or reported, by path, until the last write is acknowledged. The promises
+   * never reject.
+   */
   readonly inProgress = new Map<string, Promise<void>>()
   /** The plans that count for `concurrency`: from the claim until the callback has ended. */
   readonly slots = new Set<string>()
@@ -42,12 +45,13 @@ export class PlanWorker {
   }
 
   /**
-   * Returns true if the pending retry should be left to one of `others`, because the run has never failed there, or
-   * less recently than here. Never true for a retry that `runNow()` has requested.
+   * Returns true if the pending retry should be left to one of `others` (worker ids), because the run has never failed
+   * there, or less recently than here. Never true for a retry that `runNow()` has requested.
    */
   shouldYield({ reading, record }: PlanState, others: readonly string[]): boolean {
     if (openRequestMs(reading.plan, record) !== undefined) return false
     const attempts = runsOf(record).slice(0, record.attempt)
+    // Counted in attempts: 0 if the worker failed the latest attempt, `Infinity` if it failed none.
     const ageOfFailure = (id: string): number => {
       const at = attempts.findIndex((one) => one.state === 'failed' && isRunOf(id, one))
       return at < 0 ? Infinity : at

@@ -1,6 +1,8 @@
 /**
  * Sets and deletes stored schedules (*plans*). Both operations are idempotent, and are retried until their outcome is
  * known.
+ *
+ * A plan is a znode with its timing and data. Its child, the *record*, has a random name and describes the last run.
  */
 import { CoordinationError, type ReadOptions } from '@conclave/core'
 import { childPath, messageOf, parentOf } from '@conclave/core/internal'
@@ -19,8 +21,8 @@ import {
 } from './plan-znodes.ts'
 
 /**
- * Creates or replaces the plan at `path`. Keeps its run record and pause state, and its `sinceMs` if the timing is
- * unchanged. `isOwn` is true if the caller is the plan's own running callback.
+ * Creates or replaces the plan at `path`. Keeps its record and pause state. `isOwn` is true if the caller is the plan's
+ * own running callback.
  */
 export function setPlan(
   dependencies: Dependencies,
@@ -44,12 +46,14 @@ export function setPlan(
       const { plan, stat, recordPath } = present
       const isSame = (field: keyof typeof given): boolean =>
         JSON.stringify(plan[field]) === JSON.stringify(given[field])
+      // `sinceMs` is when the timing was set. A new timing omits it, so that the `mtime` of this write applies.
       const sinceMs = isSame('when') && isSame('timeZone') ? present.sinceMs : undefined
       if (sinceMs !== undefined && isSame('data')) return
       const { pausedMs, resumedMs, requestedMs, requestCount } = plan
       const requests: Requests = { pausedMs, resumedMs, requestedMs, requestCount }
       const record = await session.find(recordPath)
       const ownRun = isOwn && record ? parseRun(record.data, recordPath).run : undefined
+      // A new timing cancels pending retries, except those of the run that has set it.
       const setBy = sinceMs === undefined ? ownRun : plan.setBy
       // Also check the record's unique path: a deleted and recreated plan could have the same version.
       if (record !== undefined) txn.check(recordPath, -1)
@@ -61,24 +65,26 @@ export function setPlan(
 }
 
 /**
- * Deletes the plan at `path` with its record, atomically: a plan without a record could repeat a run. With `only`,
- * returns false and deletes nothing if `set` has changed the plan since that read. `runPath` is the znode of its run.
+ * Deletes the plan at `path` with its record, atomically: a plan without a record could repeat a run.
+ *
+ * A callback that deletes its own plan passes `expected`: the plan as it was when the run began, and the run's
+ * ephemeral znode. If `set` has changed the plan since then, this returns false and deletes nothing.
  */
 export function deletePlan(
   dependencies: Dependencies,
   path: string,
   signal: AbortSignal,
-  only?: PlanReading & { readonly runPath: string },
+  expected?: PlanReading & { readonly runPath: string },
 ): Promise<boolean> {
   const { session } = dependencies
   const contentOf = ({ plan: { id, when, timeZone, data }, sinceMs }: PlanReading): string =>
     JSON.stringify([id, when, timeZone, data, sinceMs])
   return untilWritten(dependencies, `deleting ${path}`, signal, async () => {
-    if (only !== undefined) {
+    if (expected !== undefined) {
       // Usually nothing has changed since the claim, and no read is needed.
-      const txn = session.txn().delete(only.runPath).delete(only.recordPath)
+      const txn = session.txn().delete(expected.runPath).delete(expected.recordPath)
       try {
-        await txn.delete(path, only.stat.version).commit({ signal })
+        await txn.delete(path, expected.stat.version).commit({ signal })
         return true
       } catch (error) {
         if (!isConflict(error)) throw error
@@ -87,17 +93,17 @@ export function deletePlan(
     const znode = await session.find(path, { read: 'linearizable', signal })
     if (znode === undefined) return true
     const txn = session.txn()
-    if (only !== undefined) {
-      if (contentOf(planReadingOf(path, znode)) !== contentOf(only)) return false
+    if (expected !== undefined) {
+      if (contentOf(planReadingOf(path, znode)) !== contentOf(expected)) return false
       txn.check(path, znode.stat.version)
       // Also check the record's unique path: a deleted and recreated plan could have the same version.
-      if (await session.exists(only.recordPath)) txn.check(only.recordPath, -1)
+      if (await session.exists(expected.recordPath)) txn.check(expected.recordPath, -1)
     }
-    const add = async (one: string): Promise<void> => {
-      for (const name of await childrenOf(session, one)) await add(childPath(one, name))
+    const deleteSubtree = async (one: string): Promise<void> => {
+      for (const name of await childrenOf(session, one)) await deleteSubtree(childPath(one, name))
       txn.delete(one)
     }
-    await add(path)
+    await deleteSubtree(path)
     await txn.commit({ signal })
     return true
   })

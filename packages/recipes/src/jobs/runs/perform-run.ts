@@ -83,7 +83,7 @@ export async function performRun(
     new CoordinationError('ABORTED', `${subject} was stopped`, { cause })
   const { token, proof } = ownership
   const given = {
-    // A getter, because a run that never reads it cannot have stopped early.
+    // A getter, to detect whether the callback uses its signal. If it does not, an abort cannot have cut it short.
     get signal() {
       return ownership.signal
     },
@@ -112,7 +112,8 @@ export async function performRun(
   let ended = endedRecord(stored, ending, supervisor.clock.now())
   if (ending.state === 'interrupted' && ending.abort === 'stopped') ended = uncounted(ended)
   if (ending.state === 'interrupted' && ending.hasReturned) {
-    // A run is not lost if its schedule was deleted, which the callback often does itself.
+    // The callback returned after its signal aborted. That counts as success if the cause was the deletion of its
+    // schedule, which callbacks often do themselves. Otherwise report the run, unless a retry follows.
     const isGone = codeOf(ending.error) === 'NO_NODE' && !(await znode.exists())
     if (isGone) ended = { ...ended, state: 'done' }
     else if (isLost(ended)) {

@@ -80,7 +80,8 @@ export function attemptFields(
 }
 
 /**
- * Returns the record of an attempt that does not count against `retry.attempts`. Without `retry`, nothing is repeated.
+ * Exempts an attempt that `close()` or `stop()` has interrupted from `retry.attempts`, by allowing one more. Returns
+ * the record unchanged if the job has no retries.
  */
 export function uncounted(stored: StoredRun): StoredRun {
   if (stored.attempts === undefined) return stored

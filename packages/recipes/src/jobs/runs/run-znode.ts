@@ -125,8 +125,9 @@ export class RunZnode {
   }
 
   /**
-   * Begins a run, unless the znode has changed since `version`, or a new one cannot be created: then returns
-   * `undefined`. `certain` is the signal of the session, from before the call. `also` adds writes to the transaction.
+   * Claims a run. Returns `undefined` if the znode has changed since `version`, or, for a `NewZnode`, cannot be
+   * created. `certain` is `session.certain()` from before the call, which aborts the run when the session is suspended.
+   * `also` adds writes to the transaction.
    */
   async begin(
     planned: Planned,
@@ -173,6 +174,7 @@ export class RunZnode {
     }
   }
 
+  /** Writes the final record and deletes the run's child. Returns false if the record belongs to another run. */
   async #store(run: Run, stored: StoredRun): Promise<boolean> {
     const backoff = new Backoff(retryBackoff, this.#runner.clock, this.#runner.entropy)
     const child = this.#childPath(run.name)
@@ -208,7 +210,10 @@ export class RunZnode {
     }
   }
 
-  /** Returns the stat of the child, and the new version of the znode. */
+  /**
+   * Commits the transaction that starts a run. Returns the stat of the child and the new version of the znode, or
+   * `undefined` after a conflict.
+   */
   async #createChild(
     name: string,
     stored: StoredRun,

@@ -57,7 +57,10 @@ interface LoopContext {
   readonly signal: AbortSignal
 }
 
-/** The record of a job and its details. A run only begins if neither has changed. */
+/**
+ * The record of the last run, and its child `details` (operator requests and history). A run begins only if neither has
+ * changed.
+ */
 interface JobReading {
   readonly record: RunReading
   readonly child: DetailsReading
@@ -66,9 +69,12 @@ interface JobReading {
 export class JobLoop {
   readonly monitor: JobMonitor
   readonly #job: JobDefinition
-  /** When this member started the job. */
+  /** When this member started the job, or the last scheduled time that has run, whichever is later. */
   #startedMs: number
-  /** A member stores its plan once. Otherwise members with different plans would overwrite each other for ever. */
+  /**
+   * A member corrects the record's `nextMs` to its own schedule only once. Otherwise members with different schedules
+   * would overwrite each other for ever.
+   */
   #hasStoredPlan = false
   /** Drops to 0 once a quota rejects a write, so that the history cannot block the job. */
   #historySize: number
@@ -136,8 +142,8 @@ export class JobLoop {
   }
 
   #nextStep(record: RunReading, details: JobDetails, nowMs: number): NextStep {
-    // Advance past the last run, so that it does not look missed if the record is deleted. Cap at now: the clock can go
-    // back.
+    // Advance `#startedMs` to the last run, so that this run does not look missed if the record is deleted. Cap it at
+    // now, because the clock can go back.
     const { plannedMs = 0 } = record.stored
     this.#startedMs = Math.min(Math.max(this.#startedMs, plannedMs <= nowMs ? plannedMs : 0), nowMs)
     return nextStep(this.#job, record, details, this.#startedMs, nowMs)
@@ -205,6 +211,7 @@ export class JobLoop {
     }
     const wrongClock = await (grace?.during(perform) ?? perform())
     if (wrongClock === undefined) return
+    // The local clock is far off, so the claim was rolled back. Leave the job to other members for a while.
     monitor.onRecord(record.stored)
     monitor.onFailure(wrongClock)
     await runner.clock.sleep(maxSleepMs, signal)

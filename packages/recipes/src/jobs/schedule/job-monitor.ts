@@ -1,6 +1,9 @@
 /**
  * Detects and reports a job that fails or is overdue, from the records that job-loop.ts passes in. The monitor has its
  * own timer, because that loop is blocked while a callback hangs or there is no quorum.
+ *
+ * The *record* describes the job's last run in any process (*member*). The *details* hold its pause state and skipped
+ * times. The *plan* is its schedule.
  */
 import { CoordinationError } from '@conclave/core'
 import type { Clock } from '../../support/clock.ts'
@@ -35,7 +38,7 @@ export class JobMonitor {
   #knowsOtherPlan = false
   #overdue: Problem | undefined
   #failing: Problem | undefined
-  /** What was reported last, so that one cause is reported once. */
+  /** The cause of the last report, to avoid repeats: an overdue scheduled time, or a last run in the `future`. */
   #reported: number | 'future' | undefined
 
   constructor(job: MonitoredJob) {
@@ -74,23 +77,26 @@ export class JobMonitor {
     this.#throttled.flush(true)
   }
 
-  /** Notes the record of the job, whichever member wrote it. */
+  /**
+   * Updates the state from the record, whichever member wrote it. A new run clears `#overdue`, a success clears
+   * `#failing`, and a failure or interruption sets `#failing`.
+   */
   onRecord(stored: StoredRun): void {
     const seen = this.#seen
     this.#seen = stored
     if (seen !== undefined && stored.nextMs !== seen.nextMs) this.#checkPlan(stored)
     if (stored.run !== seen?.run) {
       // Retries and manual runs do not consume a scheduled time.
-      const isScheduled = stored.plannedMs !== seen?.plannedMs
-      if (isScheduled || (stored.attempt ?? 1) === 1) this.#overdue = undefined
+      const isNewScheduledTime = stored.plannedMs !== seen?.plannedMs
+      if (isNewScheduledTime || (stored.attempt ?? 1) === 1) this.#overdue = undefined
       // Counted from now, not from the start of the run: the clock of its member can differ.
-      if (isScheduled && stored.state === 'running') this.#expectNext()
+      if (isNewScheduledTime && stored.state === 'running') this.#expectNext()
     } else if (stored.state === seen?.state) return
     if (stored.state === 'done') this.#failing = undefined
     if (stored.state !== 'failed' && stored.state !== 'interrupted') return
     const error = new Error(`the job at ${this.#job.path} ${describeFailure(stored)}`)
     this.#failing = { type: 'failing', error }
-    this.#onLost(stored)
+    this.#maybeReportLoss(stored)
   }
 
   /** Notes the details of the job. Nothing is due during a pause. */
@@ -128,7 +134,7 @@ export class JobMonitor {
   onWaiting(nowMs: number): void {
     const { times } = this.#job.plan
     const lastMs = this.#seen?.plannedMs ?? -Infinity
-    // A date that had passed when this member started was never due here.
+    // Without a next time, check the latest past one: a single date may have passed before this member started.
     const dueMs = this.#dueMs ?? times.upTo(nowMs) ?? Infinity
     this.#dueMs = times.after(nowMs)
     if (lastMs - nowMs > overdueMs && (this.#dueMs ?? Infinity) < lastMs) {
@@ -139,23 +145,24 @@ export class JobMonitor {
   }
 
   /** Reports an interrupted run with no retry left, unless its own member has reported it. */
-  #onLost(stored: StoredRun): void {
+  #maybeReportLoss(stored: StoredRun): void {
     this.#counts.see(stored)
     if (stored.state !== 'interrupted' || !isLost(stored) || stored.isReported === true) return
     this.#throttled.note('interrupted', lossError(`the job at ${this.#job.path}`, stored))
   }
 
+  /** Reports skipped times once. The job counts as overdue if nothing has run after them. */
   #noteSkipped(skipped: StoredRun): void {
     const { path } = this.#job
     const { plannedMs = 0 } = skipped
-    const isOpen = plannedMs > (this.#seen?.plannedMs ?? -Infinity)
+    const isAfterLastRun = plannedMs > (this.#seen?.plannedMs ?? -Infinity)
     // At startup, ignore skips that a later run has followed.
-    const isNew = this.#skippedMs === undefined ? isOpen : plannedMs > this.#skippedMs
+    const isNew = this.#skippedMs === undefined ? isAfterLastRun : plannedMs > this.#skippedMs
     this.#skippedMs = Math.max(this.#skippedMs ?? -Infinity, plannedMs)
     this.#counts.see(skipped)
     if (!isNew) return
     const error = this.#throttled.noteSkipped(`the job at ${path}`, path, skipped)
-    if (isOpen) this.#overdue = { type: 'overdue', error }
+    if (isAfterLastRun) this.#overdue = { type: 'overdue', error }
   }
 
   /** Reports, once, that another member uses a different schedule: its `nextMs` is not one of this member's times. */

@@ -39,8 +39,8 @@ export interface Progress {
 }
 
 /**
- * Returns the time up to which a pause excuses skipped times from being reported. Nothing is excused if no later time
- * exists, as with a single date.
+ * Returns the end of the last pause: times missed up to then are not reported as skipped. Returns `-Infinity` if there
+ * was no pause, or if the schedule has no later time, so that a single date is never dropped silently.
  */
 export function excusedMs(times: ScheduledTimes, { resumedMs }: Requests): number {
   return resumedMs === undefined || times.after(resumedMs) === undefined ? -Infinity : resumedMs
@@ -92,6 +92,7 @@ export function nextAttempt(
   // Do not report displaced times as missed if a later time runs now.
   const overtakenMs = next.type === 'run' ? displacedMs(times, stored) : -Infinity
   const afterMs = Math.max(coveredMs, skippedMs, excusedMs(times, details), overtakenMs)
+  // The missed times are those after `afterMs`, and before the time that runs (or up to now, if none runs).
   const firstMs = times.after(afterMs) ?? Infinity
   const upToMs = next.type === 'run' ? next.plannedMs - 1 : nowMs
   const lastMs = firstMs <= upToMs ? times.upTo(upToMs) : undefined
@@ -103,7 +104,10 @@ export function nextAttempt(
   return { ...run(next.plannedMs, { plannedMs: next.plannedMs }), missed }
 }
 
-/** Decides the next step of a job. `startedMs` is when this member started the job. */
+/**
+ * Decides the next step of a job, like `nextAttempt`, but also detects a changed schedule and a stale `nextMs` in the
+ * record. `startedMs` is when this member started the job.
+ */
 export function nextStep(
   { plan, rules }: { readonly plan: Plan; readonly rules: RunRules },
   { stored, createdMs }: RunReading,
@@ -115,6 +119,7 @@ export function nextStep(
   const coveredMs = Math.max(stored.plannedMs ?? sinceMs, sinceMs)
   const progress = { stored, details, coveredMs, skippedMs: details.skipped?.plannedMs }
   const next = nextAttempt(plan, rules, progress, nowMs)
+  // A retry or manual run leaves `plannedMs` as it is, so its record must keep when the schedule took effect.
   if (next.type === 'run' && next.planned.plannedMs === stored.plannedMs) {
     return { ...next, planned: { ...next.planned, sinceMs } }
   }
@@ -148,6 +153,7 @@ export function planStart(
 ): PlanStart {
   const { nextMs, sinceMs = stored.plannedMs ?? createdMs } = stored
   const writtenMs = Math.max(stored.startedMs ?? sinceMs, sinceMs)
+  // The stored `nextMs` does not fit if it is not one of our times, or if we have an earlier time after the write.
   const isChanged =
     nextMs !== undefined &&
     (times.after(nextMs - 1) !== nextMs || (times.after(writtenMs) ?? Infinity) < nextMs)

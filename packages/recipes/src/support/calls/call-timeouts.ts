@@ -194,6 +194,7 @@ export class CallTimeouts {
     this.#timer = link()
     after(this.#clock, tickMs, this.#timer, () => {
       this.#tick += 1
+      // A call times out if both its start and the last reply were at or before this tick.
       const lastTick = this.#tick - 1 - this.#limitMs / tickMs
       for (const call of this.#answeredTick <= lastTick ? this.#calls : []) {
         if (call.sinceTick > lastTick) continue

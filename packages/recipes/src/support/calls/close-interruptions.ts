@@ -1,7 +1,9 @@
 /**
- * Records what the shutdown of an app has cut short. A callback that never reads its signal can still notice the
- * shutdown: a call rejects, or a subscription or a task ends. If none of this has happened, a callback that returns has
- * finished its work.
+ * Decides whether a callback that returns during an app's shutdown has finished its work, or may have stopped early. A
+ * job that stopped early must count as interrupted, so that it can be retried.
+ *
+ * A callback that never reads its abort signal can still notice the shutdown: a call rejects, or a subscription or a
+ * task ends. This file records such events. If there was none, the callback has finished its work.
  *
  * Calls are not attributed to callbacks, so a rejected call counts for all of them: a repeated run is better than a
  * lost one.
@@ -26,6 +28,7 @@ export class CloseInterruptions {
   #hasFailedCall = false
   /** Subscriptions and tasks are numbered from 1. */
   #startedCount = 0
+  /** The highest number among those that the shutdown has ended. */
   #newestInterrupted = 0
   #subscriptionCount = 0
 
@@ -84,7 +87,11 @@ export class CloseInterruptions {
     return this.#callers.begin([...(this.#callers.get() ?? []), watch], fn)
   }
 
-  /** Returns true if the callback may have noticed the shutdown. */
+  /**
+   * Returns true if the callback may have noticed the shutdown: it has read the end of a subscription, any call has
+   * failed, a task or subscription that started after the callback was ended, or the application has read the signal of
+   * an aborted lock or `once`.
+   */
   hasReached({ startedCount, hasReadEnd }: InterruptionWatch): boolean {
     return (
       hasReadEnd ||

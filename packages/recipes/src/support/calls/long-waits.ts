@@ -36,11 +36,13 @@ export type BeginWait = (
 
 interface TrackedWait {
   readonly find: () => Promise<Holder | undefined>
+  /** The number of calls that are waiting. */
   count: number
   /** When a waiting call last gave up. */
-  leftMs: number
+  gaveUpMs: number
   /** When a non-blocking call, such as `tryLock`, last found the name taken. */
   refusedMs: number
+  /** The holder at the last poll, and when it was first seen. */
   seen: { readonly key: string; readonly sinceMs: number; isReported?: true } | undefined
   problem: Problem | undefined
 }
@@ -72,7 +74,7 @@ export class LongWaits {
     return (hasPassed) => {
       waited.count -= 1
       if (hasPassed) waited.seen = waited.problem = undefined
-      else waited.leftMs = this.#clock.now()
+      else waited.gaveUpMs = this.#clock.now()
       if (waited.count === 0 && (hasPassed || this.#waited.size > maxNames))
         this.#waited.delete(name)
     }
@@ -90,7 +92,7 @@ export class LongWaits {
   #track(name: string, find: TrackedWait['find']): TrackedWait {
     let waited = this.#waited.get(name)
     if (waited === undefined) {
-      waited = { find, count: 0, leftMs: 0, refusedMs: 0, seen: undefined, problem: undefined }
+      waited = { find, count: 0, gaveUpMs: 0, refusedMs: 0, seen: undefined, problem: undefined }
       this.#waited.set(name, waited)
     }
     if (!this.#isPolling) void this.#pollLoop()
@@ -113,19 +115,23 @@ export class LongWaits {
     }
   }
 
+  /**
+   * Reads the holder of one name. It is stuck if calls still want the name `stuckMs` after that holder was first seen.
+   * `onError` is told only if a call was actually waiting. Drops a name that nobody has wanted for `stuckMs`.
+   */
   async #poll(name: string, waited: TrackedWait): Promise<void> {
-    const waitedMs = waited.count > 0 ? this.#clock.now() : waited.leftMs
-    const wantedMs = Math.max(waitedMs, waited.refusedMs)
-    if (this.#clock.now() - wantedMs > stuckMs) return void this.#waited.delete(name)
+    const lastWaitedMs = waited.count > 0 ? this.#clock.now() : waited.gaveUpMs
+    const lastWantedMs = Math.max(lastWaitedMs, waited.refusedMs)
+    if (this.#clock.now() - lastWantedMs > stuckMs) return void this.#waited.delete(name)
     const holder = await waited.find()
     if (holder === undefined || holder.key !== waited.seen?.key) {
       waited.seen = holder && { key: holder.key, sinceMs: this.#clock.now() }
       waited.problem = undefined
       if (holder === undefined) waited.refusedMs = 0
-    } else if (waited.seen.isReported !== true && wantedMs - waited.seen.sinceMs >= stuckMs) {
+    } else if (waited.seen.isReported !== true && lastWantedMs - waited.seen.sinceMs >= stuckMs) {
       const message = `${name} is stuck: ${holder.id} has kept this process waiting for ${String(stuckMs)} ms; look at that process, and limit its function with maxRunMs and abandonAfterMs`
       waited.problem = { type: 'stuck', error: new CoordinationError('TIMEOUT', message) }
-      if (waitedMs - waited.seen.sinceMs < stuckMs) return
+      if (lastWaitedMs - waited.seen.sinceMs < stuckMs) return
       waited.seen.isReported = true
       this.#onError(waited.problem.error, name)
     }

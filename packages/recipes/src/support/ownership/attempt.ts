@@ -153,18 +153,23 @@ export class Attempt {
     if (!this.invocation.signal.aborted) this.#abort = 'asked'
   }
 
+  /**
+   * Classifies a callback that has returned. It is `done`, except for a job's run that has lost its ownership or may
+   * have noticed a stop, which is `interrupted`. For other callbacks, such doubts are at most reported.
+   */
   returned<T>(value: T): Ending<T> {
     const { name, kind, signal, rerun } = this.invocation
     const abort = signal.aborted ? this.#abort : undefined
     if (abort === 'lost' && (kind === 'call' || kind === 'handle')) {
-      const message = `${name} was lost before its ${kind === 'call' ? 'function had ended' : 'release'}, so another owner may have run at the same time: ${messageOf(signal.reason)}; stop when the signal aborts, and fence writes with the token${this.#keptNote}`
+      const message = `${name} was lost before its ${kind === 'call' ? 'function had ended' : 'release'}, so another owner may have run at the same time: ${messageOf(signal.reason)}; stop when the signal aborts, and fence writes with the token${this.#resultKeptNote}`
       const cause: unknown = signal.reason
       this.#report(
         new CoordinationError(codeOf(cause) ?? 'ABORTED', message, { cause, outcome: 'unknown' }),
       )
     }
     // A callback that returns after it could have noticed the stop may have left its work unfinished.
-    const mayHaveSeenStop = abort === 'stopped' && (signal.isExposed || this.#isReachedByClose())
+    const mayHaveSeenStop =
+      abort === 'stopped' && (signal.isExposed || this.#mayHaveNoticedShutdown())
     if (mayHaveSeenStop && kind === 'call' && rerun !== undefined) {
       const message = `${name} has returned after its signal aborted, so it counts as finished; if it has stopped early, ${rerun}, and let it throw when its signal aborts`
       this.#report(new CoordinationError('ABORTED', message, { cause: signal.reason }))
@@ -174,6 +179,10 @@ export class Attempt {
     return { state: 'done', abort, value }
   }
 
+  /**
+   * Classifies a callback that has thrown or was abandoned: `failed` without an abort or after `maxRunMs`, and
+   * `interrupted` after any other abort.
+   */
   threw(error: unknown): Ending<never> {
     const { kind, signal } = this.invocation
     const abort = signal.aborted ? this.#abort : undefined
@@ -191,13 +200,13 @@ export class Attempt {
   }
 
   /** A suffix for error messages, which warns that the result is stored despite the abort. */
-  get #keptNote(): string {
+  get #resultKeptNote(): string {
     const { rerun } = this.invocation
     if (rerun === undefined) return ''
     return `. A function that returns counts as finished; if it has stopped early, ${rerun}`
   }
 
-  #isReachedByClose(): boolean {
+  #mayHaveNoticedShutdown(): boolean {
     return (
       this.#interruptionWatch !== undefined &&
       this.#supervisor.interruptions?.hasReached(this.#interruptionWatch) === true
@@ -226,7 +235,7 @@ export class Attempt {
   #onTimeout(maxRunMs: number): void {
     const { name, signal } = this.invocation
     if (signal.aborted) return
-    const message = `${name} has lasted ${String(maxRunMs)} ms (maxRunMs), so its signal aborted; make it faster, or raise that${this.#keptNote}`
+    const message = `${name} has lasted ${String(maxRunMs)} ms (maxRunMs), so its signal aborted; make it faster, or raise that${this.#resultKeptNote}`
     const timeout = new CoordinationError('TIMEOUT', message)
     signal.abort(timeout, 'timeout')
     this.#report(timeout)

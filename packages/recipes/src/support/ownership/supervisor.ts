@@ -1,6 +1,9 @@
 /**
  * Tracks the running callbacks of one task, or of an app's locks and `once` calls. Reports callbacks that ignore an
  * abort, and detects a callback that calls `stop()` on its own task. attempt.ts runs each callback.
+ *
+ * An `Attempt` is one invocation of a callback. With *tracing* on, each runs in its own async context and inside a
+ * marker function, so that code can find out which callback has called it.
  */
 import { CoordinationError } from '@conclave/core'
 import { TransientSet } from '@conclave/core/internal'

@@ -17,9 +17,7 @@ import { confirmEnding } from '../writes/retry.ts'
 
 interface CopyOptions {
   readonly prepare?: (() => Promise<void>) | undefined
-  /**
-   * True if the application cannot use the copy before its initial load. New owners then need not wait for that load.
-   */
+  /** True if the application cannot use the copy before its initial load, so that locks need not wait for that load. */
   readonly isNew?: boolean
 }
 
@@ -31,9 +29,9 @@ export class ZnodeView implements Copy {
   #hasRead = false
   #znodes = new Map<string, ReadResult>()
   /** The zxid of the last full read, which includes all earlier changes. */
-  #readAt = 0
-  /** The znodes that came from `note`. */
-  readonly #noted = new WeakSet<ReadResult>()
+  #readZxid = 0
+  /** The states that `note` has applied ahead of their watch events. */
+  readonly #ownWrites = new WeakSet<ReadResult>()
   /** The watch whose events are being applied; `undefined` during a full read. */
   #following: Watch | undefined
   /** Wakes the callers of `caughtUp`. */
@@ -86,8 +84,8 @@ export class ZnodeView implements Copy {
   }
 
   /**
-   * Runs `prepare` and then `follow`, for a copy that the application reads. New owners in the session wait until it is
-   * current.
+   * Runs `prepare` and then `follow`, for a copy that the application reads. When the session acquires a lock, its
+   * callback waits until this copy is current, so that it sees the previous owner's writes.
    */
   async followAsCopy(
     signal: AbortSignal,
@@ -114,7 +112,7 @@ export class ZnodeView implements Copy {
     const known = this.#znodes.get(path)
     if (known !== undefined && known.stat.mzxid >= znode.stat.mzxid) return
     this.#znodes.set(path, znode)
-    this.#noted.add(znode)
+    this.#ownWrites.add(znode)
   }
 
   /** Reads all of the znodes, at one zxid. */
@@ -131,7 +129,7 @@ export class ZnodeView implements Copy {
       if (codeOf(error) !== 'NO_NODE') throw error
     }
     if (readAt !== undefined) {
-      this.#readAt = readAt
+      this.#readZxid = readAt
       // Keep newer writes that `note` has added during the read.
       for (const [path, known] of this.#znodes) {
         if (known.stat.mzxid > readAt) znodes.set(path, known)
@@ -141,6 +139,9 @@ export class ZnodeView implements Copy {
     this.#hasRead = true
   }
 
+  /**
+   * Returns true if changes may be unapplied: a full read is running, or the loop is not idle in the watch's `next()`.
+   */
   #lags(): boolean {
     return this.#following === undefined || this.#following.isAwaited === false
   }
@@ -160,9 +161,9 @@ export class ZnodeView implements Copy {
   #apply(change: Exclude<Change, { readonly type: 'gap' }>): boolean {
     const { path, zxid } = change
     const known = this.#znodes.get(path)
-    if (zxid <= this.#readAt || (known !== undefined && known.stat.mzxid > zxid)) return false
-    // One transaction can change a znode several times, all at one zxid. A noted write has the last state already.
-    if (known?.stat.mzxid === zxid && this.#noted.has(known)) return false
+    if (zxid <= this.#readZxid || (known !== undefined && known.stat.mzxid > zxid)) return false
+    // One transaction can change a znode several times, all at one zxid. An own write has the final state already.
+    if (known?.stat.mzxid === zxid && this.#ownWrites.has(known)) return false
     if (change.type === 'deleted') return this.#znodes.delete(path)
     this.#znodes.set(path, { data: change.data, stat: change.stat })
     return true

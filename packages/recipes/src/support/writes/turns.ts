@@ -33,6 +33,7 @@ export class Turn {
   #ticket: 'none' | 'held' | 'unknown' = 'none'
   /** How long the last attempt took, if one has lost a race. */
   #lostAfterMs: number | undefined
+  /** True once queueing has failed, for example because of an ACL. The write then ignores the queue. */
   #isRefused = false
 
   /** The tickets are the children of `folder`. No other write of `writerId` may be waiting there. */
@@ -48,7 +49,7 @@ export class Turn {
   }
 
   /** Returns true if the next attempt must queue, because tickets exist or this write has lost a race. */
-  isDue(ticketCount: number): boolean {
+  mustQueue(ticketCount: number): boolean {
     return !this.#isRefused && (ticketCount > 0 || this.#lostAfterMs !== undefined)
   }
 
@@ -70,7 +71,7 @@ export class Turn {
    * Waits for the tickets created up to this zxid, without taking one. For writers that seldom conflict: if each of
    * them took a ticket on seeing one, the queue would never empty.
    */
-  async letPass(upTo: number, signal: AbortSignal): Promise<void> {
+  async waitWithoutTicket(upTo: number, signal: AbortSignal): Promise<void> {
     await this.#untilFirst(signal, upTo).catch((error: unknown) => {
       if (signal.aborted || this.#session.alive.aborted) throw error
     })
@@ -109,6 +110,7 @@ export class Turn {
     this.#ticket = 'held'
   }
 
+  /** Waits until no ticket is ahead. Deletes a ticket that stays at the head for longer than its timeout. */
   async #untilFirst(signal: AbortSignal, upTo?: number): Promise<void> {
     // The usual case needs no watch.
     let first = await this.#firstAhead(signal, upTo)

@@ -235,6 +235,7 @@ export class Lane<
         if (!isOutcomeUnknown(error)) this.onAnswered()
         throw error
       }
+      // The outcome is still unknown. If the session has ended, ask again in the next one; otherwise give up.
       if (isEnding(error) || session.alive.aborted) throw error
       for (const call of lost.calls) call.fail(error)
     }

@@ -1,6 +1,9 @@
 /**
  * Watches a large (chunked) value, and downloads each new version. Also deletes the uploads that crashed writers have
  * left.
+ *
+ * The value's znode holds a small text directly. For a large text it holds a *manifest*, which names an *upload*: a
+ * child znode with the chunks. Deleting unused uploads is called *sweeping*.
  */
 import { TextDecoder } from 'node:util'
 import { CoordinationError, type ReadResult, type Stat } from '@conclave/core'
@@ -50,13 +53,13 @@ export class LargeReader {
   readonly #onBehind: (error: CoordinationError) => void
   #overtakenCount = 0
   /**
-   * True from the sync of a new session until its first read, which may be older than `#last` if the ensemble has lost
-   * writes.
+   * Lets the first read of a new session replace `#last` even with an older state, because a disaster recovery may have
+   * lost writes.
    */
   #mayGoBack = false
   #last: Pick<Reading, 'stat' | 'stored'> | undefined
   /** Serializes reads, so that no text is downloaded twice. */
-  #turn: Promise<unknown> = Promise.resolve()
+  #readQueue: Promise<unknown> = Promise.resolve()
   /** The value that this process is writing, which it need not download. */
   own: { readonly stored: string; readonly text: string } | undefined
 
@@ -71,9 +74,9 @@ export class LargeReader {
 
   /** Reads the state that the session sees now, or a later one. */
   async read(value: ValueZnode): Promise<void> {
-    const earlier = this.#turn
-    const reading = orAborted(earlier, value.signal).then(() => this.#read(value))
-    this.#turn = earlier.then(() => reading).catch(() => undefined)
+    const earlier = this.#readQueue
+    const reading = orAborted(earlier, value.signal).then(() => this.#readLatest(value))
+    this.#readQueue = earlier.then(() => reading).catch(() => undefined)
     await reading
   }
 
@@ -99,15 +102,17 @@ export class LargeReader {
       ending.abort(undefined)
       wakeup.wake()
     })
-    const reading = this.#react({ ...value, signal }, view, wakeup).catch((error: unknown) => {
-      if (signal.aborted) return
-      ending.abort(error)
-      throw error
-    })
+    const reading = this.#readAndSweepLoop({ ...value, signal }, view, wakeup).catch(
+      (error: unknown) => {
+        if (signal.aborted) return
+        ending.abort(error)
+        throw error
+      },
+    )
     await Promise.all([viewing, reading])
   }
 
-  async #react(value: ValueZnode, view: ZnodeView, wakeup: Wakeup): Promise<void> {
+  async #readAndSweepLoop(value: ValueZnode, view: ZnodeView, wakeup: Wakeup): Promise<void> {
     const { clock, entropy, signal } = value
     for (let sweepAtMs = Infinity; ;) {
       await wakeup.wait(sweepAtMs)
@@ -124,7 +129,8 @@ export class LargeReader {
     }
   }
 
-  async #read(value: ValueZnode): Promise<void> {
+  /** Reads until it has a complete state. Trusts a missing znode only if no state was adopted during the read. */
+  async #readLatest(value: ValueZnode): Promise<void> {
     for (;;) {
       const last = this.#last
       const znode = await value.session.find(value.path, { signal: value.signal })
@@ -153,6 +159,7 @@ export class LargeReader {
     return content !== undefined
   }
 
+  /** Returns true if this state brings nothing new: it is no newer than the last one, or has the same text. */
   #isKnown(stat: Stat, stored: string): boolean {
     if (this.#mayGoBack && stat.mzxid < (this.#last?.stat.mzxid ?? 0)) this.#last = undefined
     this.#mayGoBack = false
